@@ -32,32 +32,35 @@ import { type PageDisk, PageFile, type RowSink } from './page-file.js';
 import { type BodyWrite, FEW_ROWS, PagedBody } from './paged-body.js';
 import { type Mark, markValue, type Reclaimer } from './reclaimer.js';
 
-/** Kinds of rows that need a newer format of the data folder. The second includes the first. */
+/** The kinds of body rows that need a newer data folder format. The second includes the first. */
 export type BodyFormat = 'pages' | 'strings and moves';
 
 /** The rows that hold the elements of a large collection. */
 export interface Body {
   readonly id: number;
-  /** undefined: it is damaged, flushed, or of a format before pages. It can only be dropped. */
+  /**
+   * The opened body. Undefined if it is damaged, flushed, or in a format without pages; it can then only be
+   * dropped.
+   */
   readonly paged: PagedBody | undefined;
-  /** Of a body that is not read: see `Head`. */
+  /** For a body that was not read: the key that its rows were first written for. See `Head.origin`. */
   readonly origin?: Origin | undefined;
 }
 
-/** What a key has on the disk beside its record. */
+/** The bodies of a key's large values, which lie on disk in addition to its record. */
 export interface StoredBody extends Body {
-  /** The record as it was handed to the disk last, and to the other replicas; null: it is not known. */
+  /** The record that was last passed to the disk and to the other replicas, or null if it is unknown. */
   readonly record: KeyRecord | null;
-  /** Of concurrent versions that were not made of each other. */
+  /** The bodies of further concurrent versions, which do not derive from each other and so share no body. */
   readonly others: readonly Body[];
 }
 
-/** All bodies of a key. */
+/** Lists all bodies of a key. */
 export function bodiesOf(stored: StoredBody | null): readonly Body[] {
   return stored === null ? NO_BODIES : [stored, ...stored.others];
 }
 
-/** The bodies that the heads of a record name, unread. */
+/** Lists the bodies that a record's heads refer to, without reading them. */
 export function unreadBodies({ siblings }: KeyRecord, writers: WriterTable): StoredBody {
   const heads = siblings.filter(isHead).map((head) => decodeHead(head, writers));
   const bodies = new Map(heads.map(({ body: id, origin }) => [id, { id, origin, paged: undefined }]));
@@ -71,20 +74,20 @@ function storedBody(
   return { id, paged, origin, record, others: others.length === 0 ? NO_BODIES : others };
 }
 
-/** A record's entry in the cache, as far as its body is concerned. */
+/** The fields of a record cache entry that `Bodies` needs. */
 export interface BodyOwner extends DataKey {
   body: StoredBody | null;
   readonly record: KeyRecord | null | undefined;
-  /** The group commit that carries `record`. */
+  /** The number of the group commit that carries `record`. */
   readonly dirtySeq: number;
 }
 
 interface Written {
-  /** The record as it is to be stored. */
+  /** The record to store in the key's row, with heads in place of its large values. */
   readonly stored: KeyRecord | null;
-  /** Of the body's new rows. */
+  /** The bytes of the body's new rows. */
   readonly bytes: number;
-  /** The batch is in the log, or has failed. Before the next one is made. */
+  /** Must be called when the batch is in the log or has failed, before the next batch is built. */
   over(error: Error | null): void;
 }
 
@@ -93,40 +96,43 @@ interface HeldVersion extends Body {
   readonly paged: PagedBody;
   readonly elements: LargeElements;
   readonly write: BodyWrite;
-  /** Set if the write takes the body from another key. */
+  /** The body's previous key. Set only if this write moves the body from another key. */
   readonly formerKey?: DataKey;
   logged(): void;
 }
 
-/** The record store, as bodies know it. */
+/** The part of the record store that `Bodies` needs. */
 export interface BodyHost {
-  /** The cached entry of the key. */
+  /** Returns the key's cache entry, if it has one. */
   ownerOf(key: DataKey): BodyOwner | undefined;
-  /** How much memory the nodes without a page may take in the owner's body before a checkpoint, bytes. */
+  /** Returns how many bytes of memory the body's unsaved tree nodes may take before a checkpoint is due. */
   mostUnsaved(owner: BodyOwner): number;
-  /** A page of the owner's body is damaged. */
+  /** Reports that a page of the owner's body is damaged. */
   damaged(owner: BodyOwner): void;
 }
 
-/** Rows of a journal that are read together. */
+/** How many journal rows are read in one multi-get. */
 const ROWS_AT_ONCE = 512;
 const NO_BODIES: readonly Body[] = [];
 
 /**
- * Writes large collections as bodies of pages (`paged-body.ts`), and reads them. A body has a number of its own, which is never used again for the same
- * key: so rows of a body that is being dropped are never taken for those of the next one.
+ * Writes and reads large values as bodies of pages (`paged-body.ts`). Each body has its own number, which is
+ * never reused for the same key. So the rows of a body that is being deleted cannot be mistaken for those of
+ * its successor.
  */
 export class Bodies implements PageDisk {
   readonly out: PageWriter;
-  /** The newest kind of rows that has been handed to the disk. */
+  /** The newest body format that has been written, or undefined if no body has been. */
   wrote: BodyFormat | undefined;
-  /** For the bodies in which a damaged page was met: its row. Each load reads it again. */
+  /**
+   * Maps a body's number to the row of a damaged page that was found in it. Each load reads that row again.
+   */
   private readonly damage = new Map<number, number>();
-  /** `PagedBody.reserved` of the bodies that had a fork, for when they are loaded anew. */
+  /** Keeps `PagedBody.reserved` for each body that had a fork, so that a reload can restore it. */
   private readonly reserved = new Map<number, number>();
-  /** The marks of bodies that no record names. */
+  /** The deletion marks of bodies that no record refers to. */
   private readonly marks = new WeakMap<PagedBody, Mark>();
-  /** Bodies that their keys have dropped. Another key may take one over. */
+  /** Bodies that their keys have dropped. Another key may take one over, as in `RENAME`. */
   private readonly dropped = new WeakSet<PagedBody>();
 
   constructor(
@@ -140,29 +146,35 @@ export class Bodies implements PageDisk {
     this.out = new PageWriter(writers);
   }
 
-  /** Keeps the record's large collections readable until the returned function is called. Who keeps an old record for more than seconds needs it. */
+  /**
+   * Keeps the pages of the record's large values from being deleted until the returned function is called.
+   * Code that keeps an old record for more than a few seconds must call it.
+   */
   hold(record: KeyRecord | null): () => void {
     const homes = (largeSiblings(record) ?? []).map(({ collection }) => collection.elements.home);
-    // One without a body may get any, and its nodes may then become stubs.
+    // If a collection has no body yet, hold all bodies: it may get any of them, and then needs its pages.
     const releases = homes.map((home) => this.reclaimer.hold((home as PagedBody | undefined)?.file.id));
     return () => {
       for (const release of releases) release();
     };
   }
 
-  /** An empty body. */
+  /** Creates an empty body for the key. */
   create(key: DataKey, areByName: boolean): PagedBody {
     return new PagedBody(this.newFile(key), areByName);
   }
 
-  /** `original`: see `PageFile`. */
+  /**
+   * Creates the page file of a new body. For a copy, `original` is the number of the body that the rows were
+   * written for.
+   */
   newFile(key: DataKey, original?: number): PageFile {
     this.reclaimer.scan();
     this.wrote ??= 'pages';
     return new PageFile(this, key, this.newId(), original);
   }
 
-  /** Puts what changes of the owner's bodies into the batch that carries its record. */
+  /** Adds the changes of the owner's bodies to the batch that carries its record. */
   write(batch: WriteBatch, owner: BodyOwner, record: KeyRecord | null): Written {
     if (record === null || largeSiblings(record) === undefined)
       return this.replaced(batch, owner, null, { stored: record, bytes: 0, over: () => {} });
@@ -215,7 +227,8 @@ export class Bodies implements PageDisk {
     const isMoved = formerKey !== undefined && paged === elements.home && !isSameKey(formerKey, owner);
     const isTakenOver = paged.saved !== undefined && bodyWith(owner.body, id) === undefined;
     if (paged.isInDoubt || isTakenOver) batch.del(droppedKey(prefix));
-    // Chunks that extend a string go straight into pages. The journal would write them twice.
+    // Write a large extension of a string straight into pages. Going through the journal would write it
+    // twice.
     const isBulk =
       version.type === STRING && elements.bytes - (paged.saved?.bytes ?? 0) >= JOURNAL.sliceBytes;
     const write = paged.write(batch, elements, version.type === SORTED_SET, isBulk ? 0 : mostUnsaved);
@@ -229,10 +242,14 @@ export class Bodies implements PageDisk {
     };
   }
 
-  /** Adds the mark for the rows that a write frees. Returns what is to be called once all of it is in the log. */
+  /**
+   * Adds a deletion mark for the rows that a write frees. Returns a function to call once the write is in the
+   * log.
+   */
   free(sink: RowSink, { file, pages }: PagedBody, { freed, logged }: BodyWrite): () => void {
     if (freed.length === 0) return logged;
-    // A retry after a failure has the same key, and so overwrites a mark that is on the disk in spite of it.
+    // A retry after a failed write uses the same mark key. So it overwrites a mark that reached the disk
+    // despite the failure.
     const mark = freedKey(file.prefix, pages.journal);
     sink.put(mark, markValue(freed));
     return () => {
@@ -241,22 +258,28 @@ export class Bodies implements PageDisk {
     };
   }
 
-  /** A fork of the key's body has handed rows up to `next` to the disk. */
+  /** Notes that a fork has written the body's rows up to `next`, so that their numbers are not reused. */
   reserve({ key, id }: PageFile, next: number): void {
     this.reserved.set(id, next);
     const paged = bodyWith(this.host.ownerOf(key)?.body ?? null, id)?.paged;
     if (paged !== undefined) paged.reserved = next;
   }
 
-  /** The body's mark is in the log. It is deleted after the grace, unless a record names it before. */
+  /**
+   * Schedules the body for deletion after the grace period, unless a record refers to it before then. Its
+   * deletion mark must already be in the log.
+   */
   abandon(paged: PagedBody): void {
-    // That of a staged body would cut the grace short.
+    // Cancel any earlier mark, such as that of a staged body, because it would cut the grace period short.
     const earlier = this.marks.get(paged);
     if (earlier?.state === 'waiting') earlier.state = 'taken back';
     this.marks.set(paged, this.reclaimer.add(droppedKey(paged.file.prefix), paged.file.id));
   }
 
-  /** Reads what is needed of the bodies of a record that came from the disk with heads. `whole` undefined: it is damaged. */
+  /**
+   * Opens the bodies of a record that was read from disk with heads. `done` gets the full record as `whole`,
+   * or undefined if a body is damaged or unreadable.
+   */
   read(
     key: DataKey,
     record: KeyRecord,
@@ -289,7 +312,7 @@ export class Bodies implements PageDisk {
     this.open(fileOf(this, key, told), record, head, pages, end);
   }
 
-  /** The same for a paged body. */
+  /** Opens one paged body: reads its roots and replays its journal. `whole` is undefined if that fails. */
   open(
     file: PageFile,
     record: KeyRecord,
@@ -323,7 +346,10 @@ export class Bodies implements PageDisk {
     step(0, ROWS_AT_ONCE);
   }
 
-  /** It is damage only if the body still has that page: an old version may have outlived its own. */
+  /**
+   * Reports an unreadable page as damage, but only if the body still has that page. An old version may simply
+   * have outlived its pages.
+   */
   missing<K, E extends K>(file: PageFile, node: Node<K, E>, format: PageFormat<K, E>): void {
     const owner = this.host.ownerOf(file.key);
     if (owner === undefined || bodyWith(owner.body, file.id)?.paged?.has(node, format) !== true) return;
@@ -331,7 +357,10 @@ export class Bodies implements PageDisk {
     this.host.damaged(owner);
   }
 
-  /** The body in which these elements have their pages, if it can go on; otherwise a new one. */
+  /**
+   * Returns the body that holds these elements' pages, if the owner can keep writing to it. Otherwise creates
+   * a new body.
+   */
   private bodyFor(owner: BodyOwner, elements: LargeElements): PagedBody {
     const home = elements.home as PagedBody | undefined;
     const current = home && bodyWith(owner.body, home.file.id)?.paged;
@@ -352,8 +381,9 @@ export class Bodies implements PageDisk {
   }
 
   /**
-   * Whether the body's key has given it up, no later than in the batch that carries the taker's record. So the disk
-   * never has two keys that name one body. A key that has yet to be written in this batch loses the body here.
+   * Whether `taker` may take the body over. Its old key must give it up no later than in the batch that
+   * carries the taker's record, so that two keys on disk never refer to one body. If the old key is still to
+   * be written in this batch, it loses the body here.
    */
   private isFree(paged: PagedBody, taker: BodyOwner): boolean {
     if (this.dropped.has(paged)) return true;
@@ -368,14 +398,17 @@ export class Bodies implements PageDisk {
     return true;
   }
 
-  /** The batch with a move has failed, so the body may still be the former key's. Only a new load can go on with it. */
+  /**
+   * Undoes a move whose batch has failed, because the disk may still have the body under the former key. The
+   * body must be reloaded before its next write.
+   */
   private giveBack(taker: BodyOwner, paged: PagedBody, formerKey: DataKey): void {
     taker.body = without(taker.body, paged.file.id);
     paged.file.key = formerKey;
     paged.isCurrent = false;
   }
 
-  /** Gives the owner its next bodies, and drops the former ones that are not among them. */
+  /** Sets the owner's bodies to `next`, and marks its other former bodies for deletion. */
   private replaced(batch: WriteBatch, owner: BodyOwner, next: StoredBody | null, written: Written): Written {
     const { body: before } = owner;
     owner.body = next;
@@ -388,14 +421,15 @@ export class Bodies implements PageDisk {
       const { paged } = body;
       if (paged !== undefined) this.dropped.add(paged);
       const rows = paged === undefined || paged.isInDoubt ? Number.POSITIVE_INFINITY : paged.pages.next;
-      // A list spares a walk.
+      // For a small body, list its rows in the mark. That saves a range scan when they are deleted.
       const list = rows > FEW_ROWS ? undefined : Array.from({ length: rows - 1 }, (_, i) => i + 1);
       batch.put(markOf(body), markValue(list));
     }
     const over = (error: Error | null): void => {
       written.over(error);
       if (error !== null) {
-        // The next write drops them again, or goes on with them.
+        // The commit failed, so restore the dropped bodies. The next write drops them again or keeps using
+        // them.
         for (const { paged } of dropped) {
           if (paged === undefined) continue;
           paged.isInDoubt = true;
@@ -406,7 +440,7 @@ export class Bodies implements PageDisk {
       }
       for (const body of dropped) {
         const { id, paged } = body;
-        // Another key has taken it over in the same batch.
+        // Skip a body that another key has taken over in the same batch.
         if (paged !== undefined && !this.dropped.has(paged)) continue;
         this.damage.delete(id);
         if (paged === undefined || paged.reserved <= paged.pages.next) this.reserved.delete(id);
@@ -432,13 +466,16 @@ function isSameKey(a: DataKey, b: DataKey): boolean {
   return a.key === b.key && a.db === b.db;
 }
 
-/** Brings all elements into memory, because their pages are going away. */
+/** Reads all elements into memory, because their pages are about to be deleted. */
 function detach(elements: LargeElements): void {
   if (elements.home !== undefined)
     elements.shareWith(LargeElements.inOrder([...elements.tree], elements.areByName));
 }
 
-/** What differs in a sibling from the elements in the body. It is made to share their pages, since its own may be freed. */
+/**
+ * Returns a sibling's differences from the elements in the body. It also makes the sibling share the body's
+ * pages, since its own pages may be freed.
+ */
 function sharing(inBody: LargeElements, sibling: LargeElements): readonly Difference[] {
   const differences = inBody.differencesTo(sibling);
   sibling.shareWith(inBody.withDifferences(differences));

@@ -23,24 +23,27 @@ import { PageCache } from './page-cache.js';
 import { type PageDisk, PageFile } from './page-file.js';
 import { PagedBody } from './paged-body.js';
 
-/** Where the rows of a body are read. */
+/** A source from which the rows of a body can be read. */
 export interface RowSource {
   iterate(range: Range): Pick<EngineIterator, 'next' | 'close'>;
 }
 
-/** `whole` undefined: some row is missing or damaged. */
+/** The callback of a body read. `whole` is the full record, or undefined if a row is missing or damaged. */
 export type BodyRead = (error: Error | null, whole: KeyRecord | undefined) => void;
 
 const ROWS_AT_ONCE = 1000;
 
-/** The rows that a head of this key names. */
+/** Returns the page file that this key's head refers to. */
 export function fileOf(disk: PageDisk, key: DataKey, { body, origin }: Head): PageFile {
   const file = new PageFile(disk, origin === undefined ? key : { ...origin, key: key.key }, body);
   if (origin !== undefined) file.key = { slot: key.slot, db: key.db, hash: key.hash, key: key.key };
   return file;
 }
 
-/** Reads all rows of a body into memory: those of a snapshot, or the row for each element that folders before format 4 have. */
+/**
+ * Reads all rows of a body into memory. It serves snapshots, and folders before format 4, which have one row
+ * per element.
+ */
 export function readWholeBody(
   rows: RowSource,
   key: DataKey,
@@ -66,7 +69,7 @@ export function readWholeBody(
   }
   const values = new Map<string, Buffer>();
   const keep = ({ key, value }: Entry): boolean => values.set(key.latin1Slice(), value).size > 0;
-  // Behind them may lie the rows of a fork.
+  // Stop at `pages.next`, because later rows may belong to a fork.
   walk(rows, { ...range, to: pageKey(range.from, pages.next) }, keep, (error) => {
     if (error !== null) return done(error, undefined);
     const engine = {
@@ -87,7 +90,10 @@ export function readWholeBody(
   });
 }
 
-/** The record with versions in the place of the heads that name the body of `headOf`; undefined: they tell of other elements than it has. */
+/**
+ * Replaces the heads that refer to the body of `headOf(record)` with full versions. Returns undefined if a
+ * head's element count or checksum does not match the body.
+ */
 export function withBody(
   record: KeyRecord,
   inBody: LargeElements,
@@ -117,7 +123,7 @@ function elementsOf(head: Head, inBody: LargeElements, writers: WriterTable): La
   return elements?.size === head.elements && elements.sum.checksum === head.checksum ? elements : undefined;
 }
 
-/** Ends early, with `isWhole` false, when `visit` returns false. */
+/** Visits the rows of a range. If `visit` returns false, the scan stops and `done` gets `isWhole` false. */
 function walk(
   rows: RowSource,
   range: Range,

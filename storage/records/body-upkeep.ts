@@ -3,27 +3,42 @@ import { type BodyHost, type BodyOwner, bodiesOf } from './bodies.js';
 import type { DataKey } from './key-layout.js';
 import type { LoadWaiter, RecordCache, RecordEntry } from './record-cache.js';
 
-/** Tests make them smaller. */
+/** Limits on the changes of a large value that no checkpoint has saved yet. Tests lower them. */
 export const UNSAVED = {
-  /** A body whose changed pages have fewer bytes is left alone: they go with its entry, and a load makes them anew from the journal. */
+  /**
+   * A body with fewer bytes of changed pages gets no background checkpoint. Its changed pages are evicted
+   * with the entry, and a load rebuilds them from the journal.
+   */
   negligibleBytes: 64 * 1024,
-  /** The memory that the unsaved nodes of any body may take. */
+  /** Every body may keep at least this many bytes of unsaved tree nodes in memory. */
   leastBytes: 64 * 1024,
-  /** The first and the last commit of a checkpoint look at all its nodes, so this bounds a pause. */
+  /**
+   * The most memory for one body's unsaved nodes. It bounds a pause, because the first and last commit of a
+   * checkpoint visit them all.
+   */
   mostBytes: 64 << 20,
-  /** A body that rests gets a checkpoint soon if a load would have to read so many bytes of pages, and otherwise later. */
+  /**
+   * An idle body gets a checkpoint soon if a load would have to read this many bytes of pages. Otherwise it
+   * gets one later.
+   */
   restingBytes: 384 * 1024,
 };
 const RESTING_TICKS = 20;
 const LONG_RESTING_TICKS = 200;
-/** Checkpoints that one tick begins, by the bytes of their pages. */
+/** One tick starts checkpoints for about this many bytes of pages in total. */
 const BYTES_PER_TICK = 2 << 20;
-/** Unsaved nodes of all bodies together may take this share of the cache. The longer they stay, the more changes each written page holds. */
+/**
+ * The fraction of the cache that the unsaved nodes of all bodies may take. The longer nodes stay unsaved, the
+ * more changes each written page holds.
+ */
 const SHARE_OF_CACHE = 0.6;
-/** One of several bodies may take so many times its part of that. Their checkpoints come at different times, so few are full at once. */
+/**
+ * A body may take this many times its equal share of the memory for unsaved nodes. Checkpoints come at
+ * different times, so few bodies are full at once.
+ */
 const OVERBOOKING = 1.8;
 
-/** The record store, as the upkeep knows it. */
+/** The part of the record store that `BodyUpkeep` needs. */
 interface UpkeepHost {
   readonly committedSeq: number;
   readonly writeError: Error | null;
@@ -32,13 +47,16 @@ interface UpkeepHost {
   doubt(key: DataKey): void;
 }
 
-/** Decides when bodies get their checkpoints, and has a record with a damaged page loaded again, which reports it. */
+/**
+ * Decides when the bodies of large values get checkpoints. It also reloads a record with a damaged page, so
+ * that the load reports the damage.
+ */
 export class BodyUpkeep implements BodyHost {
   /** The entries whose bodies have more than `UNSAVED.negligibleBytes` to write. */
   private readonly unsaved: Set<RecordEntry>;
-  /** Their next write begins a checkpoint. */
+  /** Entries whose next write begins a checkpoint. */
   private readonly due = new WeakSet<BodyOwner>();
-  /** With the number of the damaged body. */
+  /** Entries with a damaged page that wait for a reload, each with the number of the damaged body. */
   private readonly suspects = new Map<RecordEntry, number>();
 
   constructor(
@@ -65,12 +83,16 @@ export class BodyUpkeep implements BodyHost {
     this.suspects.set(owner as RecordEntry, owner.body!.id);
   }
 
-  /** What a flush has left of a loaded entry's record. undefined: a page could not be read, and the entry is loaded again. */
+  /**
+   * Returns a loaded entry's record without its flushed versions. If a page cannot be read, reloads the entry
+   * and returns undefined.
+   */
   admitted(entry: RecordEntry): KeyRecord | null | undefined {
     try {
       return this.store.admit(entry.db, entry.record!);
     } catch (error) {
-      // What is not in the log cannot be loaded. The process ends then, and the next load reports the page.
+      // A record that is not in the log yet cannot be reloaded. Throwing ends the process, and the next load
+      // reports the page.
       if (!(error instanceof UnreadablePage) || entry.dirtySeq > this.store.committedSeq) throw error;
       this.store.doubt(entry);
       this.reload(entry);
@@ -78,12 +100,12 @@ export class BodyUpkeep implements BodyHost {
     }
   }
 
-  /** The entry's body was read or written. */
+  /** Updates the entry's size and checkpoint state after its body was read or written. */
   changed(entry: RecordEntry): void {
     this.cache.resize(entry);
     if (changedBytesOf(entry) > UNSAVED.negligibleBytes || isCheckpointing(entry)) this.unsaved.add(entry);
     else this.unsaved.delete(entry);
-    // A body of a format before pages had to be read whole.
+    // Rewrite a body from a format without pages, which had to be read whole.
     if (entry.record != null && entry.body?.record != null && entry.body.paged === undefined)
       this.rewrite(entry);
   }
@@ -99,7 +121,7 @@ export class BodyUpkeep implements BodyHost {
     if (this.unsaved.size > 0) this.restSome();
   }
 
-  /** Before a clean stop. */
+  /** Checkpoints all bodies with unsaved changes, before a clean stop. */
   restAll(): void {
     for (const entry of this.unsaved) {
       for (const { paged } of bodiesOf(entry.body)) if (paged !== undefined) paged.isClosing = true;
@@ -107,7 +129,10 @@ export class BodyUpkeep implements BodyHost {
     }
   }
 
-  /** Those that have rested, and the oldest while all together exceed their share. A checkpoint under way gets commits of its own. */
+  /**
+   * Checkpoints idle bodies, and also the oldest ones while unsaved nodes exceed their share of the cache. A
+   * running checkpoint gets a further commit.
+   */
   private restSome(): void {
     for (const entry of this.unsaved) this.cache.unsavedBytes += unsavedBytesOf(entry);
     let excess = this.cache.unsavedBytes - this.allowed;
@@ -125,7 +150,7 @@ export class BodyUpkeep implements BodyHost {
     }
   }
 
-  /** Has its body write a checkpoint. */
+  /** Makes the entry's body write a checkpoint. */
   rest(entry: RecordEntry): void {
     if (entry.record == null || entry.body === null || this.store.writeError !== null) {
       this.unsaved.delete(entry);

@@ -7,25 +7,43 @@ export type SyncMode = 'always' | 'everysec' | 'no';
 
 export interface GroupCommitOptions {
   readonly syncMode: () => SyncMode;
-  /** Bytes of records that are handed over in one turn; the rest of their group follows in the next ones. */
+  /**
+   * How many bytes of records are added to a batch per event-loop turn. The rest of the commit follows in
+   * later turns.
+   */
   readonly turnBytes: () => number;
-  /** Since when what can be collected as of now could be, Unix ms: its place in the tombstone index. See `tombstone-collector.ts`. */
+  /**
+   * The time (Unix ms) under which a record that becomes collectable is filed in the tombstone index. See
+   * `tombstone-collector.ts`.
+   */
   readonly tombstoneSince: () => number;
-  /** Whether the entry's tombstone is of no use once the value is off the disk. Then neither it nor a row of the index is written. */
+  /**
+   * Whether the entry's tombstone is unnecessary once the value is deleted from disk. If so, neither the
+   * tombstone nor its index row is written.
+   */
   readonly forgetsAtOnce?: (entry: RecordEntry) => boolean;
-  /** Records durably that the data folder has such rows, before the first are written. */
+  /** Durably records the data folder's new format, before the first rows in that format are written. */
   readonly markPaged?: ((format: BodyFormat, done: Done) => void) | undefined;
-  /** The earliest time (Unix ms) of the rows that a group has put in the expiry index. They can be read by now. */
+  /**
+   * Called with the earliest time (Unix ms) that a commit has added to the expiry index, once those rows are
+   * readable.
+   */
   readonly expires: (expireAt: number) => void;
 }
 
-/** Sees the course of each group. */
+/** The callbacks through which `GroupCommit` reports the progress of each commit. */
 export interface CommitHost {
-  /** `flush` has to be called at the end of this turn. */
+  /** Asks for `flush` to be called at the end of this event-loop turn. */
   plan(): void;
   readonly listener: StoreListener;
-  /** See `forgetsAtOnce`; before `committed`. */
+  /**
+   * The entry was deleted from disk without leaving a tombstone (see `forgetsAtOnce`). Called before
+   * `committed`.
+   */
   vanished(entry: RecordEntry): void;
-  /** In the log, or failed; `committedSeq` is `seq` already, and nothing is being written. */
+  /**
+   * Commit `seq` is in the log, or has failed. `committedSeq` already equals `seq`, and no batch is being
+   * written.
+   */
   committed(seq: number, entries: readonly RecordEntry[], error: Error | null): void;
 }

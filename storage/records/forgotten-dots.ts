@@ -1,19 +1,26 @@
 import { fnv1a, isGone, type KeyRecord, type WriterTable } from '../values/index.js';
 import type { DataKey } from './key-layout.js';
 
-/** Places of a table, which is kept at most three quarters full. Each takes 16 bytes. */
+/**
+ * The initial and the maximum number of cells in a hash table. A cell takes 16 bytes, and a table is at most
+ * 75 % full.
+ */
 const FIRST_PLACES = 1 << 8;
 const MOST_PLACES = 1 << 19;
-/** A table takes new dots for so long, unless it is full sooner, and then stays for as long again, ms. */
+/**
+ * A table accepts new dots for this long (ms), unless it fills up sooner. It is then kept for the same time
+ * again.
+ */
 const OPEN_MS = 60_000;
 
 type Key = Pick<DataKey, 'db' | 'hash' | 'key'>;
 
 /**
- * The contexts of tombstones that were forgotten a moment ago, in memory. A deleted value may still be in a peer's queue or on the wire,
- * and must not be taken when it arrives. No message outlives its connection, so a restart may lose them.
+ * Remembers, in memory, the contexts of tombstones that were recently dropped. A deleted value may still be
+ * in a peer's queue or on the wire, and must be rejected when it arrives. A restart may lose these contexts,
+ * because no message outlives its connection.
  *
- * A key and a writer are known by a hash of 53 bits, their *name*, which is the same on all nodes.
+ * Each pair of key and writer is identified by a 53-bit hash, its *name*, which is the same on all nodes.
  */
 export class ForgottenDots {
   private open = new Table();
@@ -22,7 +29,7 @@ export class ForgottenDots {
 
   constructor(private readonly writers: WriterTable) {}
 
-  /** The record's context as pairs of name and reading. */
+  /** Returns the record's context as flat pairs of name (a hash of key and writer) and HLC. */
   namesOf(key: Key, { context }: KeyRecord): number[] {
     return context.map((part, i) => (i % 2 === 0 ? this.nameOf(key, part) : part));
   }
@@ -34,14 +41,17 @@ export class ForgottenDots {
     }
   }
 
-  /** Whether a forgotten tombstone of the key had seen this dot. */
+  /** Whether a recently dropped tombstone of the key had seen this dot. */
   covers(key: Key, writer: number, hlc: number): boolean {
     if (hlc > this.open.highest && hlc > this.closed.highest) return false;
     const name = this.nameOf(key, writer);
     return hlc <= this.open.readingOf(name) || hlc <= this.closed.readingOf(name);
   }
 
-  /** Whether the record has values, and all were deleted. A tombstone may return: it is forgotten again. */
+  /**
+   * Whether the record holds a value, and dropped tombstones had deleted all its versions. Returns false for
+   * a tombstone, which is harmless and is dropped again.
+   */
   coversAll(key: Key, record: KeyRecord): boolean {
     if (this.open.highest === 0 && this.closed.highest === 0) return false;
     return record.siblings.every(({ writer, hlc }) => this.covers(key, writer, hlc)) && !isGone(record);
@@ -65,7 +75,7 @@ export class ForgottenDots {
   }
 }
 
-/** Readings by name, with open addressing. A place whose reading is 0 is free. */
+/** A hash table from name to HLC, with open addressing. A cell whose HLC is 0 is free. */
 class Table {
   highest = 0;
   private count = 0;

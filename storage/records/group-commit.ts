@@ -21,20 +21,20 @@ import { DataKeyScratch, expiryKey, tombstoneKey } from './key-layout.js';
 import { largeSiblings } from './large-records.js';
 import type { RecordEntry } from './record-cache.js';
 
-/** A group whose records are handed over or being written. */
+/** One group commit, whose records are being added to its batch or written to the log. */
 interface Group {
   readonly seq: number;
   readonly batch: WriteBatch;
   readonly entries: readonly RecordEntry[];
-  /** How many of them have been handed over. */
+  /** The index of the next entry to add to the batch. */
   next: number;
   bytes: number;
   readonly rows: Row[];
-  /** Entries whose tombstones are not written. */
+  /** Deleted entries whose rows are removed without writing a tombstone. */
   readonly vanishing: RecordEntry[];
-  /** What the bodies of large collections are told when the group is over. */
+  /** Callbacks that tell the bodies of large values whether the commit succeeded. */
   readonly overs: Done[];
-  /** The log is synced with it, whatever `syncMode` says. */
+  /** Whether this commit syncs the log regardless of `syncMode`. */
   synced: boolean;
 }
 
@@ -43,58 +43,72 @@ interface Row {
   readonly value: Buffer | null;
 }
 
-/** What came encoded and is longer is not kept as it came: it would be in memory twice until it is written. */
+/**
+ * A record that arrives encoded goes straight into the batch only up to this size. A longer one would be in
+ * memory twice until it is written.
+ */
 const KEPT_ENCODED_BYTES = 256 * 1024;
-/** What was put quietly waits no longer once so much has gathered. */
+/** Quiet writes, which do not start a commit themselves, do start one once this many bytes have gathered. */
 const QUIET_BYTES = 1024 * 1024;
-/** What a change of a large collection is taken to write. */
+/** The estimated number of bytes that one change of a large collection writes. */
 const CHANGE_BYTES = 256;
-/** The row of a prolonged expiry stays if it is due within this time, ms. A key that is deleted leaves such a row behind. */
+/**
+ * When an expiry is extended, its old index row is kept if it is due within this time (ms). Deleting the key
+ * leaves such a row behind.
+ */
 const EARLY_ROW_MS = 24 * 3_600_000;
 const EMPTY = Buffer.alloc(0);
 const PROBE_ROW = Buffer.from('msync', 'latin1');
 
 /**
- * Group commit. Records and rows that are put gather in a group; at the end of a turn it is handed to the engine as one batch,
- * while the next group gathers. One batch is being written at a time: an idle disk adds no delay, a busy one amortises. Several
- * puts of one key in a group are one row.
+ * Collects records and rows, and writes them to the engine as one batch at the end of an event-loop turn. The
+ * next commit gathers meanwhile. One batch is written at a time, so an idle disk adds no delay and a busy one
+ * gets larger batches. Several puts of one key in a commit make one row.
  *
- * What is put quietly begins no group by itself: it leaves with the next one that somebody waits for, or when it is hurried.
+ * A *quiet* put does not start a commit. It goes with the next commit that a caller waits for, or when
+ * `hurry` is called.
  *
- * The records of a group are encoded when it is handed over, a bounded number of bytes in one turn: many large values must not
- * hold the event loop up. Meanwhile a record that is put again is handed over first as it was.
+ * Records are encoded when they are added to the batch, a bounded number of bytes per turn, so that many
+ * large values do not block the event loop. If a record is overwritten meanwhile, its old state is added to
+ * the batch first.
  */
 export class GroupCommit {
-  /** The group that gathers now. */
+  /** The sequence number of the commit that is gathering writes. */
   currentSeq = 1;
-  /** The group that carries rows put now: the one that gathers, or the one being handed over. */
+  /**
+   * The sequence number of the commit that `putRow` adds to: the gathering one, or the one whose batch is
+   * being filled.
+   */
   rowsSeq = 1;
-  /** Every group up to this one is in the log, or has failed. */
+  /** Every commit up to this sequence number is in the log, or has failed. */
   committedSeq = 0;
-  /** The last group that is not in the log although `committedSeq` has passed it. */
+  /** The sequence number of the last commit that failed. */
   failedSeq = 0;
-  /** The last error of a failed write, until one succeeds. */
+  /** The error of the last commit, or null if it succeeded. */
   writeError: Error | null = null;
 
-  /** What is put now is in no hurry. */
+  /** While true, puts do not start a commit. They wait for the next one. */
   quiet = false;
 
   gathering: RecordEntry[] = [];
   private gatheringRows: Row[] = [];
   private gatheringBytes = 0;
   private gatheringSynced = false;
-  /** Somebody waits for what gathers. */
+  /** Whether a caller waits for the gathering commit, so that it has to start as soon as possible. */
   private hurried = false;
-  /** Made early for what came encoded, and for what must stand before all that is put after it. */
+  /**
+   * The gathering commit's batch. It is created early for records that arrive encoded, and for rows that must
+   * precede later puts.
+   */
   private gatheringBatch: WriteBatch | null = null;
-  /** Being handed over. */
+  /** The commit whose records are being added to its batch, or null. */
   private leaving: Group | null = null;
   private writing = false;
   private unsynced = false;
   private marked: BodyFormat | undefined;
-  /** Of the rows for the expiry index that are not being written yet. */
+  /** The earliest time among the expiry index rows whose write has not begun yet. */
   private firstExpiry = Number.POSITIVE_INFINITY;
-  /** Who waits for the last sync that was begun. */
+  /** The callbacks that wait for the latest sync, or null if none is running. */
   private syncing: Done[] | null = null;
   private settledWaiters: { seq: number; run: Done }[] = [];
   private readonly scratch: RecordScratch;
@@ -123,20 +137,21 @@ export class GroupCommit {
     return this.gathering.length > 0 || this.gatheringRows.length > 0 || this.gatheringBatch !== null;
   }
 
-  /** A group is being handed over or written. */
+  /** Whether a commit's batch is being filled or written. */
   get busy(): boolean {
     return this.writing || this.leaving !== null;
   }
 
-  /** Bytes put but not yet handed to the engine. */
+  /** The bytes that have been put but not yet passed to the engine. */
   get pendingBytes(): number {
     return this.gatheringBytes + (this.leaving?.bytes ?? 0);
   }
 
-  /** A record is about to take the place of the entry's. */
+  /** Must be called before the entry's record is replaced. */
   beforePut(entry: RecordEntry): void {
     const { leaving } = this;
-    // Only the last one of a group is written; the changes of a collection that has its rows add up.
+    // A commit writes only a key's last record, so subtract the size of the replaced one. Changes of a large
+    // collection add up instead.
     if (entry.dirtySeq === this.currentSeq && entry.body === null)
       this.gatheringBytes = Math.max(0, this.gatheringBytes - sizeOf(entry));
     if (leaving === null || entry.dirtySeq !== leaving.seq) return;
@@ -146,8 +161,9 @@ export class GroupCommit {
   }
 
   /**
-   * Deletes the index rows of expiries that the record has no more, before it is added. An expiry that only grows keeps its row, so a session that
-   * each request prolongs costs no index rows. The sweeper moves an early row when it is due.
+   * Deletes the index rows of expiries that the new record no longer has. Call it before `add`. An expiry
+   * that is only extended keeps its row, so a session that every request prolongs costs no index writes. The
+   * sweeper moves such an early row when it is due.
    */
   moveExpiries(entry: RecordEntry, before: KeyRecord | null, record: KeyRecord | null): void {
     const isInLog = entry.indexed || entry.dirtySeq <= this.committedSeq;
@@ -156,7 +172,7 @@ export class GroupCommit {
     for (const version of before.siblings) this.dropExpiry(entry, version, record);
   }
 
-  /** See `RecordStore.reindex`. */
+  /** Replaces an expiry index row with rows for the entry's current expiries. */
   reindex(entry: RecordEntry, row: Buffer): void {
     this.putFirst(row, null);
     for (const version of entry.record?.siblings ?? [])
@@ -170,7 +186,10 @@ export class GroupCommit {
     }
   }
 
-  /** The entry's record was put; `encoded` is what it came as, if it came encoded. */
+  /**
+   * Adds the entry's new record to the gathering commit. `encoded` is the record's bytes, if it arrived
+   * encoded.
+   */
   add(entry: RecordEntry, encoded?: Buffer): void {
     this.gatheringBytes += sizeOf(entry);
     const isFirst = entry.dirtySeq !== this.currentSeq;
@@ -192,14 +211,17 @@ export class GroupCommit {
     if (!this.quiet || this.gatheringBytes > QUIET_BYTES) this.hurry();
   }
 
-  /** See `RecordStore.hurry`. */
+  /** Starts the gathering commit at the end of this turn, even if it holds only quiet writes. */
   hurry(): void {
     if (!this.gathers) return;
     this.hurried = true;
     this.host.plan();
   }
 
-  /** See `RecordStore.putRow`. */
+  /**
+   * Adds a row to a commit, or deletes the row if `value` is null. Returns the commit's number. See
+   * `RecordStore.putRow`.
+   */
   putRow(key: Buffer, value: Buffer | null, synced = false): number {
     const isLeaving = this.leaving !== null && this.rowsSeq === this.leaving.seq;
     (isLeaving ? this.leaving!.rows : this.gatheringRows).push({ key, value });
@@ -209,7 +231,10 @@ export class GroupCommit {
     return this.rowsSeq;
   }
 
-  /** See `RecordStore.putFirst`. */
+  /**
+   * Adds a row ahead of the gathering commit's records, or deletes it if `value` is null. See
+   * `RecordStore.putFirst`.
+   */
   putFirst(key: Buffer, value: Buffer | null): void {
     this.gatheringBatch ??= this.engine.batch();
     if (value === null) this.gatheringBatch.del(key);
@@ -217,19 +242,22 @@ export class GroupCommit {
     this.added();
   }
 
-  /** See `RecordStore.whenOver`. */
+  /** Calls `run` once commit `seq` is in the log or has failed. */
   whenOver(seq: number, run: Done): void {
     this.settledWaiters.push({ seq, run });
     if (seq === this.currentSeq && !this.quiet) this.hurry();
   }
 
-  /** See `RecordStore.whenSettled`. */
+  /** Calls `run` once everything put so far is in the log, or the last commit has failed. */
   whenSettled(run: Done): void {
     if (this.idle) return run(null);
     this.whenOver(this.gathers ? this.currentSeq : this.currentSeq - 1, run);
   }
 
-  /** The end of a turn: hands over what gathered, as much as may be handed over in a turn, unless a group is being written. */
+  /**
+   * Runs at the end of a turn. Adds up to `turnBytes` of gathered records to the batch, and writes the batch
+   * once it is complete. Does nothing while another batch is being written.
+   */
   flush(): void {
     if (this.writing || (this.leaving === null && !this.hurried)) return;
     const group = this.leaving ?? this.begin();
@@ -238,7 +266,7 @@ export class GroupCommit {
     let room = this.options.turnBytes();
     while (group.next < entries.length && room > 0) {
       const entry = entries[group.next++];
-      // Otherwise it was put again, and handed over before that.
+      // An entry with another `dirtySeq` was overwritten, and `beforePut` has already added its old record.
       if (entry.dirtySeq === seq) room -= this.handOver(group, entry);
     }
     if (group.next === entries.length) this.write(group);
@@ -246,10 +274,10 @@ export class GroupCommit {
     this.rowsSeq = this.currentSeq;
   }
 
-  /** See `RecordStore.sync`. */
+  /** Syncs the log if anything was written since the last sync, and calls `done` once that is durable. */
   sync(done: Done): void {
     if (!this.unsynced) {
-      // What another sync has begun to make safe is not safe before that has ended.
+      // If a sync is still running, wait for it: the data is not durable until it ends.
       if (this.syncing === null) done(null);
       else this.syncing.push(done);
       return;
@@ -257,7 +285,7 @@ export class GroupCommit {
     this.unsynced = false;
     const waiting = [done];
     this.syncing = waiting;
-    // The log is synced up to a synced batch.
+    // Writing an empty batch with sync makes everything before it in the log durable.
     this.engine.batch().write(true, (error) => {
       if (error) this.unsynced = true;
       if (this.syncing === waiting) this.syncing = null;
@@ -265,7 +293,7 @@ export class GroupCommit {
     });
   }
 
-  /** See `RecordStore.probe`. */
+  /** After a failed commit, writes a dummy row to find out whether the disk works again. */
   probe(): void {
     if (this.writeError !== null && this.idle) this.putRow(PROBE_ROW, EMPTY);
   }
@@ -293,7 +321,7 @@ export class GroupCommit {
     return group;
   }
 
-  /** Returns how many bytes that was. */
+  /** Adds the entry's record to the commit's batch, and returns the number of bytes added. */
   private handOver(group: Group, entry: RecordEntry): number {
     const { record } = entry;
     if (record != null && isGone(record) && !entry.inBatch && this.options.forgetsAtOnce?.(entry) === true)
@@ -327,7 +355,10 @@ export class GroupCommit {
     return 0;
   }
 
-  /** A large collection has rows of its own beside the record, or has had. */
+  /**
+   * Adds an entry that is, or just was, a large value. Its body rows are written or dropped in the same
+   * batch.
+   */
   private handOverLarge(group: Group, entry: RecordEntry): number {
     const record = entry.record ?? null;
     const { body: before } = entry;
@@ -344,7 +375,10 @@ export class GroupCommit {
     return bytes + row.length;
   }
 
-  /** `stored`: what of the record lies in its own row. Returns that, encoded. */
+  /**
+   * Encodes `stored`, the form of the record that goes into the key's own row, adds it to the batch and
+   * returns the bytes.
+   */
   private putRecord(batch: WriteBatch, entry: RecordEntry, record: KeyRecord, stored: KeyRecord): Buffer {
     const bytes = this.scratch.encode(stored, entry.hash);
     this.putRows(batch, entry, record, bytes);
@@ -377,7 +411,8 @@ export class GroupCommit {
     this.host.listener.commitSent(seq);
     this.leaving = null;
     this.writing = true;
-    // Not before: rows about a record (a hint for it, say) are added while it is handed over, and go with it.
+    // Add these rows last. Rows about a record, such as hints, are put while it is added, and belong in the
+    // same batch.
     for (const row of rows) {
       if (row.value === null) batch.del(row.key);
       else batch.put(row.key, row.value);
@@ -388,7 +423,8 @@ export class GroupCommit {
     const written = (error: Error | null): void => {
       if (firstExpiry < Number.POSITIVE_INFINITY) this.options.expires(firstExpiry);
       for (const over of overs) over(error);
-      // Not before: a sync asked for while this group is being written may reach the log first.
+      // Set this only after the write, because a sync requested during the write may reach the log before
+      // this batch.
       if (!sync) this.unsynced = true;
       if (error === null)
         for (const entry of vanishing) if (entry.dirtySeq === seq) this.host.vanished(entry);
@@ -435,7 +471,10 @@ function sizeOf({ key, record, body }: RecordEntry): number {
   return key.length + (version === undefined ? 0 : bytesOf(version));
 }
 
-/** False where that takes longer to find out. */
+/**
+ * A quick check that the record has no expiry. It also returns false for records that would take longer to
+ * check.
+ */
 function neverExpires(record: KeyRecord): boolean {
   return record instanceof SingleRecord && record.expireAt === 0 && firstFieldExpiry(record) === 0;
 }

@@ -1,4 +1,5 @@
-// Where values lie on the disk, and the store that caches them and writes a turn's changes as one batch.
+// The layout of keys on disk, and the record store, which caches records and writes each turn's changes as
+// one batch.
 
 export { type BodyFormat, bodiesOf } from './bodies.js';
 export { CRC_BYTES, checked, DamagedRow, jsonRow, parseJsonRow, uncheckedBody } from './checked-row.js';

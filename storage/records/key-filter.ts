@@ -1,26 +1,28 @@
-/** Bits of a block, all in one cache line: eight words, one bit of each for a key. */
+/**
+ * A block of the Bloom filter has eight 32-bit words, all in one cache line. A key sets one bit in each word.
+ */
 const WORDS = 8;
 const BITS_PER_KEY = 14;
 const FIRST_KEYS = 1 << 16;
-/** Each layer has room for so many times the keys of the one before. */
+/** Each new layer holds this many times as many keys as the previous layer. */
 const GROWTH = 4;
-/** Odd numbers of the split block Bloom filter of Apache Parquet. */
+/** The odd multipliers of Apache Parquet's split block Bloom filter. */
 const SALT = new Int32Array([
   0x47b6137b, 0x44974d91, 0x8824ad5b, 0xa2b7289d, 0x705495c7, 0x2df1424b, 0x9efc4947, 0x5c6bfb31,
 ]);
 
 interface Layer {
   readonly words: Int32Array;
-  /** Keys that it has room for, and that were put into it. */
+  /** The layer's capacity in keys. `keys` counts those that were added. */
   readonly room: number;
   keys: number;
 }
 
 /**
- * A set of hashes of keys that grows: Bloom filters, each larger than the one before (Almeida et al. 2007).
+ * A growing set of key hashes, made of Bloom filters of increasing size (Almeida et al. 2007).
  *
- * Promise: it has every hash that was added. It takes fewer than one in a hundred others for one of them, until `mostBytes` are full;
- * from then on more and more.
+ * Promise: it has no false negatives. False positives stay below 1 % until the filter reaches `mostBytes`,
+ * and rise after that.
  */
 export class KeyFilter {
   private readonly layers: Layer[] = [];
@@ -46,7 +48,7 @@ export class KeyFilter {
     for (let i = 0; i < WORDS; i++) words[start + i] |= 1 << (Math.imul(hash, SALT[i]) >>> 27);
   }
 
-  /** To be given to `restore`: of each layer how many keys it has, and its words. */
+  /** Serialises the filter for `restore`: each layer's key count, followed by its words. */
   save(): Buffer {
     return Buffer.concat(
       this.layers.flatMap(({ keys, words }) => [
@@ -56,7 +58,7 @@ export class KeyFilter {
     );
   }
 
-  /** Into an empty one. False: it is not what `save` gave. */
+  /** Loads the output of `save` into an empty filter. Returns false if the data is malformed. */
   restore(saved: Buffer): boolean {
     for (let at = 0; at < saved.length; ) {
       const room = FIRST_KEYS * GROWTH ** this.layers.length;
@@ -70,7 +72,7 @@ export class KeyFilter {
     return true;
   }
 
-  /** undefined: there is no room for one more. */
+  /** Adds a layer. Returns undefined if that would exceed `mostBytes`. */
   private grow(): Layer | undefined {
     const room = FIRST_KEYS * GROWTH ** this.layers.length;
     const words = (room * BITS_PER_KEY) / 32;
@@ -88,7 +90,10 @@ function isIn(words: Int32Array, hash: number): boolean {
   return true;
 }
 
-/** Of the hash's block. Other bits of it count than those that choose among the bits of the block. */
+/**
+ * Returns the index of the first word of the hash's block. The hash is remixed, so that the choice of block
+ * is independent of the bits set within it.
+ */
 function startOf(words: Int32Array, hash: number): number {
   const mixed = Math.imul(hash ^ (hash >>> 15), 0x2c1b3c6d) >>> 0;
   return Math.floor((mixed / 2 ** 32) * (words.length / WORDS)) * WORDS;

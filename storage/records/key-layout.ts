@@ -1,21 +1,32 @@
 import { type Origin, Slices } from '../values/index.js';
 
 /**
- * Where things lie in the engine's one key space. Data is ordered by slot, then database, then the key's hash, so that a
- * slot is one key range, a leaf of its Merkle tree will be one key range, and a SCAN cursor (slot, hash) needs no state.
+ * The prefixes of the engine's single key space. Data is ordered by slot, then database, then key hash. So a
+ * slot is one key range, as is each leaf of its Merkle tree, and a SCAN cursor (slot, hash) needs no state.
  *
- *     'd' slot:u16 db:u8 hash:u32 key    -> record
- *     'x' expireAt:f64 <the data key>    -> nothing: the expiry index; a row may be earlier than its key's expiry
- *     't' since:f64 <the data key>       -> newest:f64: the index of tombstones and of long contexts; `newest` is the reading of the first version's dot
- *     'm' name                           -> small facts of this node (clock lease, flush marks, members)
- *     'm' 'fork ' <a body's prefix>      -> the data key of its record: a fork may have left rows in that body
- *     'h' length:u16 name <the data key> -> sinceMs:f64 order:f64: the member of this name lacks the key's newest record
- *     'q' <the data key>                 -> since:f64 and the damaged bytes that were its record
- *     'e' slot:u16 db:u8 hash:u32 body:u48 0x80 row:u48   -> a page or journal row of a large collection; its key's record names the body.
- *                                                          Slot, database and hash are those of the key for which the body was first written.
- *     'e' slot:u16 db:u8 hash:u32 body:u48 place:u32 name -> one of its elements, in folders before format 4
- *     'g' <such a row's key up to the body>               -> that body is to be dropped: the numbers of its rows, or nothing
- *     'g' <the same> row:u48                              -> the rows that the checkpoint after that row has freed
+ *     'd' slot:u16 db:u8 hash:u32 key
+ *         The key's record. This row key is called the data key.
+ *     'x' expireAt:f64 <data key>
+ *         The expiry index, with empty values. A row may be earlier than its key's expiry.
+ *     't' since:f64 <data key>
+ *         The index of tombstones and long contexts. The value is the newest version's HLC, as f64.
+ *     'm' name
+ *         Metadata of this node: clock lease, flush marks, members.
+ *     'm' 'fork ' <body prefix>
+ *         A fork may have left rows in this body. The value is the data key of the body's record.
+ *     'h' length:u16 name <data key>
+ *         A hint: the named member lacks the key's newest record. The value is sinceMs:f64 order:f64.
+ *     'q' <data key>
+ *         A quarantined record: since:f64, then the damaged bytes.
+ *     'e' slot:u16 db:u8 hash:u32 body:u48 0x80 row:u48
+ *         A page or journal row of a large value. The key's record names the body. Slot, database and
+ *         hash are those of the key for which the body was first written.
+ *     'e' slot:u16 db:u8 hash:u32 body:u48 place:u32 name
+ *         One element of a large collection, in folders before format 4.
+ *     'g' <body prefix>
+ *         The body is to be deleted. The value lists its row numbers, or is empty.
+ *     'g' <body prefix> row:u48
+ *         Lists the rows freed by the checkpoint that ended the journal beginning at this row.
  */
 const DATA = 0x64;
 const EXPIRY = 0x78;
@@ -27,20 +38,26 @@ const ELEMENT = 0x65;
 const DROPPED = 0x67;
 
 export { SLOTS } from '../values/index.js';
-/** The stored database that registers keep for themselves. No flush reaches it. */
+/**
+ * The number of the internal database, in which the consensus layer keeps its own keys. Flushes never touch
+ * it.
+ */
 export const INTERNAL_DB = 16;
-/** The most stored databases, the internal one included. */
+/** The maximum number of stored databases, including the internal one. */
 export const DATABASES = 256;
 
-/** The stored databases behind the first `count` numbers of clients, unless they were swapped. */
+/**
+ * Returns the stored numbers of the first `count` client databases, ignoring SWAPDB. They skip the internal
+ * database.
+ */
 export function storedDatabases(count: number): number[] {
   return Array.from({ length: count }, (_, db) => (db < INTERNAL_DB ? db : db + 1));
 }
 
-/** Bytes in front of the key in a data key. */
+/** The length of the prefix that precedes the user's key in a data key. */
 export const DATA_PREFIX_BYTES = 8;
 
-/** Writes the data key (`hash` is the key's `fnv1a`) at `offset` and returns its end. */
+/** Writes a data key at `offset` and returns the end offset. `hash` is the key's `fnv1a`. */
 export function writeDataKey(
   out: Buffer,
   offset: number,
@@ -62,11 +79,14 @@ export function dataKey(slot: number, db: number, hash: number, key: string): Bu
   return out;
 }
 
-/** Data keys for those who copy them: making a buffer for each costs more than writing the key. */
+/**
+ * Builds data keys in a reused buffer, for callers that copy them at once. Allocating a buffer costs more
+ * than writing the key.
+ */
 export class DataKeyScratch {
   private readonly slices = new Slices();
 
-  /** Valid until the next call. */
+  /** Returns the data key in a buffer that is valid until the next call. */
   write(slot: number, db: number, hash: number, key: string): Buffer {
     const out = this.slices.blank(DATA_PREFIX_BYTES + key.length);
     writeDataKey(out, 0, slot, db, hash, key);
@@ -81,7 +101,7 @@ export interface DataKey {
   readonly key: string;
 }
 
-/** Reads a data key standing at `offset` of `bytes` (to its end). */
+/** Parses the data key that runs from `offset` to the end of `bytes`. */
 export function parseDataKey(bytes: Buffer, offset = 0): DataKey {
   return {
     slot: bytes.readUInt16BE(offset + 1),
@@ -91,7 +111,10 @@ export function parseDataKey(bytes: Buffer, offset = 0): DataKey {
   };
 }
 
-/** The first possible data key at or after this place. `slot` may be SLOTS: the end of all data. */
+/**
+ * Returns the lowest possible data key for this slot, database and hash. A `slot` of SLOTS gives the end of
+ * all data.
+ */
 export function dataKeyFrom(slot: number, db = 0, hash = 0): Buffer {
   const out = Buffer.alloc(DATA_PREFIX_BYTES);
   out[0] = DATA;
@@ -101,7 +124,7 @@ export function dataKeyFrom(slot: number, db = 0, hash = 0): Buffer {
   return out;
 }
 
-/** The expiry index row of a data key. */
+/** Returns the row key under which a data key is filed in the expiry index. */
 export function expiryKey(expireAt: number, dataKeyBytes: Buffer): Buffer {
   return timedKey(EXPIRY, expireAt, dataKeyBytes);
 }
@@ -110,34 +133,37 @@ export function parseExpiryKey(bytes: Buffer): { expireAt: number; data: DataKey
   return { expireAt: bytes.readDoubleBE(1), data: parseDataKey(bytes, 9) };
 }
 
-/** All rows of the expiry index that are due at `now` (Unix ms), but for those of times before `from`. */
+/** Returns the range of expiry index rows with times from `from` to `now`, inclusive (Unix ms). */
 export function expiryRange(now: number, from = 0): KeyRange {
   return { from: timedKey(EXPIRY, from, NO_KEY), to: timedRange(EXPIRY, now).to };
 }
 
-/** The tombstone index row of a data key whose record can be collected (`collectable.ts`) since then (Unix ms). */
+/**
+ * Returns the row key in the tombstone index for a record that has been collectable (`collectable.ts`) from
+ * `since` on (Unix ms).
+ */
 export function tombstoneKey(since: number, dataKeyBytes: Buffer): Buffer {
   return timedKey(TOMBSTONES, since, dataKeyBytes);
 }
 
-/** The data key that a row of the tombstone index is about. */
+/** Extracts the data key from a row key of the tombstone index. */
 export function parseTombstoneKey(bytes: Buffer): DataKey {
   return parseDataKey(bytes, 9);
 }
 
-/** The time of a row of the tombstone index. */
+/** Extracts the time (Unix ms) from a row key of the tombstone index. */
 export function sinceOf(tombstoneRow: Buffer): number {
   return tombstoneRow.readDoubleBE(1);
 }
 
-/** All rows of the tombstone index up to that time (Unix ms), but for those of times before `from`. */
+/** Returns the range of tombstone index rows with times from `from` to `until`, inclusive (Unix ms). */
 export function tombstoneRange(until: number, from = 0): KeyRange {
   return { from: timedKey(TOMBSTONES, from, NO_KEY), to: timedRange(TOMBSTONES, until).to };
 }
 
 const NO_KEY = Buffer.alloc(0);
 
-/** A row ordered by time. Times are positive, so the bytes of a double sort like the number. */
+/** Builds a row key that sorts by time. Times are positive, so the bytes of a double sort like the number. */
 function timedKey(prefix: number, time: number, dataKeyBytes: Buffer): Buffer {
   const out = Buffer.allocUnsafe(9 + dataKeyBytes.length);
   out[0] = prefix;
@@ -164,7 +190,7 @@ export function metaKey(name: string): Buffer {
   return Buffer.from(`${String.fromCharCode(META)}${name}`, 'latin1');
 }
 
-/** The hint for a member about a key. */
+/** Returns the row key of the hint that the member `target` lacks this key's newest record. */
 export function hintKey(target: string, dataKeyBytes: Buffer): Buffer {
   const out = Buffer.allocUnsafe(3 + target.length + dataKeyBytes.length);
   out[0] = HINT;
@@ -179,7 +205,7 @@ export function parseHintKey(bytes: Buffer): { target: string; data: DataKey } {
   return { target: bytes.latin1Slice(3, end), data: parseDataKey(bytes, end) };
 }
 
-/** All hints. */
+/** Returns the key range of all hints. */
 export function hintRange(): KeyRange {
   return { from: Buffer.from([HINT]), to: Buffer.from([HINT + 1]) };
 }
@@ -188,15 +214,15 @@ export function quarantineKey(dataKeyBytes: Buffer): Buffer {
   return Buffer.concat([Buffer.from([QUARANTINE]), dataKeyBytes]);
 }
 
-/** All that is in quarantine. */
+/** Returns the key range of all quarantined records. */
 export function quarantineRange(): KeyRange {
   return { from: Buffer.from([QUARANTINE]), to: Buffer.from([QUARANTINE + 1]) };
 }
 
-/** Bytes in front of the place in an element's key. */
+/** The length of the prefix that all row keys of one body share. */
 const BODY_BYTES = 8 + 6;
 
-/** What the rows of all elements of one body begin with. */
+/** Returns the prefix that all row keys of one body share. */
 export function bodyKey({ slot, db, hash }: Omit<DataKey, 'key'>, body: number): Buffer {
   const out = Buffer.allocUnsafe(BODY_BYTES);
   out[0] = ELEMENT;
@@ -207,10 +233,16 @@ export function bodyKey({ slot, db, hash }: Omit<DataKey, 'key'>, body: number):
   return out;
 }
 
-/** Places have 31 bits, so no element's key begins like this. */
+/**
+ * The byte that marks a page's row key. Keys of element rows never have it there, because their `place` has
+ * only 31 bits.
+ */
 const PAGE = 0x80;
 
-/** The origin of a body whose rows were written for another key than this one; otherwise undefined. */
+/**
+ * If the body with this prefix was written for a different key, returns that key's slot, database and hash.
+ * Otherwise returns undefined.
+ */
 export function foreignOrigin(prefix: Buffer, key: DataKey): Origin | undefined {
   const { slot, db, hash } = parseDataKey(prefix);
   return slot === key.slot && db === key.db && hash === key.hash ? undefined : { slot, db, hash };
@@ -230,7 +262,7 @@ export function rowOfPage(bytes: Buffer): number {
 
 const FORK = metaKey('fork ');
 
-/** The row that says that a fork writes into a body. */
+/** Returns the key of the marker row which records that a fork writes into this body. */
 export function forkKey(body: Buffer): Buffer {
   return Buffer.concat([FORK, body]);
 }
@@ -247,31 +279,34 @@ export function parseElementKey(bytes: Buffer): { place: number; name: string } 
   return { place: bytes.readUInt32BE(BODY_BYTES), name: bytes.latin1Slice(BODY_BYTES + 4) };
 }
 
-/** All elements of a body. */
+/** Returns the key range of all rows of one body. */
 export function elementRange(body: Buffer): KeyRange {
   return { from: body, to: Buffer.concat([body, BEHIND_ALL_PLACES]) };
 }
 
-/** The elements of all bodies. */
+/** Returns the key range of the rows of all bodies. */
 export function allElements(): KeyRange {
   return { from: Buffer.from([ELEMENT]), to: Buffer.from([ELEMENT + 1]) };
 }
 
 const BEHIND_ALL_PLACES = Buffer.alloc(5, 0xff);
 
-/** The row that says that a body is to be dropped. */
+/** Returns the key of the marker row that schedules a whole body for deletion. */
 export function droppedKey(body: Buffer): Buffer {
   return Buffer.concat([Buffer.from([DROPPED]), body]);
 }
 
-/** The row that lists the rows which a checkpoint frees. `journal` is the first row of the journal that it ends. */
+/**
+ * Returns the key of the marker row that lists the rows freed by a checkpoint. `journal` is the first row of
+ * the journal that the checkpoint ends.
+ */
 export function freedKey(body: Buffer, journal: number): Buffer {
   const out = Buffer.concat([droppedKey(body), Buffer.alloc(6)]);
   out.writeUIntBE(journal, 1 + BODY_BYTES, 6);
   return out;
 }
 
-/** The body that either kind of row is about. */
+/** Extracts the body's prefix and number from a `droppedKey` or a `freedKey`. */
 export function parseDroppedKey(bytes: Buffer): { prefix: Buffer; body: number } {
   const prefix = Buffer.alloc(BODY_BYTES);
   bytes.copy(prefix, 0, 1);

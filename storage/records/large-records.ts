@@ -16,15 +16,15 @@ import {
   type WriterTable,
 } from '../values/index.js';
 
-/** The only version of the record, if that is a large collection. */
+/** Returns the record's only version if that is a large value, and otherwise undefined. */
 export function largeOf(record: KeyRecord | null): LargeVersion | undefined {
-  // Nearly every record is a single one, which makes its siblings anew whenever somebody asks.
+  // Rule out `SingleRecord` first: nearly all records are one, and its `siblings` getter allocates an array.
   if (record === null || record instanceof SingleRecord || record.siblings.length !== 1) return undefined;
   const [version] = record.siblings;
   return version instanceof LargeVersion ? version : undefined;
 }
 
-/** The versions of the record that are large collections; undefined: it has none. */
+/** Returns the record's large versions, or undefined if it has none. */
 export function largeSiblings(record: KeyRecord | null): readonly LargeVersion[] | undefined {
   if (record === null || record instanceof SingleRecord) return undefined;
   const { siblings } = record;
@@ -35,17 +35,23 @@ function isLargeVersion(version: Version): version is LargeVersion {
   return version instanceof LargeVersion;
 }
 
-/** A change of it travels without the rest, and so replicas of it differ nearly all the time while it is written to. */
+/**
+ * Whether the record is one large value. Only its changes are replicated, so its replicas nearly always
+ * differ while it is being written.
+ */
 export function isLarge(record: KeyRecord | null): boolean {
   return largeOf(record) !== undefined;
 }
 
-/** Whether the heads of a record, as it lies on the disk, stand for some elements from before a flush's mark. */
+/**
+ * Whether a head in this on-disk record belongs to a collection with elements from before the flush at HLC
+ * `mark`.
+ */
 export function isPartlyFlushed({ siblings }: KeyRecord, mark: number): boolean {
   return siblings.some((one) => isCollection(one.type) && isHead(one) && oldestIn(one) <= mark);
 }
 
-/** A record as it is kept in memory: large collections decoded. */
+/** Converts a record to its in-memory form, in which large collections are decoded into trees. */
 export function inMemory(record: KeyRecord, writers: WriterTable): KeyRecord {
   const isSo =
     record instanceof SingleRecord ? isLongCollection(record) : record.siblings.some(isLongCollection);
@@ -54,7 +60,10 @@ export function inMemory(record: KeyRecord, writers: WriterTable): KeyRecord {
   return makeRecord(record.context, siblings);
 }
 
-/** The record with its only version in chunks, if that is a long string. Concurrent strings stay as they came. */
+/**
+ * If the record's only version is a long string, returns the record with that string in chunks. Records with
+ * siblings are returned unchanged.
+ */
 export function inChunks(record: KeyRecord, writers: WriterTable): KeyRecord {
   const version = firstVersion(record);
   if (version === undefined || !isLongText(version) || record.siblings.length > 1) return record;

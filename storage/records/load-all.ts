@@ -2,8 +2,8 @@ import type { LoadWaiter, RecordEntry } from './record-cache.js';
 import type { RecordStore } from './record-store.js';
 
 /**
- * Calls back once the records of all these pinned entries are there, or could not be read; perhaps before it returns. `whole`: damaged ones are
- * mended first, if that can be done now (`RecordStore.loadWhole`).
+ * Loads the records of these pinned entries, and calls `done` once each is loaded or has failed, possibly
+ * synchronously. With `whole`, damaged records are repaired first if possible (`RecordStore.loadWhole`).
  */
 export function loadAll(
   store: RecordStore,

@@ -1,26 +1,33 @@
-/** Tests lower them. */
+/** Limits of the page cache. Tests lower them. */
 export const PAGE_CACHE = {
   mostBytes: Number.POSITIVE_INFINITY,
-  /** While all nodes together take less than this share of the cache, they are decoded. That takes more memory than bytes, and less time. */
+  /**
+   * Tree nodes stay decoded while they take less than this fraction of the cache. Decoded nodes are faster
+   * than packed bytes, but take more memory.
+   */
   decodedShare: 0.4,
 };
-/** So many leaves that later versions have replaced stay cached, for readers that are a commit or two behind. */
+/**
+ * How many leaves stay cached after a newer version has replaced them, for readers that are a commit or two
+ * behind.
+ */
 const RETIRED = 128;
 
-/** A saved or released node of some tree that is in memory. */
+/** A tree node that is in memory and can be evicted, because it can be rebuilt from disk. */
 export interface CachedPage {
   isHot: boolean;
   unload(): void;
 }
 
 /**
- * The pages of large collections that are in memory, bounded in bytes, with the CLOCK algorithm as in `RecordCache`. No page is pinned: code that
- * touches an evicted one reads it again. So a walk over a whole collection stays within the bound too.
+ * Caches the pages of large values, bounded in bytes, with the CLOCK algorithm as in `RecordCache`. No page
+ * is pinned: code that touches an evicted page reads it again. So even a scan of a whole collection stays
+ * within the limit.
  */
 export class PageCache {
   bytes = 0;
   readonly counters = { reads: 0, pagesRead: 0, pagesWritten: 0, checkpoints: 0 };
-  /** With the bytes that each one counts for. */
+  /** The cached pages, each with its size in bytes. */
   private readonly pages = new Map<CachedPage, number>();
   private readonly retired: (CachedPage | undefined)[] = [];
   private nextRetired = 0;
@@ -28,12 +35,15 @@ export class PageCache {
 
   constructor(
     readonly limit: () => number,
-    /** The size of the whole cache, and the memory of the unsaved nodes in it. */
+    /**
+     * `whole` returns the size limit of the record and page caches together. `unsaved` returns the memory of
+     * unsaved nodes.
+     */
     private readonly whole: () => number = limit,
     private readonly unsaved: () => number = () => 0,
   ) {}
 
-  /** Whether nodes may stay decoded. */
+  /** Whether there is enough memory to keep nodes decoded instead of packed. */
   get hasRoom(): boolean {
     return (
       this.bytes + this.unsaved() < PAGE_CACHE.decodedShare * Math.min(this.whole(), PAGE_CACHE.mostBytes)
@@ -45,19 +55,22 @@ export class PageCache {
     this.pages.set(page, bytes);
   }
 
-  /** Makes a stub of it. */
+  /** Evicts the page, leaving only its stub. */
   remove(page: CachedPage): void {
     this.forget(page);
     page.unload();
   }
 
-  /** The page stays in memory, and is no longer evicted. */
+  /** Stops tracking the page. It stays in memory and is never evicted. */
   forget(page: CachedPage): void {
     this.bytes -= this.pages.get(page) ?? 0;
     this.pages.delete(page);
   }
 
-  /** A later version has replaced the page. It goes soon, so that it does not crowd out pages that are in use. */
+  /**
+   * Notes that a newer version has replaced the page. It is evicted soon, so that it does not crowd out pages
+   * in use.
+   */
   retire(page: CachedPage): void {
     const oldest = this.retired[this.nextRetired];
     if (oldest !== undefined && this.pages.has(oldest)) this.remove(oldest);

@@ -24,50 +24,62 @@ import {
 import { bodyKey, type DataKey, pageKey } from './key-layout.js';
 import type { PageCache } from './page-cache.js';
 
-/** What all page files of a store share. */
+/** The engine, cache and buffers that all page files of a store share. */
 export interface PageDisk {
   readonly engine: Pick<StorageEngine, 'getManyNow'>;
   readonly cache: PageCache;
   readonly writers: WriterTable;
   readonly out: PageWriter;
-  /** The page of this node was read twice, and is missing or damaged. */
+  /** Reports that the node's page is missing or damaged, after two attempts to read it. */
   missing<K, E extends K>(file: PageFile, node: Node<K, E>, format: PageFormat<K, E>): void;
 }
 
-/** Takes rows for the disk. The value is valid only during the call. */
+/** Accepts rows to write to disk. The value is valid only during the call. */
 export interface RowSink {
   put(key: Buffer, value: Buffer): void;
 }
 
-/** The pages that a tree needs on the disk. */
+/** A plan for writing one tree's changed nodes as new pages in a checkpoint. */
 export interface TreeWrite<K, E extends K> {
-  /** The root's page; 0: there is no tree. */
+  /** The root's page number, or 0 if there is no tree. */
   readonly root: number;
-  /** The first number that is still free. */
+  /** The first row number after the planned pages. */
   readonly next: number;
   readonly freed: readonly number[];
-  /** Hands over the next page, and returns its bytes; 0: none is left. */
+  /** Writes the next page to the sink and returns its bytes. Returns 0 if all pages are written. */
   put(sink: RowSink): number;
-  /** A tree that was made from the written one goes on after the checkpoint. None of its leaves will need a freed page. */
+  /**
+   * Prepares a newer tree, derived from the written one, to outlive the checkpoint. Afterwards none of its
+   * leaves depends on a freed page.
+   */
   keep(later: Node<K, E>): void;
-  /** All rows are in the log: the new nodes may become stubs. */
+  /** Must be called once all pages are in the log. It makes the new nodes evictable. */
   logged(): void;
 }
 
-/** The numbered rows of one body. A row is never changed once it is in the log, so old versions of a tree stay readable until their rows are freed. */
+/**
+ * The numbered rows of one body. A row never changes once it is in the log, so old versions of a tree stay
+ * readable until their rows are freed.
+ */
 export class PageFile {
-  /** The key that has the body. `RENAME` changes it, and leaves `prefix` as it is. */
+  /** The key that owns the body. `RENAME` changes it, but not `prefix`. */
   key: DataKey;
-  /** What the keys of its rows begin with. */
+  /** The common prefix of the body's row keys. */
   readonly prefix: Buffer;
-  /** The cached leaves of both trees, by page. A packed branch has no objects for its children, and finds them here. */
+  /**
+   * The cached leaves of both trees, by page number. A packed branch has no child objects, so it looks its
+   * children up here.
+   */
   readonly leaves = new Map<number, Node<unknown, unknown>>();
 
   constructor(
     readonly disk: PageDisk,
     { slot, db, hash, key }: DataKey,
     readonly id: number,
-    /** Of a copy: the body that the rows were written for. */
+    /**
+     * The number of the body that the rows were written for, which seeds their checksums. It differs from
+     * `id` only in a copy.
+     */
     private readonly original = id,
   ) {
     this.key = { slot, db, hash, key };
@@ -78,12 +90,15 @@ export class PageFile {
     return pageKey(this.prefix, row);
   }
 
-  /** undefined: it is missing or damaged. */
+  /** Returns a reader for the row's value, or undefined if the value is missing or damaged. */
   reader(row: number, value: Buffer | undefined): PageReader | undefined {
     return PageReader.of(value, this.seed(row), this.disk.writers);
   }
 
-  /** Returns the row, which is valid until the next one is written. */
+  /**
+   * Encodes a row and passes it to the sink. Returns the encoded bytes, which are valid until the next row is
+   * written.
+   */
   put(sink: RowSink, row: number, write: (out: PageWriter) => void): Buffer {
     const { out } = this.disk;
     out.begin();
@@ -98,7 +113,7 @@ export class PageFile {
   }
 }
 
-/** One tree's pages in a file. */
+/** Reads and writes the pages of one tree within a page file. */
 export class TreeFile<K, E extends K> implements PageCodec<K, E> {
   readonly body: number;
   readonly out: PageWriter;
@@ -123,7 +138,7 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
     if (this.cachedLeaf(node.page) === node) this.file.leaves.delete(node.page);
   }
 
-  /** The root of a tree, from its row; undefined: that is damaged. */
+  /** Decodes a tree's root from its row. Returns undefined if the row is damaged. */
   root(page: number, value: Buffer | undefined): Node<K, E> | undefined {
     const from = this.file.reader(page, value);
     if (from === undefined) return undefined;
@@ -132,7 +147,10 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
     return node;
   }
 
-  /** Only the first stub is needed. The others are read ahead, and stay stubs if that fails. */
+  /**
+   * Reads the pages of these evicted nodes, and throws if the first one is unreadable. The others are only
+   * read ahead, so their failures are ignored.
+   */
   load(stubs: readonly Node<K, E>[]): void {
     const [first] = stubs;
     const { disk } = this.file;
@@ -145,15 +163,19 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
     throw new UnreadablePage(error?.message ?? 'a page of the collection is damaged or gone', isDamage);
   }
 
-  /** The pages that `later` needs beside those of `saved`, numbered from `next` on. */
+  /**
+   * Plans the pages to write for the nodes of `later` that `saved` lacks. They are numbered from `next` on.
+   */
   plan(saved: Node<K, E> | undefined, later: Node<K, E> | undefined, next: number): TreeWrite<K, E> {
     const { file } = this;
     const { fresh, freed } = pageChanges(saved, later, file.id);
-    // A node with a freed page may be evicted meanwhile, and come back as another object.
+    // Identify saved nodes by page number, because they may be evicted meanwhile and come back as other
+    // objects.
     const nameOf = (node: Node<K, E>): unknown => (isSaved(node) ? node.page : node);
     const numbers = new Map(fresh.map((node, i) => [nameOf(node), next + i]));
     const pageOf = (node: Node<K, E>): number => numbers.get(nameOf(node)) ?? node.page;
-    // A packed branch names the new pages, so it may take the place of the node's children only when these are in the log.
+    // Packed forms of the written branches. They refer to the new pages, so they replace the nodes' children
+    // only once those pages are in the log.
     const packed = new Map<Node<K, E>, Node<K, E>['parts']>();
     let done = 0;
     const put = (sink: RowSink): number => {
@@ -181,7 +203,10 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
     return { root, next: next + fresh.length, freed: freed.map(({ page }) => page), put, keep, logged };
   }
 
-  /** Lets a changed leaf become a stub, if it has a patch. The caller knows that the last checkpoint has the patch's page. */
+  /**
+   * Makes a changed leaf evictable, if it has a patch to rebuild it from. The caller must ensure that the
+   * last checkpoint has the patch's page.
+   */
   release(leaf: Node<K, E>): void {
     if (leaf.patch === undefined || leaf.home !== undefined) return;
     leaf.first = this.format.keyOf(leaf.first);
@@ -192,14 +217,18 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
     cache.trim();
   }
 
-  /** Encodes a well filled leaf that has to stay in memory until the next checkpoint, which then only copies its bytes. */
+  /**
+   * When memory is short, encodes a well-filled leaf that must stay in memory until the next checkpoint. The
+   * checkpoint then only copies its bytes.
+   */
   pack(node: Node<K, E>): void {
     if (Array.isArray(node.parts) && node.size >= NODES.items / 2 && !this.hasRoom) preparePage(node, this);
   }
 
   /**
-   * New patches for the leaves of `kept` whose pages a checkpoint frees. Mostly the checkpoint writes an earlier state of the same leaf, and the later
-   * edits apply to that page. Any other such leaf is read, and stays in memory.
+   * Computes new patches for the leaves of `kept` whose base pages the checkpoint frees. Usually the
+   * checkpoint writes an earlier state of the same leaf, and the later edits apply to that new page.
+   * Otherwise the leaf is read and stays in memory.
    */
   private rebased(
     kept: Node<K, E>,
@@ -233,7 +262,7 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
     leaf.patch = undefined;
   }
 
-  /** Takes the tree's saved and released nodes, and all leaves of the file, out of the cache. */
+  /** Evicts the tree's saved and released nodes, and all cached leaves of the file. */
   unload(root: Node<K, E>): void {
     const { cache } = this.file.disk;
     const visit = (node: Node<K, E>): void => {
@@ -246,10 +275,11 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
     for (const leaf of this.file.leaves.values()) cache.remove(leaf);
   }
 
-  /** After its children. */
+  /** Records that the node has been saved as `page`. Its children must have been recorded first. */
   private saved(node: Node<K, E>, page: number, packed: Node<K, E>['parts']): void {
     node.first = this.format.keyOf(node.first);
-    // The children in memory of a branch that had a page may still name their former pages.
+    // Evict a node that already had a page, because its children in memory may still refer to their old
+    // pages.
     if (isSaved(node)) this.file.disk.cache.remove(node);
     else node.parts = packed ?? node.parts;
     node.patch = undefined;
@@ -265,7 +295,10 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
     this.file.disk.cache.add(node, memoryOfNode(node, this.format));
   }
 
-  /** With one read, whichever files of the disk they are of. What is damaged stays a stub. */
+  /**
+   * Loads these stubs with one read; they may belong to different files. A stub with a damaged page stays
+   * unloaded.
+   */
   static fill<K, E extends K>({ cache, engine }: PageDisk, stubs: readonly Node<K, E>[]): Error | null {
     let values: (Buffer | undefined)[];
     try {
@@ -277,7 +310,7 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
     return null;
   }
 
-  /** For one read, which it counts. */
+  /** Returns the row keys of these stubs' pages, and counts one read in the statistics. */
   static keysOf<K, E extends K>({ counters }: PageCache, stubs: readonly Node<K, E>[]): Buffer[] {
     counters.reads++;
     counters.pagesRead += stubs.length;
@@ -299,14 +332,17 @@ function continues<K, E extends K>({ edits, named }: Patch<K, E>, earlier: Patch
   return edits.startsWith(earlier.edits) && earlier.named.every((writer, place) => named[place] === writer);
 }
 
-/** Reads ahead. A page that fails stays a stub: the code that needs it reads it again, and reports it. */
+/**
+ * Prefetches pages synchronously. Failures are ignored: the code that needs such a page reads it again and
+ * reports the error.
+ */
 export function loadStubsNow<K, E extends K>(disk: PageDisk, stubs: readonly Node<K, E>[]): void {
   if (stubs.length === 0) return;
   disk.cache.trim();
   TreeFile.fill(disk, stubs);
 }
 
-/** The same without blocking. `done` comes in a later turn. */
+/** Prefetches pages without blocking, and ignores failures. `done` is called in a later turn. */
 export function loadStubs<K, E extends K>(
   { cache, engine }: { readonly cache: PageCache; readonly engine: StorageEngine },
   stubs: readonly Node<K, E>[],
@@ -315,7 +351,7 @@ export function loadStubs<K, E extends K>(
   const pages = stubs.map(({ page }) => page);
   engine.getMany(TreeFile.keysOf(cache, stubs), (error, values) => {
     cache.trim();
-    // Meanwhile a stub may have been filled, or been given another page.
+    // Skip stubs that were loaded, or were given another page, during the read.
     for (const [i, stub] of stubs.entries())
       if (error === null && stub.parts === undefined && stub.page === pages[i])
         TreeFile.take(stub, values[i]);

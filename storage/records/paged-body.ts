@@ -27,46 +27,61 @@ import { isLong, isShort, JOURNAL, type Journal, NO_JOURNAL, sliceFor } from './
 import { ScoreUpkeep } from './journal/score-upkeep.js';
 import { type PageFile, type RowSink, TreeFile, type TreeWrite } from './page-file.js';
 
-/** A body with no more rows never has a checkpoint under way, so none of its rows lies beyond `Pages.next`. */
+/**
+ * A body with at most this many rows writes each checkpoint in one commit, so none of its rows lies beyond
+ * `Pages.next`.
+ */
 export const FEW_ROWS = 64;
-/** A sorted set's tree by score follows after so many changes. Beyond the cache each may read two pages, and the node waits for them. */
+/**
+ * A sorted set's tree by score is updated after this many changes. Outside the cache, each change may read
+ * two pages and block the node meanwhile.
+ */
 const UNRANKED_CHANGES = 256;
-/** A load applies so many changes before it releases their leaves. */
+/** A load applies this many journal changes at a time, and then makes their leaves evictable. */
 const RELEASED_AT_ONCE = 1024;
 const PAGE_BYTES = 4096;
 
-/** A write of a body, as it was handed to the disk. */
+/** The result of adding a body's changes to a batch. */
 export interface BodyWrite {
   readonly pages: Pages;
-  /** Written, and about as many as were read for that. A group commit bounds the work of one turn by them. */
+  /**
+   * The bytes written, plus an estimate of the bytes read to do so. The group commit uses this to bound the
+   * work of one turn.
+   */
   readonly bytes: number;
-  /** Of a checkpoint: the rows that are of no use after it. */
+  /** The rows that this write makes obsolete. Empty unless it completes a checkpoint. */
   readonly freed: readonly number[];
-  /** The rows are in the log. Until then the body is as it was. */
+  /** Must be called once the rows are in the log. The body's state does not change until then. */
   logged(): void;
 }
 
-/** The new pages of one version of the collection. */
+/** A checkpoint being written: the new pages for one version of the collection. */
 interface Checkpoint {
   readonly elements: LargeElements;
   readonly scores: ScoreTree | undefined;
   readonly names: TreeWrite<Place, Element>;
   readonly ranks: TreeWrite<Ranked, Ranked>;
-  /** Its first page. The journal goes on below it. */
+  /** The row number of the checkpoint's first page. The journal continues in the rows below it. */
   readonly start: number;
-  /** What later commits have changed, by name. To find it again at the end would read their pages once more. */
+  /**
+   * The changes of later commits, by element name. Recomputing them at the end would read their pages again.
+   */
   readonly since: Map<string, Difference>;
 }
 
 /**
- * A second body in the same file. It begins with the pages of the last checkpoint, and writes its own to later rows. So a copy that changes much costs
- * what it changes. Nothing is freed until a record names it. After a crash later rows overwrite its rows.
+ * A second body in the same page file. It starts from the pages of the last checkpoint, and writes its own
+ * pages to later rows. So updating a copy costs only as much as changes. Nothing is freed until a record
+ * refers to the fork. After a crash, later writes overwrite its rows.
  */
 export interface Fork {
   readonly body: PagedBody;
-  /** The rows that are of no use once it has taken over. */
+  /** The rows that become obsolete once the fork replaces the original body. */
   readonly freed: number[];
-  /** `ended`: the next commit of the key takes it over or frees it. `lost`: its rows are freed. */
+  /**
+   * `open`: the fork is being written. `ended`: the key's next commit adopts or frees it. `lost`: its rows
+   * are freed.
+   */
   state: 'open' | 'ended' | 'lost';
 }
 
@@ -74,31 +89,45 @@ const NO_PAGES: Pages = { root: 0, scoreRoot: 0, journal: 1, next: 1 };
 const NO_ROWS: readonly number[] = [];
 
 /**
- * A large collection on the disk: the pages of its tree at the last *checkpoint*, and a *journal* with a row for each commit since. A commit writes
- * only its differences. A checkpoint writes the changed nodes as new pages, and frees the pages they replace and the journal.
+ * A large value on disk: the pages of its tree at the last *checkpoint*, and a *journal* with one row for
+ * each commit since. A commit writes only its differences. A checkpoint writes the changed nodes as new
+ * pages, and frees the replaced pages and the journal.
  *
- * A long checkpoint is written in *slices*, one with each commit, to rows ahead of the journal. Only the last commit names them. After a crash later rows
- * overwrite them.
+ * A long checkpoint is written in *slices*, one per commit, to rows ahead of the journal. Only the last
+ * commit makes the record refer to them. After a crash, later writes overwrite them.
  *
- * Invariant: the pages that the collection's stubs and patches name belong to the last checkpoint. So every other row may be freed.
+ * Invariant: the collection's stubs and patches refer only to pages of the last checkpoint. So every other
+ * row may be freed.
  */
 export class PagedBody implements Home {
   saved: LargeElements | undefined = undefined;
   pages = NO_PAGES;
   round = 0;
-  /** A write of it has failed, and may be on the disk all the same. The next one is a checkpoint, which overwrites what that wrote. */
+  /**
+   * Whether a write has failed but may still have reached the disk. The next write is then a checkpoint,
+   * which overwrites those rows.
+   */
   isInDoubt = false;
-  /** Its rows are whole, and this object knows their state: a record may name it, also after it was dropped. */
+  /**
+   * Whether the body's rows are complete and this object matches them. If so, a record may use the body, even
+   * after it was dropped.
+   */
   isCurrent = true;
-  /** Ticks since its last write. */
+  /** The number of ticks since the body's last write. */
   idleTicks = 0;
-  /** The node stops: a checkpoint is written whole. */
+  /** Set when the node is stopping, so that a checkpoint is written in one commit. */
   isClosing = false;
-  /** The last one since its checkpoint. */
+  /** The fork created since the last checkpoint, if any. */
   fork: Fork | undefined = undefined;
-  /** Of a fork that is taking over: see `Fork.freed`. */
+  /**
+   * If this body is a fork that replaces its original: the rows that its next checkpoint has to free
+   * (`Fork.freed`).
+   */
   private inherited = NO_ROWS;
-  /** Rows up to here were a fork's, and versions in memory may still name them. */
+  /**
+   * Row numbers below this were used by a fork. They must not be reused, because versions in memory may still
+   * refer to them.
+   */
   reserved = 0;
   private readonly format: PageFormat<Place, Element>;
   private readonly byName: TreeFile<Place, Element>;
@@ -123,7 +152,9 @@ export class PagedBody implements Home {
     return this.unsavedOf(this.journal).memory;
   }
 
-  /** About the bytes that a checkpoint would write now, and that a load would read to replay the journal. */
+  /**
+   * The approximate bytes that a checkpoint would write, which a load would also read to replay the journal.
+   */
   get changedBytes(): number {
     return this.unsavedOf(this.journal).pageBytes;
   }
@@ -134,7 +165,7 @@ export class PagedBody implements Home {
     return latest;
   }
 
-  /** Further commits have to follow, with or without changes. */
+  /** Whether a checkpoint is running. It needs further commits to finish, even if nothing changes. */
   get isCheckpointing(): boolean {
     return this.underWay !== undefined;
   }
@@ -146,7 +177,10 @@ export class PagedBody implements Home {
     for (const member of savedScores ?? []) yield BY_SCORE.weigh(member);
   }
 
-  /** The rows that a load needs, in the order for `replay`. `from`: so many are done. */
+  /**
+   * Returns the rows that a load has to read, in the order that `replay` expects: the roots, then the
+   * journal. It skips the first `from` rows.
+   */
   static rowsOf(
     { root, scoreRoot, journal, next }: Pages,
     from = 0,
@@ -159,12 +193,18 @@ export class PagedBody implements Home {
     return rows;
   }
 
-  /** The elements of a body on the disk, from the values of all `rowsOf`; undefined: one is damaged. Throws `UnreadablePage`. */
+  /**
+   * Opens the body from the values of all `rowsOf`, and returns its elements. Returns undefined if a row is
+   * damaged. Throws `UnreadablePage`.
+   */
   open(pages: Pages, values: readonly (Buffer | undefined)[]): LargeElements | undefined {
     return this.replay(pages, 0, values, Number.POSITIVE_INFINITY) === undefined ? undefined : this.opened();
   }
 
-  /** A step of a load. It takes the values of `rowsOf` from `from` on, up to about `most` changes, and returns how many; undefined: one is damaged. */
+  /**
+   * Performs one slice of a load: applies the values of `rowsOf`, starting at index `from`, up to about
+   * `most` changes. Returns how many values it used, or undefined if one is damaged.
+   */
   replay(
     pages: Pages,
     from: number,
@@ -185,7 +225,8 @@ export class PagedBody implements Home {
       bytes += values[at]!.length;
     }
     const all = [...last.values()];
-    // Changed leaves stay in memory until they are released, and one row may change very many.
+    // Apply the changes in portions. Changed leaves stay in memory until released, and one row may change
+    // very many.
     for (let done = 0; done < all.length; done += RELEASED_AT_ONCE) {
       const before = this.logged!;
       const later = before.withDifferences(all.slice(done, done + RELEASED_AT_ONCE));
@@ -203,15 +244,18 @@ export class PagedBody implements Home {
     return at;
   }
 
-  /** The elements, once all rows are replayed. */
+  /** Returns the body's elements. Call it after all rows have been replayed. */
   opened(): LargeElements {
     const elements = this.logged!;
     this.logged = elements.copy();
-    // Commands may change the object that they get.
+    // Never hand out `saved` itself, because commands may modify the object.
     return elements === this.saved ? elements.copy() : elements;
   }
 
-  /** Writes what has changed to the journal. A checkpoint begins if the nodes without a page would take more than `mostUnsaved` bytes. */
+  /**
+   * Writes the changes to the journal. Starts a checkpoint if the journal is long, or if unsaved nodes would
+   * take more than `mostUnsaved` bytes.
+   */
   write(sink: RowSink, elements: LargeElements, isScored: boolean, mostUnsaved: number): BodyWrite {
     elements.home = this;
     this.idleTicks = 0;
@@ -223,7 +267,7 @@ export class PagedBody implements Home {
     if (hasOtherPages || (isScored && this.savedScores === undefined))
       return this.checkpoint(sink, elements, isScored);
     if (this.fork !== undefined || this.reserved > this.pages.next) {
-      // The journal cannot go on: the rows behind it are the fork's.
+      // The journal cannot grow, because the fork uses the following rows. So any change needs a checkpoint.
       const stays = this.fork?.state === 'open' && differences.length === 0 && !this.isClosing;
       return stays ? this.append(sink, elements, [], journal) : this.checkpoint(sink, elements, isScored);
     }
@@ -234,7 +278,8 @@ export class PagedBody implements Home {
     const { pagesRead } = counters;
     ranks?.follow(elements, changes.replaced, differences);
     try {
-      // During a checkpoint the ranking has to descend from the one that is being written.
+      // Do not adopt a command's tree by score during a checkpoint: the tree must descend from the one being
+      // written.
       if (!this.isCheckpointing && elements.isBeingRanked) ranks?.adopt(elements, elements.scores);
       else if (ranks !== undefined && ranks.waiting >= UNRANKED_CHANGES) ranks.catchUp();
       const { memory } = this.unsavedOf(next);
@@ -247,7 +292,8 @@ export class PagedBody implements Home {
         : undefined;
       if (ended !== undefined) return ended;
     } catch (error) {
-      // The journal needs no other page, and the damage has been reported.
+      // On an unreadable page, abandon the checkpoint and only append to the journal. The damage has already
+      // been reported.
       if (!(error instanceof UnreadablePage)) throw error;
       this.underWay = undefined;
     }
@@ -256,15 +302,21 @@ export class PagedBody implements Home {
     return { ...write, bytes: write.bytes + (counters.pagesRead - pagesRead) * PAGE_BYTES };
   }
 
-  /** In one commit. The pages of a checkpoint that is under way, or of a fork, are freed with it. */
+  /**
+   * Writes a complete checkpoint in one commit. It also frees the pages of a running checkpoint or of a fork.
+   */
   checkpoint(sink: RowSink, elements: LargeElements, isScored: boolean): BodyWrite {
     if (this.fork !== undefined) this.fork.state = 'lost';
-    // A mark is named by the journal's first row, which therefore has to move on.
+    // Skip a row when a fork takes over. The journal's first row number must advance, because deletion marks
+    // are keyed by it.
     const checkpoint = this.plan(elements, isScored, this.unusedRow + Math.min(1, this.inherited.length));
     return this.end(sink, checkpoint, putSlice(sink, checkpoint, Number.POSITIVE_INFINITY));
   }
 
-  /** While none of its writes is under way. undefined: it cannot have one. */
+  /**
+   * Creates a fork, or returns undefined if the body cannot have one. No write of the body may be in
+   * progress.
+   */
   newFork(): Fork | undefined {
     const { saved, pages, unusedRow: start } = this;
     if (saved === undefined || this.isInDoubt || this.fork !== undefined || pages.next <= FEW_ROWS) return;
@@ -279,7 +331,10 @@ export class PagedBody implements Home {
     return this.fork;
   }
 
-  /** The body that goes on with elements whose home is in this file: this one, or its fork in its place. */
+  /**
+   * Returns the body that continues with the elements of `home`. That is this body, unless `home` is its
+   * fork, which then replaces it.
+   */
   successor(home: PagedBody): PagedBody {
     const { fork } = this;
     if (fork?.body !== home || fork.state === 'lost') return this;
@@ -289,7 +344,7 @@ export class PagedBody implements Home {
     return home;
   }
 
-  /** Whether the last checkpoint has this page. */
+  /** Whether the node's page belongs to the last checkpoint. */
   has<K, E extends K>(node: Node<K, E>, format: PageFormat<K, E>): boolean {
     const tree = (format === (IN_SCORE_ORDER as unknown) ? this.savedScores : this.saved?.tree) as
       | SortedTree<K, E>
@@ -297,7 +352,7 @@ export class PagedBody implements Home {
     return tree?.nodeFor(node.first, node.height).page === node.page;
   }
 
-  /** Gives its pages in memory back. */
+  /** Evicts the body's pages from the cache. */
   unload(): void {
     for (const tree of [this.saved?.tree, this.logged?.tree]) if (tree) this.byName.unload(tree.root);
     for (const tree of [this.savedScores, this.ranks?.tree]) if (tree) this.byScore.unload(tree.root);
@@ -318,7 +373,9 @@ export class PagedBody implements Home {
     return true;
   }
 
-  /** Begins a checkpoint, or writes a slice of it. undefined: it is still under way. */
+  /**
+   * Starts a checkpoint, or writes its next slice. Returns undefined if the checkpoint is not finished yet.
+   */
   private goOn(
     sink: RowSink,
     elements: LargeElements,
@@ -331,7 +388,7 @@ export class PagedBody implements Home {
     const isAtOnce = !this.isCheckpointing && (isShort(pageBytes) || next <= FEW_ROWS);
     if (isAtOnce || this.isClosing) return this.checkpoint(sink, elements, isScored);
     if (this.underWay === undefined) {
-      // A row of the journal for each slice, and as many to spare.
+      // Leave room before the new pages for two journal rows per slice: one needed, and one spare.
       this.underWay = this.plan(elements, isScored, next + 1 + 2 * Math.ceil(pageBytes / JOURNAL.sliceBytes));
       if (isScored) this.ranks!.adopt(elements, this.underWay.scores!);
     }
@@ -345,12 +402,15 @@ export class PagedBody implements Home {
     const scores = isScored ? elements.scores : undefined;
     const names = this.byName.plan(this.saved?.tree.root, elements.tree.root, start);
     const ranks = this.byScore.plan(this.savedScores?.root, scores?.root, names.next);
-    // The root's sums are in no page, and its stub needs them.
+    // Compute the root's sums here. No page stores them, and the root needs them once it is evicted.
     void elements.sum;
     return { elements: elements.copy(), scores, names, ranks, start, since: new Map() };
   }
 
-  /** Names the checkpoint, whose pages are handed over. What has changed up to `later` begins its journal. */
+  /**
+   * Completes a checkpoint whose pages have all been written to the sink. The changes since it began, up to
+   * `later`, become the first row of the new journal.
+   */
   private end(sink: RowSink, checkpoint: Checkpoint, bytes: number, later?: LargeElements): BodyWrite {
     const { elements, scores, names, ranks, start } = checkpoint;
     const written = later?.copy();
@@ -384,7 +444,9 @@ export class PagedBody implements Home {
     return { pages, bytes: bytes + rowBytes, freed, logged };
   }
 
-  /** Returns its bytes. No differences take no row. */
+  /**
+   * Writes one journal row and returns its bytes. Writes nothing and returns 0 if there are no differences.
+   */
   private putJournal(sink: RowSink, row: number, differences: readonly Difference[]): number {
     return differences.length === 0
       ? 0
@@ -411,7 +473,7 @@ export class PagedBody implements Home {
     return { pages, bytes, freed: NO_ROWS, logged };
   }
 
-  /** Of both trees. */
+  /** Returns the cost of the unsaved nodes in the main tree and the tree by score together. */
   private unsavedOf({ unsaved }: Journal): Unsaved {
     const { memory, pageBytes } = this.ranks?.unsaved ?? NOTHING_UNSAVED;
     return { memory: unsaved.memory + memory, pageBytes: unsaved.pageBytes + pageBytes };
@@ -432,7 +494,10 @@ export class PagedBody implements Home {
   }
 }
 
-/** Hands over pages up to about `most` bytes, and returns their bytes: fewer only if none is left. */
+/**
+ * Writes about `most` bytes of the checkpoint's pages, and returns the bytes written. A result below `most`
+ * means that no page is left.
+ */
 function putSlice(sink: RowSink, { names, ranks }: Checkpoint, most: number): number {
   let bytes = 0;
   while (bytes < most) {

@@ -2,35 +2,47 @@ import type { Done, EngineIterator, Range, StorageEngine } from '../engine/index
 import { checked, uncheckedBody } from './checked-row.js';
 import { droppedRange, elementRange, pageKey, parseDroppedKey } from './key-layout.js';
 
-/** Tests make it shorter. */
+/** The grace period before freed rows are deleted. Tests shorten it. */
 export const GRACE = {
-  /** Rows stay for so many ticks after they were freed: requests under way still read older versions of a collection. */
+  /**
+   * Freed rows stay for this many ticks, because running requests may still read older versions of a
+   * collection.
+   */
   ticks: 300,
 };
-/** Rows that go with one group commit. */
+/** The maximum number of rows deleted in one group commit. */
 const ROWS_AT_ONCE = 1024;
-/** Marks that are read together. */
+/** How many deletion marks are read in one multi-get. */
 const MARKS_AT_ONCE = 64;
-/** What an earlier run has left is looked for when a body is first used, or after so many ticks. */
+/**
+ * The scan for deletion marks left by an earlier run starts after this many ticks, or when a body is first
+ * used.
+ */
 const SCAN_TICK = 1200;
 const HELD_TICKS = 20;
 const ALL = -1;
 const ROW_BYTES = 6;
 const EMPTY = Buffer.alloc(0);
 
-/** The record store, as the reclaimer knows it. */
+/** The part of the record store that the reclaimer needs. */
 export interface ReclaimHost {
   putRow(key: Buffer, value: null): void;
   whenSettled(run: Done): void;
 }
 
-/** A row that says which rows of a body are to be deleted. It is written in the batch that frees them, and deleted with the last of them. */
+/**
+ * A deletion mark: a row that says which rows of a body are to be deleted. It is written in the batch that
+ * frees them, and deleted with the last of them.
+ */
 export interface Mark {
   readonly key: Buffer;
   readonly body: number;
-  /** The tick at which it was queued. */
+  /** The tick at which the mark was queued. */
   readonly since: number;
-  /** `taken back`: a record names the body again. */
+  /**
+   * `begun`: the rows are being deleted. `taken back`: the deletion is cancelled, because a record uses the
+   * body again.
+   */
   state: 'waiting' | 'begun' | 'taken back';
 }
 
@@ -38,7 +50,7 @@ interface Hold {
   readonly since: number;
 }
 
-/** The value of a mark for these rows; without a list, for all rows of the body. */
+/** Encodes the value of a deletion mark for these rows. Without `rows`, the mark covers the whole body. */
 export function markValue(rows?: readonly number[]): Buffer {
   if (rows === undefined) return EMPTY;
   const bytes = Buffer.allocUnsafe(rows.length * ROW_BYTES);
@@ -47,20 +59,21 @@ export function markValue(rows?: readonly number[]): Buffer {
 }
 
 /**
- * Deletes freed pages and dropped bodies, some rows with each group commit, so that a million of them hold nobody up.
+ * Deletes freed pages and dropped bodies, a few rows per group commit, so that even a million rows do not
+ * delay requests.
  *
- * Promise: a version of a collection stays readable for `GRACE.ticks` after it was replaced, and for as long as a `hold` lasts that was taken in that
- * time.
+ * Promise: a replaced version of a collection stays readable for `GRACE.ticks`, and until every `hold` taken
+ * in that time is released.
  */
 export class Reclaimer {
-  /** The disk may have marks of forks: see `indexes/fork-rows.ts`. */
+  /** Whether the disk may contain marker rows of forks. See `indexes/fork-rows.ts`. */
   hasForkMarks = false;
   private ticks = 0;
   private isScanned = false;
   private isBusy = false;
-  /** The oldest first. */
+  /** The marks that are in their grace period, oldest first. */
   private readonly queue = new Set<Mark>();
-  /** Due, and kept back by a hold. */
+  /** The marks whose grace period is over, but whose rows a `hold` still protects. */
   private readonly held: Mark[] = [];
   private readonly due: Mark[] = [];
   private readonly holds = new Map<number, Set<Hold>>();
@@ -70,19 +83,25 @@ export class Reclaimer {
     private readonly host: ReclaimHost,
   ) {}
 
-  /** Marks that wait. */
+  /** The number of deletion marks that wait to be processed. */
   get size(): number {
     return this.queue.size + this.held.length + this.due.length;
   }
 
-  /** Of a mark that is in the log. `isRead` false: nobody reads these rows, so no hold keeps them. */
+  /**
+   * Queues a deletion mark that is in the log. Pass `isRead` false if no code reads the rows; they then
+   * ignore the grace period and holds.
+   */
   add(key: Buffer, body: number, isRead = true): Mark {
     const mark: Mark = { key, body, since: isRead ? this.ticks : Number.NEGATIVE_INFINITY, state: 'waiting' };
     this.queue.add(mark);
     return mark;
   }
 
-  /** Keeps the versions of the body, or of all, that are readable now, until the returned function is called. */
+  /**
+   * Keeps the currently readable versions of one body, or by default of all bodies, from being deleted until
+   * the returned function is called.
+   */
   hold(body = ALL): () => void {
     const hold = { since: this.ticks };
     const holds = this.holds.get(body) ?? new Set();
@@ -94,7 +113,7 @@ export class Reclaimer {
 
   tick(): void {
     if (++this.ticks >= SCAN_TICK) this.scan();
-    // Those under a long hold are many, and need no look at each tick.
+    // Recheck held marks only every few ticks, because a long hold can collect many.
     if (this.holds.size === 0 || this.ticks % HELD_TICKS === 0)
       for (const mark of this.held.splice(0)) this.sort(mark);
     for (const mark of this.queue) {
@@ -105,7 +124,10 @@ export class Reclaimer {
     if (!this.isBusy) this.next();
   }
 
-  /** Finds the marks of earlier runs, once. It must be called before this run writes one: a mark of its own may be of a body that is being filled. */
+  /**
+   * Queues the deletion marks left by earlier runs, once. Call it before this run writes a mark, because a
+   * new mark may belong to a body that is still being filled.
+   */
   scan(): void {
     if (this.isScanned) return;
     this.isScanned = true;
@@ -126,7 +148,7 @@ export class Reclaimer {
     const due = this.due.splice(-MARKS_AT_ONCE);
     this.isBusy = due.length > 0;
     if (!this.isBusy) return;
-    // A record that takes a body back may have been put, and not be written yet.
+    // Wait for pending commits first, because one may carry a record that uses the body again.
     this.host.whenSettled((failure) => {
       if (failure !== null) return this.retry(due);
       const keys = due.map(({ key }) => key);
@@ -146,7 +168,9 @@ export class Reclaimer {
     this.isBusy = false;
   }
 
-  /** Goes on with the mark `at`, of whose list `from` bytes are done. */
+  /**
+   * Deletes the rows that the marks list, resuming with the mark at index `at` and byte `from` of its list.
+   */
   private clear(
     marks: readonly Mark[],
     values: readonly (Buffer | undefined)[],
@@ -161,7 +185,8 @@ export class Reclaimer {
       if (mark.state === 'taken back' || value === undefined) continue;
       mark.state = 'begun';
       const { prefix } = parseDroppedKey(mark.key);
-      // Only the mark of a whole body can be empty: the others have longer keys.
+      // An empty value means "all rows" only in the mark of a whole body. A checkpoint's mark has a longer
+      // key.
       if (value.length === 0 && mark.key.length === prefix.length + 1)
         return this.clearAll(mark, prefix, goOn(i + 1, 0));
       const list = uncheckedBody(value) ?? EMPTY;

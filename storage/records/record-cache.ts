@@ -13,15 +13,18 @@ import type { Uncached } from './uncached.js';
  */
 export type Certainty = 'stored' | 'final' | 'acknowledged';
 
-/** `isCertain` is false if the wait took too long. `unwritten`: chosen versions that the key's record lacks. */
+/**
+ * Called when a wait for a key's pending proposals ends. `isCertain` is false if the wait timed out.
+ * `unwritten` holds chosen versions that the key's record still lacks.
+ */
 export type WhenCertain = (isCertain: boolean, unwritten?: KeyRecord | null) => void;
 
-/** Told when a record it asked for has come from the disk (or could not). */
+/** Is notified when a requested record has been read from disk, or the read has failed. */
 export interface LoadWaiter {
   loaded(entry: RecordEntry): void;
 }
 
-/** What a client is told of a key whose damaged record nobody can make good. */
+/** The error reply for a key whose record is damaged and cannot be repaired from any replica. */
 export const LOST_TEXT =
   'ERR the stored value of this key is damaged (its checksum does not match) and no other replica has it';
 const DAMAGED_TEXT =
@@ -39,15 +42,21 @@ const INDEXED = 1 << 7;
 /** The lowest bit that a subclass may use. */
 export const FREE_FLAG = 1 << 8;
 
-/** A key's place in the cache. There are millions: what is true or false is a bit, and no number is boxed. */
+/**
+ * The cache entry of one key. There are millions of entries, so booleans are packed into bits and no number
+ * is boxed.
+ */
 export class RecordEntry {
-  /** undefined: not read from disk yet. null: the key has no record. */
+  /** The key's record. Undefined if it has not been read from disk yet, and null if the key has none. */
   record: KeyRecord | null | undefined = undefined;
-  /** The group commit that carries the latest record; below `committedSeq` the entry is clean. */
+  /**
+   * The number of the group commit that carries the latest record. The entry is clean once `committedSeq`
+   * reaches it.
+   */
   dirtySeq = 0;
-  /** The rows that a large collection has beside its record. */
+  /** The rows that hold a large value's elements, or null if the key has none. */
   body: StoredBody | null = null;
-  /** While above 0 the entry stays cached. */
+  /** How many users have pinned the entry. A pinned entry is never evicted. */
   pins = 0;
   loadError: Error | null = null;
   waiters: LoadWaiter[] | null = null;
@@ -59,7 +68,7 @@ export class RecordEntry {
     return this.signedHash >>> 0;
   }
 
-  /** The record's row is already in the batch of the group that is to carry it. */
+  /** Whether the record's row has already been added to the batch of its commit. */
   get inBatch(): boolean {
     return (this.flags & IN_BATCH) !== 0;
   }
@@ -68,7 +77,7 @@ export class RecordEntry {
     this.flags = is ? this.flags | IN_BATCH : this.flags & ~IN_BATCH;
   }
 
-  /** Read since the last turn of the eviction clock. */
+  /** Whether the entry was used since the eviction clock's hand last passed it. */
   get hot(): boolean {
     return (this.flags & HOT) !== 0;
   }
@@ -77,7 +86,10 @@ export class RecordEntry {
     this.flags = is ? this.flags | HOT : this.flags & ~HOT;
   }
 
-  /** Nobody has asked for it since it was deleted for good: it goes as soon as it is not in use. */
+  /**
+   * Whether the key was deleted for good and not requested since. Such an entry is evicted as soon as it is
+   * unpinned.
+   */
   get passing(): boolean {
     return (this.flags & PASSING) !== 0;
   }
@@ -86,7 +98,7 @@ export class RecordEntry {
     this.flags = is ? this.flags | PASSING : this.flags & ~PASSING;
   }
 
-  /** The record on disk failed its checksum. */
+  /** Whether the record on disk failed its checksum. */
   get corrupt(): boolean {
     return (this.flags & CORRUPT) !== 0;
   }
@@ -95,7 +107,7 @@ export class RecordEntry {
     this.flags = is ? this.flags | CORRUPT : this.flags & ~CORRUPT;
   }
 
-  /** It did, and nobody else has a record of the key that could take its place. */
+  /** Whether the record is damaged and no other replica has a copy to replace it. */
   get lost(): boolean {
     return (this.flags & LOST) !== 0;
   }
@@ -104,7 +116,10 @@ export class RecordEntry {
     this.flags = is ? this.flags | LOST : this.flags & ~LOST;
   }
 
-  /** A newer record may exist already, so readers wait: see `StoreListener.whenRecordSettles`. */
+  /**
+   * Whether a newer record may already exist, so that readers must wait. See
+   * `StoreListener.whenRecordSettles`.
+   */
   get unsettled(): boolean {
     return (this.flags & UNSETTLED) !== 0;
   }
@@ -113,7 +128,7 @@ export class RecordEntry {
     this.flags = is ? this.flags | UNSETTLED : this.flags & ~UNSETTLED;
   }
 
-  /** The row cache has this very record. */
+  /** Whether the row cache holds exactly this record. */
   get inRows(): boolean {
     return (this.flags & IN_ROWS) !== 0;
   }
@@ -122,7 +137,10 @@ export class RecordEntry {
     this.flags = is ? this.flags | IN_ROWS : this.flags & ~IN_ROWS;
   }
 
-  /** The log has a row of the expiry index that leads to the record in time: see `GroupCommit.moveExpiries`. */
+  /**
+   * Whether the log already has an expiry index row that is due no later than the record's expiry. See
+   * `GroupCommit.moveExpiries`.
+   */
   get indexed(): boolean {
     return (this.flags & INDEXED) !== 0;
   }
@@ -131,7 +149,7 @@ export class RecordEntry {
     this.flags = is ? this.flags | INDEXED : this.flags & ~INDEXED;
   }
 
-  /** Why a load that has just ended brought no record: a whole error line, or null. */
+  /** The error reply that says why the load that just ended failed, or null if it succeeded. */
   get loadFailure(): string | null {
     if (this.loadError !== null) return `ERR read failed: ${this.loadError.message}`;
     if (!this.corrupt) return null;
@@ -151,44 +169,54 @@ export class RecordEntry {
     return false;
   }
 
-  /** The store has dropped the record, so a subclass forgets what it knew about it. */
+  /** Called when the store has dropped the record, so that a subclass can clear its own state. */
   reset(): void {}
 }
 
-/** What an entry costs beyond its key and payload, in bytes: measured on a heap of half a million entries. */
+/**
+ * The memory that an entry takes beyond its key and payload, in bytes. Measured with half a million entries.
+ */
 const ENTRY_OVERHEAD = 250;
-/** And what a record costs besides that is not of the simplest kind. */
+/** The extra bytes of memory for a record that is not a `SingleRecord`. */
 const GENERAL_OVERHEAD = 170;
-/** And the parts that a `SingleRecord` may have. */
+/** The extra bytes of memory for the optional stamps and context of a `SingleRecord`. */
 const STAMPS_OVERHEAD = 96;
 const CONTEXT_OVERHEAD = 48;
 
-/** And a large collection with its body. */
+/** The extra bytes of memory for a large value and its body. */
 const LARGE_OVERHEAD = 1500;
 
-/** And each number of its context: nodes that come and go make it long. */
+/** The bytes of memory for each number in a context. Contexts grow as nodes join and leave. */
 const CONTEXT_BYTES = 8;
 
-/** Entries in use that are met before a trim gives up. */
+/** `trim` gives up after meeting this many entries that it cannot evict. */
 const MOST_IN_VAIN = 32;
 
 /**
- * Records by key, bounded in bytes. Eviction is the CLOCK algorithm over the Maps' own order: a hit only sets a bit, which the hand takes
- * away when it comes by; an entry without it goes. The hand is an iterator that is kept: a new one has to step over everything that was
- * removed in front of it since the Map was last laid out anew, which would make each eviction as dear as half the cache is large.
+ * A cache of records by key, bounded in bytes. It evicts with the CLOCK algorithm, in the Maps' insertion
+ * order. A hit sets a bit, the hand clears the bit when it passes, and an entry without the bit is evicted.
+ *
+ * The hand is a long-lived iterator. A new iterator would have to skip every entry deleted since the Map was
+ * last rehashed, so each eviction would take time in proportion to the cache's size.
  */
 export class RecordCache {
   bytes = 0;
   size = 0;
-  /** `BodyUpkeep`'s entries with a long journal. They stay until their checkpoint: each load would have to replay it. */
+  /**
+   * Entries with a long journal, maintained by `BodyUpkeep`. They stay cached until their checkpoint, because
+   * each load would have to replay the journal.
+   */
   readonly unsaved = new Set<RecordEntry>();
-  /** What their nodes without a page took at the last tick. */
+  /** The memory of the unsaved tree nodes of the `unsaved` entries, as measured at the last tick. */
   unsavedBytes = 0;
   private readonly dbs: Map<string, RecordEntry>[] = [];
   private hand: Iterator<RecordEntry> = [].values();
-  /** Whose entries the hand goes over. */
+  /** The database whose entries the clock hand is passing over. */
   private handDb = -1;
-  /** It shares the bound with the records: each has half of it, and what the other leaves. Only `unsaved` entries may take more. */
+  /**
+   * The page cache. It shares the size limit with the records: each gets half, plus whatever the other leaves
+   * unused. Only `unsaved` entries may take more.
+   */
   readonly pages = new PageCache(
     () => {
       const limit = this.limit();
@@ -203,7 +231,7 @@ export class RecordCache {
     private readonly limit: () => number,
     private readonly uncached: Uncached,
     private readonly rows: RowCache,
-    /** What is left of a record when what was flushed is taken out. */
+    /** Removes flushed versions from a record. Returns null if nothing is left. */
     private readonly admit: (db: number, record: KeyRecord) => KeyRecord | null,
     private readonly Entry = RecordEntry,
   ) {}
@@ -217,7 +245,8 @@ export class RecordCache {
     const map = this.dbs[db];
     let entry = map.get(key);
     if (entry === undefined) {
-      // The key of a forwarded command is a part of it: the value it came with would stay as long as the entry, which outlives it.
+      // Copy the key. It may be a slice of a forwarded command, and would keep the whole command in memory as
+      // long as the entry lives.
       entry = new this.Entry(db, slot, copyOf(key));
       entry.bytes = ENTRY_OVERHEAD + key.length;
       this.bytes += entry.bytes;
@@ -246,7 +275,7 @@ export class RecordCache {
     this.resize(entry);
   }
 
-  /** Counts the entry anew. The saved pages of a large collection are counted in `pages`. */
+  /** Recomputes the entry's memory size. The saved pages of a large value are counted in `pages` instead. */
   resize(entry: RecordEntry): void {
     const { record } = entry;
     let bytes = ENTRY_OVERHEAD + entry.key.length;
@@ -265,7 +294,7 @@ export class RecordCache {
     entry.bytes = bytes;
   }
 
-  /** Back to "not read yet": for a record that could not be written. */
+  /** Resets the entry to "not read yet", for example after its record could not be written. */
   forget(entry: RecordEntry): void {
     entry.record = undefined;
     entry.inRows = false;
@@ -290,8 +319,9 @@ export class RecordCache {
   }
 
   /**
-   * Evicts until the bound holds, every entry was looked at once, or many in use were met: the next call goes on from there. All keys of a
-   * large command are in use at once, and meeting each of them whenever one is given up would take the square of their number.
+   * Evicts entries until the cache fits its limit. It stops early after one full pass, or after meeting many
+   * pinned entries; the next call continues there. A large command pins all its keys at once, and passing
+   * over them at each unpin would take quadratic time.
    */
   trim(): void {
     const bound = this.limit();
@@ -306,7 +336,10 @@ export class RecordCache {
     }
   }
 
-  /** Looks at the next entries, and moves those that are not in use into the row cache if that takes them. */
+  /**
+   * Visits the next `count` entries, and evicts the unpinned ones that have no record or that fit into the
+   * row cache.
+   */
   pack(count: number): void {
     for (let left = count; left > 0 && this.size > 0; left--) {
       const entry = this.next();
@@ -314,7 +347,7 @@ export class RecordCache {
     }
   }
 
-  /** One that is not in use. */
+  /** Evicts an entry, which must not be pinned. */
   remove(entry: RecordEntry): void {
     this.uncached.leaves(entry);
     this.rows.leaves(entry);
@@ -324,7 +357,9 @@ export class RecordCache {
     this.size--;
   }
 
-  /** Moves the hand on, round and round; there is at least one entry. */
+  /**
+   * Advances the clock hand, wrapping around, and returns the entry under it. The cache must not be empty.
+   */
   private next(): RecordEntry {
     for (;;) {
       const { done, value } = this.hand.next();
@@ -335,7 +370,7 @@ export class RecordCache {
   }
 }
 
-/** The next load makes another object for the body. */
+/** Detaches the entry's bodies and evicts their pages. The next load creates new objects for them. */
 function leaveBody(entry: RecordEntry): void {
   for (const { paged } of bodiesOf(entry.body)) {
     if (paged === undefined) continue;

@@ -4,26 +4,29 @@ import { type Bodies, unreadBodies } from './bodies.js';
 import { dataKey } from './key-layout.js';
 import type { LoadWaiter, RecordEntry } from './record-cache.js';
 
-/** Bounds what one multi-get reads; the rest goes with the next. */
+/** The maximum number of records in one multi-get. Further records wait for the next one. */
 const MAX_LOADS_PER_BATCH = 512;
 
-/** The record store, as its reads know it. */
+/** The part of the record store that `RecordLoads` needs. */
 export interface LoadHost {
   readonly counters: { loads: number; loadBatches: number; loadsInVain: number };
-  /** There is more to do at the end of this turn. */
+  /** Asks for `flush` to be called at the end of this event-loop turn. */
   plan(): void;
-  /** Some reads have ended, and nothing waits to be read. */
+  /** Called when reads have ended and no more are queued. */
   rests(): void;
-  /** What is left of a record when what was flushed is taken out. */
+  /** Removes flushed versions from a record. Returns null if nothing is left. */
   admit(db: number, record: KeyRecord): KeyRecord | null;
-  /** This is what the disk has of the entry, which has no record yet. */
+  /** Stores the record that was read from disk in an entry that has none yet. */
   install(entry: RecordEntry, record: KeyRecord | null | typeof CORRUPT, value: Buffer | undefined): void;
-  /** The engine cannot read the entry's row, since that is damaged. */
+  /** Reports that the engine cannot read the entry's row because it is damaged. */
   corrupt(entry: RecordEntry): void;
   unpin(entry: RecordEntry): void;
 }
 
-/** Reads records from the disk: what is missed in one turn is one multi-get. Of large collections the root and the journal follow. */
+/**
+ * Reads records from disk. The cache misses of one turn make one multi-get. For a large value, the root page
+ * and the journal are read next.
+ */
 export class RecordLoads {
   private misses: RecordEntry[] = [];
   private isReading = false;
@@ -35,12 +38,12 @@ export class RecordLoads {
     private readonly host: LoadHost,
   ) {}
 
-  /** Nothing is being read. */
+  /** Whether no read is in progress. */
   get idle(): boolean {
     return !this.isReading && this.bodies === 0;
   }
 
-  /** See `RecordStore.load`. */
+  /** Queues a read of the entry's record, and notifies `waiter` when it ends. See `RecordStore.load`. */
   load(entry: RecordEntry, waiter: LoadWaiter): void {
     if (entry.waiters !== null) {
       entry.waiters.push(waiter);
@@ -52,7 +55,7 @@ export class RecordLoads {
     this.host.plan();
   }
 
-  /** The end of a turn. */
+  /** Runs at the end of a turn, and starts one multi-get for the queued misses. */
   flush(): void {
     if (this.isReading || this.misses.length === 0) return;
     const entries = this.misses.splice(0, MAX_LOADS_PER_BATCH);
@@ -70,7 +73,7 @@ export class RecordLoads {
     const keys = entries.map((entry) => dataKey(entry.slot, entry.db, entry.hash, entry.key));
     this.engine.getMany(keys, (error, values) => {
       if (error !== null && isCorruption(error) && entries.length > 1) {
-        // One of them is damaged: the others shall not suffer for it.
+        // One row is damaged. Read each half separately, so that the other rows still load.
         const half = entries.length >> 1;
         return this.readAll(entries.slice(0, half), () => this.readAll(entries.slice(half), done));
       }
@@ -80,7 +83,7 @@ export class RecordLoads {
   }
 
   private end(entry: RecordEntry, error: Error | null, value: Buffer | undefined): void {
-    // A put may have come while the disk was read (an apply over a corrupt record): it is the newer truth.
+    // If a put has replaced a damaged record during the read, keep the newer record and ignore the result.
     if (entry.record === undefined) {
       if (error !== null) this.failed(entry, error);
       else {
@@ -98,7 +101,7 @@ export class RecordLoads {
 
   private readBody(entry: RecordEntry, record: KeyRecord, value: Buffer): void {
     if (this.host.admit(entry.db, record) === null) {
-      // It was flushed: nobody needs to know what there was.
+      // The key was flushed, so skip reading its body. Only note the body, so that it can be dropped.
       entry.body = unreadBodies(record, this.stored.writers);
       this.host.install(entry, null, undefined);
       return this.loaded(entry);
@@ -107,7 +110,7 @@ export class RecordLoads {
     this.stored.read(entry, record, (error, whole, body) => {
       this.bodies--;
       if (entry.record === undefined) {
-        // What is missing here the others have.
+        // If this body is damaged, the other replicas have the data.
         entry.body = body;
         if (error !== null) this.failed(entry, error);
         else this.installLarge(entry, whole ?? CORRUPT, value);
@@ -117,7 +120,7 @@ export class RecordLoads {
     });
   }
 
-  /** Taking out what was flushed may read pages. */
+  /** Installs the record of a large value. Removing flushed elements may read pages, and so may fail. */
   private installLarge(entry: RecordEntry, record: KeyRecord | typeof CORRUPT, value: Buffer): void {
     try {
       this.host.install(entry, record, value);

@@ -3,20 +3,25 @@ import type { GroupCommitOptions } from './commit-host.js';
 import type { RecordEntry } from './record-cache.js';
 
 export interface RecordStoreOptions extends GroupCommitOptions {
-  /** Bound of the record cache, in bytes. Entries in use may go over it for as long as they are. */
+  /** The size limit of the record cache, in bytes. Pinned entries may exceed it. */
   readonly cacheBytes: () => number;
-  /** Bound of the short records that have left it, and are kept as bytes: see `RowCache`. */
+  /**
+   * The size limit of the `RowCache`, which keeps short records as bytes after they leave the record cache.
+   */
   readonly rowCacheBytes: () => number;
-  /** A number below 2^48 that is not given twice: see `Bodies`. */
+  /** Returns a unique number below 2^48 for a new body. See `Bodies`. */
   readonly newBody: () => number;
-  /** Something gathered: `flush` has to be called at the end of this turn. */
+  /** Asks for the store's `flush` to be called at the end of this event-loop turn. */
   readonly plan: () => void;
-  /** Records with these facts are filtered when they are read: see `flush-marks.ts`. */
+  /**
+   * Removes flushed versions from a record when it is read. Returns null if nothing is left. See
+   * `flush-marks.ts`.
+   */
   readonly admit: (db: number, record: KeyRecord) => KeyRecord | null;
-  /** Versions of the database up to this reading of the hybrid clock were flushed. */
+  /** Returns the HLC up to which the database's versions were flushed. */
   readonly flushedUpTo: (db: number) => number;
-  /** Whether every peer can read long strings in chunks. */
+  /** Whether long strings may be stored in chunks, which needs every peer to understand that format. */
   readonly mayChunk?: () => boolean;
-  /** A subclass in which the store's user keeps its own state of each key. */
+  /** A subclass of `RecordEntry` in which the store's user keeps its own state for each key. */
   readonly Entry?: typeof RecordEntry | undefined;
 }

@@ -27,11 +27,12 @@ import { NO_LISTENER, type StoreListener } from './store-listener.js';
 import { Uncached } from './uncached.js';
 
 /**
- * The records of this node: a bounded cache of decoded records over an engine, with group commit (`group-commit.ts`).
+ * This node's records: a bounded cache of decoded records over a storage engine, with group commit
+ * (`group-commit.ts`).
  *
- * A `put` is seen at once by everything that reads the cache, and is on the way to disk from the end of the turn; a group of
- * puts has a sequence number, and `committedSeq` says which groups are in the engine's log. Misses gather the same way into one
- * multi-get.
+ * A `put` is visible in the cache at once, and its disk write starts at the end of the turn. Each commit has
+ * a sequence number, and `committedSeq` says which commits are in the engine's log. Likewise, the cache
+ * misses of a turn make one multi-get.
  */
 export class RecordStore implements CommitHost {
   readonly counters = new StoreCounters();
@@ -45,10 +46,10 @@ export class RecordStore implements CommitHost {
   readonly upkeep: BodyUpkeep;
   private readonly loads: RecordLoads;
   private flushPlanned = false;
-  /** Told once nothing is under way: see `seal`. */
+  /** The callback of `seal`, which runs once no read or write is in progress. */
   private sealing: (() => void) | null = null;
   private sealed = false;
-  /** Records that could not be written, until the disk has said what there is in their place. */
+  /** The number of records that are being reloaded from disk because their write failed. */
   private askedAgain = 0;
 
   constructor(
@@ -78,7 +79,7 @@ export class RecordStore implements CommitHost {
     this.commits = new GroupCommit(engine, this.bodies, writers, this, options, this.counters);
   }
 
-  /** A part of the node takes over its share of the listener. */
+  /** Registers some of the listener's callbacks. Each component of the node registers its own. */
   attach(part: Partial<StoreListener>): void {
     Object.assign(this.listener, part);
   }
@@ -91,17 +92,20 @@ export class RecordStore implements CommitHost {
     return this.cache.bytes + this.cache.pages.bytes;
   }
 
-  /** How many of the cached entries are so. */
+  /** Counts the cached entries that match the predicate. */
   count(isSo: (entry: RecordEntry) => boolean): number {
     return this.cache.count(isSo);
   }
 
-  /** The cached entries of a database; undefined: the disk may have keys that they lack. */
+  /**
+   * Returns all entries of a database if it is fully cached. Returns undefined if the disk may hold further
+   * keys.
+   */
   allOf(db: number): RecordEntry[] | undefined {
     return this.uncached.isVoid(db, this.flushedUpTo(db)) ? this.cache.entriesOf(db) : undefined;
   }
 
-  /** Bytes put but not yet handed to the engine: what back-pressure looks at. */
+  /** The bytes that have been put but not yet passed to the engine. Back-pressure is based on this number. */
   get gatheringBytes(): number {
     return this.commits.pendingBytes;
   }
@@ -110,32 +114,35 @@ export class RecordStore implements CommitHost {
     return this.commits.idle;
   }
 
-  /** The group that gathers now. */
+  /** The sequence number of the commit that is gathering writes. */
   get currentSeq(): number {
     return this.commits.currentSeq;
   }
 
-  /** The group that carries rows put now: the one that gathers, or the one being handed over. */
+  /**
+   * The sequence number of the commit that `putRow` adds to: the gathering one, or the one whose batch is
+   * being filled.
+   */
   get rowsSeq(): number {
     return this.commits.rowsSeq;
   }
 
-  /** Every group up to this one is in the log, or has failed. */
+  /** Every commit up to this sequence number is in the log, or has failed. */
   get committedSeq(): number {
     return this.commits.committedSeq;
   }
 
-  /** The last group that has failed. */
+  /** The sequence number of the last commit that failed. */
   get failedSeq(): number {
     return this.commits.failedSeq;
   }
 
-  /** The last error of a failed write, until one succeeds: the node refuses writes meanwhile. */
+  /** The error of the last commit, or null if it succeeded. The node refuses writes while it is set. */
   get writeError(): Error | null {
     return this.commits.writeError;
   }
 
-  /** The entry if the key is cached and loaded. */
+  /** Returns the key's entry if it is cached and loaded, and otherwise undefined. */
   peek(db: number, key: string): RecordEntry | undefined {
     const entry = this.cache.get(db, key);
     if (entry === undefined || entry.record === undefined) return undefined;
@@ -143,7 +150,10 @@ export class RecordStore implements CommitHost {
     return entry;
   }
 
-  /** The key's record if it is cached, in the log and settled, which counts as a look-up; otherwise undefined. */
+  /**
+   * Returns the key's record if it is cached, already in the log and not `unsettled`, and counts a lookup.
+   * Otherwise returns undefined.
+   */
   logged(db: number, key: string): KeyRecord | null | undefined {
     const entry = this.peek(db, key);
     if (entry === undefined || entry.unsettled || entry.dirtySeq > this.committedSeq) return undefined;
@@ -154,7 +164,7 @@ export class RecordStore implements CommitHost {
     return record;
   }
 
-  /** The key's entry, made if need be; it is pinned until `unpin`. */
+  /** Returns the key's entry, creating it if needed. The entry cannot be evicted until `unpin`. */
   pin(db: number, slot: number, key: string): RecordEntry {
     this.counters.lookups++;
     countWork();
@@ -169,14 +179,17 @@ export class RecordStore implements CommitHost {
     else this.cache.trim();
   }
 
-  /** Fetches the record of a pinned entry that has none yet; `waiter` is told later, never at once. */
+  /**
+   * Reads the record of a pinned entry that is not loaded yet. `waiter` is always notified asynchronously.
+   */
   load(entry: RecordEntry, waiter: LoadWaiter): void {
     this.loads.load(entry, waiter);
   }
 
   /**
-   * The same for who is going to write over the record, or to vouch for it: one that is damaged is mended first. If it has no record then, it
-   * must be left as it is: it may have held more than whoever asks knows of.
+   * Like `load`, but repairs a damaged record first. Use it before overwriting a record or vouching for it.
+   * If the entry still has no record afterwards, the caller must leave it alone, because it may have held
+   * data that the caller does not know.
    */
   loadWhole(entry: RecordEntry, waiter: LoadWaiter): void {
     const loaded = (): void => {
@@ -186,27 +199,34 @@ export class RecordStore implements CommitHost {
     this.load(entry, { loaded });
   }
 
-  /** The disk has this of a pinned entry, as whoever walked over its row knows for certain: it need not be loaded. */
+  /**
+   * Fills a pinned entry from a row that a disk scan has read, which saves a load. The caller must be sure
+   * that the row is current.
+   */
   found(entry: RecordEntry, value: Buffer): void {
     if (entry.record !== undefined || entry.waiters !== null) return;
     const record = decodeRecord(entry.hash, this.writers, value, 0, value.length, true);
-    // The rest of a large collection has to be loaded.
+    // Skip large values, whose bodies need a real load.
     if (record === CORRUPT || headOf(record) === undefined) this.install(entry, record, value);
   }
 
-  /** A pinned, unreadable entry is known from elsewhere to have no record: what is damaged goes. */
+  /**
+   * Marks a pinned, unreadable entry as having no record, when that is known from another source. A damaged
+   * row is deleted.
+   */
   adoptAbsence(entry: RecordEntry): void {
     if (entry.corrupt) this.put(entry, null);
     else this.cache.replace(entry, null);
   }
 
   /**
-   * Replaces the record of a pinned, loaded entry. Committed with the group that gathers now. `encoded`: the very record, as it came
-   * from another node under this key; read only during the call.
+   * Replaces the record of a pinned, loaded entry, and adds it to the gathering commit. `encoded` may hold
+   * the same record's bytes, as received from another node for this key. It is read only during the call.
    */
   put(entry: RecordEntry, next: KeyRecord | null, encoded?: Buffer): void {
     let record = next === null ? null : inMemory(next, this.writers);
-    // Registers read their own keys whole, and cannot answer for a damaged page.
+    // Never chunk the internal database: the consensus layer reads its keys whole, and cannot handle a
+    // damaged page.
     if (record !== null && entry.db !== INTERNAL_DB && this.options.mayChunk?.())
       record = inChunks(record, this.writers);
     const before = entry.corrupt ? UNKNOWN : (entry.record ?? null);
@@ -222,61 +242,71 @@ export class RecordStore implements CommitHost {
   }
 
   /**
-   * Adds a row of this node's own (meta facts, index rows) to the group that gathers now, or to the one whose records are just being
-   * handed over; null deletes. Returns that group's number.
+   * Writes a non-record row, such as metadata or an index row, or deletes it if `value` is null. The row goes
+   * into the gathering commit, or into the one whose batch is being filled. Returns that commit's number.
    */
   putRow(key: Buffer, value: Buffer | null): number {
     return this.commits.putRow(key, value);
   }
 
   /**
-   * Like `putRow`, but before the records of the group that gathers now. One that is put later may write the very same row, such as an index row
-   * that was just deleted, and wins. The buffers are read only during the call.
+   * Like `putRow`, but the row goes ahead of the gathering commit's records. So a later put that writes the
+   * same row wins, for example an index row that was just deleted. The buffers are read only during the call.
    */
   putFirst(key: Buffer, value: Buffer | null): void {
     this.commits.putFirst(key, value);
   }
 
-  /** Replaces a row of the expiry index by those of the entry's present expiries. The entry has its record. */
+  /** Replaces an expiry index row with rows for the entry's current expiries. The entry must be loaded. */
   reindex(entry: RecordEntry, row: Buffer): void {
     this.commits.reindex(entry, row);
   }
 
-  /** `putRow` for a row that must outlive a loss of power: the group that carries it is synced, and so is all before it. */
+  /**
+   * Like `putRow`, for a row that must survive a power loss. Its commit syncs the log, including all earlier
+   * commits.
+   */
   putSynced(key: Buffer, value: Buffer): number {
     return this.commits.putRow(key, value, true);
   }
 
   /**
-   * What `run` puts is in no hurry: it goes to the disk with the next group that somebody waits for, or at the next `hurry`. Others see it at
-   * once, as always.
+   * Runs `run` without letting its puts start a commit. They reach the disk with the next commit that a
+   * caller waits for, or at the next `hurry`. Readers see them at once, as usual.
    */
   quietly(run: () => void): void {
     const before = this.commits.quiet;
-    // Who seals the disk waits for all of it.
+    // While the store is being sealed, no put is quiet, because `seal` waits for all of them.
     this.commits.quiet = this.sealing === null;
     run();
     this.commits.quiet = before;
   }
 
-  /** What gathers leaves at the end of this turn. */
+  /** Starts the gathering commit at the end of this turn, even if it holds only quiet writes. */
   hurry(): void {
     if (!this.sealed) this.commits.hurry();
   }
 
-  /** Calls back once a group that is not over yet is in the log, or with the error by which it is not. */
+  /**
+   * Calls `run` once commit `seq` is in the log, or with the error if it fails. The commit must not have
+   * ended yet.
+   */
   whenOver(seq: number, run: Done): void {
     this.commits.whenOver(seq, run);
   }
 
-  /** Calls back once everything put so far is in the log, where an iterator finds it, or with the error by which the last of it is not. */
+  /**
+   * Calls `run` once everything put so far is in the log and visible to iterators, or with the error if the
+   * last commit fails.
+   */
   whenSettled(run: Done): void {
     this.commits.whenSettled(run);
   }
 
   /**
-   * All records by which the cache is ahead of what `iterate` would find now; undefined while that is not known: a group is being
-   * written, or one has failed. Known inside the callback of `whenSettled` unless it is given an error.
+   * The entries whose cached records are newer than what `iterate` would find. Undefined while that is
+   * unknown, because a commit is being written or has failed. It is always defined in a successful callback
+   * of `whenSettled`.
    */
   get aheadOfDisk(): readonly RecordEntry[] | undefined {
     return this.commits.busy || this.askedAgain > 0 || this.writeError !== null
@@ -284,14 +314,17 @@ export class RecordStore implements CommitHost {
       : this.commits.gathering;
   }
 
-  /** A snapshot of the engine's rows; see `whenSettled`. */
+  /** Iterates over a snapshot of the engine's rows. Use `whenSettled` first to include recent puts. */
   iterate(range: Range): EngineIterator {
     return this.engine.iterate(range);
   }
 
-  /** The record of a data row found by an iterator, filtered as a read would; CORRUPT when it is damaged. */
+  /**
+   * Decodes a data row from an iterator and removes flushed versions, as a read does. Returns CORRUPT if the
+   * row is damaged.
+   */
   decodeRow(row: DataKey, value: Buffer): KeyRecord | null | typeof CORRUPT {
-    // The key has no checksum, but the hash that stands before it.
+    // The key has no checksum of its own, so verify it against the hash in the row key.
     const whole = fnv1a(row.key) === row.hash;
     const record = whole ? decodeRecord(row.hash, this.writers, value, 0, value.length, true) : CORRUPT;
     if (record !== CORRUPT) return this.options.admit(row.db, record);
@@ -299,29 +332,38 @@ export class RecordStore implements CommitHost {
     return CORRUPT;
   }
 
-  /** The same for who has to take notice of a damaged record: it is UNKNOWN. One whose key is damaged as well is nobody's. */
+  /**
+   * Like `decodeRow`, but a damaged record gives UNKNOWN, so that the key still counts. Returns null if the
+   * key is damaged too.
+   */
   readRow(row: DataKey, value: Buffer): KeyRecord | null {
     const record = this.decodeRow(row, value);
     if (record !== CORRUPT) return record;
     return fnv1a(row.key) === row.hash ? UNKNOWN : null;
   }
 
-  /** What the summaries say of this place may be wrong: they are to look at it again. */
+  /**
+   * Tells the observer that its summaries (counts and Merkle trees) may be wrong for this key, and must be
+   * recomputed there.
+   */
   doubt({ db, slot, hash }: DataKey): void {
     this.observer.doubted(db, slot, hash);
   }
 
-  /** What is left of a record when what was flushed is taken out. */
+  /** Removes flushed versions from a record. Returns null if nothing is left. */
   admit(db: number, record: KeyRecord): KeyRecord | null {
     return this.options.admit(db, record);
   }
 
-  /** See `RecordStoreOptions`. */
+  /** Returns the HLC up to which the database's versions were flushed. */
   flushedUpTo(db: number): number {
     return this.options.flushedUpTo(db);
   }
 
-  /** A database was flushed up to this mark: what is cached of it goes through `admit` again, and who counts begins anew. */
+  /**
+   * Applies a flush up to the HLC `mark`: filters the database's cached records through `admit` again, and
+   * resets the observer's counts.
+   */
   readmit(db: number, mark: number): void {
     this.observer.cleared(db, this.uncached.isVoid(db, mark));
     this.cache.forEach((entry) => {
@@ -329,29 +371,39 @@ export class RecordStore implements CommitHost {
       const left = this.upkeep.admitted(entry);
       if (left === undefined) return;
       this.cache.replace(entry, left);
-      // Newer than the mark: written while the flush was on its way. It is so new that it is cached.
+      // A surviving record was written while the flush was in transit. Such recent records are all cached, so
+      // count them again here.
       if (left !== null) this.observer.changed(db, entry.slot, entry.hash, null, left, entry.key);
     });
   }
 
-  /** Syncs the log if anything was written since the last sync ("everysec"). Calls back when it is safe. */
+  /**
+   * Syncs the log if anything was written since the last sync (for "everysec"). Calls `done` once the data is
+   * durable.
+   */
   sync(done: Done): void {
     this.commits.sync(done);
   }
 
-  /** After a failed write: tries again, with nothing to lose. Clients may be silent, and what runs in the background waits for it. */
+  /**
+   * After a failed commit, writes a dummy row to test the disk. Background tasks wait for a successful write,
+   * and clients may send none.
+   */
   probe(): void {
     this.commits.probe();
   }
 
-  /** Something gathered: `flush` has to be called at the end of this turn. */
+  /** Asks for `flush` to be called at the end of this event-loop turn. */
   plan(): void {
     if (this.flushPlanned) return;
     this.flushPlanned = true;
     this.options.plan();
   }
 
-  /** The end of a turn: starts to read what was missed and to write what gathered, unless that is under way. */
+  /**
+   * Runs at the end of a turn. Starts reading the cache misses and writing the gathered commit, unless a read
+   * or write is already running.
+   */
   flush(): void {
     this.flushPlanned = false;
     if (this.sealed) return;
@@ -361,8 +413,8 @@ export class RecordStore implements CommitHost {
   }
 
   /**
-   * Calls back when nothing is being read or written and nothing waits for it. From then on the disk stays as it is: what is still asked
-   * for is never answered, what is still put goes with the process.
+   * Finishes all pending reads and writes, and then calls `done`. After that the disk stays unchanged: later
+   * loads are never answered, and later puts are lost when the process exits.
    */
   seal(done: () => void): void {
     this.sealing = done;
@@ -404,21 +456,22 @@ export class RecordStore implements CommitHost {
 
   private heal(entry: RecordEntry): void {
     this.sound(entry);
-    // The row may have been misread only, and summed since then, as it is, beside what was now put.
+    // Have the summaries recomputed. The row may only have been misread, and since been counted in addition
+    // to the new record.
     this.doubt(entry);
     this.listener.healed(entry);
   }
 
-  /** The disk has no row in the place of the entry's tombstone. */
+  /** Clears an entry whose row was deleted from disk without writing its tombstone. */
   vanished(entry: RecordEntry): void {
     this.observer.changed(entry.db, entry.slot, entry.hash, entry.record ?? null, null, entry.key);
     this.cache.replace(entry, null);
   }
 
-  /** The group commit's word on a group that is over. */
+  /** Called by `GroupCommit` when a commit is in the log or has failed. */
   committed(seq: number, entries: readonly RecordEntry[], error: Error | null): void {
     for (const entry of entries) {
-      // What could not be written must not be read as if it were: the disk is asked again.
+      // A record whose write failed must not be served, so reload it from disk.
       if (error && entry.dirtySeq === seq) this.forget(entry, seq);
       else if (entry.body !== null) this.upkeep.changed(entry);
       this.unpin(entry);
@@ -427,7 +480,10 @@ export class RecordStore implements CommitHost {
     if (this.sealing !== null) this.plan();
   }
 
-  /** The disk is asked at once, so that whoever follows the records too believes what it says. */
+  /**
+   * Drops a record whose write failed and reloads it at once, so that observers and listeners also return to
+   * the state on disk.
+   */
   private forget(entry: RecordEntry, seq: number): void {
     const lost = entry.record ?? null;
     this.listener.unwritten(entry);

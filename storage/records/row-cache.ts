@@ -1,6 +1,6 @@
 import { type KeyRecord, SingleRecord, type VersionType } from '../values/index.js';
 
-/** What is asked here of a key's place in the record cache. */
+/** The fields of a record cache entry that the row cache needs. */
 interface Entry {
   readonly db: number;
   readonly key: string;
@@ -10,21 +10,25 @@ interface Entry {
   readonly inRows: boolean;
 }
 
-/** What is given up at once when there is no more room. */
+/** The size of a segment. When the cache is full, it evicts one whole segment at a time. */
 const SEGMENT_BYTES = 1 << 20;
-/** Longer keys and values stay on the disk. */
+/** Records whose key or value is longer than this are not kept in the row cache. */
 const LONGEST = 0xffff;
-/** One chain for so many bytes of rows: for two or three short ones. */
+/** The hash table has one chain for this many bytes of rows, which is two or three short rows. */
 const BYTES_PER_CHAIN = 512;
 const LEAST_CHAINS = 1024;
 
-// A row: three doubles, four words, the key, the value. Behind them, as doubles: the stamps and the context, if it has them.
+// A row is a header of three doubles and four 32-bit words, then the key and the value. The stamps and the
+// context follow as doubles, if present.
 const HEADER_BYTES = 40;
 const [OLDER, HLC, EXPIRE_AT] = [0, 1, 2];
 const [HASH, KIND, WRITER, LENGTHS] = [6, 7, 8, 9];
-/** The kind of a row has a byte each for the database, the type, and the numbers of doubles in the stamps and the context. */
+/**
+ * The longest context that a row can hold, in writers. The `KIND` word has one byte each for the database,
+ * the type, and the numbers of doubles in the stamps and in the context.
+ */
 const MOST_WRITERS = 100;
-/** The kind of a row that is not to be found any more. */
+/** The `KIND` word of an invalidated row, which lookups skip. */
 const GONE = 0xffffffff;
 const NOWHERE = 0;
 const NONE: readonly number[] = [];
@@ -36,18 +40,20 @@ interface Segment {
 }
 
 /**
- * Short records that have left the record cache, as bytes. They cost a third of decoded ones, the garbage collector does not see them, and to read
- * one takes a microsecond instead of a way to the disk.
+ * Keeps short records as bytes after they leave the record cache. They take a third of the memory of decoded
+ * records, the garbage collector does not scan them, and reading one takes a microsecond instead of a disk
+ * access.
  *
- * Rows are appended to segments, the oldest of which makes room for a new one. They are found by chains of rows with like hashes, newest first:
- * a place before the oldest segment is the end of a chain. Places count all bytes ever appended, so none comes twice.
+ * Rows are appended to segments, and the oldest segment is evicted to make room. Lookups follow hash chains,
+ * newest row first. A row's *place* is its offset among all bytes ever appended, so places are never reused.
+ * A place before the oldest segment ends a chain.
  */
 export class RowCache {
   hits = 0;
   private segments: Segment[] = [];
-  /** Of each chain the place of its newest row. */
+  /** For each hash chain, the position of its newest row. */
   private chains = new Float64Array(LEAST_CHAINS);
-  /** Where the oldest segment begins, and where the next row goes. */
+  /** The position at which the oldest segment begins. `next` is the position of the next row. */
   private oldest = SEGMENT_BYTES;
   private next = SEGMENT_BYTES;
 
@@ -57,7 +63,7 @@ export class RowCache {
     return this.segments.length * SEGMENT_BYTES;
   }
 
-  /** The record of an entry that has just been made, if it is here. */
+  /** Looks up the record for a newly created entry. Returns undefined on a miss. */
   find(entry: Entry): SingleRecord | undefined {
     const place = this.placeOf(entry);
     if (place === NOWHERE) return undefined;
@@ -83,7 +89,10 @@ export class RowCache {
     );
   }
 
-  /** It leaves the record cache. If it came from here, and is what it was, its row may stay; in the older half it is renewed. */
+  /**
+   * Stores the record of an entry that is leaving the record cache. If the same record already has a row in
+   * the newer half of this cache, that row stays. Otherwise the row is written anew.
+   */
   leaves(entry: Entry): void {
     const place = this.placeOf(entry);
     if (place !== NOWHERE) {
@@ -119,7 +128,10 @@ export class RowCache {
     this.chains[chain] = place;
   }
 
-  /** Where so many bytes may go; NOWHERE: there is no room at all. */
+  /**
+   * Makes room for a row of this size and returns its position. Returns NOWHERE if the cache's limit is below
+   * one segment.
+   */
   private roomFor(size: number): number {
     const left = this.oldest + this.bytes - this.next;
     if (size <= left) return this.next;
@@ -129,7 +141,7 @@ export class RowCache {
       free = this.segments.shift();
       this.oldest += SEGMENT_BYTES;
     }
-    // What is left of the last segment stays empty.
+    // Leave the rest of the last segment empty.
     this.next = this.oldest + this.bytes;
     if (most === 0) return NOWHERE;
     this.segments.push(free ?? newSegment());
@@ -137,7 +149,10 @@ export class RowCache {
     return this.next;
   }
 
-  /** Each chain becomes two that have the same rows. Those that are added from here on are in one of them. */
+  /**
+   * Doubles the hash table. Each chain becomes two that share the existing rows, and each new row goes into
+   * only one of them.
+   */
   private addChains(): void {
     const { chains } = this;
     this.chains = new Float64Array(2 * chains.length);
@@ -172,7 +187,7 @@ export class RowCache {
   }
 }
 
-/** Whether the row cache takes its record. */
+/** Whether the entry's record is small and simple enough for the row cache. */
 export function isShort({ record, key, body }: Entry): boolean {
   return (
     record instanceof SingleRecord &&

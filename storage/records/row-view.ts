@@ -6,18 +6,21 @@ import type { RecordStore } from './record-store.js';
 const ROWS_AT_ONCE = 1000;
 const ZERO = Buffer.alloc(1);
 
-/** Rows of one moment, which may be read in any order and again. */
+/** A snapshot of rows that can be read repeatedly and in any order. */
 export interface RowReader {
-  /** The first rows of a range of records, or of elements: one at least, unless `finished` says that there are no more. */
+  /**
+   * Reads the first rows of a range of records or of body rows. It returns at least one row, unless
+   * `finished` says that there are no more.
+   */
   read(range: Range, done: Stepped): void;
 }
 
-/** The first possible key behind this one. */
+/** Returns the lowest possible key after this one. */
 export function behindRow(key: Buffer): Buffer {
   return Buffer.concat([key, ZERO]);
 }
 
-/** A walk over a range of a reader's rows. */
+/** Returns an iterator over a range of the reader's rows. */
 export function walkOf(reader: RowReader, { from, to }: Range): Pick<EngineIterator, 'next' | 'close'> {
   let at = from;
   return {
@@ -30,7 +33,10 @@ export function walkOf(reader: RowReader, { from, to }: Range): Pick<EngineItera
   };
 }
 
-/** The records and elements that are in the log when it is made. It passes by the caches, and must be closed. */
+/**
+ * A snapshot of the records and body rows that are in the log when it is created. It bypasses the caches, and
+ * must be closed.
+ */
 export class RowView implements RowReader {
   private readonly records: Cursor;
   private readonly elements: Cursor;
@@ -50,15 +56,15 @@ export class RowView implements RowReader {
   }
 }
 
-/** An iterator that seeks only when the rows it has read ahead do not reach the next range. */
+/** An iterator that seeks only if the next requested range lies outside the rows that it has read ahead. */
 class Cursor {
   private readonly iterator: EngineIterator;
-  /** `ahead` and then the iterator give all rows from this key on. */
+  /** The current position. All rows from this key on come from `ahead`, and then from the iterator. */
   private at: Buffer;
   private ahead: Entry[] = [];
   private isFinished = false;
   private isClosed = false;
-  /** Reads that wait for the step under way; null: there is none. */
+  /** Reads that wait for the iterator's running call. Null if no call is running. */
   private waiting: (() => void)[] | null = null;
 
   constructor(
@@ -83,7 +89,7 @@ class Cursor {
       if (this.isClosed) this.iterator.close(() => {});
       if (error === null) this.give(range.to, done);
       else {
-        // Where a failed iterator stands is not known: the next read seeks.
+        // The position of a failed iterator is unknown, so force the next read to seek.
         this.at = this.range.to;
         done(error, [], false);
       }

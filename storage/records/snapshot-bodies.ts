@@ -16,35 +16,38 @@ import { markValue } from './reclaimer.js';
 import type { RecordStore } from './record-store.js';
 import { type RowReader, walkOf } from './row-view.js';
 
-/** Tests make them smaller. */
+/** Limits for reading large collections from a snapshot. Tests lower them. */
 export const SNAPSHOT_BODIES = {
-  /** A collection of up to so many bytes is read into memory. */
+  /** A collection of up to this many bytes is read into memory whole. */
   wholeBytes: 1 << 20,
-  /** About so many bytes of a larger one are checked in one turn. */
+  /** About this many bytes of a larger collection are verified per event-loop turn. */
   checkedBytes: 256 * 1024,
 };
 
 /**
- * Reads the large collections of a snapshot in bounded memory. Pages never change, so this node's own are read where they lie, and none is deleted
- * until `close`. Those of another node are first copied into a body of this one.
+ * Reads the large collections of a snapshot in bounded memory. Pages never change, so this node's pages are
+ * read in place, and none is deleted until `close`. Another node's pages are first copied into a local body.
  */
 export class SnapshotBodies {
-  /** Some collection that was read since `release` needs its pages. */
+  /** Whether a collection that was read since the last `release` still depends on its pages. */
   isInUse = false;
   private isClosed = false;
   private readonly releaseOwn: () => void;
   private copies: PageFile[] = [];
 
-  /** It must be made within the grace after this node's view. */
+  /** Must be created within the reclaimer's grace period after this node's snapshot was taken. */
   constructor(
     private readonly store: RecordStore,
-    /** Runs something in a later turn. */
+    /** Schedules a function for a later event-loop turn. */
     private readonly later: (run: () => void) => void,
   ) {
     this.releaseOwn = store.bodies.reclaimer.hold();
   }
 
-  /** `record` has heads, and comes from `rows`. Every page is checked first, so that another node's rows can still take the place of damaged ones. */
+  /**
+   * Reads the body of a `record` with heads that came from `rows`. It verifies every page first, so that the
+   * caller can still switch to another node if one is damaged.
+   */
   read(rows: RowReader, isOwn: boolean, key: DataKey, record: KeyRecord, done: BodyRead): void {
     const { bodies, writers } = this.store;
     const head = headOf(record)!;
@@ -62,7 +65,7 @@ export class SnapshotBodies {
     );
   }
 
-  /** The collections that were read so far are not needed any more. */
+  /** Releases the collections read so far, and schedules their local copies for deletion. */
   release(): void {
     for (const { prefix, id } of this.copies) this.store.bodies.reclaimer.add(droppedKey(prefix), id, false);
     this.copies = [];
@@ -93,7 +96,7 @@ export class SnapshotBodies {
   private open(file: PageFile, record: KeyRecord, head: Version, pages: Pages, done: BodyRead): void {
     this.store.bodies.open(file, record, head, pages, (error, whole, paged) => {
       if (whole === undefined) return done(error, undefined);
-      // Only the record store may go on with a body.
+      // Mark the body as read-only, because only the record store may write to it.
       paged.isCurrent = false;
       this.check(paged.saved!, 0, (failure) => {
         if (failure === null) done(null, whole);

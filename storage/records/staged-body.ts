@@ -17,36 +17,58 @@ import type { Fork, PagedBody } from './paged-body.js';
 import { markValue } from './reclaimer.js';
 import type { RecordStore } from './record-store.js';
 
-/** How a large collection goes from node to node (`cluster/replication/large`). Tests make them smaller. */
+/**
+ * Limits for transferring a large collection between nodes (`cluster/replication/large`). Tests lower them.
+ */
 export const PIECES = {
-  /** About the size of a piece: as much of a collection as one turn of the event loop reads or writes. */
+  /**
+   * The approximate size of a piece, which is as much of a collection as one event-loop turn reads or writes.
+   */
   bytes: 256 * 1024,
-  /** Members of a sorted set that are staged together. Each rewrites a page, and so many take some 50 ms. */
+  /**
+   * How many members of a sorted set are written to disk together. Each rewrites a page, so this many take
+   * about 50 ms.
+   */
   scattered: 512,
-  /** Ranges in one question. Each costs both nodes a page or two. */
+  /** The maximum number of ranges compared in one request. Each costs both nodes a page or two. */
   ranges: 128,
-  /** A range that differs is split into at most so many, until it has no more than `fine` elements. */
+  /**
+   * A range that differs is split into at most this many parts, repeatedly, until it has at most `fine`
+   * elements.
+   */
   splits: 16,
   fine: 16,
-  /** The differences of a copy may take so much memory. Beyond it they are staged. */
+  /**
+   * The most memory for the differences received for a copy. Beyond it they are written to disk as they
+   * arrive.
+   */
   unsavedBytes: 32 << 20,
-  /** A fork remembers the rows that it frees, up to so many. Beyond them the whole collection is staged. */
+  /** The most freed rows that a fork may track. Beyond that, the whole collection is written anew. */
   forkedRows: 1 << 21,
-  /** With nothing to build on, a copy is staged once so much has come. */
+  /** If the node has no copy to build on, it starts writing to disk after receiving this many bytes. */
   newBytes: 2 << 20,
-  /** A node alone stages a collection that a command makes out of more elements or bytes. */
+  /**
+   * On a single node, a command's new collection is written in pieces if it has more elements than this, or
+   * more than `storedBytes`.
+   */
   storedAtOnce: 10_000,
   storedBytes: 4 << 20,
-  /** A longer collection is never sent in one message or written into one row, even where there is no other way. */
+  /**
+   * A larger collection is never sent in one message or written into one row, even if there is no other way.
+   */
   mostWholeBytes: 32 << 20,
 };
 
 /**
- * A large collection that comes in pieces, written as they come, so that it never is in memory whole. Until a record names the body it is marked as
- * one to be dropped, so a crash leaves nothing behind for good. Or it is a `Fork` of the body that the key has, which gets a mark of its own.
+ * Writes a large collection to disk piece by piece as it arrives, so that it is never whole in memory. Until
+ * a record refers to the body, it carries a deletion mark, so a crash leaks no rows. Alternatively it writes
+ * into a `Fork` of the key's existing body, which has its own marker row.
  */
 export class StagedBody {
-  /** All that were added. A record that holds them, put before or right after `end`, takes the body over. */
+  /**
+   * All elements added so far. A record with these elements takes over the body, if it is put before or right
+   * after `end`.
+   */
   elements: LargeElements;
   private readonly paged: PagedBody;
 
@@ -54,7 +76,7 @@ export class StagedBody {
     private readonly store: RecordStore,
     private readonly key: DataKey,
     private readonly type: PagedType,
-    /** It serves only as long as the key's record stays the same. */
+    /** The fork to write into, if any. It is valid only while the key's record stays unchanged. */
     readonly fork?: Fork,
   ) {
     this.paged = fork?.body ?? store.bodies.create(key, liesByName(type));
@@ -62,15 +84,21 @@ export class StagedBody {
     this.elements.home = this.paged;
   }
 
-  /** A fork of the body that these elements of the key's record lie in; undefined: it cannot have one. Only in a callback of `whenSettled`. */
+  /**
+   * Forks the body that holds these elements of the key's record. Returns undefined if that is not possible.
+   * Call it only in a callback of `whenSettled`.
+   */
   static forkOf(store: RecordStore, key: DataKey, { home }: LargeElements): Fork | undefined {
     const paged = store.peek(key.db, key.key)?.body?.paged;
     return paged === home ? paged?.newFork() : undefined;
   }
 
   /**
-   * One call at a time, with one element at least. After an error only `end` may follow. `ranks`: of a sorted set whose members are known by score
-   * too, the next of those, with every call. Both trees then grow at their ends, and agree once all is added.
+   * Adds at least one element and writes it to disk. Calls must not overlap, and only `end` may follow an
+   * error.
+   *
+   * If a sorted set's members are also available in score order, pass the next of them as `ranks` in every
+   * call. Both trees then grow at their ends, and agree once everything is added.
    */
   add(some: readonly Element[], done: Done, ranks?: Ranked[]): void {
     this.change(
@@ -80,7 +108,7 @@ export class StagedBody {
     );
   }
 
-  /** The same for elements that come, change or go. */
+  /** Like `add`, for differences that insert, change or remove elements. */
   change(differences: readonly Difference[], done: Done, ranks?: Ranked[]): void {
     const { store, paged, fork } = this;
     if (fork?.state === 'lost') return done(new Error('the collection has changed'));
@@ -91,10 +119,10 @@ export class StagedBody {
       this.elements = this.elements.withDifferences(differences);
       if (ranks !== undefined)
         this.elements.rankBy(withRanked(paged.saved?.scores ?? scoreTreeOf([]), [], ranks), paged.saved);
-      // A tree without elements has no page.
+      // Skip an empty tree, which has no page to write.
       if (this.elements.size > 0) {
         const write = paged.checkpoint(sink, this.elements, this.type === SORTED_SET);
-        // Without rows no commit would follow.
+        // Wait for a commit only if rows were put, because otherwise none would follow.
         if (write.bytes > 0 || write.freed.length > 0)
           logged = fork === undefined ? store.bodies.free(sink, paged, write) : write.logged;
         if (fork !== undefined) {
@@ -113,7 +141,7 @@ export class StagedBody {
     });
   }
 
-  /** Nothing more is added. The rows are dropped unless a record takes them over. */
+  /** Ends the staging. The rows are deleted unless a record takes the body over. */
   end(): void {
     const { store, key, fork } = this;
     if (fork === undefined) return store.bodies.abandon(this.paged);
@@ -123,7 +151,10 @@ export class StagedBody {
   }
 }
 
-/** Notes on the disk that a fork writes rows into this file. It must be called for each commit that carries such rows. See `indexes/fork-rows.ts`. */
+/**
+ * Records on disk that a fork writes rows into this file. Call it for each commit that carries such rows. See
+ * `indexes/fork-rows.ts`.
+ */
 function markFork(store: RecordStore, { prefix, key }: PageFile): void {
   store.putFirst(forkKey(prefix), checked(dataKey(key.slot, key.db, key.hash, key.key)));
   store.bodies.reclaimer.hasForkMarks = true;

@@ -1,7 +1,7 @@
-/** What the record store has done since the start. */
+/** Statistics of the record store since the process started. */
 export class StoreCounters {
   lookups = 0;
-  /** Of these, those that went to the disk, and of them those that found nothing there. */
+  /** Lookups that had to read the disk. `loadsInVain` counts those that found no record there. */
   loads = 0;
   loadsInVain = 0;
   loadBatches = 0;

@@ -2,38 +2,48 @@ import type { KeyRecord } from '../values/index.js';
 import type { DataKey } from './key-layout.js';
 import type { Certainty, RecordEntry, WhenCertain } from './record-cache.js';
 
-/** Everything that the record store tells or asks the layers above it. */
+/** The callbacks through which the record store notifies and queries the layers above it. */
 export interface StoreListener {
-  /** A group commit begins. Its records follow, then `commitSent`, then `commitEnds`. */
+  /**
+   * Called when a group commit begins. `commitRecord` follows for each record, then `commitSent`, then
+   * `commitEnds`.
+   */
   commitBegins(seq: number): void;
   /**
-   * `bytes`: the encoded record, valid only during the call. They are empty for a large collection, and may be empty unless the entry
-   * `needsBytes`. `base`: a large collection's record in the commit before.
+   * Called for each record of a commit. `bytes` is the encoded record, valid only during the call. It is
+   * empty for a large value, and may be empty unless the entry `needsBytes`. `base` is a large value's record
+   * as of the previous commit.
    */
   commitRecord(entry: RecordEntry, bytes: Buffer, base: KeyRecord | null): void;
-  /** All records of the group are in its batch. */
+  /** Called when all records of the commit have been added to its batch. */
   commitSent(seq: number): void;
-  /** The group is in the log, or has failed. */
+  /** Called when the commit is in the log, or has failed. */
   commitEnds(seq: number, error: Error | null): void;
-  /** A pinned entry's record could not be written and is about to be forgotten. */
+  /** Called when a pinned entry's record could not be written, just before the store drops it. */
   unwritten(entry: RecordEntry): void;
-  /** A record has changed, other than by a flush. `before` is UNKNOWN if it was damaged. Null while nobody listens. */
+  /**
+   * Called when a record changes, except by a flush. `before` is UNKNOWN if the old record was damaged. Null
+   * if no listener is registered.
+   */
   changed: ((entry: RecordEntry, before: KeyRecord | null, after: KeyRecord | null) => void) | null;
-  /** A read or a walk has met a damaged row. `bytes` are valid only during the call; null: the engine cannot read them. */
+  /**
+   * Called when a read or scan finds a damaged row. `bytes` is valid only during the call, and is null if the
+   * engine cannot read the row.
+   */
   corrupt(row: DataKey, bytes: Buffer | null): void;
-  /** Replaces a pinned entry's damaged record if that is possible. May call `done` before it returns. */
+  /** Repairs a pinned entry's damaged record if possible. May call `done` synchronously. */
   mend(entry: RecordEntry, done: () => void): void;
-  /** A record has replaced a damaged one. */
+  /** Called when a good record has replaced a damaged one. */
   healed(entry: RecordEntry): void;
-  /** An `unsettled` entry has got a new record. */
+  /** Called when an `unsettled` entry gets a new record. */
   unsettledPut(entry: RecordEntry): void;
-  /** Calls `run` once an `unsettled` entry may be read, perhaps before it returns. */
+  /** Calls `run` once an `unsettled` entry is safe to read, possibly synchronously. */
   whenRecordSettles(entry: RecordEntry, run: WhenCertain, certainty?: Certainty): void;
 }
 
 const ignore = (): void => {};
 
-/** The listener of a store that is used by itself. */
+/** The default listener, which does nothing. A standalone store uses it. */
 export const NO_LISTENER: StoreListener = {
   commitBegins: ignore,
   commitRecord: ignore,
@@ -48,9 +58,12 @@ export const NO_LISTENER: StoreListener = {
   whenRecordSettles: (_, run) => run(true),
 };
 
-/** Follows every change of the records of this node, so that something about all of them is known without reading them. */
+/**
+ * Follows every change of this node's records, to maintain summaries such as key counts without scanning the
+ * disk.
+ */
 export interface RecordObserver {
-  /** `hash` is the key's. What was `before` counts no more. */
+  /** Called when a key's record changes from `before` to `after`. `hash` is the key's hash. */
   changed(
     db: number,
     slot: number,
@@ -59,8 +72,14 @@ export interface RecordObserver {
     after: KeyRecord | null,
     key: string,
   ): void;
-  /** A database was flushed. What is left of it is told anew as far as it is in the cache; `isAll`: there is no more on the disk. */
+  /**
+   * Called when a database is flushed. Surviving cached records are then reported again through `changed`.
+   * `isAll` is true if the disk holds no other survivors.
+   */
   cleared(db: number, isAll: boolean): void;
-  /** A record turned out to be damaged: what was told of it before will never be taken back. */
+  /**
+   * Called when a record turns out to be damaged. Its earlier contribution to the summaries will never be
+   * subtracted by `changed`.
+   */
   doubted(db: number, slot: number, hash: number): void;
 }

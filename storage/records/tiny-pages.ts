@@ -7,8 +7,9 @@ import { SNAPSHOT_BODIES } from './snapshot-bodies.js';
 import { PIECES } from './staged-body.js';
 
 /**
- * For tests and the simulator: a few elements make a collection large, its tree is deep, checkpoints are frequent, and only a few pages stay in memory.
- * It holds for the whole process, until the returned function is called.
+ * For tests and the simulator: shrinks the limits so that a few elements make a large collection with a deep
+ * tree, frequent checkpoints and few cached pages. It affects the whole process until the returned function
+ * is called.
  */
 export function useTinyPages(): () => void {
   const bounds: readonly (readonly [object, object])[] = [
@@ -53,7 +54,10 @@ export function useTinyPages(): () => void {
   };
 }
 
-/** Likewise, every string of more than two bytes has several chunks. */
+/**
+ * For tests: makes every string of more than two bytes use several chunks, until the returned function is
+ * called.
+ */
 export function useTinyChunks(): () => void {
   const usual = { ...CHUNKS };
   Object.assign(CHUNKS, { bytes: 2, above: 2 });

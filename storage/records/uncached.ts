@@ -2,70 +2,79 @@ import { fnv1a, type KeyRecord, SingleRecord, UNKNOWN } from '../values/index.js
 import { KeyFilter } from './key-filter.js';
 import { DATABASES, type DataKey } from './key-layout.js';
 
-/** Of the cache's bound, beside it. With values of 100 bytes that is enough for 30 keys for each that is cached. */
+/**
+ * The Bloom filter may take this fraction of the cache size, in addition to the cache. With 100-byte values
+ * it covers 30 keys for each cached key.
+ */
 const FILTER_SHARE = 1 / 8;
 
 /**
- * What is on the disk and not in the cache. Who reads the whole disk tells what there is (`Recounter`), the cache what leaves it.
+ * A summary of the records that are on disk but not in the cache. It is fed by full disk scans (`Recounter`)
+ * and by cache evictions.
  *
- * How new the records can be, in each database: a flush that voids the newest of them leaves nothing but what is cached, so nobody has to look for
- * the rest. And which keys there can be: others need not be read.
+ * It tracks an upper bound on their HLCs in each database. A flush above that bound leaves only cached
+ * records, so no disk scan is needed. It also keeps a Bloom filter of their keys, which spares disk reads for
+ * missing keys.
  */
 export class Uncached {
   private newest: number[] = Array(DATABASES).fill(Number.POSITIVE_INFINITY);
-  /** null: there may be any. */
+  /** The Bloom filter of uncached keys. Null if it has not been built, so that any key may be on disk. */
   private keys: KeyFilter | null = null;
-  /** The same of what was told since the last `begin`. What was known before holds until all is told. */
+  /**
+   * The highest HLCs and the keys that the scan since `begin` has found. The old summary stays in use until
+   * the scan ends.
+   */
   private told: number[] = [];
   private toldKeys: KeyFilter | null = null;
-  /** Keys that need not be looked for on the disk, each time. */
+  /** Counts the disk reads that the Bloom filter has avoided. */
   filtered = 0;
 
   constructor(
-    /** Of the cache. */
+    /** The size limit of the record cache, in bytes. */
     private readonly mostBytes: () => number,
   ) {}
 
-  /** All that is on the disk at this moment is about to be told. */
+  /** Starts a full disk scan, which will report every row that is on disk at this moment. */
   begin(): void {
     this.told = Array(DATABASES).fill(0);
     this.toldKeys = this.newFilter();
   }
 
-  /** It was. */
+  /** Ends the disk scan, and replaces the old summary with its result. */
   end(): void {
     this.newest = this.told;
     this.keys = this.toldKeys ?? this.keys;
     this.toldKeys = null;
   }
 
-  /** Whether no row of this key can be on the disk, if it is not cached. */
+  /** Whether an uncached key with this hash is certainly not on disk. */
   lacks(hash: number): boolean {
     if (this.keys === null || this.keys.has(hash)) return false;
     this.filtered++;
     return true;
   }
 
-  /** From here on it is only on the disk. */
+  /** Notes that an entry leaves the cache, so that its record is only on disk. */
   leaves({ db, hash, record }: { db: number; hash: number; record: KeyRecord | null | undefined }): void {
     if (record != null) this.add(db, record);
     if (record !== null) this.addKey(hash);
   }
 
-  /** It may be on the disk. */
+  /** Notes that a key with this hash may be on disk. */
   addKey(hash: number): void {
     this.keys?.add(hash);
     this.toldKeys?.add(hash);
   }
 
-  /** There is this row. */
+  /** Reports a row that the disk scan has found. */
   tell({ key, hash }: DataKey): void {
-    // Whose key it is cannot be known: not all keys will have been told.
+    // If the row's key is damaged, the real key is unknown. Discard the new filter, which would be
+    // incomplete.
     if (fnv1a(key) !== hash) this.toldKeys = null;
     else this.toldKeys?.add(hash);
   }
 
-  /** What is known of the keys, to be kept over a clean stop; undefined: nothing is. */
+  /** Serialises the Bloom filter, to keep it across a clean stop. Returns undefined if there is no filter. */
   saveKeys(): Buffer | undefined {
     return this.keys?.save();
   }
@@ -77,17 +86,17 @@ export class Uncached {
 
   add(db: number, record: KeyRecord): void {
     if (record instanceof SingleRecord) this.raise(db, record.hlc);
-    // Where no version is left there is none that a flush could void.
+    // A damaged record, or one without versions, has no HLC that a flush could cover.
     else if (record === UNKNOWN || record.siblings.length === 0) this.doubt(db);
     else for (const { hlc } of record.siblings) this.raise(db, hlc);
   }
 
-  /** There may be anything. */
+  /** Notes that the database may hold uncached records with any HLC. */
   doubt(db: number): void {
     this.raise(db, Number.POSITIVE_INFINITY);
   }
 
-  /** Whether all of it is void when every version up to this reading is. */
+  /** Whether a flush up to the HLC `mark` removes every uncached record of the database. */
   isVoid(db: number, mark: number): boolean {
     return this.newest[db] <= mark;
   }

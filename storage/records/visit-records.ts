@@ -3,16 +3,21 @@ import { loadAll } from './load-all.js';
 import type { RecordEntry } from './record-cache.js';
 import type { RecordStore } from './record-store.js';
 
-/** Records loaded at once: first few, then more each time, but no more than fit the bytes below at the size of those before them. */
+/**
+ * The first round loads this many records. Each round doubles the number, up to `MAX_LOADS` and to about
+ * `BYTES_AT_ONCE` at the previous round's record size.
+ */
 const FIRST_LOADS = 4;
 const MAX_LOADS = 64;
 const BYTES_AT_ONCE = 1 << 20;
 
 /**
- * Shows `visit` the entries of these keys, in their order, each once its record is there or could not be read. How long a record is shows only
- * when it is loaded, and many long ones together do not fit into memory: so only some are loaded at a time, and each is pinned no longer than for
- * its visit, unless that pins it again. `visit` returns false when it has seen enough. `done` is told how many it has seen, perhaps before this
- * returns. `whole`: see `loadAll`.
+ * Loads these keys and calls `visit` for each entry in order, once its record is loaded or has failed.
+ * `visit` returns false to stop. `done` gets the number of visited entries, possibly synchronously. For
+ * `whole`, see `loadAll`.
+ *
+ * A record's size is unknown until it is loaded, and many long ones would not fit into memory. So only a few
+ * load at a time, and each is unpinned after its visit.
  */
 export function visitRecords(
   store: RecordStore,

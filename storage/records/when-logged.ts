@@ -3,8 +3,9 @@ import type { RecordEntry } from './record-cache.js';
 import type { RecordStore } from './record-store.js';
 
 /**
- * Calls back once the log has the records of all these entries, or with an error by which it lacks one; perhaps before it returns. They may be
- * in several groups, and that a later one was written says nothing of those before it.
+ * Calls `run` once the records of all these entries are in the log, or with an error if one failed, possibly
+ * synchronously. It waits for each of their commits, because a later commit's success says nothing about
+ * earlier ones.
  */
 export function whenLogged(store: RecordStore, entries: readonly RecordEntry[], run: Done): void {
   let groups: readonly number[] = [];

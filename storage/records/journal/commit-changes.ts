@@ -11,27 +11,31 @@ import type { TreeFile } from '../page-file.js';
 
 type Leaf = Node<Place, Element>;
 
-/** A commit with fewer new nodes mostly changes an end of a queue or stream, where decoded leaves are quicker. */
+/**
+ * New leaves are packed only if a commit makes at least this many nodes. Smaller commits mostly change the
+ * end of a queue or stream, where decoded leaves are faster.
+ */
 const MANY_NODES = 10;
 
-/** What a commit changes in the tree by name. */
+/** The changes that one commit makes to a collection's main tree, the one keyed by element name. */
 export interface CommitChanges {
   readonly differences: readonly Difference[];
-  /** For each difference, the element that was there before. */
+  /** For each difference, the old element, or undefined if there was none. */
   readonly replaced: readonly (Element | undefined)[];
-  /** The cached leaves that the later version no longer has. */
+  /** The cached leaves that the new version no longer contains. */
   readonly retired: readonly Leaf[];
-  /** Of the later version. */
+  /** The cost of the new version's unsaved nodes. */
   readonly unsaved: Unsaved;
-  /** The page bytes of the nodes that the commit brings. */
+  /** The size in page bytes of the nodes that this commit creates. */
   readonly madeBytes: number;
-  /** The later version does not descend from the logged one, and may name pages that are freed. */
+  /** True if the new version does not descend from the one in the log, and so may refer to freed pages. */
   readonly hasOtherPages: boolean;
 }
 
 /**
- * Compares a version with the one that is in the log, and releases its changed leaves. A leaf is released only if the logged version needs the page of
- * its patch too, which shows that the last checkpoint has that page.
+ * Compares a new version with the one in the log, and makes its changed leaves evictable ("releases" them). A
+ * leaf is released only if the logged version also uses the page of its patch, which proves that the last
+ * checkpoint has that page.
  */
 export function commitChanges(
   file: TreeFile<Place, Element>,
@@ -42,7 +46,7 @@ export function commitChanges(
   const gone: Leaf[] = [];
   const made: Leaf[] = [];
   const replaced: (Element | undefined)[] = [];
-  // A stub needs its sums.
+  // Compute the tree's sums first, because a leaf needs them before it can be evicted.
   void later.sum;
   const differences = logged.differencesTo(
     later,

@@ -1,48 +1,63 @@
 import { NOTHING_UNSAVED, type Unsaved } from '../../values/index.js';
 
-/** Tests make them smaller, so that checkpoints are frequent. */
+/** Limits on a large value's journal. Tests lower them, so that checkpoints are frequent. */
 export const JOURNAL = {
-  /** A journal may have as many changes as half the collection has elements, within these bounds, and so many rows. */
+  /**
+   * A checkpoint is due when the journal has half as many changes as the collection has elements, clamped to
+   * `leastChanges` and `mostChanges`, or has `mostRows` rows.
+   */
   leastChanges: 64,
   mostChanges: 50_000,
   mostRows: 4096,
-  /** Beyond that it may have a change and a row for so much memory of unsaved nodes. That spreads the cost of their checkpoint. */
+  /**
+   * A journal may exceed the usual limits, up to one change per this many bytes of unsaved nodes, and one row
+   * per `bytesPerRow`. That spreads the cost of a large checkpoint over more writes.
+   */
   bytesPerChange: 80,
   bytesPerRow: 200,
-  /** A load applies about so many changes in one turn. */
+  /** A load replays about this many journal changes per event-loop turn. */
   replayedAtOnce: 256,
-  /** A commit writes at least so many bytes of a checkpoint that is under way: some dozen pages. */
+  /** Each commit writes at least this many bytes of a running checkpoint, which is a few dozen pages. */
   sliceBytes: 256 * 1024,
 };
 
-/** A checkpoint proceeds so many times as fast as commits change nodes, but by no more than so many slices in one commit. */
+/**
+ * A running checkpoint writes this many times the bytes that each commit changes, but at most `MOST_SLICES`
+ * slices per commit.
+ */
 const SLICE_FACTOR = 4;
 const MOST_SLICES = 6;
-/** A checkpoint of up to so many slices is written in one commit. */
+/** A checkpoint of up to this many slices is written in a single commit. */
 const SHORT_SLICES = 3;
 
-/** What a journal holds. */
+/** The size of a journal, the log of a collection's changes since its last checkpoint. */
 export interface Journal {
   readonly changes: number;
   readonly bytes: number;
-  /** Of the tree by name. */
+  /** The cost of the unsaved nodes in the main tree, not counting the tree by score. */
   readonly unsaved: Unsaved;
 }
 
 export const NO_JOURNAL: Journal = { changes: 0, bytes: 0, unsaved: NOTHING_UNSAVED };
 
-/** The bytes of a checkpoint that a commit writes whose changed nodes have so many. */
+/**
+ * Returns how many bytes of a running checkpoint a commit writes, given the bytes of the nodes that the
+ * commit changes.
+ */
 export function sliceFor(madeBytes: number): number {
   const { sliceBytes } = JOURNAL;
   return Math.max(sliceBytes, Math.min(MOST_SLICES * sliceBytes, SLICE_FACTOR * madeBytes));
 }
 
-/** Whether one commit may write a checkpoint of so many bytes. */
+/** Whether a checkpoint of this size is small enough to be written in one commit. */
 export function isShort(pageBytes: number): boolean {
   return pageBytes <= SHORT_SLICES * JOURNAL.sliceBytes;
 }
 
-/** Whether a journal of so many rows is long enough for a checkpoint. `memory`: that of the unsaved nodes of both trees. */
+/**
+ * Whether the journal is long enough that a checkpoint is due. `memory` is the memory of the unsaved nodes of
+ * both trees.
+ */
 export function isLong(
   { changes, bytes, unsaved }: Journal,
   rows: number,
@@ -52,6 +67,6 @@ export function isLong(
   const most = Math.min(JOURNAL.mostChanges, Math.max(JOURNAL.leastChanges, elements.size / 2));
   if (changes > Math.max(most, memory / JOURNAL.bytesPerChange)) return true;
   if (rows >= Math.max(JOURNAL.mostRows, memory / JOURNAL.bytesPerRow)) return true;
-  // Long values that are overwritten again and again.
+  // Also checkpoint if the journal has many bytes, as when long values are overwritten repeatedly.
   return bytes > 2 * Math.min(elements.bytes, Math.max(unsaved.memory, unsaved.pageBytes));
 }

@@ -13,19 +13,26 @@ import {
 } from '../../values/index.js';
 import type { TreeFile } from '../page-file.js';
 
-/** Changes that go into the tree together. Their leaves stay in memory meanwhile. */
+/** How many changes are applied to the tree in one batch. Their leaves stay in memory meanwhile. */
 const AT_ONCE = 512;
-/** The memory of a change that waits, the page bytes that it may touch, and the page bytes of a member. */
+/**
+ * Estimates in bytes: the memory of a pending change, the page bytes that it may touch, and a member's size
+ * in a page.
+ */
 const CHANGE_BYTES = 200;
 const CHANGED_PAGE_BYTES = 4096;
 const MEMBER_BYTES = 26;
 
-/** A member's entry in the tree, and the entry that it has to get. */
+/**
+ * A pending change of one member: its current entry in the tree by score, and its new entry. Undefined means
+ * none.
+ */
 type Move = readonly [gone: Ranked | undefined, come: Ranked | undefined];
 
 /**
- * The tree by score of the version that a body has written last. Commits tell it their changes, which wait and then go in together. So a commit seldom
- * reads a page of this tree, and nobody compares two versions to find the changes again.
+ * Maintains the tree by score for the last written version of a sorted set. Commits report their changes,
+ * which are buffered and applied in batches. So a commit seldom reads a page of this tree, and the changes
+ * never have to be recomputed by comparing versions.
  */
 export class ScoreUpkeep {
   private unsavedInTree = NOTHING_UNSAVED;
@@ -33,7 +40,7 @@ export class ScoreUpkeep {
   constructor(
     private readonly file: TreeFile<Ranked, Ranked>,
     private latest: LargeElements,
-    /** The ranking of `latest`, but for the moves that wait. */
+    /** The tree by score of `latest`, without the pending `moves`. */
     public tree: ScoreTree,
     private readonly moves = new Map<string, Move>(),
   ) {}
@@ -48,7 +55,10 @@ export class ScoreUpkeep {
     return { memory: memory + this.waiting * CHANGE_BYTES, pageBytes: pageBytes + touched };
   }
 
-  /** `later` follows the latest version. The lists have both sides of each element that differs. */
+  /**
+   * Buffers the changes that lead to the next version, `later`. `before` and `after` hold the old and new
+   * state of each changed element.
+   */
   follow(
     later: LargeElements,
     before: readonly (Element | undefined)[],
@@ -63,14 +73,20 @@ export class ScoreUpkeep {
     this.latest = later.copy();
   }
 
-  /** Takes over a ranking of the latest version, whose pages are those of the last checkpoint. */
+  /**
+   * Replaces the tree with an up-to-date one for `latest`, and drops the pending changes. Its saved pages
+   * must belong to the last checkpoint.
+   */
   adopt(latest: LargeElements, tree: ScoreTree): void {
     this.latest = latest.copy();
     this.moves.clear();
     this.use(tree);
   }
 
-  /** Brings the tree up to date, and returns the version that it belongs to. Throws `UnreadablePage`, and loses no move then. */
+  /**
+   * Applies the pending changes, and returns the version that the tree then matches. If it throws
+   * `UnreadablePage`, no change is lost.
+   */
   catchUp(): LargeElements {
     while (this.moves.size > 0) {
       const names: string[] = [];
@@ -92,12 +108,15 @@ export class ScoreUpkeep {
     return new ScoreUpkeep(this.file, this.latest, this.tree, new Map(this.moves));
   }
 
-  /** Some nodes of the tree have got pages. */
+  /** Recomputes the cost of the unsaved nodes, after a checkpoint has saved some of them. */
   recount(): void {
     this.unsavedInTree = unsavedIn(this.tree.root, this.file.format);
   }
 
-  /** The tree descends from the last checkpoint's, so all its changed leaves may be released. */
+  /**
+   * Switches to a new tree, and makes its changed leaves evictable. That is safe because the tree descends
+   * from the last checkpoint's.
+   */
   private use(tree: ScoreTree): void {
     const { file } = this;
     const gone: Node<Ranked, Ranked>[] = [];
