@@ -85,14 +85,14 @@ export class ChangeFeed {
   /** Sets the listener for key changes. Pass null to remove it and stop following all slots. */
   listen(listener: ChangeListener | null): void {
     this.listener = listener;
-    if (listener === null) this.letGo(() => false);
-    this.hook();
+    if (listener === null) this.unfollowUnneeded(() => false);
+    this.updateStoreHook();
   }
 
   /** Sets the watcher for changes of local records. Pass null to remove it. */
   watch(watcher: ChangeWatcher | null): void {
     this.watcher = watcher;
-    this.hook();
+    this.updateStoreHook();
   }
 
   /**
@@ -124,7 +124,7 @@ export class ChangeFeed {
   onMessage(type: number, peer: PeerId, body: FrameReader): boolean {
     if (type !== Message.Follow) return this.following.onMessage(type, peer, body);
     const isSound = this.followers.onFollow(peer, body);
-    this.hook();
+    this.updateStoreHook();
     return isSound;
   }
 
@@ -136,7 +136,7 @@ export class ChangeFeed {
   linkDown(peer: PeerId): void {
     this.following.linkDown(peer);
     this.followers.forget(peer);
-    this.hook();
+    this.updateStoreHook();
     this.lost(peer);
   }
 
@@ -160,10 +160,10 @@ export class ChangeFeed {
     if (this.following.slots.size === 0 || elapsedMs < this.letGoAt) return;
     this.letGoAt = elapsedMs + LET_GO_EVERY_MS;
     const { listener } = this;
-    this.letGo((slot) => listener?.needs(slot) === true);
+    this.unfollowUnneeded((slot) => listener?.needs(slot) === true);
   }
 
-  private letGo(isNeeded: (slot: number) => boolean): void {
+  private unfollowUnneeded(isNeeded: (slot: number) => boolean): void {
     const idle: number[] = [];
     for (let slot = 0; slot < SLOTS; slot++)
       if (this.following.slots.has(slot) && !isNeeded(slot)) idle.push(slot);
@@ -174,7 +174,7 @@ export class ChangeFeed {
    * Attaches the change callback to the store only while something listens, so that writes otherwise pay
    * nothing for it.
    */
-  private hook(): void {
+  private updateStoreHook(): void {
     const isAsked = this.listener !== null || this.watcher !== null || this.followers.size > 0;
     this.context.store.attach({
       changed: isAsked

@@ -366,7 +366,7 @@ export class Assembly {
       isVetoed: () => this.autoSharding.vetoes,
       takeBack: () => this.control.rollback(() => {}),
       tell: () => gossip.spread(),
-      drive: () => driver.look(context.clock.elapsed()),
+      drive: () => driver.advanceIfReady(context.clock.elapsed()),
     });
   }
 

@@ -105,14 +105,14 @@ export class Announcer {
 
   linkDown(peer: PeerId): void {
     this.peers.delete(peer);
-    this.look();
+    this.releaseWaiters();
   }
 
   heard(peer: PeerId, change: number): void {
     const told = this.peers.get(peer);
     if (told === undefined || change > told.sent) return;
     told.heard = Math.max(told.heard, change);
-    this.look();
+    this.releaseWaiters();
   }
 
   tick(elapsedMs: number): void {
@@ -121,7 +121,7 @@ export class Announcer {
       if (isLate && this.options.isUsable(peer)) this.beginAgain(told);
       this.tell(peer, told);
     }
-    this.look();
+    this.releaseWaiters();
   }
 
   private beginAgain(told: Told): void {
@@ -158,7 +158,7 @@ export class Announcer {
     }
   }
 
-  private look(): void {
+  private releaseWaiters(): void {
     if (this.waiters.length === 0) return;
     const over = this.waiters.filter((waiter) => this.isOver(waiter));
     if (over.length === 0) return;

@@ -3,7 +3,13 @@ import { dataKeyFrom } from '../../storage/records/index.js';
 import { SLOTS } from '../../storage/values/index.js';
 import type { StreamEnd } from '../healing/index.js';
 import { Dropping, type Pass } from './dropping.js';
-import { firstOf, fullest, type MigrationTask, type MigrationWorld, Patience } from './migration-task.js';
+import {
+  type MigrationTask,
+  type MigrationWorld,
+  nextBatch,
+  PeerBackoff,
+  peerWithMostSlots,
+} from './migration-task.js';
 
 /**
  * How often the `clearing` phase rescans for rows of slots that this node no longer owns, in ms. Writes that
@@ -25,7 +31,7 @@ const NOTHING = [0, 0] as const;
 /** The state of a slot that this node does not own but still has rows or votes for. */
 class Foreign {
   /** True if a scan found a row in the slot that has no hint, and so is not held as a fallback. */
-  isLooked = false;
+  hasUnhintedRows = false;
   /**
    * True if a replica has all local rows of the slot, as of the moment when its checksums were `a` and `b`.
    */
@@ -57,7 +63,7 @@ export class Clearing implements MigrationTask {
   private readonly foreign = new Map<number, Foreign>();
   /** Slots that hold only hinted rows, each with its checksums at the time of that finding. */
   private readonly fallbacks = new Map<number, readonly [a: number, b: number]>();
-  private readonly patience = new Patience();
+  private readonly backoff = new PeerBackoff();
   private readonly epoch: number;
   private readonly dropping: Dropping;
   /** The slots that are queued for a scan. */
@@ -96,7 +102,7 @@ export class Clearing implements MigrationTask {
     if (!this.scanned || isDue || isOver) this.scan();
     if (elapsedMs >= this.lookAtMs) {
       this.lookAtMs = elapsedMs + LOOK_EVERY_MS;
-      for (const slot of [...this.foreign.keys()]) this.letGo(slot);
+      for (const slot of [...this.foreign.keys()]) this.releaseSlot(slot);
     }
     this.dropping.run();
     this.next();
@@ -110,7 +116,7 @@ export class Clearing implements MigrationTask {
     const wait = isClearing && !this.scanned ? this.world.requestTimeout() : 0;
     for (let slot = 0; slot < SLOTS; slot++) {
       if (topology.ownsRows(slot) || this.foreign.has(slot)) continue;
-      if (!this.isLeft(slot) && !this.world.registers.remembers(slot)) continue;
+      if (!this.hasRowsToClear(slot) && !this.world.registers.remembers(slot)) continue;
       this.foreign.set(slot, new Foreign(this.elapsedMs + wait));
       this.total++;
     }
@@ -119,11 +125,11 @@ export class Clearing implements MigrationTask {
   }
 
   /** Returns true if the slot has local rows, unless all of them are known to be hinted. */
-  private isLeft(slot: number): boolean {
-    return !this.isAs(slot, NOTHING) && !this.isAs(slot, this.fallbacks.get(slot));
+  private hasRowsToClear(slot: number): boolean {
+    return !this.hasSums(slot, NOTHING) && !this.hasSums(slot, this.fallbacks.get(slot));
   }
 
-  private isAs(slot: number, sums: readonly [a: number, b: number] | undefined): boolean {
+  private hasSums(slot: number, sums: readonly [a: number, b: number] | undefined): boolean {
     const { trees } = this.world;
     return sums !== undefined && trees.slotA(slot) === sums[0] && trees.slotB(slot) === sums[1];
   }
@@ -132,40 +138,40 @@ export class Clearing implements MigrationTask {
    * Forgets the slot's Paxos state immediately, since other nodes vote on it. If no rows are left either, the
    * slot is finished.
    */
-  private letGo(slot: number): void {
+  private releaseSlot(slot: number): void {
     const { registers } = this.world;
     if (registers.remembers(slot) && !registers.forget(slot)) return;
-    if (!this.isLeft(slot) && !this.dropping.has(slot)) this.foreign.delete(slot);
+    if (!this.hasRowsToClear(slot) && !this.dropping.has(slot)) this.foreign.delete(slot);
   }
 
   private next(): void {
     if (this.world.topology().epoch !== this.epoch) return;
-    if (this.world.hints.count > 0) this.lookAtSome();
+    if (this.world.hints.count > 0) this.scanSomeSlots();
     if (!this.comparing && this.looking === 0) this.compare();
   }
 
   /** Yields the slots that match the predicate, still have rows, and are past their waiting time. */
   private *due(is: (foreign: Foreign) => boolean): Iterable<number> {
     for (const [slot, foreign] of this.foreign)
-      if (is(foreign) && foreign.notBeforeMs <= this.elapsedMs && this.isLeft(slot)) yield slot;
+      if (is(foreign) && foreign.notBeforeMs <= this.elapsedMs && this.hasRowsToClear(slot)) yield slot;
   }
 
   // --- finding rows without hints ---
 
-  private lookAtSome(): void {
+  private scanSomeSlots(): void {
     if (this.unseen.length === 0 && this.looking === 0)
-      this.unseen = firstOf(
-        this.due(({ isLooked }) => !isLooked),
+      this.unseen = nextBatch(
+        this.due(({ hasUnhintedRows }) => !hasUnhintedRows),
         () => true,
       );
     while (this.looking < AT_ONCE && this.unseen.length > 0) {
       const slot = this.unseen.pop()!;
       const foreign = this.foreign.get(slot);
-      if (foreign !== undefined) this.look(slot, foreign);
+      if (foreign !== undefined) this.findUnhintedRow(slot, foreign);
     }
   }
 
-  private look(slot: number, foreign: Foreign): void {
+  private findUnhintedRow(slot: number, foreign: Foreign): void {
     const { store, hints } = this.world;
     const sums = this.sumsOf(slot);
     this.looking++;
@@ -174,13 +180,13 @@ export class Clearing implements MigrationTask {
       store,
       rows,
       (row) => {
-        foreign.isLooked ||= !hints.isHinted(row);
-        return !foreign.isLooked;
+        foreign.hasUnhintedRows ||= !hints.isHinted(row);
+        return !foreign.hasUnhintedRows;
       },
       (error) => {
         this.looking--;
         if (error !== null) foreign.notBeforeMs = this.elapsedMs + PAUSE_MS;
-        else if (!foreign.isLooked) this.fallbacks.set(slot, sums);
+        else if (!foreign.hasUnhintedRows) this.fallbacks.set(slot, sums);
         this.next();
       },
     );
@@ -196,7 +202,7 @@ export class Clearing implements MigrationTask {
   private compare(): void {
     const topology = this.world.topology();
     const isAble = (replica: number): boolean =>
-      topology.alive[replica] === 1 && this.patience.isOver(replica, this.elapsedMs);
+      topology.alive[replica] === 1 && this.backoff.isOver(replica, this.elapsedMs);
     // Choose the replica by slot number, so that the replicas share the work.
     const peerOf = (slot: number): number | undefined => {
       const able = topology.replicas(slot).filter(isAble).sort();
@@ -204,24 +210,24 @@ export class Clearing implements MigrationTask {
     };
     const peersOf = (slot: number): number[] => [peerOf(slot)].filter((peer) => peer !== undefined);
     const isDoubtful = ({ isSafe }: Foreign): boolean => !isSafe;
-    const peer = fullest(this.due(isDoubtful), peersOf, () => true);
+    const peer = peerWithMostSlots(this.due(isDoubtful), peersOf, () => true);
     if (peer === undefined) return;
-    const some = firstOf(this.due(isDoubtful), (slot) => peerOf(slot) === peer);
-    for (const slot of some) this.note(slot);
+    const some = nextBatch(this.due(isDoubtful), (slot) => peerOf(slot) === peer);
+    for (const slot of some) this.recordSums(slot);
     this.comparing = this.world.streams.streamWith(peer, some, 'push', (end) =>
       this.compared(peer, some, end),
     );
   }
 
   /** Records the slot's current checksums, to detect writes that arrive after the comparison starts. */
-  private note(slot: number): void {
+  private recordSums(slot: number): void {
     const foreign = this.foreign.get(slot)!;
     [foreign.a, foreign.b] = this.sumsOf(slot);
   }
 
   private compared(peer: number, slots: readonly number[], end: StreamEnd): void {
     this.comparing = false;
-    this.patience.ended(peer, end, this.elapsedMs);
+    this.backoff.ended(peer, end, this.elapsedMs);
     if (end.failure !== null) return;
     const safe = slots.filter((slot) => this.foreign.has(slot) && !end.slotsFailed.has(slot));
     for (const slot of safe) this.foreign.get(slot)!.isSafe = true;
@@ -238,7 +244,7 @@ export class Clearing implements MigrationTask {
   private isUnchanged(slot: number): boolean {
     const foreign = this.foreign.get(slot);
     if (foreign === undefined || this.world.topology().epoch !== this.epoch) return false;
-    foreign.isSafe = this.isAs(slot, [foreign.a, foreign.b]);
+    foreign.isSafe = this.hasSums(slot, [foreign.a, foreign.b]);
     return foreign.isSafe;
   }
 
@@ -250,11 +256,11 @@ export class Clearing implements MigrationTask {
     foreign.isSafe = false;
     foreign.notBeforeMs = this.elapsedMs + PAUSE_MS;
     if (busy === 0) {
-      foreign.isLooked = false;
+      foreign.hasUnhintedRows = false;
       // Skip the slot in future only if this pass dropped nothing: rows that arrived during a drop were
       // not examined.
       if (dropped === 0) this.fallbacks.set(slot, [foreign.a, foreign.b]);
     }
-    this.letGo(slot);
+    this.releaseSlot(slot);
   }
 }

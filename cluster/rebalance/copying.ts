@@ -1,10 +1,10 @@
 import type { StreamEnd } from '../healing/index.js';
 import {
-  firstOf,
-  fullest,
   type MigrationTask,
   type MigrationWorld,
-  Patience,
+  nextBatch,
+  PeerBackoff,
+  peerWithMostSlots,
   slotsIn,
 } from './migration-task.js';
 
@@ -46,7 +46,7 @@ export class Copying implements MigrationTask {
   private busy = false;
   private elapsedMs = 0;
   private readonly slots: readonly number[];
-  private readonly patience = new Patience();
+  private readonly backoff = new PeerBackoff();
 
   constructor(private readonly world: MigrationWorld) {
     const topology = world.topology();
@@ -73,16 +73,16 @@ export class Copying implements MigrationTask {
   private next(): void {
     const topology = this.world.topology();
     const may = (one: number): boolean =>
-      topology.alive[one] === 1 && !topology.gone.has(one) && this.patience.isOver(one, this.elapsedMs);
-    const peer = fullest(this.todo, (slot) => topology.sources(slot), may);
+      topology.alive[one] === 1 && !topology.gone.has(one) && this.backoff.isOver(one, this.elapsedMs);
+    const peer = peerWithMostSlots(this.todo, (slot) => topology.sources(slot), may);
     if (peer === undefined) return;
-    const some = firstOf(this.todo, (slot) => topology.sources(slot).includes(peer));
+    const some = nextBatch(this.todo, (slot) => topology.sources(slot).includes(peer));
     this.busy = this.world.streams.streamWith(peer, some, 'pull', (end) => this.ended(peer, some, end));
   }
 
   private ended(peer: number, slots: readonly number[], end: StreamEnd): void {
     this.busy = false;
-    this.patience.ended(peer, end, this.elapsedMs);
+    this.backoff.ended(peer, end, this.elapsedMs);
     this.found += end.keysDiffering;
     if (end.failure !== null) return;
     // Leave failed keys to the `sealed` phase. Repairing a damaged key might need the very replicas that this

@@ -83,7 +83,7 @@ export class Dropping {
     };
     dropRows(store, trees, [...passes.keys()], from, mayGo, (error, dropped) => {
       done(dropped.bytes, dropped.dropped * DROPPED);
-      this.wentOn(passes, error, dropped);
+      this.continueOrFinish(passes, error, dropped);
     });
   }
 
@@ -104,7 +104,11 @@ export class Dropping {
     return entry.corrupt || isSettled(this.world.store, entry);
   }
 
-  private wentOn(passes: ReadonlyMap<number, Pass>, error: Error | null, { kept, next }: Dropped): void {
+  private continueOrFinish(
+    passes: ReadonlyMap<number, Pass>,
+    error: Error | null,
+    { kept, next }: Dropped,
+  ): void {
     for (const slot of kept) passes.get(slot)!.busy++;
     if (error === null && next !== null && this.isValid)
       return this.worker.add((done) => this.drop(passes, next, done));

@@ -54,7 +54,7 @@ export interface MigrationWorld {
 }
 
 /** Tracks failed streams for each peer, so that a failing peer is skipped for a while. */
-export class Patience {
+export class PeerBackoff {
   private readonly until = new Map<number, number>();
   private readonly failures = new Map<number, number>();
 
@@ -85,7 +85,7 @@ export function slotsIn(marks: Uint8Array): number[] {
  * Returns the peer that is listed for the most slots, among the peers that `may` allows. Returns undefined if
  * there is none.
  */
-export function fullest(
+export function peerWithMostSlots(
   slots: Iterable<number>,
   peersOf: (slot: number) => Iterable<number>,
   may: (peer: number) => boolean,
@@ -99,7 +99,7 @@ export function fullest(
 }
 
 /** Returns the first slots that match the predicate, up to the number that fits in one stream. */
-export function firstOf(slots: Iterable<number>, is: (slot: number) => boolean): number[] {
+export function nextBatch(slots: Iterable<number>, is: (slot: number) => boolean): number[] {
   const some: number[] = [];
   for (const slot of slots) {
     if (some.length === SLOTS_PER_STREAM) break;

@@ -26,7 +26,7 @@ const LAST_NEWS_MS = 1000;
 /**
  * The polling interval during the change, in ms. It is much shorter than a tick because clients are paused.
  */
-const LOOK_MS = 2;
+const POLL_MS = 2;
 
 const UNDECIDED =
   'TRYAGAIN this node does not know yet whether the cluster has changed its sharding; nothing was applied';
@@ -104,7 +104,7 @@ export class Regrouping implements MigrationTask {
       this.refusal = null;
       this.holdsUntilMs = this.world.clock.elapsed() + LAST_NEWS_MS;
     }
-    this.lookSoon(true);
+    this.schedulePoll(true);
   }
 
   tick(): void {
@@ -118,23 +118,23 @@ export class Regrouping implements MigrationTask {
   private hold(): void {
     this.holdsClients = true;
     this.holdsUntilMs = this.world.clock.elapsed() + regroupMs(this.world.requestTimeout()) + VOTE_MS;
-    this.lookSoon(true);
+    this.schedulePoll(true);
   }
 
   /**
    * Schedules the next check. `isNews` means that the ring has just changed: the timer then fires without
    * delay, once all parts of the node have seen the change, and gossips the progress.
    */
-  private lookSoon(isNews: boolean): void {
+  private schedulePoll(isNews: boolean): void {
     const { clock, tell } = this.world;
     clock.clearTimer(this.timer);
-    this.timer = clock.setTimer(isNews ? 0 : LOOK_MS, () => {
+    this.timer = clock.setTimer(isNews ? 0 : POLL_MS, () => {
       if (isNews) tell();
-      this.look();
+      this.poll();
     });
   }
 
-  private look(): void {
+  private poll(): void {
     const { topology, clock, drive, progress } = this.world;
     const { regrouping } = topology().ring;
     const isLate = clock.elapsed() >= this.holdsUntilMs;
@@ -143,7 +143,7 @@ export class Regrouping implements MigrationTask {
       this.refusal = UNDECIDED;
       return this.release();
     }
-    this.lookSoon(false);
+    this.schedulePoll(false);
     if (!regrouping) return;
     this.work();
     drive();

@@ -66,7 +66,7 @@ export class RingControl {
 
   /** Removes a live member, which first hands its data over to the others. */
   leave(node: string, done: RingControlDone): void {
-    this.about(node, done, (name) => {
+    this.withMember(node, done, (name) => {
       const state = this.world.stateOf(name);
       if (state === 'up') this.change({ kind: 'leave', name }, done);
       else
@@ -79,7 +79,7 @@ export class RingControl {
 
   /** Removes a permanently lost member. Its slots are copied from the remaining replicas. */
   remove(node: string, done: RingControlDone): void {
-    this.about(node, done, (name) => {
+    this.withMember(node, done, (name) => {
       const refusal = this.mustBeDown(
         name,
         'let it leave instead (ringkv leave), so that it hands over its data',
@@ -92,13 +92,13 @@ export class RingControl {
   /** Replaces a member with a node that is waiting to join. See `join`. */
   replace(node: string, applicant: string, done: RingControlDone): void {
     const found =
-      this.meant(this.world.applicants(), applicant) ?? `${applicant} is not a node that waits to join`;
+      this.lookUp(this.world.applicants(), applicant) ?? `${applicant} is not a node that waits to join`;
     if (typeof found === 'string') done(found, null);
     else this.putInPlace(found, node, done);
   }
 
   weight(node: string, weight: number, done: RingControlDone): void {
-    this.about(node, done, (name) => this.change({ kind: 'weight', name, weight }, done));
+    this.withMember(node, done, (name) => this.change({ kind: 'weight', name, weight }, done));
   }
 
   /**
@@ -112,7 +112,7 @@ export class RingControl {
         const next = stepToMode(ring, unsharded, shape);
         return next === null || typeof next === 'string'
           ? next
-          : (this.unfitFor('changing the sharding') ?? next);
+          : (this.absentMemberError('changing the sharding') ?? next);
       },
       (failure) => done(failure, failure === null && topology().alone ? BY_SETTING : null),
     );
@@ -135,8 +135,8 @@ export class RingControl {
         const next = stepToReplicas(ring, replicas, shape);
         if (next === null || typeof next === 'string') return next;
         return (
-          this.unfitFor('changing the number of replicas') ??
-          this.unfitQuorums(replicasToBe(ring, shape.replicas), replicas, quorumsOf) ??
+          this.absentMemberError('changing the number of replicas') ??
+          this.quorumSettingsError(replicasToBe(ring, shape.replicas), replicas, quorumsOf) ??
           next
         );
       },
@@ -151,13 +151,13 @@ export class RingControl {
   /**
    * For a change that needs all members, returns an error message if a member is not up, and null otherwise.
    */
-  private unfitFor(what: string): string | null {
+  private absentMemberError(what: string): string | null {
     const { members, peers, alive } = this.world.topology();
     const away = peers.find((peer) => alive[peer] === 0);
     return away === undefined ? null : `${members[away].name} is not up: ${what} takes all members`;
   }
 
-  private unfitQuorums(
+  private quorumSettingsError(
     from: number,
     to: number,
     quorumsOf: (member: number) => Quorums | undefined,
@@ -179,7 +179,7 @@ export class RingControl {
     // do not look it up.
     if (this.world.members().some(({ name }) => name === member.name))
       return this.change({ kind: 'replace', name: node, by: member }, done);
-    this.about(node, done, (name, { rack }) => {
+    this.withMember(node, done, (name, { rack }) => {
       // Only an unsharded cluster replaces a live member. A sharded one can add the new node first and then
       // let the old one leave.
       const lives = this.world.ring()?.unsharded === true && this.world.stateOf(name) === 'up';
@@ -222,13 +222,17 @@ export class RingControl {
    * Looks up the member that `node` names and passes it to `goOn`. Fails through `done` if there is no unique
    * match.
    */
-  private about(node: string, done: RingControlDone, goOn: (name: string, member: Member) => void): void {
-    const found = this.meant(this.world.members(), node) ?? NOBODY;
+  private withMember(
+    node: string,
+    done: RingControlDone,
+    goOn: (name: string, member: Member) => void,
+  ): void {
+    const found = this.lookUp(this.world.members(), node) ?? NOBODY;
     if (typeof found === 'string') done(found, null);
     else goOn(found.name, found);
   }
 
-  private meant(nodes: readonly Member[], text: string): Member | string | undefined {
+  private lookUp(nodes: readonly Member[], text: string): Member | string | undefined {
     return findMember(nodes, this.world.factsOf, text);
   }
 }

@@ -94,7 +94,7 @@ export class RingDriver {
    */
   get isKnown(): boolean {
     const topology = this.world.topology();
-    this.notice(topology);
+    this.trackEpoch(topology);
     const views = this.world.views();
     return topology.peers.every((peer) => !this.isAwaited(topology, peer, views[peer]));
   }
@@ -103,7 +103,7 @@ export class RingDriver {
   get holding(): readonly number[] {
     const topology = this.world.topology();
     if (topology.ring.phase === 'stable') return [];
-    this.notice(topology);
+    this.trackEpoch(topology);
     const views = this.world.views();
     const holding = [topology.self, ...topology.peers].filter((member) =>
       this.holds(topology, member, views[member]),
@@ -126,14 +126,14 @@ export class RingDriver {
   }
 
   tick(_: number, elapsedMs: number): void {
-    if (elapsedMs - this.lookedMs >= LOOK_MS) this.look(elapsedMs);
+    if (elapsedMs - this.lookedMs >= LOOK_MS) this.advanceIfReady(elapsedMs);
   }
 
-  look(elapsedMs: number): void {
+  advanceIfReady(elapsedMs: number): void {
     this.lookedMs = elapsedMs;
     this.nowMs = elapsedMs;
     const topology = this.world.topology();
-    this.notice(topology);
+    this.trackEpoch(topology);
     if (topology.ring.phase === 'stable' || this.isProposing) return;
     const rank = rankOf(topology);
     if (rank === -1) return;
@@ -141,7 +141,7 @@ export class RingDriver {
     if (holding.length > 0) {
       this.freeMs = undefined;
       if (topology.ring.regrouping) return this.giveUpRegrouping(topology, holding, rank);
-      if (this.costsFor(topology) < COSTLY_MS + rank * STAGGER_MS) return;
+      if (this.quorumLostForMs(topology) < COSTLY_MS + rank * STAGGER_MS) return;
       this.world.log.warn({ epoch: topology.epoch }, TAKEN_BACK);
       return this.propose(topology.epoch, rolledBack);
     }
@@ -164,7 +164,7 @@ export class RingDriver {
    * Returns how long the change has left slots without a quorum, in ms. Only members that are declared down
    * count, not those that merely this node cannot reach.
    */
-  private costsFor(topology: Topology): number {
+  private quorumLostForMs(topology: Topology): number {
     const views = this.world.views();
     const down = topology.peers.filter((peer) => views[peer]?.state === 'down');
     const whom = `${topology.epoch} ${down}`;
@@ -187,7 +187,7 @@ export class RingDriver {
     );
   }
 
-  private notice({ epoch, ring }: Topology): void {
+  private trackEpoch({ epoch, ring }: Topology): void {
     if (epoch === this.epoch) return;
     if (ring.phase === 'joint' || epoch !== this.epoch + 1)
       this.regroupUntilMs = this.nowMs + regroupMs(this.world.requestTimeout());

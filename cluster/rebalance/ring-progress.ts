@@ -70,7 +70,7 @@ export function progressOf(topology: Topology, views: readonly MemberView[]): Ph
       total += said.total;
       bytes += said.bytes;
     } else {
-      const slots = migrationTaskOf(topology, member);
+      const slots = slotsToProcess(topology, member);
       left += slots;
       total += slots;
     }
@@ -79,7 +79,7 @@ export function progressOf(topology: Topology, views: readonly MemberView[]): Ph
 }
 
 /** Returns the number of slots that a member must process in this phase. */
-function migrationTaskOf(topology: Topology, member: number): number {
+function slotsToProcess(topology: Topology, member: number): number {
   const { phase } = topology.ring;
   if (phase === 'joint') return 0;
   if (phase !== 'clearing') return sum(topology.gainedBy(member));

@@ -108,13 +108,13 @@ export class RingRegister {
 
   tick(_: number, elapsedMs: number): void {
     const { ring } = this.options.host;
-    this.keepLearnt();
+    this.saveLearntRing();
     this.voteRecovery.tick(elapsedMs);
     if (ring === undefined) return;
     this.proposals.tick(elapsedMs, this.proposals.isWaiting ? this.options.cutoff(elapsedMs) : elapsedMs);
     if (ring.phase === 'stable' || elapsedMs - this.comparedMs < COMPARE_MS) return;
     this.comparedMs = elapsedMs;
-    this.askSomebody(ring);
+    this.askRandomMember(ring);
   }
 
   linkUp(peer: number): void {
@@ -162,10 +162,10 @@ export class RingRegister {
   private learn(ring: RingState): void {
     const { epoch } = this.learnt ?? this.options.host.ring ?? { epoch: 0 };
     if (ring.epoch > epoch) this.learnt = ring;
-    this.keepLearnt();
+    this.saveLearntRing();
   }
 
-  private keepLearnt(): void {
+  private saveLearntRing(): void {
     const { store, host } = this.options;
     const ring = this.learnt;
     if (ring === undefined || this.isSaving) return;
@@ -176,7 +176,7 @@ export class RingRegister {
       if (error !== null) return;
       if (this.learnt === ring) this.learnt = undefined;
       this.use(ring);
-      this.keepLearnt();
+      this.saveLearntRing();
     });
   }
 
@@ -244,7 +244,7 @@ export class RingRegister {
     return true;
   }
 
-  private askSomebody(ring: RingState): void {
+  private askRandomMember(ring: RingState): void {
     const { host, random } = this.options;
     const others = namesOf(ring).filter((name) => name !== host.ownName);
     const peer = host.peerOf(others[Math.floor(random.next() * others.length)] ?? '');
@@ -299,7 +299,7 @@ export class RingRegister {
     const epoch = body.u32();
     const ballot = readBallot(body);
     if (ballot === undefined || !body.finished) return false;
-    if (!this.isTheirs(peer, epoch)) return true;
+    if (!this.isSameEpoch(peer, epoch)) return true;
     const answer = (vote: RingVote) => this.answer(Message.RingPromise, peer, id, vote);
     if (ballot.round > 0) this.acceptor.prepare(epoch, ballot, answer);
     else answer({ vote: 'none', ...this.acceptor.about(epoch) });
@@ -311,7 +311,7 @@ export class RingRegister {
     const ballot = readBallot(body);
     const ring = parseRing(body.latin1());
     if (ballot === undefined || ring === undefined || !body.finished) return false;
-    if (!this.isTheirs(peer, ring.epoch)) return true;
+    if (!this.isSameEpoch(peer, ring.epoch)) return true;
     this.acceptor.accept(ballot, ring, (vote) => this.answer(Message.RingAccepted, peer, id, vote));
     return true;
   }
@@ -320,7 +320,7 @@ export class RingRegister {
    * Returns true if the peer's message is about the epoch that this node is voting on. If either node is
    * behind, this also starts the transfer of the newer ring.
    */
-  private isTheirs(peer: number, epoch: number): boolean {
+  private isSameEpoch(peer: number, epoch: number): boolean {
     this.sawEpoch(peer, epoch - 1);
     return this.options.host.ring?.epoch === epoch - 1;
   }

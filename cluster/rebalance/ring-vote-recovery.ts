@@ -52,7 +52,7 @@ export class RingVoteRecovery {
   private readonly asked = new Set<number>();
   private epoch = 0;
   private startedMs: number | undefined;
-  private inEarnest = false;
+  private hasWaitedOutOldRounds = false;
   private askedMs = Number.NEGATIVE_INFINITY;
   private isSaving = false;
   /**
@@ -97,9 +97,9 @@ export class RingVoteRecovery {
       return this.becomeWhole([]);
     }
     const isLate = elapsedMs - this.startedMs > WAIT_MS;
-    if (epoch !== this.epoch || isLate !== this.inEarnest) {
+    if (epoch !== this.epoch || isLate !== this.hasWaitedOutOldRounds) {
       this.epoch = epoch;
-      this.inEarnest = isLate;
+      this.hasWaitedOutOldRounds = isLate;
       this.told.clear();
       this.asked.clear();
       this.askedMs = Number.NEGATIVE_INFINITY;
@@ -120,7 +120,7 @@ export class RingVoteRecovery {
     const isAll = told.length === others.length;
     // No member has ever voted together with this node, so the cluster is new.
     if (isAll && told.every(({ fresh }) => fresh)) return this.becomeWhole(others);
-    if (!this.inEarnest) return;
+    if (!this.hasWaitedOutOldRounds) return;
     const remembering = told.filter(({ whole }) => whole).length;
     if (isAll || remembering >= recoveryQuorum(this.voters().length)) this.takeOver(epoch, told);
   }

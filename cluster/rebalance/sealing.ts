@@ -1,7 +1,7 @@
 import { SLOTS } from '../../storage/values/index.js';
 import type { StreamEnd } from '../healing/index.js';
 import { type Level, majority, QUORUM, replicasNeeded, type Topology } from '../ring/index.js';
-import { firstOf, type MigrationTask, type MigrationWorld, Patience } from './migration-task.js';
+import { type MigrationTask, type MigrationWorld, nextBatch, PeerBackoff } from './migration-task.js';
 
 /**
  * After this many consecutive failed streams, sealing stops waiting for a live replica, provided that the
@@ -47,7 +47,7 @@ export class Sealing implements MigrationTask {
   private readonly slots: readonly number[];
   private readonly wanted: ReadonlySet<number>;
   private readonly sources = new Map<number, Source>();
-  private readonly patience = new Patience();
+  private readonly backoff = new PeerBackoff();
   private busy = false;
   private syncing = false;
   private lookAtMs = Number.NEGATIVE_INFINITY;
@@ -72,17 +72,17 @@ export class Sealing implements MigrationTask {
     if (this.done) return;
     // This node must finish recovering its own votes first.
     if (this.total > 0 && !this.world.voteRecovery.complete) return;
-    this.forgetOthers();
+    this.resetRestartedSources();
     this.askAll();
     this.compareNext();
-    if (elapsedMs >= this.lookAtMs) this.look();
+    if (elapsedMs >= this.lookAtMs) this.checkProgress();
   }
 
   /**
    * Starts over with each replica that restarted and might have lost data. Otherwise the comparison could
    * finish without noticing the loss.
    */
-  private forgetOthers(): void {
+  private resetRestartedSources(): void {
     const { topology, identityOf } = this.world;
     for (const [peer, { identity }] of this.sources) {
       if (identity === identityOf(peer)) continue;
@@ -120,7 +120,7 @@ export class Sealing implements MigrationTask {
   private compareNext(): void {
     if (this.busy) return;
     const { alive } = this.world.topology();
-    const may = (peer: number): boolean => alive[peer] === 1 && this.patience.isOver(peer, this.elapsedMs);
+    const may = (peer: number): boolean => alive[peer] === 1 && this.backoff.isOver(peer, this.elapsedMs);
     let best: number | undefined;
     for (const [peer, { isTaken, todo }] of this.sources) {
       if (!isTaken || todo.size === 0 || !may(peer)) continue;
@@ -129,13 +129,13 @@ export class Sealing implements MigrationTask {
     if (best === undefined) return;
     const peer = best;
     const { todo } = this.sourceOf(peer);
-    const some = firstOf(todo, () => true);
+    const some = nextBatch(todo, () => true);
     this.busy = this.world.streams.streamWith(peer, some, 'pull', (end) => this.ended(peer, todo, some, end));
   }
 
   private ended(peer: number, todo: Set<number>, slots: readonly number[], end: StreamEnd): void {
     this.busy = false;
-    this.patience.ended(peer, end, this.elapsedMs);
+    this.backoff.ended(peer, end, this.elapsedMs);
     if (end.failure !== null) return;
     for (const slot of slots) todo.delete(slot);
     // Retry failed slots after the others. A row that the replica could not read, or this node could not
@@ -144,7 +144,7 @@ export class Sealing implements MigrationTask {
     this.compareNext();
   }
 
-  private look(): void {
+  private checkProgress(): void {
     this.lookAtMs = this.elapsedMs + LOOK_EVERY_MS;
     let left = 0;
     for (const slot of this.slots) if (!this.isEnough(slot)) left++;
@@ -178,7 +178,7 @@ export class Sealing implements MigrationTask {
       const source = replica === self ? undefined : this.sourceOf(replica);
       const isKnown = source === undefined || (source.isTaken && !source.todo.has(slot));
       if (isKnown) known++;
-      else if (alive[replica] === 1 && this.patience.failuresOf(replica) < MAX_FAILURES) isLiveMissing = true;
+      else if (alive[replica] === 1 && this.backoff.failuresOf(replica) < MAX_FAILURES) isLiveMissing = true;
     }
     if (isLiveMissing) return false;
     return known >= sourcesNeeded(replicas.length, able, this.world.writeQuorum());
