@@ -20,8 +20,8 @@ function elsewhere(
 }
 
 const RING = 'the ring gives every node its slots, in proportion to its weight: see KV.RING and KV.WEIGHT';
-const NO_FOLLOWERS = 'every node is a master, and the next live home of a slot takes over by itself';
-const EPOCH = 'the epochs follow from the members, and are agreed on by the nodes';
+const NO_FOLLOWERS = 'every node is a master, and another replica of a slot takes over automatically';
+const EPOCH = 'the nodes agree on epochs automatically';
 
 const PER_SLOT = 'O(1)';
 const PER_RANGE = 'O(1)';
@@ -37,7 +37,7 @@ export const elsewhereCommands: readonly ServerCommandSpec[] = [
   elsewhere(
     'forget',
     3,
-    'KV.REMOVE takes out a node that is dead, KV.LEAVE, sent to it, one that lives',
+    'remove a dead node with KV.REMOVE, or send KV.LEAVE to a live one',
     '3.0.0',
     'Takes a node out of a Redis Cluster',
   ),
@@ -63,7 +63,7 @@ export const elsewhereCommands: readonly ServerCommandSpec[] = [
   elsewhere(
     'saveconfig',
     2,
-    'what a node knows of the cluster is on its disk already',
+    'every node saves the cluster state automatically',
     '3.0.0',
     'Writes the cluster file of a node of a Redis Cluster',
   ),

@@ -96,7 +96,7 @@ describe('CAS key VERSION version new', () => {
 
 describe('CAS', () => {
   const syntax = '-ERR syntax error';
-  const bad = '-ERR invalid version, expected the one that KV.GET answers';
+  const bad = '-ERR invalid version, expected a version returned by KV.GET';
   it.each([
     ['CAS k a b NX', syntax],
     ['CAS k a b EX', syntax],

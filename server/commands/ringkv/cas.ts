@@ -4,7 +4,7 @@ import { KEEP_EXPIRY, ONE_KEY, type Value } from '../../execution/table/index.js
 import { ExpiryOption, writeUntil } from '../strings/expiry.js';
 import { isVersionText, versionText } from './dots.js';
 
-const BAD_VERSION = 'ERR invalid version, expected the one that KV.GET answers';
+const BAD_VERSION = 'ERR invalid version, expected a version returned by KV.GET';
 
 /**
  * `CAS key expected new`, `CAS key VERSION version new` -> 1 where it was swapped, else 0. The first compares the value; the second the

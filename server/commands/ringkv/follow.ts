@@ -75,7 +75,7 @@ const join: ServerCommandSpec = {
   run({ argv, client, reply, server: { followed } }) {
     const run = Number(argv[2]);
     if (!Number.isSafeInteger(run) || run <= 0) return reply.error('ERR invalid run');
-    if (run > followed.state.run) return reply.error('TRYAGAIN this node has yet to hear of the import');
+    if (run > followed.state.run) return reply.error('TRYAGAIN this node does not know about the import yet');
     if (!followed.isOn) return reply.error('ENDED the import has ended');
     if (run < followed.state.run) return reply.error('ERR another importer has taken over');
     client.followRun = run;

@@ -62,7 +62,7 @@ const put: ServerCommandSpec = {
   },
 };
 
-const PUT_WITH_CONTEXT = 'put with the context of KV.SIBLINGS';
+const PUT_WITH_CONTEXT = 'merge them, and send KV.PUT with the context from KV.SIBLINGS';
 
 /** Why no more versions may be kept beside each other, an error line, or null. All of a key go in one message between nodes. */
 function objectionTo(

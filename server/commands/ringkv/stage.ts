@@ -5,7 +5,7 @@ import { textIn } from '../../execution/table/index.js';
 const LIFE_MS = 10 * 60_000;
 
 export const STAGED_VALUE_LOST =
-  'ERR a part of the long value was lost on its way; the write was not applied';
+  'ERR a part of the large value was lost between nodes; the write was not applied';
 
 /** Writes one piece of a long `SET` to a key of the internal database: see `exec/pieces/long-set.ts`. */
 export const stageCommand: ServerCommandSpec = {

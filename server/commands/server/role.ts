@@ -48,7 +48,7 @@ export const replicaOfCommands: readonly ServerCommandSpec[] = [
   syntax: `${name.toUpperCase()} host port`,
   run({ reply }) {
     reply.error(
-      "ERR a RingKV node is nobody's replica. To copy and follow a Redis, run `ringkv import redis://host:port --follow`; to end that, `ringkv switch redis://host:port`",
+      'ERR a RingKV node cannot be a replica of another server. To copy and follow a Redis, run `ringkv import redis://host:port --follow`; to end that, `ringkv switch redis://host:port`',
     );
   },
 }));

@@ -81,7 +81,7 @@ export class ClientPorts {
 async function removeStale(path: string): Promise<void> {
   const found = lstatSync(path, { throwIfNoEntry: false });
   if (found === undefined) return;
-  if (!found.isSocket()) throw new Error('a file that is no socket is in its place');
+  if (!found.isSocket()) throw new Error('the path exists and is not a socket');
   const probe = connect({ path });
   const isInUse = await new Promise((resolve) => {
     probe.on('connect', () => resolve(true)).on('error', () => resolve(false));

@@ -5,7 +5,8 @@ import { identityOf, readFiles } from '../tls/index.js';
 import { ClientPorts } from './client-ports.js';
 import { endSoon } from './connection.js';
 
-export const LOADING = 'LOADING RingKV is checking its whole database, because its last runs ended early';
+export const LOADING =
+  'LOADING RingKV is checking its whole database, because its last runs ended uncleanly soon after starting';
 
 /**
  * Answers clients with LOADING during a long start, as Redis does. A health probe that found the port closed

@@ -127,7 +127,7 @@ function subscribe(command: string, kind: 'channels' | 'patterns'): SentinelComm
     (client, names) => {
       if ([...client[kind], ...names].join().length > MAX_INPUT_BYTES)
         return client.reply.error(
-          `ERR a Sentinel's client may subscribe to names of ${MAX_INPUT_BYTES} bytes in all`,
+          `ERR the channel names that a Sentinel client subscribes to may total at most ${MAX_INPUT_BYTES} bytes`,
         );
       for (const name of names) {
         client[kind].add(name);
@@ -177,7 +177,7 @@ const COMMANDS: Table = {
   unsubscribe: unsubscribe('unsubscribe', 'channels'),
   punsubscribe: unsubscribe('punsubscribe', 'patterns'),
   publish: refused('ERR Only HELLO messages are accepted by Sentinel instances.', 3),
-  shutdown: refused('ERR this Sentinel is part of a RingKV node: send SHUTDOWN to the port for data', -1),
+  shutdown: refused('ERR this Sentinel is part of a RingKV node: send SHUTDOWN to the data port', -1),
   acl: refused(
     'ERR this Sentinel is part of a RingKV node: its only login is the setting sentinel-requirepass',
     -2,

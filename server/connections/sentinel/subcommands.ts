@@ -6,7 +6,8 @@ import { type Fields, primaryFields, replicaFields, sentinelFields } from './fie
 import { otherSentinelsIn, replicasIn, type View } from './view.js';
 
 const UNKNOWN_NAME = 'ERR No such master with that name';
-const CUT_OFF = 'MASTERDOWN this node reaches too few others to know the primary: ask another Sentinel';
+const CUT_OFF =
+  'MASTERDOWN this node can reach too few other nodes to know the primary: ask another Sentinel';
 
 function writeFields(reply: ReplyWriter, fields: Fields): void {
   reply.map(Object.keys(fields).length);
@@ -123,7 +124,7 @@ function help({ reply }: SentinelClient): void {
 }
 
 const ownCluster = instead('it shows only its own cluster, under the names in the setting sentinel-name');
-const noSettings = instead('it has no settings of its own. Use CONFIG on the port for data');
+const noSettings = instead('it has no settings of its own. Use CONFIG on the data port');
 const noElection = instead('it takes no part in the elections of Redis Sentinels');
 
 export const SUBCOMMANDS: Readonly<Record<string, SentinelCommand>> = {
@@ -148,7 +149,7 @@ export const SUBCOMMANDS: Readonly<Record<string, SentinelCommand>> = {
   config: noSettings,
   flushconfig: noSettings,
   debug: noSettings,
-  'info-cache': instead('send INFO to the port for data'),
+  'info-cache': instead('send INFO to the data port'),
   'simulate-failure': instead('to try a failure, stop a node or send SENTINEL FAILOVER'),
   'is-master-down-by-addr': noElection,
   'is-primary-down-by-addr': noElection,

@@ -49,7 +49,7 @@ it('files that were renewed in their places are taken once they fit and are at r
   copyFileSync(after.cert, inUse.cert);
   for (let looks = 0; looks < 4; looks++) tls.look();
   expect(shown()).toEqual(old);
-  expect(warnings).toEqual([expect.stringMatching(/those from before stay in use: .*key values mismatch/)]);
+  expect(warnings).toEqual([expect.stringMatching(/the previous ones stay in use: .*key values mismatch/)]);
   copyFileSync(after.key, inUse.key);
   tls.look();
   expect(shown()).toEqual(old);
@@ -64,7 +64,7 @@ it('one that has expired is not taken for a renewed one, unless somebody insists
   clock.now = Date.now() + 1.5 * DAY_MS;
   for (const kind of KINDS) copyFileSync(short[kind], inUse[kind]);
   for (let looks = 0; looks < 2; looks++) tls.look();
-  expect(warnings).toContainEqual(expect.stringMatching(/those from before stay in use: they expired on/));
+  expect(warnings).toContainEqual(expect.stringMatching(/the previous ones stay in use: they expired on/));
   expect(shown()).toEqual(readFileSync(before.cert));
   expect(settings.set([['tls-cert-file', inUse.cert]])).toBeNull();
   expect(shown()).toEqual(readFileSync(short.cert));

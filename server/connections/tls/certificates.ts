@@ -74,7 +74,7 @@ class Certificates {
       } catch (error) {
         this.log.warn(
           {},
-          `the TLS files have changed and cannot be taken, those from before stay in use: ${(error as Error).message}`,
+          `the changed TLS files cannot be used, so the previous ones stay in use: ${(error as Error).message}`,
         );
       }
     }
@@ -104,12 +104,12 @@ class Certificates {
       throw new SettingError(
         values.tlsCaCertDir !== ''
           ? `tls-ca-cert-dir has no certificate that is named by its hash: run openssl rehash ${values.tlsCaCertDir}`
-          : `tls-ca-cert-file is empty, and ${needsCa} wants to know whose certificates to believe`,
+          : `tls-ca-cert-file is empty, but ${needsCa} needs a certificate authority to verify certificates`,
       );
     const found = identityOf(files);
     if (values.tlsCluster !== 'no' && !found.isForBothEnds)
       throw new SettingError(
-        'the certificate in tls-cert-file is not for both server and client authentication (extended key usage): with tls-cluster a node is both',
+        'the certificate in tls-cert-file must allow both server and client authentication (extended key usage), because with tls-cluster a node acts as both',
       );
     return found;
   }
@@ -121,7 +121,7 @@ class Certificates {
     this.renewed(found.identity);
     this.log.info(
       { expires: dateOf(found.expiry.certificate) },
-      'new connections by TLS are shown this certificate',
+      'loaded the TLS certificate for new connections',
     );
     this.warnOfEnd();
   }
@@ -139,7 +139,7 @@ class Certificates {
     const days = Math.floor((end - this.now()) / DAY_MS);
     if (days >= this.warnedAt) return;
     this.warnedAt = days;
-    const signer = end === this.current.expiry.certificate ? '' : 'the authority that has signed ';
+    const signer = end === this.current.expiry.certificate ? '' : 'the CA that signed ';
     const when = days < 0 ? 'has expired: new connections fail' : 'expires soon: renew it';
     this.log.warn({ expires: dateOf(end) }, `${signer}the certificate in tls-cert-file ${when}`);
   }

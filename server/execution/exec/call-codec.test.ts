@@ -179,8 +179,11 @@ describe('an outcome', () => {
     '7 \nok',
     packStrings([])!,
     packStrings(['error'])!,
-    '-ERR a garbled command from another node\r\n',
+    '-ERR received a malformed command from another node\r\n',
   ])('that is garbled is an error: %j', (answer) =>
-    expect(decodeAnswer(answer).outcome).toHaveProperty('line', 'ERR a garbled answer from another node'),
+    expect(decodeAnswer(answer).outcome).toHaveProperty(
+      'line',
+      'ERR received a malformed answer from another node',
+    ),
   );
 });

@@ -51,7 +51,7 @@ export type RemoteRequest = { readonly settings: RemoteSettings } & (
     }
 );
 
-export const GARBLED = Failure.of('ERR a garbled answer from another node');
+export const GARBLED = Failure.of('ERR received a malformed answer from another node');
 /**
  * The error of a script that has exceeded its time on the main thread. The client's node then runs it again
  * as a long script. That node recognizes the error by its text, so the text must never change.

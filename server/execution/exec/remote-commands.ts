@@ -33,11 +33,14 @@ export class RemoteCommands implements CallOwner {
     const { server, node, coordinator } = this.executor;
     const { reply } = incoming;
     const request = decodeRequest(incoming.payload, server.table);
-    if (request === undefined) return reply('-ERR a garbled command from another node\r\n');
+    if (request === undefined) return reply('-ERR received a malformed command from another node\r\n');
     const { settings } = request;
     if (request.kind === 'command') {
       const call = this.callFor(request, settings, incoming.from);
-      if (call === undefined) return reply('-ERR another node sent a command that is not known here\r\n');
+      if (call === undefined)
+        return reply(
+          '-ERR the command was forwarded to a node that does not know it: check that all nodes run the same version\r\n',
+        );
       const isJoint = settings.stage === 'joint';
       if (incoming.step !== undefined || isJoint) call.promote(isJoint);
       return node.takeForwarded(call, incoming, () => coordinator.begin(call));

@@ -108,6 +108,6 @@ export function sizeRefusal(server: ServerContext, keys: number, textBytes: numb
 export function registerRefusal(server: ServerContext, keys: number, textBytes: number): Refusal | null {
   if (keys <= SMALL_STEP_KEYS || !hasOlderPeers(server)) return sizeRefusal(server, keys, textBytes);
   return new Refusal(
-    `ERR more than ${SMALL_STEP_KEYS} keys in one linearizable operation, before all nodes are upgraded`,
+    `ERR more than ${SMALL_STEP_KEYS} keys in one linearizable operation are not allowed until all nodes are upgraded`,
   );
 }

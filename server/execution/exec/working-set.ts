@@ -84,7 +84,7 @@ export class WorkingSet {
     const most = commandBytes(this.server.settings.values);
     if (needed <= most) return;
     throw new Refusal(
-      `ERR this needs at least ${needed} bytes of memory with the elements of ${quoted(key)}, and max-command-memory is ${most}: read, write or remove them in smaller steps`,
+      `ERR this needs at least ${needed} bytes of memory with the elements of ${quoted(key)}, and max-command-memory is ${most}: read, write or remove fewer elements at once`,
     );
   }
 
@@ -135,7 +135,7 @@ export class WorkingSet {
 
 function tooManyStored(key: string, count: number, most: string): Refusal {
   return new Refusal(
-    `ERR this would write at least ${count} elements to ${quoted(key)} at once, and max-stored-elements is ${most}: write them in smaller steps`,
+    `ERR this would write at least ${count} elements to ${quoted(key)} at once, and max-stored-elements is ${most}: write them in smaller batches`,
   );
 }
 

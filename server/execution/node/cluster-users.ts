@@ -69,7 +69,11 @@ export class ClusterUsers implements UserStore {
         return { text: stored.text, result: undefined };
       },
       ({ failure }) => {
-        if (failure !== null) log.warn({ failure }, 'other nodes may take the saved users for an edit');
+        if (failure !== null)
+          log.warn(
+            { failure },
+            'could not tell the cluster that the ACL users were saved: other nodes may mistake the saved users for a manual edit',
+          );
       },
     );
   }
@@ -92,7 +96,10 @@ export class ClusterUsers implements UserStore {
         this.nextOfferMs = elapsedMs + OFFER_AGAIN_MS;
         if (outcome.failure !== null) return;
         this.known.settle(names);
-        log.info(outcome.result, 'the config has edits of users that ACL commands have changed');
+        log.info(
+          outcome.result,
+          'the config has edits to users that ACL commands had also changed: the edits were applied to the users in "taken", and not to those in "ignored"',
+        );
       },
     );
   }
@@ -136,7 +143,7 @@ export class ClusterUsers implements UserStore {
       if (typeof changes === 'string') return done(changes, []);
       if (isOfFile) this.known.holds(this.users.all.values());
       if (unconfirmed.length > 0)
-        log.warn({ nodes: unconfirmed }, 'a change of users has not reached all nodes yet');
+        log.warn({ nodes: unconfirmed }, 'an ACL change has not reached all nodes yet');
       done(null, unconfirmed);
     });
   }

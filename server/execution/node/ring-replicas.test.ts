@@ -34,7 +34,7 @@ it('CONFIG SET checks quorums against the N of the ring, and CONFIG REWRITE keep
 
 it('quorums of an old config file that do not fit the ring are warned of, and block no other setting', () => {
   expect(start({ 'read-quorum': '2', 'write-quorum': '2' }, 5).warnings).toEqual([
-    expect.stringContaining('only founds a cluster'),
+    expect.stringContaining('applies only to a new cluster'),
     expect.stringContaining('do not overlap among 5'),
   ]);
   const { settings, warnings } = start({ 'write-quorum': '3' }, 2);

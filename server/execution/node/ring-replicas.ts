@@ -11,7 +11,7 @@ export function followReplicas(settings: Settings, topology: () => Topology, log
     if (replicas === undefined || replicas === setting) return;
     log[level](
       { setting, replicas },
-      'the setting replicas only founds a cluster: this one goes by ringkv replicas',
+      'the setting "replicas" applies only to a new cluster, and differs from this cluster: use ringkv replicas to change the number',
     );
     // The change has checked the quorums that the nodes had then, not those of their config files.
     const objection = quorumObjection(quorumsOf(values), setting, replicas);

@@ -148,10 +148,14 @@ export class ConflictPolicies {
     } finally {
       const ms = Math.round(this.preciseNow() - began);
       if (ms >= SLOW_MERGE_MS)
-        this.onTrouble(rule, 'merging versions took long, and this node did nothing else', {
-          one: { key },
-          ms,
-        });
+        this.onTrouble(
+          rule,
+          'a conflict policy was slow to merge versions, and blocked this node meanwhile',
+          {
+            one: { key },
+            ms,
+          },
+        );
     }
   }
 

@@ -35,14 +35,17 @@ async function loadMerge(path: string): Promise<MergeFunction> {
     throw new Error(`the module ${path} of conflict-policy exports no function named merge`);
   if (isAsyncFunction(merge))
     throw new Error(
-      `merge of the module ${path} of conflict-policy is async: it has to return a string at once`,
+      `the merge function in the conflict-policy module ${path} is async: it must return a string synchronously`,
     );
   return (values) => {
     const merged: unknown = merge(values);
     // One that nobody waits for and that fails ends the process.
     if (merged instanceof Promise) merged.catch(() => {});
-    if (typeof merged !== 'string') throw new Error('merge has returned no string');
-    if (!IS_BYTES.test(merged)) throw new Error('merge has returned characters that are no bytes');
+    if (typeof merged !== 'string') throw new Error('the merge function did not return a string');
+    if (!IS_BYTES.test(merged))
+      throw new Error(
+        'the merge function returned characters above 0xff: it must return one character per byte',
+      );
     return merged;
   };
 }

@@ -29,7 +29,7 @@ export class PolicyWatch {
     if (found.length === 0) return;
     this.log.warn(
       {},
-      `conflict-policy, or a module in it, is not the same on ${found.join(', ')} as here: until it is, clients see different things, and writes may get lost`,
+      `conflict-policy, or a module in it, is not the same on ${found.join(', ')} as here: make it the same on all nodes. Until then clients may read different values, and writes may be lost`,
     );
   }
 }

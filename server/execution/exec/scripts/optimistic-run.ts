@@ -147,7 +147,7 @@ export class OptimisticRun extends DryRun {
     if (this.operation.draftWrites === draftWrites) return reply;
     const argv = effectOf(command.row.spec.name, command.argv, asText(reply));
     if (argv === null)
-      throw new RunAborted(`ERR a long script cannot change anything with '${command.row.spec.name}'`);
+      throw new RunAborted(`ERR a long-running script cannot write with '${command.row.spec.name}'`);
     this.addEffect([...argv], command.db);
     return reply;
   }
