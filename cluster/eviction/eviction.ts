@@ -76,7 +76,7 @@ export class Eviction implements NodePart {
       wanted: () => this.wanted(),
       policy: () => this.policy,
       samples: () => settings.eviction.maxmemorySamples,
-      stepped: () => this.look(),
+      progressed: () => this.look(),
     });
   }
 

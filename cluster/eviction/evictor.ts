@@ -38,7 +38,7 @@ export interface EvictorHost {
   policy(): Policy;
   samples(): number;
   /** Called after the evictor has chosen keys or ended a batch, so that the host checks the limit again. */
-  stepped(): void;
+  progressed(): void;
 }
 
 interface Batch {
@@ -80,7 +80,7 @@ export class Evictor {
 
   /** Starts the next choice or batch if eviction is needed. Call it whenever the state may have changed. */
   goOn(): void {
-    if (this.arriving !== undefined) this.lookForArrival(this.arriving);
+    if (this.arriving !== undefined) this.checkArrival(this.arriving);
     if (this.isDeleting) return;
     const wanted = this.host.wanted();
     if (wanted === 0) return;
@@ -105,7 +105,7 @@ export class Evictor {
         this.lapOfLastVictim = this.candidates.laps;
         this.rest(REST_MS);
       }
-      this.host.stepped();
+      this.host.progressed();
     });
   }
 
@@ -154,14 +154,14 @@ export class Evictor {
     // deleted their keys.
     if (hasFailed && count === 0) return clock.defer(() => this.end(batch));
     this.arriving = { ...batch, untilMs: clock.elapsed() + ARRIVAL_MS };
-    clock.defer(() => this.host.stepped());
+    clock.defer(() => this.host.progressed());
   }
 
   /**
    * Ends the batch once all local copies of its victims have changed, or the wait has timed out. A victim
    * that its coordinator spared was rewritten, so its copy changes too.
    */
-  private lookForArrival(batch: Batch & { readonly untilMs: number }): void {
+  private checkArrival(batch: Batch & { readonly untilMs: number }): void {
     const isMissing = (victim: Victim, i: number): boolean =>
       this.deletes.isAsChosen(victim, batch.entries[i].record);
     if (batch.victims.some(isMissing)) {
@@ -194,7 +194,7 @@ export class Evictor {
 
   private end(batch: Batch): void {
     this.release(batch);
-    this.host.stepped();
+    this.host.progressed();
   }
 
   private release({ entries }: Batch): void {

@@ -6,7 +6,7 @@ export interface ListedKey extends DataKey {
 }
 
 /** Size of an entry's header: db:u8 slot:u16 hash:u32 hlc:f64 length:u32. The key follows it. */
-const HEAD_BYTES = 19;
+const HEADER_BYTES = 19;
 const CHUNK_BYTES = 64 * 1024;
 
 interface Chunk {
@@ -23,7 +23,7 @@ export class KeyList {
   private readonly chunks: Chunk[] = [];
 
   push({ db, slot, hash, key }: DataKey, hlc: number): void {
-    const size = HEAD_BYTES + key.length;
+    const size = HEADER_BYTES + key.length;
     let chunk = this.chunks.at(-1);
     if (chunk === undefined || chunk.end + size > chunk.bytes.length) {
       chunk = { bytes: Buffer.allocUnsafeSlow(Math.max(size, CHUNK_BYTES)), start: 0, end: 0 };
@@ -42,7 +42,7 @@ export class KeyList {
   shift(): ListedKey {
     const [chunk] = this.chunks;
     const { bytes, start } = chunk;
-    chunk.start += HEAD_BYTES + bytes.readUInt32BE(start + 15);
+    chunk.start += HEADER_BYTES + bytes.readUInt32BE(start + 15);
     if (chunk.start === chunk.end) this.chunks.shift();
     this.bytes -= chunk.start - start;
     this.length--;
@@ -51,7 +51,7 @@ export class KeyList {
       slot: bytes.readUInt16BE(start + 1),
       hash: bytes.readUInt32BE(start + 3),
       hlc: bytes.readDoubleBE(start + 7),
-      key: bytes.latin1Slice(start + HEAD_BYTES, chunk.start),
+      key: bytes.latin1Slice(start + HEADER_BYTES, chunk.start),
     };
   }
 }

@@ -87,11 +87,11 @@ export class DamagedRecords {
     const { store, log } = context;
     this.damage = new Complaint(
       log,
-      'damaged records on this disk: what the other home replicas have takes their place',
+      'damaged records on this disk: they will be fetched again from the other replicas',
     );
     this.loss = new Complaint(
       log,
-      'damaged records that no home replica has any more: they can only be overwritten or deleted',
+      'damaged records have no intact copy on any replica: overwrite or delete these keys',
     );
     store.attach({
       corrupt: (row, bytes) => this.found(row, bytes),

@@ -76,8 +76,8 @@ export class FieldSweeper {
     const areTooMany = all !== undefined && haveTooManyExpired(all, now);
     // If a command has already computed the hash without its expired fields, remove them all at once. Each
     // partial write would make the next command compute that again.
-    const isStepped = all !== undefined && (areTooMany || !isUnexpiredKnown(all));
-    const some = isStepped ? someExpired(all, now, FIELDS_PER_STEP) : undefined;
+    const isSliced = all !== undefined && (areTooMany || !isUnexpiredKnown(all));
+    const some = isSliced ? someExpired(all, now, FIELDS_PER_STEP) : undefined;
     if (some === undefined || (some.areAll && !areTooMany)) {
       coordinator.change(operation, 0, (record, dot) => edited(record, now, dot, HASH, [], writers));
       return isGone(operation.record(0)!) ? 'nothing' : 'live fields';

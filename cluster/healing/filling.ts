@@ -6,7 +6,7 @@ import type { Topology } from '../ring/index.js';
 import type { PeerId } from '../rpc/index.js';
 
 /** Interval for checking the peers' gossiped state and whether this node has finished filling, in ms. */
-const LOOK_EVERY_MS = 1000;
+const CHECK_EVERY_MS = 1000;
 
 export interface FillingWorld {
   readonly topology: () => Topology;
@@ -47,7 +47,7 @@ export class Filling {
    * The peers with which this node has been compared. The value is true if the peer was not filling itself.
    */
   private readonly sources = new Map<PeerId, boolean>();
-  private lookAt = 0;
+  private checkAt = 0;
 
   constructor(private readonly world: FillingWorld) {
     this.filling = world.isNew;
@@ -64,30 +64,30 @@ export class Filling {
   unreadable(error: Error): void {
     if (!isUnreadable(error)) return;
     this.damaged = true;
-    if (this.isFormed) this.tellOfSelf();
+    if (this.isFormed) this.updateSelf();
   }
 
   formed(): void {
     this.isFormed = true;
-    this.tellOfSelf();
-    for (const peer of this.world.topology().peers) this.hear(peer);
+    this.updateSelf();
+    for (const peer of this.world.topology().peers) this.updatePeer(peer);
   }
 
   /** Forgets past comparisons, because this node's slots may have other replicas in the new ring. */
   ringChanged(): void {
     this.sources.clear();
-    for (const peer of this.world.topology().peers) this.hear(peer);
+    for (const peer of this.world.topology().peers) this.updatePeer(peer);
   }
 
   peerUp(peer: PeerId): void {
-    this.hear(peer);
+    this.updatePeer(peer);
   }
 
   tick(_: number, elapsedMs: number): void {
-    if (elapsedMs < this.lookAt) return;
-    this.lookAt = elapsedMs + LOOK_EVERY_MS;
-    for (const peer of this.world.topology().peers) this.hear(peer);
-    this.look();
+    if (elapsedMs < this.checkAt) return;
+    this.checkAt = elapsedMs + CHECK_EVERY_MS;
+    for (const peer of this.world.topology().peers) this.updatePeer(peer);
+    this.finishIfComplete();
   }
 
   /** Records that all slots shared with the peer have been compared and are equal. */
@@ -95,24 +95,24 @@ export class Filling {
     if (!this.filling) return;
     const isFull = this.world.topology().filling[peer] === 0;
     this.sources.set(peer, isFull || this.sources.get(peer) === true);
-    this.look();
+    this.finishIfComplete();
   }
 
-  private hear(peer: PeerId): void {
+  private updatePeer(peer: PeerId): void {
     const { topology, factsOf, idOf } = this.world;
     const facts = factsOf(peer);
     topology().setFilling(peer, facts !== undefined && (facts.filling === true || facts.id !== idOf(peer)));
   }
 
-  private look(): void {
+  private finishIfComplete(): void {
     if (!this.filling || !(this.world.isWhole() || this.hasAll())) return;
     if (this.lacksSource()) this.onAllLost();
     this.filling = false;
-    this.tellOfSelf();
-    this.world.log.info({}, 'this node has what the other replicas have');
+    this.updateSelf();
+    this.world.log.info({}, 'this node has caught up with the other replicas');
   }
 
-  private tellOfSelf(): void {
+  private updateSelf(): void {
     const topology = this.world.topology();
     topology.setFilling(topology.self, this.isFilling);
   }

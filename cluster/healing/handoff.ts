@@ -47,7 +47,7 @@ interface Transfer {
    * True if this record cannot be delivered at present because a copy is damaged. Other hints are not delayed
    * by it.
    */
-  isPutOff: boolean;
+  isPostponed: boolean;
 }
 
 interface Request {
@@ -60,7 +60,7 @@ interface Request {
 const ANSWER_WITHIN_MS = 10_000;
 const RELOAD_AFTER_MS = 1000;
 /** Maximum number of hints for one member that are handled at once. The rest wait for the next tick. */
-const MAX_STEPS = 1000;
+const MAX_HINTS_PER_PUMP = 1000;
 /** Approximate size of a hint message without its key and record, in bytes. */
 const MESSAGE_OVERHEAD = 20;
 
@@ -185,7 +185,7 @@ export class Handoff implements Hints {
     if (!body.finished) return false;
     const request = this.requests.take(peer, id);
     if (request === undefined) return true;
-    request.transfer.isPutOff ||= answer === HintAnswer.Damaged;
+    request.transfer.isPostponed ||= answer === HintAnswer.Damaged;
     this.settle(request, answer === HintAnswer.Yes);
     this.pump(request.transfer.delivery);
     return true;
@@ -204,8 +204,11 @@ export class Handoff implements Hints {
       this.loading = false;
       if (error === null) return;
       this.loadAfterMs = this.context.clock.elapsed() + RELOAD_AFTER_MS;
-      const goesOn = this.hints.loaded ? 'repair brings what the others were for' : 'trying again';
-      this.context.log.error({ err: error }, `not all hints of earlier could be read; ${goesOn}`);
+      const goesOn = this.hints.loaded ? 'repair will deliver those writes instead' : 'trying again';
+      this.context.log.error(
+        { err: error },
+        `some hints (writes kept for other members) could not be read from the disk; ${goesOn}`,
+      );
     });
   }
 
@@ -223,7 +226,11 @@ export class Handoff implements Hints {
       delivery.restart();
     }
     if (isAway && delivery.settled) return;
-    for (let steps = 0; steps < MAX_STEPS && delivery.hasRoom && this.bucket.open(now); steps++) {
+    for (
+      let handled = 0;
+      handled < MAX_HINTS_PER_PUMP && delivery.hasRoom && this.bucket.open(now);
+      handled++
+    ) {
       const hint = delivery.next(now);
       if (hint === undefined) return;
       const { slot } = hint;
@@ -245,7 +252,7 @@ export class Handoff implements Hints {
       const facts = { member: delivery.target, hints: this.hints.countOf(delivery.target) };
       this.context.log.warn(
         facts,
-        'a member is away for longer than hint-window: what it missed is left to repair',
+        'a member has been down for longer than hint-window: its hints are dropped, and repair will deliver the writes that it missed',
       );
     }
     this.leaveToRepair(delivery, hint);
@@ -258,7 +265,7 @@ export class Handoff implements Hints {
 
   private begin(delivery: HintDelivery, hint: Hint, receivers: readonly number[]): void {
     // All replicas of the key are down, so the fallback tries again in a later pass.
-    if (receivers.length === 0) return delivery.putOff(this.context.clock.elapsed());
+    if (receivers.length === 0) return delivery.postpone(this.context.clock.elapsed());
     const entry = this.context.store.pin(hint.db, hint.slot, hint.key);
     delivery.underWay++;
     const transfer = {
@@ -271,7 +278,7 @@ export class Handoff implements Hints {
       kept: hint.kept,
       waiting: receivers.length,
       ok: true,
-      isPutOff: false,
+      isPostponed: false,
     };
     if (entry.record !== undefined) return this.send(transfer);
     delivery.loading++;
@@ -336,10 +343,10 @@ export class Handoff implements Hints {
     this.end(transfer);
   }
 
-  private end({ delivery, entry, bytes, ok, isPutOff }: Transfer): void {
+  private end({ delivery, entry, bytes, ok, isPostponed }: Transfer): void {
     if (!ok) this.counters.failed++;
     if (ok) delivery.succeeded();
-    else if (isPutOff) delivery.putOff(this.context.clock.elapsed());
+    else if (isPostponed) delivery.postpone(this.context.clock.elapsed());
     else delivery.failed(this.context.clock.elapsed());
     delivery.underWay--;
     delivery.bytes -= bytes;
@@ -364,7 +371,7 @@ export class Handoff implements Hints {
     // Keep the copy for now if a newer version has yet to reach the disk, a snapshot is being taken, or
     // another operation has pinned the entry to write it.
     if (recall(this.context.store, entry) || entry.pins > 1 || this.keepsRecords())
-      return delivery.putOff(this.context.clock.elapsed());
+      return delivery.postpone(this.context.clock.elapsed());
     this.forgetDelivered(delivery, hint);
     if (!this.hints.secure(entry)) this.removeData(entry);
   }
@@ -390,7 +397,7 @@ export class Handoff implements Hints {
     const isOurs = this.context.topology().ownsRows(hint.slot);
     if (isOurs && !entry.lost) {
       transfer.ok = false;
-      transfer.isPutOff = true;
+      transfer.isPostponed = true;
       return;
     }
     this.hints.forget(delivery.target, hint);

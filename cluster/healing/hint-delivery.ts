@@ -100,7 +100,7 @@ export class HintDelivery {
   }
 
   /** Postpones one hint to the next pass, without delaying the other hints. */
-  putOff(elapsedMs: number): void {
+  postpone(elapsedMs: number): void {
     this.again = true;
     this.nextRoundAt = elapsedMs + ROUND_PAUSE_MS;
   }

@@ -284,7 +284,7 @@ export class OldFolder {
     if (waitsForReplicas)
       log.warn(
         {},
-        'the data folder is old, and waits for other replicas to tell which keys were deleted since',
+        'the data folder is an old copy: this node cannot serve until other replicas tell it which keys were deleted since; start any that are down',
       );
   }
 }

@@ -43,7 +43,7 @@ const PROBE_EVERY_MS = 1000;
  * Number of expiry index rows that are handled in one slice and one commit. That takes about 5 ms if the
  * records are cached.
  */
-const ROWS_PER_STEP = 512;
+const ROWS_PER_SLICE = 512;
 /**
  * Once in this many sweeps, that is once a minute, the expiry index is read from its very start in case a row
  * was missed.
@@ -192,7 +192,7 @@ export class Sweeper {
    */
   private sweepIndex(from: Buffer, to: Buffer): void {
     const iterator = this.store.iterate({ from, to, keysOnly: true });
-    iterator.next(ROWS_PER_STEP, (error, rows, finished) => {
+    iterator.next(ROWS_PER_SLICE, (error, rows, finished) => {
       iterator.close(() => {
         if (error !== null || rows.length === 0) return this.endExpiring(error);
         if (this.isHeld()) {

@@ -52,7 +52,7 @@ const LONGEST_PAUSE_MS = 600_000;
  * With `gc-grace auto`, all members must have been up for this many ms before tombstones are collected. By
  * then no member can have missed the outcome of a pending proposal.
  */
-const CALM_MS = 10_000;
+const ALL_UP_MS = 10_000;
 /**
  * At a high delete rate, a pass starts at the first index row that the previous pass left, but at most this
  * many ms before that pass's end. This saves the engine from skipping many deleted rows. Older rows wait for
@@ -189,7 +189,7 @@ export class TombstoneCollector {
 
   private get mayCollect(): boolean {
     const { ring, peers, alive } = this.context.topology();
-    if (this.options.grace.isShort && this.elapsedMs - this.disturbedAt < CALM_MS) return false;
+    if (this.options.grace.isShort && this.elapsedMs - this.disturbedAt < ALL_UP_MS) return false;
     return ring.phase === 'stable' && peers.every((peer) => alive[peer] === 1) && this.options.isClockRight();
   }
 
@@ -210,7 +210,7 @@ export class TombstoneCollector {
     const iterator = this.context.store.iterate({ from: this.cursor ?? from, to, aheadBytes: AHEAD_BYTES });
     iterator.next(KEYS_PER_ASK, (error, rows, finished) => {
       iterator.close(() => {
-        if (!this.stopped) this.look(error === null ? rows : [], error !== null || finished);
+        if (!this.stopped) this.pickCandidates(error === null ? rows : [], error !== null || finished);
       });
     });
   }
@@ -228,7 +228,7 @@ export class TombstoneCollector {
    * Picks the candidates among these index rows, and starts a round for them. `areLast` means that the pass
    * has no further rows.
    */
-  private look(rows: readonly Entry[], areLast: boolean): void {
+  private pickCandidates(rows: readonly Entry[], areLast: boolean): void {
     const { store } = this.context;
     const due = rows.flatMap((row) => {
       const { db, slot, key } = parseTombstoneKey(row.key);
@@ -243,7 +243,7 @@ export class TombstoneCollector {
       if (candidates.has(entry) || isStale(entry, row.value)) {
         this.counters.staleRows++;
         store.putRow(row.key, null);
-      } else if (this.waitsLonger(entry)) this.putOff(row);
+      } else if (this.waitsLonger(entry)) this.postpone(row);
       else if (isInUse(entry.key) || !this.isDue(entry)) this.leave(since);
       else {
         store.pin(entry.db, entry.slot, entry.key);
@@ -292,7 +292,7 @@ export class TombstoneCollector {
     return grace.isShort && record != null && !isGone(record) && this.ageOf(record) < grace.longMs;
   }
 
-  private putOff({ key, value }: Entry): void {
+  private postpone({ key, value }: Entry): void {
     const { store } = this.context;
     const { slot, db, hash, key: name } = parseTombstoneKey(key);
     const since = tombstoneSince(this.nowMs + this.options.grace.longMs, this.options.grace.longMs);

@@ -70,7 +70,7 @@ describe('a clock', () => {
     for (let i = 0; i < 5; i++) measure(-2000, 2);
     for (let i = 0; i < 5; i++) measure(0, 2);
     expect(logged).toEqual([
-      'the clock of a node is too far off ours: it is kept out until one of them is set right',
+      'the clock of a node is too far off from the local clock: that node is refused until the clocks agree; check time synchronisation on both machines',
       'the clock of a node is right again',
     ]);
   });

@@ -109,7 +109,7 @@ export class ClockGuard {
     if (isNews) {
       this.log.error(
         { address, offByMs: offset, maxClockDrift: limit },
-        'the clock of a node is too far off ours: it is kept out until one of them is set right',
+        'the clock of a node is too far off from the local clock: that node is refused until the clocks agree; check time synchronisation on both machines',
       );
     }
     return `clock off by ${offset} ms, max-clock-drift is ${limit} ms`;

@@ -228,7 +228,7 @@ export class FailureDetector {
       if (this.silent[peer] === 1 && ++this.returning[peer] >= SIGNS_OF_RETURN) this.setSilent(peer, 0);
       return;
     }
-    if (this.phi.silence(peer, this.awake) <= this.phi.calmMs) return;
+    if (this.phi.silence(peer, this.awake) <= this.phi.normalSilenceMs) return;
     const phi = this.phi.phi(peer, this.awake);
     if (phi < ASK_PHI) return;
     if (phi >= threshold) {
@@ -264,13 +264,13 @@ export class FailureDetector {
       return;
     }
     const waited = this.awake - indirect.askedAt;
-    if (waited >= ANSWER_MS && !indirect.heard && !this.hears(peer) && this.condemned(indirect)) {
+    if (waited >= ANSWER_MS && !indirect.heard && !this.hears(peer) && this.provesDown(indirect)) {
       this.close(indirect);
       this.effects.down(peer);
     } else if (waited >= ASK_AGAIN_MS) this.ask(peer);
   }
 
-  private condemned({ peer, asked, unheard }: IndirectProbe): boolean {
+  private provesDown({ peer, asked, unheard }: IndirectProbe): boolean {
     if (unheard > 0) return true;
     // If members were asked and none answered, this node may be the one that is cut off, so it accuses no
     // peer.

@@ -135,7 +135,11 @@ export class GossipPart implements NodePart, Names {
           node.setUsable(peer, is);
         },
         sign: (peer, number) => this.options.sign(peer, number),
-        heldDown: (peer) => this.options.log.warn(this.told(peer), 'member is down: nobody hears it'),
+        heldDown: (peer) =>
+          this.options.log.warn(
+            this.told(peer),
+            'member is down: neither this node nor the members that it asked can reach it',
+          ),
         clock: (peer, theirs, askedAt) => this.checkClock(peer, theirs, askedAt),
       },
     );
@@ -197,7 +201,10 @@ export class GossipPart implements NodePart, Names {
     const { log, transport } = this.options;
     if (usable) log.info(this.told(peer), 'member is up');
     else if (transport.isUp(peer))
-      log.warn(this.told(peer), 'member is suspect: connected, but silent or deaf');
+      log.warn(
+        this.told(peer),
+        'member is suspect: it is connected, but sends nothing or does not receive from this node',
+      );
   }
 
   private told(peer: PeerId): { address: string; phi: number } {

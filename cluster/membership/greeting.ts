@@ -31,7 +31,7 @@ export interface Greeting {
   readonly clientAddress: string;
   readonly rack: string;
   readonly weight: number;
-  /** The sender's `sharding` setting, which matters when a new cluster forms. */
+  /** The sender's `sharding` setting. It is omitted if the setting is `yes`. */
   readonly sharding?: Sharding | undefined;
   /** The settings that must be equal on all nodes of the cluster. */
   readonly shared: Readonly<Record<string, string | number>>;

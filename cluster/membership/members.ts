@@ -202,9 +202,9 @@ export class Members implements RingHost {
   private newTopology(before?: Topology): Topology {
     const { membership } = this;
     for (const { name } of membership.members) this.numbers.of(name);
-    const faces = new Map(membership.members.map((member) => [member.name, member]));
+    const membersByName = new Map(membership.members.map((member) => [member.name, member]));
     const all = this.numbers.addresses.map(
-      (address, peer) => faces.get(address) ?? this.strangerAt(peer) ?? before!.members[peer],
+      (address, peer) => membersByName.get(address) ?? this.strangerAt(peer) ?? before!.members[peer],
     );
     const { replicas, vnodes, sloppy } = this.options;
     const topology = new Topology(all, SELF, replicas, vnodes, sloppy, membership.ring!, before);
@@ -285,7 +285,8 @@ export class Members implements RingHost {
     for (const [peer, due] of this.farewells) {
       if (elapsedMs < due) continue;
       this.farewells.delete(peer);
-      if (!this.isMember(peer)) this.context.transport.drop(peer, 'it is in the ring no longer');
+      if (!this.isMember(peer))
+        this.context.transport.drop(peer, 'the node is no longer a member of the cluster');
     }
     if (this.ring === undefined && this.mayBeAlone) this.reconsider();
     if (this.awaited === undefined || elapsedMs < this.settledAt) return;
@@ -304,7 +305,8 @@ export class Members implements RingHost {
       this.starts.objection(greeting, this.options.marks.objection(greeting)) ??
       this.options.clocks.greeted(greeting.busAddress, greeting.clock);
     if (reason !== null) return { accept: false, reason };
-    if (this.numbers.areUsedUp) return { accept: false, reason: 'too many addresses were met' };
+    if (this.numbers.areUsedUp)
+      return { accept: false, reason: 'the refusing node has met too many addresses and needs a restart' };
     const peer = this.numbers.of(greeting.busAddress);
     const present = this.greetings[peer];
     if (this.context.transport.isUp(peer) && present?.nodeId !== nodeId) {
@@ -404,7 +406,10 @@ export class Members implements RingHost {
       this.tellAll();
     } else if (outcome.kind === 'refused' && outcome.reason !== NOT_YET) {
       this.options.clocks.refusedBy(address, outcome.reason);
-      this.context.log.error({ address, reason: outcome.reason }, 'a node refuses to work with us');
+      this.context.log.error(
+        { address, reason: outcome.reason },
+        'another node refused the connection from this node',
+      );
     }
     if (knowsItselfNow || outcome.kind === 'self') this.reconsider();
   }
@@ -460,7 +465,7 @@ export class Members implements RingHost {
     this.tellAll();
     if (this.topology === undefined) return;
     this.topology.clusterLevel = membership.clusterLevel;
-    context.log.info({ clusterLevel: membership.clusterLevel }, 'the level of the cluster has risen');
+    context.log.info({ clusterLevel: membership.clusterLevel }, 'the cluster level was raised');
   }
 
   private get mayBeAlone(): boolean {

@@ -33,7 +33,7 @@ const NO_PORT = /:0$/;
 
 /** The log message for a seed that leads to this node under another name than it announces (see `alias`). */
 export const MISNAMED =
-  'this seed is this node, which is announced by another name: seeds have to name each node once, as it is announced';
+  'this seed leads to this node, which announces a different address: list each node once in seeds, by the address that it announces';
 
 /**
  * Forms the first cluster, and holds the current ring. The founders are this node's seeds together with the
@@ -57,7 +57,7 @@ export class Membership {
    */
   private level: number;
   /** The ring's members by name, each with the node id and client address from its latest greeting. */
-  private readonly faces = new Map<string, Member>();
+  private readonly membersByName = new Map<string, Member>();
   /**
    * True while this node has a ring, saved or received, but has not yet tried to reach all of its members.
    */
@@ -105,7 +105,7 @@ export class Membership {
     this.ringNow = ring;
     this.clusterName = saved.cluster;
     this.settling = true;
-    for (const member of members) this.faces.set(member.name, member);
+    for (const member of members) this.membersByName.set(member.name, member);
     this.ownAddress = saved.members.find((member) => member.nodeId === own().nodeId)?.name;
   }
 
@@ -130,12 +130,12 @@ export class Membership {
 
   /** Whether the ring has a member of that name. */
   has(name: string): boolean {
-    return this.faces.has(name);
+    return this.membersByName.has(name);
   }
 
   /** The ring's members, each with the node id and client address from its latest greeting. */
   get members(): readonly Member[] {
-    return [...this.faces.values()].map((member) => this.faceOf(member));
+    return [...this.membersByName.values()].map((member) => this.withOwnIdentity(member));
   }
 
   /**
@@ -168,7 +168,9 @@ export class Membership {
 
   /** Returns the state to save on disk for this ring, which may be newer than the ring in use. */
   saved(ring: RingState): SavedRing {
-    const members = everybody(ring).map((member) => this.faceOf(this.faces.get(member.name) ?? member));
+    const members = everybody(ring).map((member) =>
+      this.withOwnIdentity(this.membersByName.get(member.name) ?? member),
+    );
     const cluster = this.clusterName || nameOfCluster(ring);
     return { ring, cluster, members, shape: this.shape, clusterLevel: this.level };
   }
@@ -211,11 +213,11 @@ export class Membership {
     if (this.ringNow === undefined) this.settling = true;
     this.ringNow = ring;
     this.clusterName ||= nameOfCluster(ring);
-    const members = everybody(ring).map((member) => this.faces.get(member.name) ?? member);
+    const members = everybody(ring).map((member) => this.membersByName.get(member.name) ?? member);
     // Forget the seed addresses of members, because a removed member may later belong to another cluster.
-    for (const name of this.faces.keys()) this.addresses.delete(name);
-    this.faces.clear();
-    for (const member of members) this.faces.set(member.name, member);
+    for (const name of this.membersByName.keys()) this.addresses.delete(name);
+    this.membersByName.clear();
+    for (const member of members) this.membersByName.set(member.name, member);
   }
 
   /** Marks this node as stopping, so that its greeting tells peers to send no more requests. */
@@ -431,7 +433,7 @@ export class Membership {
    * Returns the member unchanged, except that this node's own entry gets its current node id and client
    * address.
    */
-  private faceOf(member: Member): Member {
+  private withOwnIdentity(member: Member): Member {
     if (member.name !== this.ownName) return member;
     const { nodeId, clientAddress } = this.own();
     return { ...member, nodeId, clientAddress };
@@ -451,9 +453,9 @@ export class Membership {
    * has changed, which means that its disk was replaced.
    */
   private replaceIdentity({ busAddress, nodeId, clientAddress }: Greeting): boolean {
-    const old = this.faces.get(busAddress);
+    const old = this.membersByName.get(busAddress);
     if (old === undefined) return false;
-    this.faces.set(busAddress, { ...old, nodeId, clientAddress });
+    this.membersByName.set(busAddress, { ...old, nodeId, clientAddress });
     return old.nodeId !== nodeId;
   }
 }

@@ -52,7 +52,7 @@ export class PeerHealth {
    * True if some peer's delay is above normal. All peers must then be probed, so that there are delays to
    * compare it with.
    */
-  isWorried = false;
+  isAnyLate = false;
 
   /** `isBusy` returns true if the peer's load explains its delay. */
   constructor(private readonly isBusy: (peer: PeerId) => boolean) {}
@@ -66,12 +66,12 @@ export class PeerHealth {
    * waiting for it, in ms. Returns true if some peer has become slow or has recovered.
    */
   tick(waits: ReadonlyMap<PeerId, number>, elapsedMs: number): boolean {
-    this.isWorried = false;
+    this.isAnyLate = false;
     for (const [peer, waitMs] of waits) {
       const health = this.healthOf(peer, elapsedMs);
       health.waitMs = Math.min(waitMs, LONGEST_WAIT_MS);
       health.average += (health.waitMs - health.average) / MEMORY;
-      if (health.average > SLOW_MS / TIMES_SLOWER) this.isWorried = true;
+      if (health.average > SLOW_MS / TIMES_SLOWER) this.isAnyLate = true;
     }
     // A single peer cannot be compared with any other.
     if (waits.size < 2) return false;
@@ -81,9 +81,9 @@ export class PeerHealth {
       const health = this.known.get(peer)!;
       const most = Math.max(SLOW_MS, TIMES_SLOWER * medianWithout(health.average, averages));
       const before = health.isSlow;
-      if (before) mayReturn(health, most, elapsedMs);
+      if (before) markHealthyIfRested(health, most, elapsedMs);
       else if (health.average > most && this.isBusy(peer)) health.average = most / 2;
-      else mayFall(health, most, elapsedMs);
+      else markSlowIfLate(health, most, elapsedMs);
       if (health.isSlow !== before) changed = true;
     }
     return changed;
@@ -99,7 +99,7 @@ export class PeerHealth {
   }
 }
 
-function mayFall(health: Health, mostMs: number, now: number): void {
+function markSlowIfLate(health: Health, mostMs: number, now: number): void {
   if (health.average > mostMs) {
     health.isSlow = true;
     health.relapses++;
@@ -110,7 +110,7 @@ function mayFall(health: Health, mostMs: number, now: number): void {
   }
 }
 
-function mayReturn(health: Health, mostMs: number, now: number): void {
+function markHealthyIfRested(health: Health, mostMs: number, now: number): void {
   if (health.waitMs > mostMs) health.wellSinceMs = now;
   const restMs = Math.min(FIRST_REST_MS * 2 ** (health.relapses - 1), LONGEST_REST_MS);
   if (now - health.wellSinceMs < restMs) return;

@@ -42,7 +42,7 @@ describe('phi', () => {
       last = phi;
     }
     expect(detector.phi(PEER, now)).toBeLessThan(0.01);
-    expect(detector.phi(PEER, now + detector.calmMs)).toBeLessThan(1);
+    expect(detector.phi(PEER, now + detector.normalSilenceMs)).toBeLessThan(1);
     expect(detector.phi(PEER, now + 86_400_000)).toBe(999);
   });
 

@@ -18,7 +18,7 @@ const CERTAIN = 999;
  */
 export class PhiDetector {
   /** A silence up to this long is normal, with a phi far below 1. */
-  readonly calmMs: number;
+  readonly normalSilenceMs: number;
   /**
    * Added to the mean heartbeat interval, so that a busy disk or a garbage collection raises no suspicion.
    */
@@ -46,7 +46,7 @@ export class PhiDetector {
     this.pauseMs = Math.max(250, 1.25 * expectedMs);
     this.minDeviationMs = Math.max(100, expectedMs / 2);
     this.longestMs = Math.min(5 * expectedMs, 0xffff);
-    this.calmMs = expectedMs + this.pauseMs;
+    this.normalSilenceMs = expectedMs + this.pauseMs;
   }
 
   /** Grows the arrays to hold all peer numbers below `peers`. */

@@ -144,15 +144,15 @@ export class SlowMembers implements NodePart {
     for (const peer of topology().peers)
       if (transport.isUp(peer)) waits.set(peer, this.waitOf(peer, elapsedMs));
     if (!isLate && this.health.tick(waits, elapsedMs)) this.find([...waits.keys()]);
-    this.lookAtDisk(topology(), elapsedMs);
+    this.checkDisk(topology(), elapsedMs);
     this.countFailingDisks(topology());
-    this.lookAtLag(elapsedMs);
-    this.lookAtCopies();
-    this.doWithout(this.accusations(topology()), topology());
-    if (topology().anySlow) this.leaveSilent(topology(), elapsedMs);
+    this.checkLag(elapsedMs);
+    this.checkCopies();
+    this.avoidSlowMembers(this.accusations(topology()), topology());
+    if (topology().anySlow) this.abandonSilentPeers(topology(), elapsedMs);
   }
 
-  private lookAtDisk({ alone }: Topology, now: number): void {
+  private checkDisk({ alone }: Topology, now: number): void {
     const { store, log, tell } = this.options;
     if (store.writeError !== null || store.failedSeq !== this.failedSeq)
       this.diskWellFromMs = now + DISK_REST_MS;
@@ -187,7 +187,7 @@ export class SlowMembers implements NodePart {
     tell();
   }
 
-  private lookAtLag(now: number): void {
+  private checkLag(now: number): void {
     const { store, tell } = this.options;
     if (this.lag === null) return;
     if (!store.idle && store.committedSeq === this.lag.committedSeq) this.lag.untilMs = now + DISK_REST_MS;
@@ -196,7 +196,7 @@ export class SlowMembers implements NodePart {
     tell();
   }
 
-  private lookAtCopies(): void {
+  private checkCopies(): void {
     const { node, log, tell } = this.options;
     if (node.replica.bases.copies.isBehind() === this.isCopying) return;
     this.isCopying = !this.isCopying;
@@ -209,7 +209,7 @@ export class SlowMembers implements NodePart {
    * Treats the calls to a slow peer that has stopped answering as if the peer were down: they are retried
    * elsewhere or end in doubt. A peer that still has to coordinate some slot is exempt.
    */
-  private leaveSilent({ slow, firstLive }: Topology, now: number): void {
+  private abandonSilentPeers({ slow, firstLive }: Topology, now: number): void {
     const silentMs = Math.max(SILENT_MS, SILENT_HEARTBEATS * this.options.heartbeatMs);
     for (const [peer, { askedMs, tookMs }] of this.signs)
       if (slow[peer] === 1 && tookMs === undefined && now - askedMs >= silentMs && !firstLive.includes(peer))
@@ -245,8 +245,8 @@ export class SlowMembers implements NodePart {
       }
       return now - sign.askedMs;
     }
-    const { isWorried } = this.health;
-    if (!isWorried && !this.health.isSlow(peer) && !node.calls.isServedBy(peer)) this.signs.delete(peer);
+    const { isAnyLate } = this.health;
+    if (!isAnyLate && !this.health.isSlow(peer) && !node.calls.isServedBy(peer)) this.signs.delete(peer);
     else if (sign === undefined || now - sign.askedMs >= ASK_SHARE_MS * topology().peers.length) {
       const number = requests.next();
       this.signs.set(peer, { number, askedMs: now, repeatedMs: now });
@@ -262,8 +262,12 @@ export class SlowMembers implements NodePart {
     const told = (peer: PeerId): object => ({ address: topology().members[peer].name });
     for (const peer of this.found)
       if (!before.includes(peer))
-        log.warn(told(peer), 'member is slow: others are asked before it until it has been well for a while');
-    for (const peer of before) if (!this.found.includes(peer)) log.info(told(peer), 'member is slow no more');
+        log.warn(
+          told(peer),
+          'member is slow: other replicas are preferred until it has answered promptly for a while',
+        );
+    for (const peer of before)
+      if (!this.found.includes(peer)) log.info(told(peer), 'member is no longer slow');
     tell();
   }
 
@@ -271,7 +275,7 @@ export class SlowMembers implements NodePart {
    * Marks the slow members in the topology. Requests that wait for a newly slow member are also sent to other
    * members.
    */
-  private doWithout(accusations: Accusations, topology: Topology): void {
+  private avoidSlowMembers(accusations: Accusations, topology: Topology): void {
     const { coordinator, calls, forwarder } = this.options.node;
     const members = slowestOf(accusations);
     const isUnable = (member: PeerId): boolean => accusations.get(member)?.includes(member) === true;

@@ -76,7 +76,7 @@ export class Cut {
     this.isMinority = host.acceptsMinority && spareVoters(topology) < 0;
     const lack = this.lackOf(topology, (member) => live.includes(member));
     if (lack !== null) return this.done(`NOQUORUM ${lack} are reachable; no snapshot was taken`);
-    const members = this.fittest(topology, live);
+    const members = this.withoutUnreliable(topology, live);
     const name = host.newName();
     this.name = name;
     const ms = PAUSES_MS[this.attempts++];
@@ -115,7 +115,7 @@ export class Cut {
   /**
    * Returns the live members without the slow or repeatedly failing ones, as long as enough replicas remain.
    */
-  private fittest(topology: Topology, live: readonly PeerId[]): readonly PeerId[] {
+  private withoutUnreliable(topology: Topology, live: readonly PeerId[]): readonly PeerId[] {
     let members = live;
     for (const member of live) {
       const isSlow = this.attempts >= WITHOUT_SLOW_FROM && topology.slow[member] === 1;

@@ -13,7 +13,7 @@ const LOOK_MS = 1;
  */
 const BUSY_PATIENCE_MS = 20_000;
 const UNSETTLED = 'has writes whose outcome it does not know';
-export const NO_VIEW = 'has given up its view';
+export const NO_VIEW = 'has already closed its part of the snapshot';
 
 type Reply = (answer: string) => void;
 
@@ -50,7 +50,7 @@ export class MemberView {
     const begin = (): void => {
       this.pauseMs = ms;
       pause.begin(this.name, ms, ms < LONG_PAUSE_MS ? undefined : askOwner);
-      this.whenCalm(reply, () => this.whenLogged(reply, () => reply(YES)));
+      this.whenDecided(reply, () => this.whenLogged(reply, () => reply(YES)));
     };
     if (!this.mayRunLongCommands) return begin();
     // Wait for a running long command to end. It must appear atomic, although its pieces are logged one by
@@ -68,7 +68,7 @@ export class MemberView {
    * replicated to this node is also in its coordinator's view.
    */
   take(isEverybody: boolean, reply: Reply): void {
-    this.whenCalm(reply, () => {
+    this.whenDecided(reply, () => {
       const changes = this.changes(isEverybody);
       this.whenLogged(reply, () => {
         // This is a repeated request, and the view already exists.
@@ -135,12 +135,12 @@ export class MemberView {
    * Calls `run` once every proposal that this node has accepted is applied to its records or is an orphan.
    * Replies with a refusal if that takes too long.
    */
-  private whenCalm(reply: Reply, run: () => void, since = this.context.clock.elapsed()): void {
+  private whenDecided(reply: Reply, run: () => void, since = this.context.clock.elapsed()): void {
     const { clock } = this.context;
     if (!this.isCutting) reply(NO_VIEW);
     else if (this.isCalm) run();
     else if (clock.elapsed() - since > this.patienceMs) reply(UNSETTLED);
-    else clock.setTimer(LOOK_MS, () => this.whenCalm(reply, run, since));
+    else clock.setTimer(LOOK_MS, () => this.whenDecided(reply, run, since));
   }
 
   private whenLogged(reply: Reply, run: () => void): void {

@@ -264,14 +264,14 @@ export class AntiEntropy {
     const { isReplica, ring } = this.context.topology();
     if (ring.phase === 'clearing') this.ground.past.take(isReplica);
     else this.ground.past.forget();
-    for (const session of this.sessions) session.breakOff(RING_CHANGED);
+    for (const session of this.sessions) session.abort(RING_CHANGED);
     const sharing = this.sharing(null);
     for (const peer of sharing)
       if (this.peers[peer] === undefined)
         this.peerRepair(peer).plan(this.context.clock.elapsed(), this.context.random.next());
     const gone = this.orders.filter(({ peer }) => !sharing.includes(peer));
     this.orders = this.orders.filter((order) => !gone.includes(order));
-    for (const order of gone) this.over(order, 'it shares no slots with this node any more');
+    for (const order of gone) this.over(order, 'the peer no longer shares any slots with this node');
   }
 
   peerUp(peer: PeerId): void {
@@ -280,7 +280,7 @@ export class AntiEntropy {
 
   peerDown(peer: PeerId): void {
     this.responder.peerDown(peer);
-    for (const session of this.sessions) if (session.peer === peer) session.fail('the peer is gone');
+    for (const session of this.sessions) if (session.peer === peer) session.fail('the peer went down');
   }
 
   tick(): void {
@@ -408,7 +408,7 @@ export class AntiEntropy {
     if (failure !== null && !refused)
       this.context.log.warn(
         { peer: this.context.topology().members[order.peer].name, failure },
-        'a repair broke off',
+        'a repair with a peer failed before it was complete',
       );
     if (failure === null) return this.over(order, repair.shortfall);
     if (order.done.length === 0) return;

@@ -19,7 +19,7 @@ export class EmptyLeaf {
   ) {}
 
   /** Whether the Merkle leaf of this hash holds only the records that this stream has stored. */
-  isFor(hash: number): boolean {
+  holdsOnlyStreamed(hash: number): boolean {
     const { trees, range } = this;
     const leaf = leafOf(hash);
     if (leaf !== this.leaf) {

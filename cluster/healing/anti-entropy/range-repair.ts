@@ -143,7 +143,7 @@ export class RangeRepair {
     const { db, slot, key } = sent;
     if (db !== this.range.db || slot !== this.range.slot) return false;
     const { intake, exact } = this.session.ground;
-    const isAbsent = this.emptyLeaf?.isFor(fnv1a(key)) === true && exact();
+    const isAbsent = this.emptyLeaf?.holdsOnlyStreamed(fnv1a(key)) === true && exact();
     this.came++;
     this.taking++;
     const done = (taken: Taken): void => {

@@ -13,7 +13,7 @@ import { type AskedRange, AskedRanges } from './asked-ranges.js';
 import { around, type Found, walkHashes } from './hash-walk.js';
 import type { Intake, Taken } from './intake.js';
 import { NAMES_DATABASE } from './leaf-compare.js';
-import { GROUPS, type SharedSlots, SLOTS_PER_GROUP } from './shared-slots.js';
+import { BRANCHES, type SharedSlots, SLOTS_PER_BRANCH } from './shared-slots.js';
 import type { TreeSnapshots } from './tree-snapshots.js';
 import {
   Ask,
@@ -90,7 +90,7 @@ export function countStreamed(keys: StreamedKeys, taken: Taken): void {
 }
 
 /** The dependencies that repair sessions and the responder share. */
-export interface RepairGround {
+export interface RepairContext {
   readonly store: RecordStore;
   readonly summaries: Summaries;
   readonly wire: Wire;
@@ -128,7 +128,7 @@ export class Responder {
   private engagedAt = 0;
 
   constructor(
-    private readonly ground: RepairGround,
+    private readonly ground: RepairContext,
     /** Called with the number of local records that a peer's push has changed. */
     private readonly received: (peer: PeerId, changed: number) => void,
   ) {}
@@ -142,7 +142,7 @@ export class Responder {
     const depth = body.u8();
     const places: number[] = [];
     while (body.ok && body.left > 0) places.push(body.u16());
-    const below = depth === Depth.Slots ? GROUPS : SLOTS;
+    const below = depth === Depth.Slots ? BRANCHES : SLOTS;
     const wanted = depth >= Depth.Slots ? MAX_PLACES : 0;
     if (!body.finished || depth > Depth.Past || places.length > wanted) return false;
     if (places.some((place) => place >= below)) return false;
@@ -299,10 +299,11 @@ export class Responder {
       out.u32(b);
     };
     if (depth === Depth.Root) put(shared.root());
-    else if (depth === Depth.Groups) for (let group = 0; group < GROUPS; group++) put(shared.group(group));
+    else if (depth === Depth.Branches)
+      for (let branch = 0; branch < BRANCHES; branch++) put(shared.branch(branch));
     else if (depth === Depth.Slots) {
-      for (const group of places)
-        for (let i = 0; i < SLOTS_PER_GROUP; i++) put(shared.slot(group * SLOTS_PER_GROUP + i));
+      for (const branch of places)
+        for (let i = 0; i < SLOTS_PER_BRANCH; i++) put(shared.slot(branch * SLOTS_PER_BRANCH + i));
     } else if (depth === Depth.Past) for (const slot of places) put(this.ground.past.of(slot));
     else {
       const { databases } = this.ground.summaries.trees;

@@ -8,8 +8,8 @@ import {
 } from '../../rpc/index.js';
 import type { Taken } from './intake.js';
 import { type DifferingRange, leavesOf, readDiffering } from './leaf-compare.js';
-import { countStreamed, type RepairGround } from './responder.js';
-import { GROUPS, type SharedSlots, SLOTS_PER_GROUP, type Sum, same } from './shared-slots.js';
+import { countStreamed, type RepairContext } from './responder.js';
+import { BRANCHES, type SharedSlots, SLOTS_PER_BRANCH, type Sum, same } from './shared-slots.js';
 import { Depth, End, MAX_PLACES, type Offer, type SentRecord, type Wire } from './wire.js';
 import type { Job, Worker } from './worker.js';
 
@@ -97,7 +97,7 @@ export class Session {
   constructor(
     readonly peer: PeerId,
     readonly plan: SessionPlan,
-    readonly ground: RepairGround,
+    readonly ground: RepairContext,
     private readonly shared: SharedSlots,
     readonly requests: RequestNumbers,
     private readonly repairRange: (session: Session, range: DifferingRange, done: () => void) => void,
@@ -111,7 +111,7 @@ export class Session {
     const { slots } = this.plan;
     if (slots === null) return this.askTree(Depth.Root, [], (body) => this.onRoot(readSums(body, 1)));
     this.progress.slotsCompared = slots.length;
-    if (this.plan.way === 'push') this.skipHad(slots, []);
+    if (this.plan.way === 'push') this.skipAlreadyCopied(slots, []);
     else this.repairSlots(slots);
   }
 
@@ -135,8 +135,9 @@ export class Session {
     request = this.requests.next(),
   ): void {
     if (this.closed) return;
-    this.open.add({ peer: this.peer, answers, deadline: this.patience }, request);
-    if (send(this.ground.wire, this.peer, request) === 0) this.fail('the peer cannot be sent to');
+    this.open.add({ peer: this.peer, answers, deadline: this.nextDeadline }, request);
+    if (send(this.ground.wire, this.peer, request) === 0)
+      this.fail('the request could not be sent to the peer');
   }
 
   /** Requests records from the peer. In a stream, the request first waits for the throttle. */
@@ -183,15 +184,15 @@ export class Session {
     const open = this.open.get(this.peer, sent.request);
     if (open === undefined) return true;
     if (this.plan.isStream) this.worker.charge(bytes);
-    open.deadline = this.patience;
+    open.deadline = this.nextDeadline;
     return open.answers.record?.(sent) ?? false;
   }
 
   onEnd(request: number, what: End, records: number, number: number): boolean {
     const open = this.open.get(this.peer, request);
     if (open === undefined) return true;
-    if (what === End.Working) open.deadline = this.patience;
-    else if (what === End.Cannot) this.close('the peer has no time for it', true);
+    if (what === End.Working) open.deadline = this.nextDeadline;
+    else if (what === End.Cannot) this.close('the peer is busy or not ready', true);
     else {
       this.open.take(this.peer, request);
       return open.answers.end?.(records, number) ?? false;
@@ -208,12 +209,12 @@ export class Session {
   }
 
   /** Ends the session without counting it as a failure, so that it can be started again. */
-  breakOff(reason: string): void {
+  abort(reason: string): void {
     this.close(reason, true);
   }
 
   /** The deadline for the peer's next message about a request, counted from now. */
-  private get patience(): number {
+  private get nextDeadline(): number {
     return this.ground.peerTime.of(this.peer) + SILENCE_MS;
   }
 
@@ -235,32 +236,32 @@ export class Session {
   private onRoot(theirs: Sum[] | undefined): boolean {
     if (theirs === undefined) return false;
     if (same(theirs[0], this.shared.root())) this.allCompared([]);
-    else this.askTree(Depth.Groups, [], (body) => this.onGroups(readSums(body, GROUPS)));
+    else this.askTree(Depth.Branches, [], (body) => this.onBranches(readSums(body, BRANCHES)));
     return true;
   }
 
-  private onGroups(theirs: Sum[] | undefined): boolean {
+  private onBranches(theirs: Sum[] | undefined): boolean {
     if (theirs === undefined) return false;
-    const groups: number[] = [];
-    for (let group = 0; group < GROUPS; group++)
-      if (!same(theirs[group], this.shared.group(group))) groups.push(group);
-    if (groups.length === 0) this.allCompared([]);
+    const branches: number[] = [];
+    for (let branch = 0; branch < BRANCHES; branch++)
+      if (!same(theirs[branch], this.shared.branch(branch))) branches.push(branch);
+    if (branches.length === 0) this.allCompared([]);
     else {
-      this.askTree(Depth.Slots, groups, (body) =>
-        this.onSlots(groups, readSums(body, groups.length * SLOTS_PER_GROUP)),
+      this.askTree(Depth.Slots, branches, (body) =>
+        this.onSlots(branches, readSums(body, branches.length * SLOTS_PER_BRANCH)),
       );
     }
     return true;
   }
 
-  private onSlots(groups: readonly number[], theirs: Sum[] | undefined): boolean {
+  private onSlots(branches: readonly number[], theirs: Sum[] | undefined): boolean {
     if (theirs === undefined) return false;
     const differing: number[] = [];
-    groups.forEach((group, i) => {
-      for (let j = 0; j < SLOTS_PER_GROUP; j++) {
-        const slot = group * SLOTS_PER_GROUP + j;
+    branches.forEach((branch, i) => {
+      for (let j = 0; j < SLOTS_PER_BRANCH; j++) {
+        const slot = branch * SLOTS_PER_BRANCH + j;
         if (this.shared.has[slot] === 0) continue;
-        if (!same(theirs[i * SLOTS_PER_GROUP + j], this.shared.slot(slot))) differing.push(slot);
+        if (!same(theirs[i * SLOTS_PER_BRANCH + j], this.shared.slot(slot))) differing.push(slot);
       }
     });
     this.allCompared(differing);
@@ -276,7 +277,7 @@ export class Session {
    * Repairs slots that move away from this node, but skips those whose records the peer already had in full
    * (see `tree-snapshots.ts`).
    */
-  private skipHad(slots: readonly number[], others: readonly number[]): void {
+  private skipAlreadyCopied(slots: readonly number[], others: readonly number[]): void {
     const some = slots.slice(0, MAX_PLACES);
     if (some.length === 0) return this.repairSlots(others);
     this.askTree(Depth.Past, some, (body) => {
@@ -284,7 +285,7 @@ export class Session {
       if (past === undefined) return false;
       const { trees } = this.ground.summaries;
       const differ = some.filter((slot, i) => !same(past[i], { a: trees.slotA(slot), b: trees.slotB(slot) }));
-      this.skipHad(slots.slice(MAX_PLACES), [...others, ...differ]);
+      this.skipAlreadyCopied(slots.slice(MAX_PLACES), [...others, ...differ]);
       return true;
     });
   }

@@ -7,8 +7,8 @@ import type { PeerId } from '../../rpc/index.js';
  * Number of branches below the Merkle root. Each covers consecutive slots, which are compared one by one only
  * if the branch differs.
  */
-export const GROUPS = 128;
-export const SLOTS_PER_GROUP = SLOTS / GROUPS;
+export const BRANCHES = 128;
+export const SLOTS_PER_BRANCH = SLOTS / BRANCHES;
 
 /** The 64-bit checksum of a Merkle tree node, in two halves. */
 export interface Sum {
@@ -46,8 +46,8 @@ export class SharedSlots {
     return this.sum(0, SLOTS);
   }
 
-  group(group: number): Sum {
-    return this.sum(group * SLOTS_PER_GROUP, (group + 1) * SLOTS_PER_GROUP);
+  branch(branch: number): Sum {
+    return this.sum(branch * SLOTS_PER_BRANCH, (branch + 1) * SLOTS_PER_BRANCH);
   }
 
   slot(slot: number): Sum {

@@ -226,7 +226,7 @@ describe('a stream', () => {
     ring.nodes[stranger].put(foreign, 'b', '1');
     stream(2, stranger, [foreign]);
     ring.pass(500);
-    expect(ends[1].failure).toBe('the peer has no time for it');
+    expect(ends[1].failure).toBe('the peer is busy or not ready');
   });
 
   it.each([

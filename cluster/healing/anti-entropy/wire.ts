@@ -15,7 +15,7 @@ import { type FrameReader, Message, type PeerId, type Transport } from '../../rp
  */
 export const Depth = {
   Root: 0,
-  Groups: 1,
+  Branches: 1,
   Slots: 2,
   Leaves: 3,
   /** Asks for the slots' sums from the start of the ring's current phase (see `tree-snapshots.ts`). */
