@@ -304,12 +304,12 @@ export class Bodies implements PageDisk {
     head: Version,
     done: (error: Error | null, whole: KeyRecord | undefined, body: Body) => void,
   ): void {
-    const told = decodeHead(head, this.writers);
-    const { body: id, pages } = told;
+    const decoded = decodeHead(head, this.writers);
+    const { body: id, pages } = decoded;
     const end = (error: Error | null, whole: KeyRecord | undefined, paged?: PagedBody): void =>
       done(error, whole, { id, paged });
     if (pages === undefined) return readWholeBody(this.engine, key, record, head, this.writers, end);
-    this.open(fileOf(this, key, told), record, head, pages, end);
+    this.open(fileOf(this, key, decoded), record, head, pages, end);
   }
 
   /** Opens one paged body: reads its roots and replays its journal. `whole` is undefined if that fails. */
@@ -322,7 +322,7 @@ export class Bodies implements PageDisk {
   ): void {
     const paged = new PagedBody(file, liesByName(head.type));
     paged.reserved = this.reserved.get(file.id) ?? 0;
-    const step = (from: number, most: number): void => {
+    const readSlice = (from: number, most: number): void => {
       const rows = PagedBody.rowsOf(pages, from, most);
       const suspect = this.damage.get(file.id);
       const keys = (suspect === undefined ? rows : [...rows, suspect]).map((row) => file.rowKey(row));
@@ -334,7 +334,7 @@ export class Bodies implements PageDisk {
         try {
           const taken = paged.replay(pages, from, values);
           if (taken !== undefined && PagedBody.rowsOf(pages, from + taken, 1).length > 0)
-            return step(from + taken, Math.min(ROWS_AT_ONCE, 2 * taken));
+            return readSlice(from + taken, Math.min(ROWS_AT_ONCE, 2 * taken));
           if (taken !== undefined) whole = withBody(record, paged.opened(), this.writers);
         } catch (failure) {
           if (!(failure instanceof UnreadablePage)) throw failure;
@@ -343,7 +343,7 @@ export class Bodies implements PageDisk {
         done(null, whole, paged);
       });
     };
-    step(0, ROWS_AT_ONCE);
+    readSlice(0, ROWS_AT_ONCE);
   }
 
   /**

@@ -52,10 +52,10 @@ export function readWholeBody(
   writers: WriterTable,
   done: BodyRead,
 ): void {
-  const told = decodeHead(head, writers);
-  const { pages } = told;
+  const decoded = decodeHead(head, writers);
+  const { pages } = decoded;
   const areByName = liesByName(head.type);
-  const range = elementRange(bodyKey(told.origin ?? key, told.body));
+  const range = elementRange(bodyKey(decoded.origin ?? key, decoded.body));
   if (pages === undefined) {
     const found: Element[] = [];
     const visit = ({ key, value }: Entry): boolean => {
@@ -77,7 +77,7 @@ export function readWholeBody(
     };
     const cache = new PageCache(() => 0);
     const disk = { engine, cache, writers, out: new PageWriter(writers), missing: () => {} };
-    const file = fileOf(disk, key, told);
+    const file = fileOf(disk, key, decoded);
     const first = engine.getManyNow(PagedBody.rowsOf(pages).map((row) => file.rowKey(row)));
     let whole: KeyRecord | undefined;
     try {
@@ -131,12 +131,12 @@ function walk(
   done: (error: Error | null, isWhole: boolean) => void,
 ): void {
   const iterator = rows.iterate(range);
-  const step = (): void => {
+  const readMore = (): void => {
     iterator.next(ROWS_AT_ONCE, (error, some, finished) => {
       const isWhole = error === null && some.every(visit);
-      if (isWhole && !finished) step();
+      if (isWhole && !finished) readMore();
       else iterator.close(() => done(error, isWhole));
     });
   };
-  step();
+  readMore();
 }

@@ -23,8 +23,8 @@ export const UNSAVED = {
    */
   restingBytes: 384 * 1024,
 };
-const RESTING_TICKS = 20;
-const LONG_RESTING_TICKS = 200;
+const IDLE_TICKS = 20;
+const LONG_IDLE_TICKS = 200;
 /** One tick starts checkpoints for about this many bytes of pages in total. */
 const BYTES_PER_TICK = 2 << 20;
 /**
@@ -118,11 +118,11 @@ export class BodyUpkeep implements BodyHost {
       this.reload(entry);
     }
     this.cache.unsavedBytes = 0;
-    if (this.unsaved.size > 0) this.restSome();
+    if (this.unsaved.size > 0) this.checkpointSome();
   }
 
   /** Checkpoints all bodies with unsaved changes, before a clean stop. */
-  restAll(): void {
+  checkpointAll(): void {
     for (const entry of this.unsaved) {
       for (const { paged } of bodiesOf(entry.body)) if (paged !== undefined) paged.isClosing = true;
       this.rest(entry);
@@ -133,7 +133,7 @@ export class BodyUpkeep implements BodyHost {
    * Checkpoints idle bodies, and also the oldest ones while unsaved nodes exceed their share of the cache. A
    * running checkpoint gets a further commit.
    */
-  private restSome(): void {
+  private checkpointSome(): void {
     for (const entry of this.unsaved) this.cache.unsavedBytes += unsavedBytesOf(entry);
     let excess = this.cache.unsavedBytes - this.allowed;
     let room = BYTES_PER_TICK;
@@ -141,9 +141,9 @@ export class BodyUpkeep implements BodyHost {
       const paged = entry.body?.paged;
       if (paged?.fork?.state === 'open') continue;
       const bytes = changedBytesOf(entry);
-      const patience = bytes >= UNSAVED.restingBytes ? RESTING_TICKS : LONG_RESTING_TICKS;
-      const hasRested = paged === undefined || ++paged.idleTicks >= patience;
-      if (room <= 0 || !(hasRested || excess > 0 || isCheckpointing(entry))) continue;
+      const patience = bytes >= UNSAVED.restingBytes ? IDLE_TICKS : LONG_IDLE_TICKS;
+      const isIdle = paged === undefined || ++paged.idleTicks >= patience;
+      if (room <= 0 || !(isIdle || excess > 0 || isCheckpointing(entry))) continue;
       this.rest(entry);
       excess -= unsavedBytesOf(entry);
       room -= bytes;

@@ -36,7 +36,7 @@ export class ForgottenDots {
 
   add(pairs: readonly number[]): void {
     for (let i = 0; i < pairs.length; i += 2) {
-      if (this.open.isFull) this.turn();
+      if (this.open.isFull) this.rotate();
       this.open.raise(pairs[i], pairs[i + 1]);
     }
   }
@@ -60,10 +60,10 @@ export class ForgottenDots {
   tick(elapsedMs: number): void {
     if (elapsedMs - this.openedAt < OPEN_MS) return;
     this.openedAt = elapsedMs;
-    this.turn();
+    this.rotate();
   }
 
-  private turn(): void {
+  private rotate(): void {
     this.closed = this.open;
     this.open = new Table();
   }

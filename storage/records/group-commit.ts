@@ -22,7 +22,7 @@ import { largeSiblings } from './large-records.js';
 import type { RecordEntry } from './record-cache.js';
 
 /** One group commit, whose records are being added to its batch or written to the log. */
-interface Group {
+interface Commit {
   readonly seq: number;
   readonly batch: WriteBatch;
   readonly entries: readonly RecordEntry[];
@@ -33,7 +33,7 @@ interface Group {
   /** Deleted entries whose rows are removed without writing a tombstone. */
   readonly vanishing: RecordEntry[];
   /** Callbacks that tell the bodies of large values whether the commit succeeded. */
-  readonly overs: Done[];
+  readonly onEnd: Done[];
   /** Whether this commit syncs the log regardless of `syncMode`. */
   synced: boolean;
 }
@@ -102,7 +102,7 @@ export class GroupCommit {
    */
   private gatheringBatch: WriteBatch | null = null;
   /** The commit whose records are being added to its batch, or null. */
-  private leaving: Group | null = null;
+  private filling: Commit | null = null;
   private writing = false;
   private unsynced = false;
   private marked: BodyFormat | undefined;
@@ -139,24 +139,24 @@ export class GroupCommit {
 
   /** Whether a commit's batch is being filled or written. */
   get busy(): boolean {
-    return this.writing || this.leaving !== null;
+    return this.writing || this.filling !== null;
   }
 
   /** The bytes that have been put but not yet passed to the engine. */
   get pendingBytes(): number {
-    return this.gatheringBytes + (this.leaving?.bytes ?? 0);
+    return this.gatheringBytes + (this.filling?.bytes ?? 0);
   }
 
   /** Must be called before the entry's record is replaced. */
   beforePut(entry: RecordEntry): void {
-    const { leaving } = this;
+    const { filling } = this;
     // A commit writes only a key's last record, so subtract the size of the replaced one. Changes of a large
     // collection add up instead.
     if (entry.dirtySeq === this.currentSeq && entry.body === null)
       this.gatheringBytes = Math.max(0, this.gatheringBytes - sizeOf(entry));
-    if (leaving === null || entry.dirtySeq !== leaving.seq) return;
-    this.rowsSeq = leaving.seq;
-    this.handOver(leaving, entry);
+    if (filling === null || entry.dirtySeq !== filling.seq) return;
+    this.rowsSeq = filling.seq;
+    this.addToBatch(filling, entry);
     this.rowsSeq = this.currentSeq;
   }
 
@@ -223,9 +223,9 @@ export class GroupCommit {
    * `RecordStore.putRow`.
    */
   putRow(key: Buffer, value: Buffer | null, synced = false): number {
-    const isLeaving = this.leaving !== null && this.rowsSeq === this.leaving.seq;
-    (isLeaving ? this.leaving!.rows : this.gatheringRows).push({ key, value });
-    if (synced && isLeaving) this.leaving!.synced = true;
+    const isFilling = this.filling !== null && this.rowsSeq === this.filling.seq;
+    (isFilling ? this.filling!.rows : this.gatheringRows).push({ key, value });
+    if (synced && isFilling) this.filling!.synced = true;
     else if (synced) this.gatheringSynced = true;
     this.added();
     return this.rowsSeq;
@@ -259,17 +259,17 @@ export class GroupCommit {
    * once it is complete. Does nothing while another batch is being written.
    */
   flush(): void {
-    if (this.writing || (this.leaving === null && !this.hurried)) return;
-    const group = this.leaving ?? this.begin();
-    const { seq, entries } = group;
+    if (this.writing || (this.filling === null && !this.hurried)) return;
+    const commit = this.filling ?? this.begin();
+    const { seq, entries } = commit;
     this.rowsSeq = seq;
     let room = this.options.turnBytes();
-    while (group.next < entries.length && room > 0) {
-      const entry = entries[group.next++];
+    while (commit.next < entries.length && room > 0) {
+      const entry = entries[commit.next++];
       // An entry with another `dirtySeq` was overwritten, and `beforePut` has already added its old record.
-      if (entry.dirtySeq === seq) room -= this.handOver(group, entry);
+      if (entry.dirtySeq === seq) room -= this.addToBatch(commit, entry);
     }
-    if (group.next === entries.length) this.write(group);
+    if (commit.next === entries.length) this.write(commit);
     else this.host.plan();
     this.rowsSeq = this.currentSeq;
   }
@@ -298,8 +298,8 @@ export class GroupCommit {
     if (this.writeError !== null && this.idle) this.putRow(PROBE_ROW, EMPTY);
   }
 
-  private begin(): Group {
-    const group: Group = {
+  private begin(): Commit {
+    const commit: Commit = {
       seq: this.currentSeq++,
       batch: this.gatheringBatch ?? this.engine.batch(),
       entries: this.gathering,
@@ -307,51 +307,51 @@ export class GroupCommit {
       bytes: this.gatheringBytes,
       rows: this.gatheringRows,
       vanishing: [],
-      overs: [],
+      onEnd: [],
       synced: this.gatheringSynced,
     };
-    this.leaving = group;
+    this.filling = commit;
     this.gathering = [];
     this.gatheringRows = [];
     this.gatheringBytes = 0;
     this.gatheringSynced = false;
     this.hurried = false;
     this.gatheringBatch = null;
-    this.host.listener.commitBegins(group.seq);
-    return group;
+    this.host.listener.commitBegins(commit.seq);
+    return commit;
   }
 
   /** Adds the entry's record to the commit's batch, and returns the number of bytes added. */
-  private handOver(group: Group, entry: RecordEntry): number {
+  private addToBatch(commit: Commit, entry: RecordEntry): number {
     const { record } = entry;
     if (record != null && isGone(record) && !entry.inBatch && this.options.forgetsAtOnce?.(entry) === true)
-      return this.handOverAbsence(group, entry);
+      return this.addRemoval(commit, entry);
     if (entry.body !== null || largeSiblings(record ?? null) !== undefined)
-      return this.handOverLarge(group, entry);
+      return this.addLarge(commit, entry);
     if (record == null) {
-      this.remove(group, entry);
+      this.remove(commit, entry);
       return 0;
     }
-    group.bytes = Math.max(0, group.bytes - sizeOf(entry));
+    commit.bytes = Math.max(0, commit.bytes - sizeOf(entry));
     if (entry.inBatch && !entry.needsBytes) {
       this.host.listener.commitRecord(entry, EMPTY, null);
       return 0;
     }
-    const bytes = this.putRecord(group.batch, entry, record, record);
+    const bytes = this.putRecord(commit.batch, entry, record, record);
     this.host.listener.commitRecord(entry, bytes, null);
     return bytes.length;
   }
 
-  private remove({ batch }: Group, entry: RecordEntry): void {
+  private remove({ batch }: Commit, entry: RecordEntry): void {
     this.counters.removedRecords++;
     batch.del(this.keyOf(entry));
   }
 
-  private handOverAbsence(group: Group, entry: RecordEntry): number {
-    group.bytes = Math.max(0, group.bytes - sizeOf(entry));
-    if (entry.body !== null) group.overs.push(this.bodies.write(group.batch, entry, null).over);
-    this.remove(group, entry);
-    group.vanishing.push(entry);
+  private addRemoval(commit: Commit, entry: RecordEntry): number {
+    commit.bytes = Math.max(0, commit.bytes - sizeOf(entry));
+    if (entry.body !== null) commit.onEnd.push(this.bodies.write(commit.batch, entry, null).over);
+    this.remove(commit, entry);
+    commit.vanishing.push(entry);
     return 0;
   }
 
@@ -359,17 +359,17 @@ export class GroupCommit {
    * Adds an entry that is, or just was, a large value. Its body rows are written or dropped in the same
    * batch.
    */
-  private handOverLarge(group: Group, entry: RecordEntry): number {
+  private addLarge(commit: Commit, entry: RecordEntry): number {
     const record = entry.record ?? null;
     const { body: before } = entry;
-    group.bytes = Math.max(0, group.bytes - sizeOf(entry));
-    const { stored, bytes, over } = this.bodies.write(group.batch, entry, record);
-    group.overs.push(over);
+    commit.bytes = Math.max(0, commit.bytes - sizeOf(entry));
+    const { stored, bytes, over } = this.bodies.write(commit.batch, entry, record);
+    commit.onEnd.push(over);
     if (stored === null) {
-      this.remove(group, entry);
+      this.remove(commit, entry);
       return bytes;
     }
-    const row = this.putRecord(group.batch, entry, record!, stored);
+    const row = this.putRecord(commit.batch, entry, record!, stored);
     if (entry.body === null) this.host.listener.commitRecord(entry, row, null);
     else this.host.listener.commitRecord(entry, EMPTY, before?.record ?? null);
     return bytes + row.length;
@@ -407,9 +407,9 @@ export class GroupCommit {
     return this.keys.write(slot, db, hash, key);
   }
 
-  private write({ seq, batch, entries, rows, vanishing, overs, synced }: Group): void {
+  private write({ seq, batch, entries, rows, vanishing, onEnd, synced }: Commit): void {
     this.host.listener.commitSent(seq);
-    this.leaving = null;
+    this.filling = null;
     this.writing = true;
     // Add these rows last. Rows about a record, such as hints, are put while it is added, and belong in the
     // same batch.
@@ -422,7 +422,7 @@ export class GroupCommit {
     if (this.gatheringBatch === null) this.firstExpiry = Number.POSITIVE_INFINITY;
     const written = (error: Error | null): void => {
       if (firstExpiry < Number.POSITIVE_INFINITY) this.options.expires(firstExpiry);
-      for (const over of overs) over(error);
+      for (const over of onEnd) over(error);
       // Set this only after the write, because a sync requested during the write may reach the log before
       // this batch.
       if (!sync) this.unsynced = true;

@@ -23,7 +23,14 @@ import {
   writeJournal,
 } from '../values/index.js';
 import { commitChanges } from './journal/commit-changes.js';
-import { isLong, isShort, JOURNAL, type Journal, NO_JOURNAL, sliceFor } from './journal/journal-bounds.js';
+import {
+  isJournalLong,
+  isShort,
+  JOURNAL,
+  type Journal,
+  NO_JOURNAL,
+  sliceFor,
+} from './journal/journal-bounds.js';
 import { ScoreUpkeep } from './journal/score-upkeep.js';
 import { type PageFile, type RowSink, TreeFile, type TreeWrite } from './page-file.js';
 
@@ -286,9 +293,9 @@ export class PagedBody implements Home {
       const isDue =
         this.isCheckpointing ||
         memory > mostUnsaved ||
-        isLong({ ...next, unsaved: journal.unsaved }, pages.next - pages.journal, memory, elements);
+        isJournalLong({ ...next, unsaved: journal.unsaved }, pages.next - pages.journal, memory, elements);
       const ended = isDue
-        ? this.goOn(sink, elements, isScored, next, sliceFor(changes.madeBytes))
+        ? this.advanceCheckpoint(sink, elements, isScored, next, sliceFor(changes.madeBytes))
         : undefined;
       if (ended !== undefined) return ended;
     } catch (error) {
@@ -376,7 +383,7 @@ export class PagedBody implements Home {
   /**
    * Starts a checkpoint, or writes its next slice. Returns undefined if the checkpoint is not finished yet.
    */
-  private goOn(
+  private advanceCheckpoint(
     sink: RowSink,
     elements: LargeElements,
     isScored: boolean,

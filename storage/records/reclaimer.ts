@@ -115,11 +115,11 @@ export class Reclaimer {
     if (++this.ticks >= SCAN_TICK) this.scan();
     // Recheck held marks only every few ticks, because a long hold can collect many.
     if (this.holds.size === 0 || this.ticks % HELD_TICKS === 0)
-      for (const mark of this.held.splice(0)) this.sort(mark);
+      for (const mark of this.held.splice(0)) this.classify(mark);
     for (const mark of this.queue) {
       if (mark.since + GRACE.ticks > this.ticks) break;
       this.queue.delete(mark);
-      this.sort(mark);
+      this.classify(mark);
     }
     if (!this.isBusy) this.next();
   }
@@ -140,7 +140,7 @@ export class Reclaimer {
     );
   }
 
-  private sort(mark: Mark): void {
+  private classify(mark: Mark): void {
     if (mark.state !== 'taken back') (this.isHeld(mark) ? this.held : this.due).push(mark);
   }
 
@@ -210,14 +210,14 @@ export class Reclaimer {
 
   private walk(range: Range, visit: (key: Buffer) => void, pause: (goOn: Done) => void, done: Done): void {
     const iterator: EngineIterator = this.engine.iterate({ ...range, keysOnly: true });
-    const step = (failure: Error | null): void => {
+    const readMore = (failure: Error | null): void => {
       if (failure !== null) return iterator.close(() => done(failure));
       iterator.next(ROWS_AT_ONCE, (error, rows, finished) => {
         for (const { key } of rows) visit(key);
         if (error !== null || finished) iterator.close(() => done(error));
-        else pause(step);
+        else pause(readMore);
       });
     };
-    step(null);
+    readMore(null);
   }
 }

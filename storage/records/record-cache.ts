@@ -190,7 +190,7 @@ const LARGE_OVERHEAD = 1500;
 const CONTEXT_BYTES = 8;
 
 /** `trim` gives up after meeting this many entries that it cannot evict. */
-const MOST_IN_VAIN = 32;
+const MOST_SKIPPED = 32;
 
 /**
  * A cache of records by key, bounded in bytes. It evicts with the CLOCK algorithm, in the Maps' insertion
@@ -327,10 +327,14 @@ export class RecordCache {
     const bound = this.limit();
     if (this.pages.bytes > 0) this.pages.trim();
     const limit = bound - this.pages.bytes;
-    for (let left = this.size, inVain = 0; left > 0 && inVain < MOST_IN_VAIN && this.bytes > limit; left--) {
+    for (
+      let left = this.size, skipped = 0;
+      left > 0 && skipped < MOST_SKIPPED && this.bytes > limit;
+      left--
+    ) {
       const entry = this.next();
       const isKept = entry.pins > 0 || (entry.body !== null && bound > 0 && this.unsaved.has(entry));
-      if (isKept) inVain++;
+      if (isKept) skipped++;
       if (entry.hot || isKept) entry.hot = false;
       else this.remove(entry);
     }

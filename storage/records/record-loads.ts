@@ -13,7 +13,7 @@ export interface LoadHost {
   /** Asks for `flush` to be called at the end of this event-loop turn. */
   plan(): void;
   /** Called when reads have ended and no more are queued. */
-  rests(): void;
+  onIdle(): void;
   /** Removes flushed versions from a record. Returns null if nothing is left. */
   admit(db: number, record: KeyRecord): KeyRecord | null;
   /** Stores the record that was read from disk in an entry that has none yet. */
@@ -65,7 +65,7 @@ export class RecordLoads {
     this.readAll(entries, () => {
       this.isReading = false;
       if (this.misses.length > 0) this.host.plan();
-      else this.host.rests();
+      else this.host.onIdle();
     });
   }
 
@@ -116,7 +116,7 @@ export class RecordLoads {
         else this.installLarge(entry, whole ?? CORRUPT, value);
       }
       this.loaded(entry);
-      this.host.rests();
+      this.host.onIdle();
     });
   }
 

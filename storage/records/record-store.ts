@@ -50,7 +50,7 @@ export class RecordStore implements CommitHost {
   private sealing: (() => void) | null = null;
   private sealed = false;
   /** The number of records that are being reloaded from disk because their write failed. */
-  private askedAgain = 0;
+  private reloading = 0;
 
   constructor(
     private readonly engine: StorageEngine,
@@ -68,7 +68,7 @@ export class RecordStore implements CommitHost {
     this.loads = new RecordLoads(engine, this.bodies, {
       counters: this.counters,
       plan: () => this.plan(),
-      rests: () => {
+      onIdle: () => {
         if (this.sealing !== null) this.plan();
       },
       admit: options.admit,
@@ -309,7 +309,7 @@ export class RecordStore implements CommitHost {
    * of `whenSettled`.
    */
   get aheadOfDisk(): readonly RecordEntry[] | undefined {
-    return this.commits.busy || this.askedAgain > 0 || this.writeError !== null
+    return this.commits.busy || this.reloading > 0 || this.writeError !== null
       ? undefined
       : this.commits.gathering;
   }
@@ -418,7 +418,7 @@ export class RecordStore implements CommitHost {
    */
   seal(done: () => void): void {
     this.sealing = done;
-    this.upkeep.restAll();
+    this.upkeep.checkpointAll();
     this.hurry();
     this.plan();
   }
@@ -436,7 +436,7 @@ export class RecordStore implements CommitHost {
     value: Buffer | undefined,
   ): void {
     if (record === CORRUPT) return this.corrupt(entry, value!);
-    this.sound(entry);
+    this.clearDamage(entry);
     const left = record === null ? null : this.options.admit(entry.db, record);
     this.cache.replace(entry, left === null ? null : inMemory(left, this.writers));
     if (entry.body !== null) this.upkeep.changed(entry);
@@ -449,13 +449,13 @@ export class RecordStore implements CommitHost {
     this.listener.corrupt(entry, bytes);
   }
 
-  private sound(entry: RecordEntry): void {
+  private clearDamage(entry: RecordEntry): void {
     entry.corrupt = false;
     entry.lost = false;
   }
 
   private heal(entry: RecordEntry): void {
-    this.sound(entry);
+    this.clearDamage(entry);
     // Have the summaries recomputed. The row may only have been misread, and since been counted in addition
     // to the new record.
     this.doubt(entry);
@@ -488,9 +488,9 @@ export class RecordStore implements CommitHost {
     const lost = entry.record ?? null;
     this.listener.unwritten(entry);
     this.cache.forget(entry);
-    this.askedAgain++;
+    this.reloading++;
     const loaded = (): void => {
-      this.askedAgain--;
+      this.reloading--;
       const found = entry.dirtySeq === seq ? (entry.record ?? null) : null;
       this.observer.changed(entry.db, entry.slot, entry.hash, lost, found, entry.key);
       this.listener.changed?.(entry, lost, found);

@@ -51,12 +51,12 @@ export class SnapshotBodies {
   read(rows: RowReader, isOwn: boolean, key: DataKey, record: KeyRecord, done: BodyRead): void {
     const { bodies, writers } = this.store;
     const head = headOf(record)!;
-    const told = decodeHead(head, writers);
-    const { body, pages, origin = key } = told;
+    const decoded = decodeHead(head, writers);
+    const { body, pages, origin = key } = decoded;
     if (pages === undefined || bytesByHead(head)! <= SNAPSHOT_BODIES.wholeBytes)
       return readWholeBody({ iterate: (range) => walkOf(rows, range) }, key, record, head, writers, done);
     this.isInUse = true;
-    if (isOwn) return this.open(fileOf(bodies, key, told), record, head, pages, done);
+    if (isOwn) return this.open(fileOf(bodies, key, decoded), record, head, pages, done);
     const file = bodies.newFile(key, body);
     this.copies.push(file);
     this.store.putRow(droppedKey(file.prefix), markValue());

@@ -24,8 +24,8 @@ export class Uncached {
    * The highest HLCs and the keys that the scan since `begin` has found. The old summary stays in use until
    * the scan ends.
    */
-  private told: number[] = [];
-  private toldKeys: KeyFilter | null = null;
+  private scanned: number[] = [];
+  private scannedKeys: KeyFilter | null = null;
   /** Counts the disk reads that the Bloom filter has avoided. */
   filtered = 0;
 
@@ -36,15 +36,15 @@ export class Uncached {
 
   /** Starts a full disk scan, which will report every row that is on disk at this moment. */
   begin(): void {
-    this.told = Array(DATABASES).fill(0);
-    this.toldKeys = this.newFilter();
+    this.scanned = Array(DATABASES).fill(0);
+    this.scannedKeys = this.newFilter();
   }
 
   /** Ends the disk scan, and replaces the old summary with its result. */
   end(): void {
-    this.newest = this.told;
-    this.keys = this.toldKeys ?? this.keys;
-    this.toldKeys = null;
+    this.newest = this.scanned;
+    this.keys = this.scannedKeys ?? this.keys;
+    this.scannedKeys = null;
   }
 
   /** Whether an uncached key with this hash is certainly not on disk. */
@@ -63,15 +63,15 @@ export class Uncached {
   /** Notes that a key with this hash may be on disk. */
   addKey(hash: number): void {
     this.keys?.add(hash);
-    this.toldKeys?.add(hash);
+    this.scannedKeys?.add(hash);
   }
 
   /** Reports a row that the disk scan has found. */
   tell({ key, hash }: DataKey): void {
     // If the row's key is damaged, the real key is unknown. Discard the new filter, which would be
     // incomplete.
-    if (fnv1a(key) !== hash) this.toldKeys = null;
-    else this.toldKeys?.add(hash);
+    if (fnv1a(key) !== hash) this.scannedKeys = null;
+    else this.scannedKeys?.add(hash);
   }
 
   /** Serialises the Bloom filter, to keep it across a clean stop. Returns undefined if there is no filter. */
@@ -107,6 +107,6 @@ export class Uncached {
 
   private raise(db: number, hlc: number): void {
     if (hlc > this.newest[db]) this.newest[db] = hlc;
-    if (hlc > this.told[db]) this.told[db] = hlc;
+    if (hlc > this.scanned[db]) this.scanned[db] = hlc;
   }
 }

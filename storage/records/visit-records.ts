@@ -29,7 +29,7 @@ export function visitRecords(
 ): void {
   let visited = 0;
   let room = FIRST_LOADS;
-  const step = (): void => {
+  const visitMore = (): void => {
     const entries: RecordEntry[] = [];
     const missing: RecordEntry[] = [];
     while (visited + entries.length < keys.length && missing.length < room) {
@@ -47,9 +47,9 @@ export function visitRecords(
         store.unpin(entry);
       }
       if (enough || visited === keys.length) done(visited);
-      else step();
+      else visitMore();
     };
     loadAll(store, missing, loaded, whole);
   };
-  step();
+  visitMore();
 }

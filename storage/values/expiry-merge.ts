@@ -63,7 +63,7 @@ function latestSetter(version: Version, siblings: readonly Version[]): Version {
   let latest = version;
   for (const other of siblings) {
     const isLater = stampsOf(other).expirySetAt > stampsOf(latest).expirySetAt;
-    if (isLater && !isDeletion(other) && reaches(other, version)) latest = other;
+    if (isLater && !isDeletion(other) && expiryAppliesTo(other, version)) latest = other;
   }
   return latest;
 }
@@ -72,7 +72,7 @@ function latestSetter(version: Version, siblings: readonly Version[]): Version {
  * Whether the expiry of `setter` applies to `version`. An expiry belongs to one life of the key. It also
  * covers what is still visible of an earlier life, but never a later life.
  */
-function reaches(setter: Version, version: Version): boolean {
+function expiryAppliesTo(setter: Version, version: Version): boolean {
   const [theirs, own] = [stampsOf(setter), stampsOf(version)];
   if (theirs.begunAt <= own.begunAt) return theirs.begunAt === own.begunAt;
   return own.valueAt > theirs.valueAt || areUnited(setter, version);

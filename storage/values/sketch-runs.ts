@@ -47,7 +47,7 @@ export function* runsOf(bytes: readonly number[]): Generator<Run> {
 }
 
 /** Encodes a run of `length` zero registers. Returns no bytes if `length` is 0. */
-export function lowerRuns(length: number): number[] {
+export function zeroRuns(length: number): number[] {
   if (length === 0) return [];
   return length > MOST_SHORT ? [0x40 | ((length - 1) >> 8), (length - 1) & 0xff] : [length - 1];
 }
@@ -81,7 +81,7 @@ export function raiseSparse(
   const run = runAt(bytes, at);
   if (run.value >= value) return 'as high';
   const same = (length: number): number[] =>
-    run.value === 0 ? lowerRuns(length) : valueRun(run.value, length);
+    run.value === 0 ? zeroRuns(length) : valueRun(run.value, length);
   const cut = [...same(register - first), ...valueRun(value, 1), ...same(first + run.length - 1 - register)];
   const size = run.isLong ? 2 : 1;
   if (cut.length > size && bytes.length + cut.length - size > mostBytes) return 'too large';

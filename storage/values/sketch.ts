@@ -1,5 +1,5 @@
 import { LargeVersion } from './collections/collection-version.js';
-import { lowerRuns, type Run, raiseSparse, runsOf } from './sketch-runs.js';
+import { type Run, raiseSparse, runsOf, zeroRuns } from './sketch-runs.js';
 import { STRING, type VersionType } from './version-type.js';
 
 /**
@@ -50,7 +50,7 @@ export class Sketch {
     const header = Buffer.alloc(HEADER_BYTES);
     header.latin1Write(MAGIC);
     header[MAGIC.length] = SPARSE;
-    return new Sketch(header, undefined, lowerRuns(REGISTERS));
+    return new Sketch(header, undefined, zeroRuns(REGISTERS));
   }
 
   /** Decodes a payload that `isSketch` has accepted. */

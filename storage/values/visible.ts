@@ -48,7 +48,7 @@ import type { WriterTable } from './writers.js';
  */
 export function visible(record: KeyRecord | null, now: number, writers: WriterTable): Version | undefined {
   if (record === null) return undefined;
-  if (mayBeTogether(record)) return visibleOfAll(record.siblings, now, writers);
+  if (mayNeedMerge(record)) return visibleOfAll(record.siblings, now, writers);
   const version = firstVersion(record);
   if (version === undefined || version.type === TOMBSTONE || hasExpired(version, now)) return undefined;
   if (version.type === COUNTER) return shownAs(version, counterText(version.payload), version.expireAt);
@@ -77,7 +77,7 @@ export function haveFieldsExpired(version: Version, now: number): boolean {
 export function presence(record: KeyRecord | null, now: number, writers: WriterTable): Version | undefined {
   if (record === null) return undefined;
   const isOfAll =
-    mayBeTogether(record) || (record.siblings.length > 0 && haveFieldsExpired(record.siblings[0], now));
+    mayNeedMerge(record) || (record.siblings.length > 0 && haveFieldsExpired(record.siblings[0], now));
   return isOfAll ? presenceOfAll(record.siblings, now, writers) : visible(record, now, writers);
 }
 
@@ -96,7 +96,7 @@ export function emptiedType(record: KeyRecord, writers: WriterTable): Collection
 /** Like `presence`, but also returns a version whose expiry time has passed. */
 export function standing(record: KeyRecord | null, writers: WriterTable): Version | undefined {
   if (record === null) return undefined;
-  if (!mayBeTogether(record)) return firstVersion(record);
+  if (!mayNeedMerge(record)) return firstVersion(record);
   if (hasCollections(record.siblings)) {
     const shown = presenceOfAll(record.siblings, BEFORE_ALL_EXPIRIES, writers);
     return shown ?? { ...withoutPayload(record.siblings[0], 0), type: TOMBSTONE };
@@ -106,7 +106,7 @@ export function standing(record: KeyRecord | null, writers: WriterTable): Versio
 }
 
 /** Whether the record's siblings may have to be merged, so that the newest one alone is not enough. */
-function mayBeTogether(record: KeyRecord): boolean {
+function mayNeedMerge(record: KeyRecord): boolean {
   if (record instanceof SingleRecord) return false;
   const { siblings } = record;
   return (
@@ -138,15 +138,15 @@ export interface Together {
 
 /** Merges concurrent versions into one value. `versions` must not be empty. */
 export function together(versions: readonly Version[], now: number, writers: WriterTable): Together {
-  if (versions.length === 1) return byItself(versions[0], now, writers);
+  if (versions.length === 1) return unmerged(versions[0], now, writers);
   return ofReconciled(reconciled(versions, writers), now, writers);
 }
 
 function ofReconciled(siblings: readonly Version[], now: number, writers: WriterTable): Together {
-  if (siblings.length === 1) return byItself(siblings[0], now, writers);
+  if (siblings.length === 1) return unmerged(siblings[0], now, writers);
   const sketch = unitedSketch(siblings);
-  if (sketch !== undefined) return byItself(sketch, now, writers);
-  const all = siblings.map((version) => byItself(version, now, writers));
+  if (sketch !== undefined) return unmerged(sketch, now, writers);
+  const all = siblings.map((version) => unmerged(version, now, writers));
   // Find the newest base first, and join afterwards. Versions that expired at the same time share one base,
   // and the newest of them ranks for all.
   const newest = all.reduce((best, next) => (isNewerBase(next.base, best.base) ? next : best));
@@ -183,7 +183,7 @@ export function hasExpired({ expireAt }: Version, now: number): boolean {
   return expireAt !== 0 && expireAt <= now;
 }
 
-function byItself(version: Version, now: number, writers: WriterTable): Together {
+function unmerged(version: Version, now: number, writers: WriterTable): Together {
   const { type, hlc, expireAt } = version;
   if (type === COUNTER && !hasExpired(version, now)) {
     const counter = decodeCounter(version.payload);
@@ -219,18 +219,18 @@ export function visibleCollection(
   writers: WriterTable,
 ): United | undefined {
   if (record === null) return undefined;
-  if (!mayBeTogether(record)) {
+  if (!mayNeedMerge(record)) {
     const newest = visible(record, now, writers);
     if (newest === undefined || !isCollection(newest.type)) return undefined;
     const collection = collectionOf(newest, writers);
     return { newest, expireAt: newest.expireAt, collection, resolved: [] };
   }
-  const shown = ofAll(record.siblings, now, writers);
+  const shown = mergeSiblings(record.siblings, now, writers);
   return shown !== undefined && 'resolved' in shown ? shown : undefined;
 }
 
 function visibleOfAll(siblings: readonly Version[], now: number, writers: WriterTable): Version | undefined {
-  const shown = ofAll(siblings, now, writers);
+  const shown = mergeSiblings(siblings, now, writers);
   if (shown === undefined || !('resolved' in shown)) return shown;
   const { newest, expireAt, collection } = shown;
   return collectionVersion(newest, newest.type as CollectionType, expireAt, collection, writers);
@@ -257,7 +257,7 @@ function contenders(
  * Merges siblings of any types. The newer kind wins: either all strings merged, or all collections of the
  * newest collection's type merged.
  */
-function ofAll(
+function mergeSiblings(
   versions: readonly Version[],
   now: number,
   writers: WriterTable,

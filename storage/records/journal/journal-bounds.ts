@@ -58,7 +58,7 @@ export function isShort(pageBytes: number): boolean {
  * Whether the journal is long enough that a checkpoint is due. `memory` is the memory of the unsaved nodes of
  * both trees.
  */
-export function isLong(
+export function isJournalLong(
   { changes, bytes, unsaved }: Journal,
   rows: number,
   memory: number,

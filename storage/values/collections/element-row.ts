@@ -7,7 +7,7 @@ import { countWork } from '../work.js';
 import { fnv1a, WRITER_BYTES, type WriterTable } from '../writers.js';
 import { type Difference, Element, hashOf } from './element.js';
 
-const HEAD_BYTES = 4 + 1 + WRITER_BYTES + 8 + 8;
+const HEADER_BYTES = 4 + 1 + WRITER_BYTES + 8 + 8;
 const COUNTED = 1;
 const GONE = 0xffffffff;
 
@@ -19,7 +19,7 @@ const GONE = 0xffffffff;
  *     f64 expireAt | its stamps, if the kind says so | payload
  */
 function rowBytes(element: Version): number {
-  return HEAD_BYTES + stampsBytes(element) + element.payload.length;
+  return HEADER_BYTES + stampsBytes(element) + element.payload.length;
 }
 
 function writeElement(
@@ -34,7 +34,7 @@ function writeElement(
   out[start + 4] = flagged(type === COUNTER ? COUNTED : 0, element);
   out.set(writers.bytes(writer), start + 5);
   out.writeDoubleBE(expireAt, out.writeDoubleBE(hlc, start + 5 + WRITER_BYTES));
-  const at = writeStamps(element, out, start + HEAD_BYTES);
+  const at = writeStamps(element, out, start + HEADER_BYTES);
   const end = payload === '' ? at : at + out.latin1Write(payload, at);
   out.writeUInt32BE(checksum(out, start + 4, end, fnv1a(name)), start);
   return end;
@@ -102,13 +102,13 @@ export function decodeElement(
   writers: WriterTable,
 ): Element | undefined {
   const kind = bytes[4] & ~STAMPED;
-  const payloadAt = kind === bytes[4] ? HEAD_BYTES : HEAD_BYTES + STAMPS_BYTES;
+  const payloadAt = kind === bytes[4] ? HEADER_BYTES : HEADER_BYTES + STAMPS_BYTES;
   if (bytes.length < payloadAt || kind > COUNTED) return undefined;
   if (bytes.readUInt32BE(0) !== checksum(bytes, 4, bytes.length, fnv1a(name))) return undefined;
   const hlc = bytes.readDoubleBE(5 + WRITER_BYTES);
   const expireAt = bytes.readDoubleBE(13 + WRITER_BYTES);
   const type = kind === COUNTED ? COUNTER : STRING;
   const payload = bytes.latin1Slice(payloadAt);
-  const stamps = payloadAt === HEAD_BYTES ? undefined : readStamps(bytes, HEAD_BYTES);
+  const stamps = payloadAt === HEADER_BYTES ? undefined : readStamps(bytes, HEADER_BYTES);
   return new Element(name, place, writers.indexAt(bytes, 5), hlc, type, expireAt, payload, stamps);
 }

@@ -88,8 +88,8 @@ function exchanged(all: Sum, gone: Sum, come: Sum): Sum | undefined {
   const { writers } = all;
   const isKept = (writer: number): boolean => writers.length === 1 || come.writers.includes(writer);
   if (!gone.writers.every(isKept)) return undefined;
-  if (isLost(all.oldest, gone.oldest, come.oldest)) return undefined;
-  if (isLost(all.firstExpiry, gone.firstExpiry, come.firstExpiry)) return undefined;
+  if (isMinimumRemoved(all.oldest, gone.oldest, come.oldest)) return undefined;
+  if (isMinimumRemoved(all.firstExpiry, gone.firstExpiry, come.firstExpiry)) return undefined;
   return {
     bytes: all.bytes - gone.bytes + come.bytes,
     checksum: (all.checksum - gone.checksum + come.checksum) | 0,
@@ -107,7 +107,7 @@ function united(some: readonly number[], more: readonly number[]): readonly numb
 }
 
 /** Whether the minimum was removed, so that the new minimum is unknown. */
-function isLost(all: number, gone: number, come: number): boolean {
+function isMinimumRemoved(all: number, gone: number, come: number): boolean {
   return gone !== 0 && gone === all && (come === 0 || come > gone);
 }
 

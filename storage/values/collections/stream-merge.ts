@@ -137,7 +137,7 @@ class StreamMerge {
   private markMissed(group: string, holders: readonly Holder[], lastId: string): number {
     const prefix = ofGroup(MISSED, group);
     const missed = new Set<string>();
-    for (const name of this.doubtful(prefix, holders, lastId)) {
+    for (const name of this.possiblyMissed(prefix, holders, lastId)) {
       const id = idIn(name);
       const entry = this.draft.get(ENTRY + id);
       if (entry !== undefined && id > lastId) continue;
@@ -155,7 +155,7 @@ class StreamMerge {
    * Yields names that end with the ids of possibly missed entries. Every other entry was delivered by the
    * side that is furthest ahead, or skipped by all sides.
    */
-  private *doubtful(prefix: string, holders: readonly Holder[], lastId: string): Iterable<string> {
+  private *possiblyMissed(prefix: string, holders: readonly Holder[], lastId: string): Iterable<string> {
     for (const { context, elements } of this.sides) {
       for (const name of this.entriesUnknownTo(context)) {
         if (idIn(name) > lastId) break;

@@ -115,7 +115,7 @@ export function rootOf<K, E extends K>(nodes: readonly Node<K, E>[]): Node<K, E>
   let level = nodes;
   while (level.length > 1) {
     const height = level[0].height + 1;
-    level = grouped(level).map((some) => branch(height, Children.of(some)));
+    level = splitEvenly(level).map((some) => branch(height, Children.of(some)));
   }
   return level[0];
 }
@@ -144,7 +144,7 @@ function packedLike<K, E extends K>(old: Items<K, E>, leaves: Node<K, E>[]): Nod
 /** Distributes sorted items over as few leaves as possible. Always returns at least one leaf. */
 export function leavesOf<K, E extends K>(items: readonly E[], order: Order<K, E>): Node<K, E>[] {
   const leaves: Node<K, E>[] = [];
-  for (const some of grouped(items, NODES.items)) {
+  for (const some of splitEvenly(items, NODES.items)) {
     let start = 0;
     let weight = 0;
     for (let i = 0; i < some.length; i++) {
@@ -224,7 +224,7 @@ export function merged<K, E extends K>(
   });
   if (only !== undefined) return [only];
   while (kept < slots.length) all.push(slots[kept++]);
-  return grouped(all).map((some) => rebuilt(node, children, some));
+  return splitEvenly(all).map((some) => rebuilt(node, children, some));
 }
 
 function mergedInLeaf<K, E extends K>(
@@ -343,7 +343,7 @@ function halves<T>(parts: readonly T[], changedAt: number): (readonly T[])[] {
 /**
  * Splits the parts into as few lists as possible, of about equal length and with at most `most` parts each.
  */
-function grouped<T>(parts: readonly T[], most = NODES.most): (readonly T[])[] {
+function splitEvenly<T>(parts: readonly T[], most = NODES.most): (readonly T[])[] {
   if (parts.length <= most) return [parts.slice()];
   const count = Math.ceil(parts.length / most);
   const startOf = (i: number): number => Math.floor((i * parts.length) / count);
