@@ -169,7 +169,7 @@ export class BlockedClient {
    * Queues a blocked client again at all its coordinators, including this node, so that they check its keys
    * again.
    */
-  lookAgain(): void {
+  requeue(): void {
     if (!this.isBlocked) return;
     for (const stand of this.stands) stand.wants ??= 'place';
     this.go();

@@ -14,7 +14,7 @@ const RETRY_MS = 1000;
 /** All blocked clients that are connected to this node, whichever nodes coordinate their keys. */
 export class BlockedClients {
   private readonly clients = new Map<number, BlockedClient>();
-  private readonly placeless = new Set<BlockedClient>();
+  private readonly unqueued = new Set<BlockedClient>();
   private readonly failed = new Set<BlockedClient>();
   private readonly restless = new Set<BlockedClient>();
   private readonly host: BlockedClientHost;
@@ -43,7 +43,7 @@ export class BlockedClients {
       later: (client) => this.failed.add(client),
       ended: (client) => {
         this.clients.delete(client.id);
-        this.placeless.delete(client);
+        this.unqueued.delete(client);
         this.failed.delete(client);
         this.restless.delete(client);
       },
@@ -75,7 +75,7 @@ export class BlockedClients {
    */
   forgottenBy(coordinator: PeerId): void {
     for (const client of this.clients.values())
-      if (client.missesPlace(coordinator)) this.placeless.add(client);
+      if (client.missesPlace(coordinator)) this.unqueued.add(client);
   }
 
   tick(elapsedMs: number): void {
@@ -87,14 +87,14 @@ export class BlockedClients {
     this.membershipVersion = topology.membershipVersion;
     if (elapsedMs >= this.retryAt) {
       this.retryAt = elapsedMs + RETRY_MS;
-      for (const client of this.failed) if (client.missesPlace()) this.placeless.add(client);
+      for (const client of this.failed) if (client.missesPlace()) this.unqueued.add(client);
       this.failed.clear();
-      for (const client of this.restless) client.lookAgain();
+      for (const client of this.restless) client.requeue();
     }
     let moved = 0;
-    for (const client of this.placeless) {
+    for (const client of this.unqueued) {
       if (moved++ === MOVED_IN_A_TICK) break;
-      this.placeless.delete(client);
+      this.unqueued.delete(client);
       client.go();
     }
     this.poll();

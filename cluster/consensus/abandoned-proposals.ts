@@ -8,7 +8,7 @@ import { travelMs } from './proposal.js';
 /** How long a proposal stays pending before the first replica starts a round to decide it, in ms. */
 const SETTLE_AFTER_MS = 300;
 /** Each further replica in the line of succession waits this much longer, ms. */
-const SETTLE_STEP_MS = 250;
+const SETTLE_STAGGER_MS = 250;
 
 /**
  * Finds pending proposals whose leader is gone or stuck. This node must lead a round to learn their outcome.
@@ -39,7 +39,7 @@ export class AbandonedProposals {
     const { topology, progress } = this.context;
     const { sinceMs, proposal } = held;
     const rank = topology().successors(proposal.slot).indexOf(topology().self);
-    const patienceMs = SETTLE_AFTER_MS + rank * SETTLE_STEP_MS;
+    const patienceMs = SETTLE_AFTER_MS + rank * SETTLE_STAGGER_MS;
     if (rank < 0 || now - sinceMs <= patienceMs) return false;
     if (!this.isLedElsewhere(held)) return true;
     // Taking over from a leader that is only busy would repeat its work.

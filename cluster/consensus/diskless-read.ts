@@ -6,7 +6,7 @@ import { Effect, Failure } from '../rpc/index.js';
 import { sameRecord } from '../versions/index.js';
 
 const KEEPS_CHANGING = Failure.of(
-  'NOQUORUM too few disks have room for a vote, and the keys keep changing',
+  'NOQUORUM too few replicas have free disk space, and the keys kept changing during the read',
   Effect.NothingRead,
 );
 

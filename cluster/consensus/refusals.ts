@@ -2,11 +2,13 @@
 import { Effect, Failure } from '../rpc/index.js';
 
 export const TOO_LARGE = Failure.of(
-  'NOQUORUM what would be written at once is too large for a message between nodes',
+  'NOQUORUM the write is too large for a message between nodes: split it into smaller ones',
   Effect.NotApplied,
 );
-export const NO_VOTES = "NOQUORUM this home replica's disk takes no votes";
-export const NOT_VOTING = 'NOQUORUM this home replica may not vote now';
+export const NO_VOTES = "NOQUORUM this replica's disk is full or failing";
+export const NOT_VOTING =
+  'NOQUORUM this replica cannot confirm writes at present: it is recovering, or its disk or clock has a problem';
 export const DAMAGED =
-  "NOQUORUM the key's stored value is damaged, and too few other home replicas can tell of it";
-export const NOT_REPLICA = 'NOQUORUM this node is no home replica of the key: no round can be led here';
+  "NOQUORUM the key's stored value is damaged, and too few replicas with an intact copy answered";
+export const NOT_REPLICA =
+  'NOQUORUM the command reached a node that no longer coordinates its key: try again';

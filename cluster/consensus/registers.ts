@@ -261,7 +261,7 @@ export class Registers implements SerialOperations {
     this.held.tidy();
     this.recoveries.calls.expire(cutoff);
     this.unreadable.tick(elapsedMs);
-    this.settleOld(elapsedMs);
+    this.resolveAbandoned(elapsedMs);
     for (const leader of this.active) {
       leader.tick(elapsedMs);
       if (leader.idle) this.active.delete(leader);
@@ -294,7 +294,11 @@ export class Registers implements SerialOperations {
       record === CORRUPT || hlc.observe(highestHlc(record ?? null), now);
     const isSane =
       records.every(isNear) && proposals.every(({ keys }) => keys.every(({ record }) => isNear(record)));
-    if (!isSane) log.warn({}, 'a register told of a version from a clock too far ahead of ours');
+    if (!isSane)
+      log.warn(
+        {},
+        'refused a linearizable write whose time is ahead by more than max-clock-drift: check the clocks of all nodes',
+      );
     return isSane;
   }
 
@@ -356,9 +360,9 @@ export class Registers implements SerialOperations {
   }
 
   /** Starts a round in each slot that has a pending proposal whose leader is gone or slow. */
-  private settleOld(now: number): void {
+  private resolveAbandoned(now: number): void {
     for (const slot of this.abandoned.slots(now)) {
-      this.held.lookAgain(slot);
+      this.held.recheck(slot);
       if (!this.held.of(slot).some(({ open }) => open)) continue;
       const leader = this.leaderOf(slot);
       if (leader.busy) continue;

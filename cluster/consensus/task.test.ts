@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { RecordEntry } from '../../storage/records/record-cache.js';
 import type { Operation } from '../replication/operation.js';
-import { firstOf, hindered, type Task } from './task.js';
+import { blockedByUnloaded, firstOf, type Task } from './task.js';
 
 function taskOf(keys: number): Task {
   return {
@@ -42,10 +42,10 @@ describe('a record that cannot be read', () => {
   ];
 
   it('hinders those who need it', () => {
-    expect(hindered([one, other], [sound, unread])).toEqual([one]);
+    expect(blockedByUnloaded([one, other], [sound, unread])).toEqual([one]);
   });
 
   it('hinders all when what comes before them needs it', () => {
-    expect(hindered([other, other], [unread])).toHaveLength(2);
+    expect(blockedByUnloaded([other, other], [unread])).toHaveLength(2);
   });
 });

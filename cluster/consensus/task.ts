@@ -45,13 +45,15 @@ const MAX_BATCH = 1024;
 /** A round takes no further operations once it has this many keys. */
 const MAX_KEYS = 10_000;
 
-const LOST = 'NOQUORUM it is not known in time whether the round of the register was completed';
+const NOT_STARTED =
+  'NOQUORUM the command could not run in time: the coordinator is overloaded, or too few replicas answer';
+const NOT_CONFIRMED = 'NOQUORUM the command was not confirmed in time by a majority of replicas';
 const REPLY_LOST = 'ERR the command was run, but its long reply was lost when the coordinator changed';
 const NOT_ON_ALL = Failure.of(
   'NOQUORUM the coordinator changed before all needed replicas confirmed the write',
   Effect.ItInDoubt,
 );
-const UNWRITTEN = 'MISCONF Errors writing to disk: what was read is not in the log';
+const UNWRITTEN = 'MISCONF Errors writing to disk: the value that was read could not be saved';
 
 export function notApplied(reason: string, { isWrite }: Operation): Failure {
   return Failure.of(reason, isWrite ? Effect.NotApplied : Effect.Untouched);
@@ -94,18 +96,18 @@ export function isRead({ isWrite, request }: Operation): boolean {
  * Whether the task is a joint (multi-key) request that can fall back to a plain one, because no earlier
  * attempt can have been applied.
  */
-export function hasOtherWay({ operation: { request } }: Task): boolean {
+export function canRunPlain({ operation: { request } }: Task): boolean {
   return request.isJoint === true && request.step?.id.isRetry !== true;
 }
 
 /** The error for a task that timed out before it was proposed. */
 export function tooLate({ operation }: Task): Failure {
-  return notApplied(LOST, operation);
+  return notApplied(NOT_STARTED, operation);
 }
 
 /** The error for a task that was proposed, but whose outcome is unknown. */
 export function inDoubt({ operation }: Task): Failure {
-  return Failure.of(LOST, operation.isWrite ? Effect.InDoubt : Effect.NothingRead);
+  return Failure.of(NOT_CONFIRMED, operation.isWrite ? Effect.InDoubt : Effect.NothingRead);
 }
 
 /** Returns as many tasks from the front of the list as fit into one round. */
@@ -127,7 +129,7 @@ export function entriesOf(tasks: readonly Task[]): RecordEntry[] {
  * Returns the tasks that need an entry whose record could not be loaded. If there is no such task, an
  * inherited proposal needs the entry and blocks them all, so all are returned.
  */
-export function hindered(tasks: readonly Task[], entries: readonly RecordEntry[]): readonly Task[] {
+export function blockedByUnloaded(tasks: readonly Task[], entries: readonly RecordEntry[]): readonly Task[] {
   const some = needing(tasks, new Set(entries.filter(({ record }) => record === undefined)));
   return some.length > 0 ? some : tasks;
 }
@@ -167,7 +169,7 @@ export function endTask({ store, confirm }: EndWorld, task: Task, failure: Failu
   if (needsMore) return;
   // Only the sender may fall back to a plain write. If this node did so and then died, the sender would send
   // the step again.
-  if (failure !== null && operation.isWrite && hasOtherWay(task) && failure.isNotApplied)
+  if (failure !== null && operation.isWrite && canRunPlain(task) && failure.isNotApplied)
     return operation.move(failure, NOT_JOINT);
   // The reply log does not record how many replicas have the earlier attempt's write, so a level above a
   // majority cannot be confirmed.

@@ -9,26 +9,27 @@ import type { Calls, Forwarder, PeerId } from '../rpc/index.js';
 export const HANDOVER_QUERY = 11;
 
 /** The usual timeout for each of a handover's first two phases (hold and confirm), in ms. */
-const STEP_MS = 100;
+const PHASE_MS = 100;
 /**
  * On slow links a phase may take this many round trips instead, since a write in flight needs up to three.
  */
-const STEP_ROUND_TRIPS = 5;
+const PHASE_ROUND_TRIPS = 5;
 /**
  * A phase never takes more than this share of `request-timeout`, because held writes must still run within
  * that timeout.
  */
-const STEP_SHARE = 0.2;
+const PHASE_SHARE = 0.2;
 /**
  * A node holds its clients' writes for at most this many phase timeouts, in case the node that asked for the
  * hold has died.
  */
-const HOLD_STEPS = 3;
+const HOLD_PHASES = 3;
 /** How often a node that holds writes checks whether those in flight have ended, in ms. */
-const LOOK_MS = 1;
+const POLL_MS = 1;
 
-const TAKEN = 'most writes come in at this node: it coordinates all slots that it is a replica of';
-const GIVEN_BACK = 'this node is not preferred any more: it coordinates its own share of the slots';
+const TAKEN = 'this node receives most writes, so it coordinates all slots that it holds';
+const GIVEN_BACK =
+  'this node is no longer the preferred coordinator, and coordinates only its own share of the slots';
 
 export const YES = 'yes';
 export const NO = 'no';
@@ -59,7 +60,7 @@ export class Handover {
   /** Whether a handover has put this node first in the line of succession, and it is still first. */
   private hasWonLead = false;
   private isUnderWay = false;
-  private stepMs = STEP_MS;
+  private phaseMs = PHASE_MS;
   /**
    * The members for whose handovers this node holds its clients' writes, each with the timer that ends the
    * hold.
@@ -123,9 +124,9 @@ export class Handover {
    */
   begin(isPreferred: boolean, done: (isDone: boolean) => void, roundTripMs = 0): void {
     if (this.isUnderWay || (isPreferred && !this.mayTake)) return done(false);
-    this.stepMs = Math.min(
-      Math.max(STEP_MS, STEP_ROUND_TRIPS * roundTripMs),
-      STEP_SHARE * this.requestTimeout(),
+    this.phaseMs = Math.min(
+      Math.max(PHASE_MS, PHASE_ROUND_TRIPS * roundTripMs),
+      PHASE_SHARE * this.requestTimeout(),
     );
     const { topology, log } = this.context;
     const end = (isDone: boolean): void => {
@@ -136,7 +137,7 @@ export class Handover {
       done(isDone);
     };
     this.isUnderWay = true;
-    this.askAll(`hold ${HOLD_STEPS * this.stepMs}`, (allHold) => {
+    this.askAll(`hold ${HOLD_PHASES * this.phaseMs}`, (allHold) => {
       if (!allHold || (isPreferred && !this.mayTake)) return end(false);
       if (!isPreferred) {
         this.resign();
@@ -183,7 +184,7 @@ export class Handover {
     const look = (): void => {
       if (this.holds.get(member) !== timer) reply(NO);
       else if (forwarder.underWay === 0 && coordinator.writing === 0) reply(YES);
-      else clock.setTimer(LOOK_MS, look);
+      else clock.setTimer(POLL_MS, look);
     };
     look();
   }
@@ -203,13 +204,13 @@ export class Handover {
     const { clock, topology } = this.context;
     const { peers, alive, slow, self } = topology();
     const asked = peers.filter((peer) => alive[peer] === 1);
-    const deadline = clock.elapsed() + this.stepMs;
+    const deadline = clock.elapsed() + this.phaseMs;
     const awaited = new Set(asked.filter((peer) => slow[peer] === 0));
     // Count the peers' answers, this node's own, and one more for the end of this function, so that the next
     // phase cannot start before all requests are sent.
     let missing = awaited.size + 2;
     let allAgree = true;
-    const timer = clock.setTimer(this.stepMs, () => {
+    const timer = clock.setTimer(this.phaseMs, () => {
       missing = 0;
       done(false);
     });

@@ -63,7 +63,7 @@ export class OwnClock {
       this.isConfirmed = false;
       guard.ownWasSet();
     }
-    this.isConfirmed ||= this.isAmongMost(elapsed);
+    this.isConfirmed ||= this.majorityAgrees(elapsed);
     return this.isConfirmed;
   }
 
@@ -78,7 +78,7 @@ export class OwnClock {
     return (!this.isRight && this.wasSetAhead) || hlc.isTooFarAhead(hlc.latest, clock.now());
   }
 
-  private isAmongMost(elapsed: number): boolean {
+  private majorityAgrees(elapsed: number): boolean {
     const topology = this.options.topology();
     if (topology === undefined) return false;
     const { guard } = this.options;

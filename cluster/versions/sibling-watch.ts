@@ -38,7 +38,7 @@ export class SiblingWatch implements RecordObserver {
     key: string,
   ): void {
     const isSimple = after === null || after instanceof SingleRecord;
-    if (!isSimple && after.siblings.length > 1) this.look(db, slot, before, after);
+    if (!isSimple && after.siblings.length > 1) this.checkLimit(db, slot, before, after);
     this.next.changed(db, slot, hash, before, after, key);
   }
 
@@ -50,7 +50,7 @@ export class SiblingWatch implements RecordObserver {
     this.next.doubted(db, slot, hash);
   }
 
-  private look(db: number, slot: number, before: KeyRecord | null, after: KeyRecord): void {
+  private checkLimit(db: number, slot: number, before: KeyRecord | null, after: KeyRecord): void {
     const most = this.maxSiblings();
     const versions = after.siblings.length;
     if (versions <= most || (before !== null && before.siblings.length > most)) return;

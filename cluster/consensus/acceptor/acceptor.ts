@@ -152,7 +152,7 @@ export class Acceptor {
     this.store.putSynced(proposalRow(proposal), value);
     const held = this.held.hold(row.proposal, isSafe ? hasChanges : changedKeys(row.bytes).length > 0, value);
     this.persist(slot, promised, (kept) =>
-      this.held.whenLooked(held, () => {
+      this.held.whenChecked(held, () => {
         // Do not vote yes on a proposal that was dropped as an orphan. The verdict may rest on versions that
         // the proposer knows to be flushed.
         const vote = held.orphan ? NO_VOTE : kept;

@@ -119,7 +119,7 @@ describe('data that the disk did not take', () => {
     expect(bench.value(A)).toBeNull();
     bench.store.probe();
     bench.disk.settle();
-    bench.held.lookAgain(SLOT);
+    bench.held.recheck(SLOT);
     bench.disk.settle();
     expect(bench.value(A)).toBe(`${A}=5`);
     expect(bench.held.size).toBe(0);
@@ -246,7 +246,7 @@ describe('a flush', () => {
   it('leaves nothing to be settled of what it voids', () => {
     hold(3, bench.key(A, 5), bench.key(B, 6));
     marks.raise([6, 0, 0, 0]);
-    bench.held.lookAgain(SLOT);
+    bench.held.recheck(SLOT);
     bench.disk.settle();
     expect(bench.held.size).toBe(0);
     expect([bench.value(A), bench.value(B)]).toEqual([null, null]);
@@ -256,14 +256,14 @@ describe('a flush', () => {
   it('of another database does not', () => {
     hold(3, bench.key(A, 5));
     marks.raise([0, 6, 0, 0]);
-    bench.held.lookAgain(SLOT);
+    bench.held.recheck(SLOT);
     expect(bench.held.size).toBe(1);
   });
 
   it('that voids one key of a proposal does not tell what came of the other', () => {
     hold(3, bench.key(A, 5), bench.key(B, 9));
     marks.raise([6, 0, 0, 0]);
-    bench.held.lookAgain(SLOT);
+    bench.held.recheck(SLOT);
     bench.disk.settle();
     expect(bench.outcomes).toEqual([]);
     expect(bench.value(B)).toBeNull();
@@ -300,7 +300,7 @@ describe('a damaged record', () => {
     const { keys } = hold(3, bench.key(A, 5));
     expect(bench.loaded(A).corrupt).toBe(true);
     expect(bench.outcomes).toEqual([]);
-    bench.held.lookAgain(SLOT);
+    bench.held.recheck(SLOT);
     bench.disk.settle();
     expect(bench.outcomes).toEqual([]);
     bench.put(A, keys[0].record);
@@ -335,7 +335,7 @@ describe('a disk that does not read', () => {
     hold(3, key);
     bench.disk.readFailure = null;
     expect(bench.outcomes).toEqual([]);
-    bench.held.lookAgain(SLOT);
+    bench.held.recheck(SLOT);
     bench.disk.settle();
     expect(bench.outcomes).toEqual([`${A} chosen`]);
   });

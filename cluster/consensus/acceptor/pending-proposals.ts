@@ -116,7 +116,7 @@ export class PendingProposals {
     if (order !== 0) this.deleteRow(order < 0 ? same.proposal : proposal, same);
     if (order < 0)
       Object.assign(same, { proposal, isChange, row: undefined }).releases.push(...this.holdPages(proposal));
-    this.look(same);
+    this.loadAndCheck(same);
     return same;
   }
 
@@ -124,7 +124,7 @@ export class PendingProposals {
    * Calls `run`, possibly synchronously, once the proposal's records have been loaded (where possible) and
    * checked for its outcome.
    */
-  whenLooked({ open, entries }: Pending, run: () => void): void {
+  whenChecked({ open, entries }: Pending, run: () => void): void {
     // The entries of a decided proposal may no longer be pinned, so do not load them.
     if (open) loadAll(this.store, entries, run);
     else run();
@@ -145,7 +145,7 @@ export class PendingProposals {
       stateOf(entry).proposals = plus(proposalsOf(entry), alone);
       entry.unsettled = true;
     }
-    this.look(held);
+    this.loadAndCheck(held);
     return held;
   }
 
@@ -181,7 +181,7 @@ export class PendingProposals {
     for (const held of this.of(slot)) {
       if (!held.open) continue;
       held.open = false;
-      this.putAway(held);
+      this.remove(held);
       this.markSettled(held.entries, false);
     }
     return this.of(slot).length === 0;
@@ -264,10 +264,10 @@ export class PendingProposals {
    * Checks the slot's undecided proposals again. While the disk is full, refused records are written again
    * only if operations wait for them.
    */
-  lookAgain(slot: number, isWaitedFor = false): void {
+  recheck(slot: number, isWaitedFor = false): void {
     for (const held of this.of(slot)) {
       const lacksRoom = !isWaitedFor && held.refused === 'data' && this.store.writeError !== null;
-      if (held.open && !lacksRoom && !this.isJustChecked(held)) this.look(held);
+      if (held.open && !lacksRoom && !this.isJustChecked(held)) this.loadAndCheck(held);
     }
   }
 
@@ -296,7 +296,7 @@ export class PendingProposals {
     }
   }
 
-  private look(held: Pending): void {
+  private loadAndCheck(held: Pending): void {
     loadAll(this.store, held.entries, () => this.check(held));
   }
 
@@ -347,7 +347,7 @@ export class PendingProposals {
     if (row === undefined) for (let i = 0; i < entries.length; i++) apply(i);
     else eachEncoded(row, CRC_BYTES, apply);
     this.whenKept(entries, (error) => {
-      if (error === null) this.putAway(held);
+      if (error === null) this.remove(held);
       else this.reopen(held);
     });
   }
@@ -363,11 +363,11 @@ export class PendingProposals {
   private drop(held: Pending): void {
     held.open = false;
     held.orphan = true;
-    this.putAway(held);
+    this.remove(held);
     this.release(held, false);
   }
 
-  private putAway(held: Pending): void {
+  private remove(held: Pending): void {
     const { proposal, entries } = held;
     this.deleteRow(proposal, held);
     for (const release of held.releases) release();
@@ -395,9 +395,9 @@ export class PendingProposals {
     held.lacking = 0;
     held.refused = 'data';
     for (const entry of held.entries) entry.unsettled = true;
-    // Checking a chosen proposal would retry the write at once, in a loop while the disk is full. `lookAgain`
+    // Checking a chosen proposal would retry the write at once, in a loop while the disk is full. `recheck`
     // retries it later.
-    if (!held.chosen) this.look(held);
+    if (!held.chosen) this.loadAndCheck(held);
   }
 
   private release({ proposal, entries }: Pending, chosen: boolean): void {

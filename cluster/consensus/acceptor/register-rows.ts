@@ -20,7 +20,7 @@ export const LOST = Buffer.from('lost', 'latin1');
 
 const PROMISE = 0x70;
 const PROPOSAL = SHORT_LIVED;
-const ROWS_PER_STEP = 512;
+const ROWS_PER_SLICE = 512;
 
 const promiseRows: Buffer[] = [];
 
@@ -102,7 +102,7 @@ type Visitor = (slot: number, key: Buffer, body: Buffer | undefined) => void;
 function walk(engine: StorageEngine, prefix: number, visit: Visitor, done: Done): void {
   const rows = engine.iterate({ from: Buffer.from([prefix]), to: Buffer.from([prefix + 1]) });
   const step = (): void => {
-    rows.next(ROWS_PER_STEP, (error, entries, finished) => {
+    rows.next(ROWS_PER_SLICE, (error, entries, finished) => {
       for (const { key, value } of entries)
         if (key.length >= 3 && key.readUInt16BE(1) < SLOTS)
           visit(key.readUInt16BE(1), key, uncheckedBody(value));

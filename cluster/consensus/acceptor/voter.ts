@@ -44,7 +44,7 @@ export class Voter {
     if (asked === undefined || asked.slot >= SLOTS) return false;
     // Answer recovery reads (round 0) at once: a queued proposal from this peer may be waiting for them.
     if (asked.ballot.round === 0) this.promise(peer, asked);
-    else if (!this.inTurn(peer, asked.slot, () => this.promise(peer, asked)))
+    else if (!this.runInOrder(peer, asked.slot, () => this.promise(peer, asked)))
       this.wire.sendPromise(peer, asked.request, NO_VOTE, [], [], []);
     return true;
   }
@@ -53,8 +53,8 @@ export class Voter {
     const { store } = this.world;
     const { request, epoch, slot, ballot, keys, since } = asked;
     const refuse = (vote: Vote): void => this.wire.sendPromise(peer, request, vote, [], [], []);
-    if (!this.isAsked(slot, epoch)) return refuse(NO_VOTE);
-    if (ballot.round === 0) return this.tell(peer, asked);
+    if (!this.isAcceptorFor(slot, epoch)) return refuse(NO_VOTE);
+    if (ballot.round === 0) return this.answerRecoveryRead(peer, asked);
     const isKnown = ({ ballot: { proposer, round } }: Proposal): boolean =>
       since !== undefined && proposer === ballot.proposer && round >= since;
     this.acceptor.prepare(slot, ballot, (vote) => {
@@ -83,7 +83,7 @@ export class Voter {
    * Answers a recovery read with this node's records of the keys and all proposals that touch them, decided
    * or not. It does not wait for any outcome.
    */
-  private tell(peer: number, { request, slot, keys }: PrepareMessage): void {
+  private answerRecoveryRead(peer: number, { request, slot, keys }: PrepareMessage): void {
     const { store } = this.world;
     const entries = pinKeys(store, keys);
     const loaded = (): void => {
@@ -131,7 +131,7 @@ export class Voter {
       done();
     };
     // A node that may not vote abstains at once, without fetching anything.
-    if (!this.isAsked(slot, epoch) || !this.acceptor.mayVote(slot)) return abstain();
+    if (!this.isAcceptorFor(slot, epoch) || !this.acceptor.mayVote(slot)) return abstain();
     this.acceptor.bases.complete(bytes, slot, ballot, (proposal, behind) => {
       if (behind.length === 0 || fetches === 0 || this.world.topology().alive[peer] !== 1)
         return end(proposal);
@@ -179,7 +179,7 @@ export class Voter {
     proposal: Proposal | undefined,
   ): void {
     const answer = (vote: Vote): void => this.wire.sendVote(peer, request, vote);
-    if (!this.isAsked(slot, epoch)) answer(NO_VOTE);
+    if (!this.isAcceptorFor(slot, epoch)) answer(NO_VOTE);
     else if (proposal === undefined) answer({ vote: 'lacks', promised: NO_BALLOT });
     else if (!this.admits(proposal)) answer(NO_VOTE);
     else this.acceptor.accept(proposal, bytes, answer);
@@ -203,7 +203,7 @@ export class Voter {
   private onSettled(peer: number, body: FrameReader): boolean {
     const settled = this.wire.readSettled(body);
     if (settled === undefined) return false;
-    this.inTurn(peer, settled.slot, () => this.acceptor.held.chosen(settled, false));
+    this.runInOrder(peer, settled.slot, () => this.acceptor.held.chosen(settled, false));
     return true;
   }
 
@@ -211,7 +211,7 @@ export class Voter {
    * Calls `run` after the leader's earlier messages have been handled. Returns false if the queue is full and
    * `run` is dropped.
    */
-  private inTurn(peer: number, slot: number, run: () => void): boolean {
+  private runInOrder(peer: number, slot: number, run: () => void): boolean {
     if (!this.inOrder.isBusy(peer, slot)) {
       run();
       return true;
@@ -226,7 +226,7 @@ export class Voter {
    * Whether this node is an acceptor for the slot and the sender's ring epoch is not outdated. A slot with a
    * single replica needs no Paxos, and so has no acceptor.
    */
-  private isAsked(slot: number, epoch: number): boolean {
+  private isAcceptorFor(slot: number, epoch: number): boolean {
     const topology = this.world.topology();
     return topology.isReplica[slot] === 1 && topology.sizeOf(slot) > 1 && !topology.isPast(epoch);
   }

@@ -284,8 +284,8 @@ describe('what is not run', () => {
     elapsed = 1000;
     run([write, read]);
     expect(refused).toEqual([
-      'NOQUORUM its turn did not come in time; the write was not applied',
-      'NOQUORUM its turn did not come in time; nothing was read',
+      'NOQUORUM the command timed out in the queue of its coordinator; the write was not applied',
+      'NOQUORUM the command timed out in the queue of its coordinator; nothing was read',
     ]);
     expect([found(write), batch.written.size, batch.waiting, batch.again]).toEqual([undefined, 0, [], []]);
   });
@@ -306,7 +306,7 @@ describe('what is not run', () => {
     bench.put(A, makeRecord(crowd, []));
     bench.put(B, makeRecord(crowd.slice(2), []));
     run([sets('2', A), sets('2', B)]);
-    expect(refused).toEqual([expect.stringMatching(/under too many names; the write was not applied$/)]);
+    expect(refused).toEqual([expect.stringMatching(/lists too many writers; the write was not applied$/)]);
     expect(proposed()).toEqual({ [B]: '2' });
   });
 

@@ -43,7 +43,10 @@ export interface BatchState {
   lacks(task: Task): void;
 }
 
-export const GIVEN_UP = Failure.of('NOQUORUM the node that sent it waits no longer', Effect.InDoubt);
+export const GIVEN_UP = Failure.of(
+  'NOQUORUM the node that forwarded the command has stopped waiting for it',
+  Effect.InDoubt,
+);
 export const TOO_FAR_AHEAD =
   "the key's newest version is further ahead of this node's clock than max-clock-drift";
 /**
@@ -208,7 +211,7 @@ export abstract class Batch {
     const { operation, entries } = this.running!.task;
     if (slot !== entries[0].slot && !this.world.topology().unsharded) return false;
     const entry = this.world.store.pin(db, slot, key);
-    if (!(this.isDry || this.state.knows(entry)) || this.hindrance(operation, [entry]) !== null) {
+    if (!(this.isDry || this.state.knows(entry)) || this.refusalReason(operation, [entry]) !== null) {
       this.world.store.unpin(entry);
       return false;
     }
@@ -311,20 +314,20 @@ export abstract class Batch {
   }
 
   protected refusal({ operation, entries }: Task): Failure | null {
-    const reason = this.hindrance(operation, entries);
+    const reason = this.refusalReason(operation, entries);
     if (reason === null) return null;
     return Failure.of(`NOQUORUM ${reason}`, operation.isWrite ? Effect.NotApplied : Effect.NothingRead);
   }
 
-  private hindrance({ deadline }: Operation, entries: readonly RecordEntry[]): string | null {
+  private refusalReason({ deadline }: Operation, entries: readonly RecordEntry[]): string | null {
     const { world } = this;
     if (deadline <= world.elapsedMs() && deadline <= world.progress.cutoff())
-      return 'its turn did not come in time';
+      return 'the command timed out in the queue of its coordinator';
     const now = world.now();
     for (const { record } of entries) {
       if (record == null) continue;
       if (!hasOneWriter(record) && record.context.length >= MAX_CONTEXT)
-        return 'the key has been written under too many names';
+        return "the key's version history lists too many writers";
       if (!world.hlc.observe(highestHlc(record), now)) return TOO_FAR_AHEAD;
     }
     return null;

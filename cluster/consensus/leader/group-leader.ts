@@ -176,7 +176,7 @@ export class GroupLeader extends Leader {
 
   /** Returns waiting tasks to their senders, which route them anew. */
   private giveBack(isMeant: (task: Task) => boolean): void {
-    for (const task of this.queue.takeOut(this.queue.everybody().filter(isMeant)))
+    for (const task of this.queue.takeOut(this.queue.requeueAll().filter(isMeant)))
       this.world.move(task, tooLate(task), OUT_OF_TURN);
   }
 
@@ -232,7 +232,7 @@ export class GroupLeader extends Leader {
     const journalEntries = pinJournals(world.store, first);
     const own = [...chain.entries, ...journalEntries.values()];
     this.keep(own);
-    const tasks = this.atHand(first, own);
+    const tasks = this.readyTasks(first, own);
     if (tasks.length === 0 || this.mustWait(tasks)) return;
     this.hasFetched = false;
     if (!world.hlc.observe(highestHlc(chain.entries[1].record ?? null), world.now()))
@@ -274,7 +274,7 @@ export class GroupLeader extends Leader {
    * Returns the tasks at the front of the queue whose records are up to date. If it returns none, it has
    * started to fetch the missing records.
    */
-  private atHand(tasks: Task[], own: readonly RecordEntry[]): Task[] {
+  private readyTasks(tasks: Task[], own: readonly RecordEntry[]): Task[] {
     const { knows } = this;
     const count = own.every(knows) ? tasks.findIndex(({ entries }) => !entries.every(knows)) : 0;
     if (count === -1) return tasks;

@@ -7,7 +7,7 @@ import { loadLogged } from '../load-logged.js';
 import { Backoff, NO_VOTE } from '../paxos.js';
 import { type Proposal, pinKeys, sameProposal } from '../proposal.js';
 import { DAMAGED, NO_VOTES, NOT_REPLICA, NOT_VOTING } from '../refusals.js';
-import { entriesOf, hindered, needing, notApplied, type Task } from '../task.js';
+import { blockedByUnloaded, entriesOf, needing, notApplied, type Task } from '../task.js';
 import type { BatchWorld } from './batch.js';
 import { CommitNotifier } from './commit-notifier.js';
 import { Duel } from './duel.js';
@@ -28,7 +28,7 @@ export type LeaderHost = BatchWorld & LeaderCalls<Leader>;
  * table shows what the leader waits for, and what makes it `ready` again.
  *
  *     loading         for records from its own disk         they have come
- *     preparing       for promises, and records of others   `askEnds`, `hesitate`, `lose`
+ *     preparing       for promises, and records of others   `askEnds`, `backOff`, `lose`
  *     asking senders  whether old operations are wanted     the answers, or a tick
  *     proposing       for the votes on `round`              `chosen`, `lose`
  */
@@ -90,7 +90,7 @@ export abstract class Leader {
       ended: (ask) => this.askEnds(ask),
       lost: (promised) => this.lose(promised),
       hopeless: (answers, needed) =>
-        this.hesitate(`NOQUORUM ${answers} of ${needed} needed home replicas answered`),
+        this.backOff(`NOQUORUM ${answers} of ${needed} needed home replicas answered`),
     });
   }
 
@@ -179,10 +179,10 @@ export abstract class Leader {
    * Backs off when enough replicas are up but too few vote, as happens right after they start. Operations
    * fail only after a while, except joint requests, which can fall back to plain ones at once.
    */
-  private hesitate(reason: string): void {
+  private backOff(reason: string): void {
     this.leave('preparing');
     const now = this.world.elapsedMs();
-    this.failWaiting(reason, this.shortage.impatient(this.queue.waiting, now));
+    this.failWaiting(reason, this.shortage.tasksToFail(this.queue.waiting, now));
     this.lease = 0;
     this.leaseEnded();
     this.backoff.wait(now);
@@ -203,7 +203,7 @@ export abstract class Leader {
     this.asked(ask);
     const untold = new Set(this.leaseReads.take(ask, this.lease));
     // Inherited proposals come first. If damaged records hide the outcome of one, no operation can run.
-    if (this.kept.some((entry) => untold.has(entry))) return this.hesitate(DAMAGED);
+    if (this.kept.some((entry) => untold.has(entry))) return this.backOff(DAMAGED);
     if (untold.size > 0) this.failWaiting(DAMAGED, needing(this.queue.waiting, untold));
     const asked = new Set(ask.entries);
     for (const task of ask.tasks) task.confirmed = task.entries.every((entry) => asked.has(entry));
@@ -296,7 +296,7 @@ export abstract class Leader {
   private isUnsettled(): boolean {
     const { held } = this.world.acceptor;
     if (!held.of(this.slot).some(isOpen)) return false;
-    held.lookAgain(this.slot, this.queue.length > 0);
+    held.recheck(this.slot, this.queue.length > 0);
     const left = held.of(this.slot).filter(isOpen);
     for (const { proposal, chosen } of left) if (!chosen) this.inherit(proposal);
     if (this.inherited.any) this.resolve();
@@ -339,7 +339,7 @@ export abstract class Leader {
     this.leave('proposing');
     this.queue.putFirst(round.tasks);
     if (vote === 'no') return this.lose(promised);
-    this.hesitate(NOT_VOTING);
+    this.backOff(NOT_VOTING);
   }
 
   /** Handles an acceptor's vote on the proposal with this id. */
@@ -425,7 +425,7 @@ export abstract class Leader {
   protected handOn(reason: string): void {
     this.wanted = false;
     this.doubts.returnSteps(this.world);
-    const tasks = this.queue.takeOut(this.queue.everybody());
+    const tasks = this.queue.takeOut(this.queue.requeueAll());
     for (const task of tasks) this.world.move(task, notApplied(reason, task.operation));
   }
 
@@ -481,7 +481,7 @@ export abstract class Leader {
     this.enter('loading');
     loadLogged(this.world.store, missing, (failure) => {
       this.leave('loading');
-      if (failure !== null) this.failWaiting(failure, hindered(this.queue.waiting, missing));
+      if (failure !== null) this.failWaiting(failure, blockedByUnloaded(this.queue.waiting, missing));
       else this.world.plan(this);
     });
     return true;

@@ -2,7 +2,7 @@ import type { RecordEntry } from '../../../storage/records/index.js';
 import { hlcIn, stateOf } from '../../versions/index.js';
 import type { Task } from '../task.js';
 import type { LeaderWorld } from './leader-world.js';
-import { type Ask, isAwaited, mergeAnswers, tellersOf } from './rounds.js';
+import { type Ask, countIntact, isAwaited, mergeAnswers } from './rounds.js';
 
 /**
  * Tracks which keys a leader has read from a majority under its lease, and which of them are safe to show to
@@ -54,7 +54,7 @@ export class LeaseReads {
       const isHeld = mergeAnswers(ask, i, world) >= topology.majorityOf(slot);
       // A failed group commit has dropped this record from the cache. It will be requested again.
       if (entry.record === undefined) continue;
-      const tellers = tellersOf(ask, i);
+      const tellers = countIntact(ask, i);
       if (tellers < topology.majorityOf(slot)) {
         untold.push(entry);
         continue;

@@ -7,7 +7,7 @@ import type { AskAnswer } from '../register-wire.js';
 import type { Task } from '../task.js';
 import type { LeaderWorld } from './leader-world.js';
 import { otherReplicas } from './round-time.js';
-import { Ask, awaited, isAwaited, tellersOf } from './rounds.js';
+import { Ask, awaited, countIntact, isAwaited } from './rounds.js';
 
 /** How long a patient prepare request waits for further replicas beyond the majority, in ms. */
 const PATIENT_MS = 50;
@@ -262,7 +262,7 @@ export class PreparePhase implements Question {
       if (ask.patient && lasted < PATIENT_MS && isAwaited(topology(), slot, ask)) return;
       const isUntold =
         lasted < Math.min(SOUND_MS, requestTimeout() / 2) &&
-        ask.entries.some((_, i) => tellersOf(ask, i) < needed);
+        ask.entries.some((_, i) => countIntact(ask, i) < needed);
       if (isUntold && awaited(topology(), slot, ask).length > 0) return;
       if (!ask.time.areVotesFresh(() => this.mayEnd(ask))) return;
       for (const entry of ask.entries) entry.pins++;

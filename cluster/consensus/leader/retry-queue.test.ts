@@ -50,7 +50,7 @@ describe('those whom a round has beaten', () => {
   });
 
   it('end with the others when there is no hope', () => {
-    const all = queue.everybody();
+    const all = queue.requeueAll();
     expect(all).toEqual([...beaten, newcomer]);
     queue.takeOut(all);
     expect(queue.length).toBe(0);

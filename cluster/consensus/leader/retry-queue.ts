@@ -90,7 +90,7 @@ export class RetryQueue {
   }
 
   /** Moves the beaten and parked tasks back into the queue, and returns the whole queue. */
-  everybody(): readonly Task[] {
+  requeueAll(): readonly Task[] {
     this.unpark();
     this.recall(this.beaten.length);
     return this.tasks;

@@ -44,7 +44,7 @@ export class Ask {
 }
 
 /** Counts the replies that have an undamaged record for the entry at `index`. */
-export function tellersOf({ answers }: Ask, index: number): number {
+export function countIntact({ answers }: Ask, index: number): number {
   let tellers = 0;
   for (const { records } of answers.values()) if (records[index] !== CORRUPT) tellers++;
   return tellers;

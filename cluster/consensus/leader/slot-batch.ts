@@ -76,7 +76,7 @@ export class SlotBatch extends Batch {
         else written.set(entry, before[i]);
       }
       this.bytes = bytes;
-      this.world.end(task, notApplied('ERR it is too large for one proposal', operation));
+      this.world.end(task, notApplied('ERR the write is too large to replicate atomically', operation));
       return true;
     }
     this.waiting.push(task);

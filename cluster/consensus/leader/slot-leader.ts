@@ -16,19 +16,19 @@ export class SlotLeader extends Leader {
   /**
    * Steps that scan the keyspace. They do so after the round, so that they see the writes of earlier steps.
    */
-  private lookers: Task[] = [];
+  private scanningSteps: Task[] = [];
 
   override tick(now: number): void {
     super.tick(now);
     // Unpin the kept entries here, because an idle leader gets no further tick.
     if (this.idle) {
       this.keep([]);
-      this.lookers = [];
+      this.scanningSteps = [];
     }
   }
 
   protected runNext(): void {
-    for (const task of this.lookers.splice(0)) this.lacks(task);
+    for (const task of this.scanningSteps.splice(0)) this.lacks(task);
     const first = this.queue.first();
     const steps = first.filter(isInOrder);
     const others = first.filter((task) => !task.isHeld && !isInOrder(task));
@@ -54,7 +54,8 @@ export class SlotLeader extends Leader {
       this.queue.putFirst(batch.waiting);
       world.plan(this);
     } else if (batch.waiting.length > 0) this.proposeAll(batch);
-    else if (othersWait || this.lookers.length > 0 || batch.again.length < tasks.length) world.plan(this);
+    else if (othersWait || this.scanningSteps.length > 0 || batch.again.length < tasks.length)
+      world.plan(this);
   }
 
   private keepJournals(tasks: readonly Task[]): JournalEntries {
@@ -66,7 +67,7 @@ export class SlotLeader extends Leader {
   private readonly stepLacks = (task: Task): void => {
     if (!task.entries.every(this.isKnown)) return this.lacks(task);
     task.isHeld = true;
-    this.lookers.push(task);
+    this.scanningSteps.push(task);
   };
 
   private proposeAll({ written, waiting }: Batch): void {

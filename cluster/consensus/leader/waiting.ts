@@ -1,7 +1,7 @@
 // Timeouts of operations that wait at a leader.
 import { IN_DOUBT, OUT_OF_TURN } from '../../rpc/index.js';
 import { type Proposal, sameProposal } from '../proposal.js';
-import { hasOtherWay, inDoubt, isLate, isStep, type Task, takeFrom, tooLate } from '../task.js';
+import { canRunPlain, inDoubt, isLate, isStep, type Task, takeFrom, tooLate } from '../task.js';
 import type { LeaderWorld } from './leader-world.js';
 import type { RetryQueue } from './retry-queue.js';
 import type { Round } from './rounds.js';
@@ -102,11 +102,11 @@ export class VoteShortage {
    * Notes that the shortage continues. Returns the tasks that should stop waiting: they have waited for
    * `PATIENCE_MS` of it, or can do without the register.
    */
-  impatient(tasks: readonly Task[], now: number): Task[] {
+  tasksToFail(tasks: readonly Task[], now: number): Task[] {
     if (now - this.seenMs >= PATIENCE_MS) this.sinceMs = now;
     this.seenMs = now;
     return tasks.filter(
-      (task) => now - Math.max(task.sinceMs, this.sinceMs) >= PATIENCE_MS || hasOtherWay(task),
+      (task) => now - Math.max(task.sinceMs, this.sinceMs) >= PATIENCE_MS || canRunPlain(task),
     );
   }
 }

@@ -96,7 +96,10 @@ export class UnreadableProposals {
   private giveUp(slot: number): void {
     const { store, log, doubt } = this.world;
     if (store.writeError !== null) return;
-    log.error({ slot }, 'a pending write has a damaged page: this node recovers its votes from the others');
+    log.error(
+      { slot },
+      'a pending write is damaged on disk: this node restores the slot from the other replicas; check the disk',
+    );
     doubt(slot);
     store.whenOver(store.putSynced(MEMORY_ROW, LOST), (error) => {
       if (error === null) this.drop(slot);

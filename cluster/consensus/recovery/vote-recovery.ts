@@ -299,7 +299,7 @@ export class VoteRecovery {
       this.unsure.clear();
       this.knownEmpty = new Set(empty.filter((peer) => this.tellers.get(peer)?.isWhole === false));
       this.tellers.clear();
-      log.info({}, 'this node votes in the registers of all its slots');
+      log.info({}, 'this node takes part in linearizable operations on all its slots');
     });
   }
 
