@@ -63,7 +63,7 @@ export class TestBench {
       db: current,
       reply,
       read,
-      look: read,
+      readAny: read,
       typeOf: (key) => read(key)?.type ?? TOMBSTONE,
       elements: noCollections,
       staged: noCollections,
@@ -85,7 +85,7 @@ export class TestBench {
         );
       },
       keepUntil: (key, expireAt, db = current) => void dbs[db].set(key, { ...read(key, db)!, expireAt }),
-      replyInSteps: noCollections,
+      replyInSlices: noCollections,
       restoreUse: () => {},
       exists: (key, db = current) => read(key, db) !== undefined,
       remove: (key, db = current) => {

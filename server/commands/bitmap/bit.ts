@@ -9,7 +9,7 @@ export const bitCommands: readonly CommandSpec[] = [
     arity: 3,
     flags: ['readonly', 'fast'],
     keys: ONE_KEY,
-    tellsLittle: true,
+    hasShortReply: true,
     since: '2.2.0',
     group: 'bitmap',
     summary: 'Reads one bit of a string',

@@ -8,7 +8,7 @@ export const bitcountCommand: CommandSpec = {
   arity: -2,
   flags: ['readonly'],
   keys: ONE_KEY,
-  tellsLittle: true,
+  hasShortReply: true,
   since: '2.6.0',
   group: 'bitmap',
   summary: 'Counts the bits of a string that are 1',

@@ -29,7 +29,7 @@ export const bitfieldCommands: readonly CommandSpec[] = [
     arity: -2,
     flags: ['readonly', 'fast'],
     keys: ONE_KEY,
-    tellsLittle: true,
+    hasShortReply: true,
     since: '6.0.0',
     group: 'bitmap',
     summary: 'Reads integers of any width within a string',

@@ -9,7 +9,7 @@ export const bitposCommand: CommandSpec = {
   arity: -3,
   flags: ['readonly'],
   keys: ONE_KEY,
-  tellsLittle: true,
+  hasShortReply: true,
   since: '2.8.7',
   group: 'bitmap',
   summary: 'Tells where the first 0 or 1 of a string is',

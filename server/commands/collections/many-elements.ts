@@ -6,7 +6,7 @@ const STEP_BYTES = 32 * 1024;
 /** Fewer elements are removed one by one, whatever stays. */
 const MANY_GONE = 1024;
 
-/** Ends the reply with `count` items that come of these elements. `write` may run later: see `Call.replyInSteps`. */
+/** Ends the reply with `count` items that come of these elements. `write` may run later: see `Call.replyInSlices`. */
 export function replyEach<T>(
   call: Call,
   elements: Elements,
@@ -15,7 +15,7 @@ export function replyEach<T>(
   write: (item: T) => void,
 ): void {
   if (elements.large !== undefined && count > portionOf(elements))
-    call.replyInSteps(elements, count, steps(call.reply, items, write));
+    call.replyInSlices(elements, count, steps(call.reply, items, write));
   else for (const item of items) write(item);
 }
 

@@ -25,7 +25,7 @@ export const copyCommands: readonly ServerCommandSpec[] = [
       if (typeof options === 'string') return reply.error(options);
       const [, from, to] = argv;
       if (options.db === call.db && from === to) return reply.error(SAME_OBJECT);
-      const value = call.look(from);
+      const value = call.readAny(from);
       if (value === undefined) return reply.integer(0);
       if (!options.replace && call.exists(to, options.db)) return reply.integer(0);
       call.put(to, value, value.expireAt, options.db);
@@ -53,7 +53,7 @@ export const copyCommands: readonly ServerCommandSpec[] = [
       const target = parseDb(call, call.argv[2]);
       if (typeof target === 'string') return reply.error(target);
       if (target === call.db) return reply.error(SAME_OBJECT);
-      const value = call.look(key);
+      const value = call.readAny(key);
       if (value === undefined || call.exists(key, target)) return reply.integer(0);
       call.put(key, value, value.expireAt, target);
       call.remove(key);

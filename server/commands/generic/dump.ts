@@ -46,7 +46,7 @@ export const dumpCommands: readonly CommandSpec[] = [
     syntax: 'DUMP key',
     run(call) {
       const key = call.argv[1];
-      const value = call.look(key);
+      const value = call.readAny(key);
       if (value === undefined) call.reply.null();
       else if (isCollection(value.type)) dumpCollection(call, value.type);
       else if (!canDump(textIn(value).length)) call.reply.error(TOO_LONG);
@@ -87,7 +87,7 @@ function dumpCollection(call: Call, type: CollectionType): void {
   if (type === STREAM)
     for (const group of groupsOf(new Stream(elements)))
       elements.meter?.expect(group.pendingCount * ELEMENT_OVERHEAD);
-  call.replyInSteps(elements, elements.size, replyWithParts(reply, collectionDumpParts(type, elements)));
+  call.replyInSlices(elements, elements.size, replyWithParts(reply, collectionDumpParts(type, elements)));
 }
 
 /** The number among the parts is the length of the dump. */

@@ -20,7 +20,7 @@ export const expireCommands: readonly CommandSpec[] = [
     complexity: 'O(1)',
     syntax: 'PERSIST key',
     run(call) {
-      const value = call.look(call.argv[1]);
+      const value = call.readAny(call.argv[1]);
       if (value === undefined || value.expireAt === 0) return call.reply.integer(0);
       call.keepUntil(call.argv[1], 0);
       call.reply.integer(1);
@@ -63,7 +63,7 @@ function expire(call: Call, name: string, unitMs: number, relative: boolean) {
   if (when === undefined) return reply.error(Errors.notInteger);
   const expireAt = expiryTime(when, unitMs, relative ? call.now : 0);
   if (expireAt === undefined) return reply.error(Errors.invalidExpire(name));
-  const value = call.look(argv[1]);
+  const value = call.readAny(argv[1]);
   if (value === undefined || !conditionHolds(condition, value.expireAt, expireAt)) return reply.integer(0);
   if (expireAt <= call.expiredUpTo) call.remove(argv[1]);
   else call.keepUntil(argv[1], expireAt);

@@ -99,14 +99,14 @@ function objectRow(
     flags: ['readonly'],
     keys: SECOND_ARGUMENT,
     // How often a key is read each node counts for itself, unless an LFU policy has its replicas count.
-    ...(name !== 'freq' && ({ tellsLittle: true } as const)),
+    ...(name !== 'freq' && ({ hasShortReply: true } as const)),
     since,
     group: 'generic',
     summary,
     complexity: 'O(1)',
     syntax: `OBJECT ${name.toUpperCase()} key`,
     run(call) {
-      const value = call.look(call.argv[2]);
+      const value = call.readAny(call.argv[2]);
       if (value === undefined) call.reply.null();
       else answer(call, value);
     },

@@ -17,7 +17,7 @@ export const renameCommands: readonly CommandSpec[] = [
     syntax: 'RENAME key newkey',
     run(call) {
       const [, from, to] = call.argv;
-      if (call.look(from) === undefined) return call.reply.error(Errors.noKey);
+      if (call.readAny(from) === undefined) return call.reply.error(Errors.noKey);
       if (from !== to) rename(call, from, to);
       call.reply.ok();
     },
@@ -35,7 +35,7 @@ export const renameCommands: readonly CommandSpec[] = [
     syntax: 'RENAMENX key newkey',
     run(call) {
       const [, from, to] = call.argv;
-      if (call.look(from) === undefined) return call.reply.error(Errors.noKey);
+      if (call.readAny(from) === undefined) return call.reply.error(Errors.noKey);
       if (call.exists(to)) return call.reply.integer(0);
       rename(call, from, to);
       call.reply.integer(1);
@@ -45,7 +45,7 @@ export const renameCommands: readonly CommandSpec[] = [
 
 /** The time to live goes with the value. */
 function rename(call: Call, from: string, to: string) {
-  const value = call.look(from);
+  const value = call.readAny(from);
   if (value === undefined) return;
   call.move(to, value);
   call.remove(from);

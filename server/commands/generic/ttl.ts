@@ -34,14 +34,14 @@ function ttlRow(
     arity: 2,
     flags: ['readonly', 'fast'],
     keys: ONE_KEY,
-    tellsLittle: true,
+    hasShortReply: true,
     since,
     group: 'generic',
     summary,
     complexity: 'O(1)',
     syntax: `${name.toUpperCase()} key`,
     run(call) {
-      const value = call.look(call.argv[1]);
+      const value = call.readAny(call.argv[1]);
       if (value === undefined) call.reply.integer(-2);
       else if (value.expireAt === 0) call.reply.integer(-1);
       else call.reply.integer(replyTime(answer(value, call.now)));

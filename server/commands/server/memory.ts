@@ -14,7 +14,7 @@ const usage: ServerCommandSpec = {
   arity: -3,
   flags: ['readonly'],
   keys: { first: 2, last: 2, step: 1 },
-  tellsLittle: true,
+  hasShortReply: true,
   since: '4.0.0',
   group: 'server',
   summary: 'Tells about how many bytes a key takes',
@@ -28,7 +28,7 @@ const usage: ServerCommandSpec = {
       if (samples === undefined) return reply.error(Errors.notInteger);
       if (samples < 0) return reply.error(Errors.syntax);
     }
-    const value = call.look(argv[2]);
+    const value = call.readAny(argv[2]);
     if (value === undefined) reply.null();
     else reply.integer(RECORD_OVERHEAD + argv[2].length + (value.chunks?.length ?? memoryOf(value)));
   },

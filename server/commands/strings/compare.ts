@@ -12,7 +12,7 @@ function delex(call: Call): void {
   if (argv.length !== 2 && argv.length !== 4) return reply.error(Errors.arity('delex'));
   const [, key, word, expected] = argv;
   if (word === undefined) return reply.integer(call.remove(key) ? 1 : 0);
-  const old = call.look(key);
+  const old = call.readAny(key);
   if (old === undefined) return reply.integer(0);
   if (isCollection(old.type)) return reply.error(NO_STRING);
   const condition = valueCondition(word);

@@ -89,7 +89,7 @@ export const getCommands: readonly CommandSpec[] = [
     run(call) {
       const { argv, reply } = call;
       reply.array(argv.length - 1);
-      for (let i = 1; i < argv.length; i++) reply.bulk(textOf(call.look(argv[i])));
+      for (let i = 1; i < argv.length; i++) reply.bulk(textOf(call.readAny(argv[i])));
     },
   },
   {
@@ -97,7 +97,7 @@ export const getCommands: readonly CommandSpec[] = [
     arity: 2,
     flags: ['readonly', 'fast'],
     keys: ONE_KEY,
-    tellsLittle: true,
+    hasShortReply: true,
     since: '2.2.0',
     group: 'string',
     summary: 'Counts the bytes of a string',

@@ -108,7 +108,7 @@ export const lcsCommand: CommandSpec = {
   syntax: 'LCS key1 key2 [LEN] [IDX] [MINMATCHLEN min-match-len] [WITHMATCHLEN]',
   run(call) {
     const { argv, reply } = call;
-    const values = [call.look(argv[1]), call.look(argv[2])];
+    const values = [call.readAny(argv[1]), call.readAny(argv[2])];
     if (values.some((value) => value !== undefined && isCollection(value.type)))
       return reply.error('ERR The specified keys must contain string values');
     const [a, b] = values.map((value) => value?.payload ?? '');

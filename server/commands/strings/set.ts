@@ -72,7 +72,7 @@ const setWithOptions: Handler = (call) => {
   if (typeof expireAt === 'string') return reply.error(expireAt);
 
   const key = argv[1];
-  const old = get ? call.read(key) : expiry.keyword ? call.look(key) : undefined;
+  const old = get ? call.read(key) : expiry.keyword ? call.readAny(key) : undefined;
   const isSet = isToBeSet(call, options);
   if (typeof isSet === 'string') return reply.error(isSet);
   if (get) reply.bulk(old?.payload);

@@ -73,7 +73,7 @@ export interface ClientTransaction {
   /** `call` is the WATCH and is answered now or later. */
   watch(call: Call): void;
   unwatch(): void;
-  looksAtWatched(row: CommandRow, argv: readonly string[]): boolean;
+  readsWatchedKey(row: CommandRow, argv: readonly string[]): boolean;
   /** Runs what was queued; `call` is the EXEC and is answered now or later. */
   exec(call: Call): void;
   /** Runs other commands than the queued ones as a transaction. */

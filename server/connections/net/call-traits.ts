@@ -8,7 +8,7 @@ import type { Hold } from './pending-slots.js';
  * Whether the call's reply may contain data from these slots. A script always may, because it can read
  * undeclared keys.
  */
-export function isAbout(call: CommandCall, slots: ReadonlySet<number>): boolean {
+export function mayReadSlots(call: CommandCall, slots: ReadonlySet<number>): boolean {
   if (call.row.alone || call.row.isScript) return true;
   for (let i = 0; i < call.keys.count; i++) if (slots.has(call.keys.at(i).slot)) return true;
   return false;
@@ -22,7 +22,7 @@ export function usesKeys({ row }: CommandCall): boolean {
  * Whether `Admission` counts the command while it runs. Blocking commands are not counted, or they could keep
  * out the write that they wait for.
  */
-export function takesRoom(call: CommandCall): boolean {
+export function countsForAdmission(call: CommandCall): boolean {
   const { row, argv, server } = call;
   if (row.fetchesKeys) return true;
   const inner = row.spec.name === 'kv.at' ? server.table.find(argv.slice(2)) : row;
@@ -30,7 +30,7 @@ export function takesRoom(call: CommandCall): boolean {
 }
 
 /** Tells `Admission` that a counted command has ended. */
-export function giveRoomBack(call: CommandCall, session: Applicant, admission: Admission): void {
+export function releaseAdmission(call: CommandCall, session: Applicant, admission: Admission): void {
   admission.ended(session, call.admittedBytes);
   call.admittedBytes = 0;
   const { server } = call;

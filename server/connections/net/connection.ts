@@ -27,7 +27,7 @@ const STALL_MS = 600_000;
  * The output limit for unauthenticated clients, which only get errors. Redis has had the same limit since
  * 7.4.3.
  */
-const OF_STRANGERS: OutputLimit = { hard: 1024, soft: 0, seconds: 0 };
+const UNAUTHENTICATED_LIMIT: OutputLimit = { hard: 1024, soft: 0, seconds: 0 };
 
 export interface ConnectionLimits {
   /** Returns the limits on unread output, beyond which a client is disconnected. */
@@ -287,7 +287,7 @@ export class Connection implements Uploader, Reader {
     if (unread + written >= BEHIND_BYTES) this.noteUnread(false);
     const { output, elapsedMs } = this.limits;
     const own = client.subscribed ? output().pubsub : output().normal;
-    const limit = client.authenticated ? own : OF_STRANGERS;
+    const limit = client.authenticated ? own : UNAUTHENTICATED_LIMIT;
     if (!this.output.exceeds(limit, unread, written, elapsedMs())) return;
     if (!socket.destroyed) this.stats.outputLimitCloses++;
     this.destroy();

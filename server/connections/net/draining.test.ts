@@ -134,7 +134,7 @@ function drain(
       endedAt = world.now;
     },
   );
-  world.after(20, () => draining.look());
+  world.after(20, () => draining.check());
   world.run();
   return endedAt - 20;
 }

@@ -51,7 +51,7 @@ const ENOUGH_COMMANDS = 16;
  */
 const LINGER_MS = 1000;
 /** The interval between two checks of all connections, in ms. */
-const LOOK_MS = 2;
+const CHECK_MS = 2;
 
 /** The part of a client's connection that `Draining` uses. */
 export type DrainedConnection = Pick<
@@ -102,7 +102,7 @@ export class Draining {
     this.lastOpenAt = this.beganAt;
   }
 
-  look(): void {
+  check(): void {
     const { host } = this;
     const now = host.elapsedMs();
     const lasted = now - this.beganAt;
@@ -131,7 +131,7 @@ export class Draining {
   private endNext(due: Watch[]): void {
     const { host } = this;
     const next = due.pop();
-    if (next === undefined) return host.setTimer(LOOK_MS, () => this.look());
+    if (next === undefined) return host.setTimer(CHECK_MS, () => this.check());
     host.afterReading(() => {
       if (next.pauses()) next.connection.end();
       this.endNext(due);

@@ -122,7 +122,7 @@ export class Listener implements SessionHost {
       // Wait one turn, so that connections that have just arrived are accepted before the ports close.
       setImmediate(() => {
         ports.stopListening();
-        draining.look();
+        draining.check();
       });
     });
   }

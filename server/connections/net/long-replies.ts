@@ -6,7 +6,7 @@ import type { ReplyBytes } from '../resp/index.js';
 export type SendPart = (bytes: ReplyBytes, next: () => void) => void;
 
 /**
- * Sends a session's long replies in slices (`Call.replyInSteps`): one reply at a time, as fast as the client
+ * Sends a session's long replies in slices (`Call.replyInSlices`): one reply at a time, as fast as the client
  * reads, with other clients served in between. Each reply shows the version that its command read. An error
  * half-way cannot be reported, so it closes the connection.
  */
@@ -36,7 +36,7 @@ export class LongReplies {
   start(call: CommandCall): void {
     if (this.sending !== null) return;
     this.sending = call;
-    this.stepSoon(call);
+    this.scheduleSlice(call);
   }
 
   close(): void {
@@ -44,17 +44,17 @@ export class LongReplies {
     this.releases.clear();
   }
 
-  private stepSoon(call: CommandCall): void {
-    this.executor.work.soon(() => this.step(call));
+  private scheduleSlice(call: CommandCall): void {
+    this.executor.work.soon(() => this.sendSlice(call));
   }
 
-  private step(call: CommandCall): void {
+  private sendSlice(call: CommandCall): void {
     if (!this.releases.has(call)) return;
     if (this.client.replyMode !== 'on') return this.end(call);
     try {
       if (call.restOfReply!.steps.next().done !== true) {
-        if (call.reply.empty) this.stepSoon(call);
-        else this.send(call.reply.take(), () => this.stepSoon(call));
+        if (call.reply.empty) this.scheduleSlice(call);
+        else this.send(call.reply.take(), () => this.scheduleSlice(call));
         return;
       }
     } catch (error) {

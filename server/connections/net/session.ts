@@ -19,15 +19,15 @@ import {
 } from '../resp/index.js';
 import type { Admission, Applicant } from './admission.js';
 import {
+  countsForAdmission,
   endCaching,
-  giveRoomBack,
   holdOf,
-  isAbout,
   isListing,
   isStep,
   mayBeDiverted,
+  mayReadSlots,
   mayWrite,
-  takesRoom,
+  releaseAdmission,
   usesKeys,
 } from './call-traits.js';
 import { isWebBrowser, objectionTo, SUBSCRIBING } from './command-checks.js';
@@ -233,7 +233,7 @@ export class Session implements CallOwner, Applicant {
     let last = queue.length - (waiting === null ? 1 : 2);
     // Skip trailing commands on other slots, or the client would be notified of its own write long after the
     // reply to it.
-    if (slots !== null) while (last >= this.head && !isAbout(queue[last], slots)) last--;
+    if (slots !== null) while (last >= this.head && !mayReadSlots(queue[last], slots)) last--;
     if (this.long?.isSending) last = Math.max(last, this.head);
     if (last < this.head) run();
     else this.afterwards.push({ after: queue[last], run });
@@ -282,7 +282,7 @@ export class Session implements CallOwner, Applicant {
   }
 
   finished(call: CommandCall): void {
-    if (call.admittedBytes > 0) giveRoomBack(call, this, this.host.admission);
+    if (call.admittedBytes > 0) releaseAdmission(call, this, this.host.admission);
     if (isListing(call)) this.host.admission.listingEnded(this);
     this.weights.answered(call.reply.length);
     // Compare the call itself, not its command: a second exclusive command can be rejected while the first is
@@ -417,7 +417,7 @@ export class Session implements CallOwner, Applicant {
    * Whether the membership has changed since the commands in progress began. The next command could then go
    * to another node, and overtake their writes.
    */
-  private isOvertaken(): boolean {
+  private hasMembershipChanged(): boolean {
     const { node } = this.host.executor;
     const now = node.ready ? node.topology.membershipVersion : 0;
     // The queue includes the new call, so a length of 1 means that no earlier command is in progress.
@@ -434,7 +434,7 @@ export class Session implements CallOwner, Applicant {
 
   private hasItsTurn(call: CommandCall): boolean {
     const { row } = call;
-    if (this.isOvertaken() && row.hasKeys) return false;
+    if (this.hasMembershipChanged() && row.hasKeys) return false;
     if (call.refusal !== null) return this.alone === null && this.underWay === 1;
     if (this.alone !== null || this.isHeldUp(call)) return false;
     // Wait until this is the only call in the queue. When memory is full, the earlier commands may free some.
@@ -466,11 +466,11 @@ export class Session implements CallOwner, Applicant {
     else endCaching(call);
     const { executor } = this.host;
     const asStep = call !== this.alone && isStep(call, executor);
-    call.mayReplyInSteps = this.long !== null && !this.client.subscribed;
+    call.mayReplyInSlices = this.long !== null && !this.client.subscribed;
     if (asStep) this.slots.add(call, 'step');
     if (this.unreadMs === 0) executor.start(call);
     else executor.node.calls.unread.begin(this.unreadMs, () => executor.start(call));
-    if (!call.done && takesRoom(call)) {
+    if (!call.done && countsForAdmission(call)) {
       call.admittedBytes = this.weights.of(call, this.underWay);
       this.host.admission.began(this, call.admittedBytes);
     }

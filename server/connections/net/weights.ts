@@ -31,7 +31,7 @@ export class Weights {
   /**
    * True if no command has finished since the session was last idle, so that `replyBytes` may be out of date.
    */
-  private isBlind = true;
+  private isReplySizeUnknown = true;
 
   /**
    * Estimates the memory of a newly read command. Returns an error line if it does not fit into
@@ -39,7 +39,7 @@ export class Weights {
    */
   take(call: CommandCall, underWay: number): string | null {
     const { row, argv, client, server } = call;
-    if (underWay === 1) this.isBlind = true;
+    if (underWay === 1) this.isReplySizeUnknown = true;
     this.heldBytes = 0;
     for (let i = 0; i < argv.length; i++) this.heldBytes += argv[i].length;
     this.runningBytes = COMMAND_BYTES + argv.length * ARGUMENT_BYTES + this.heldBytes;
@@ -58,12 +58,12 @@ export class Weights {
 
   answered(replyBytes: number): void {
     this.replyBytes = replyBytes;
-    this.isBlind = false;
+    this.isReplySizeUnknown = false;
   }
 
   /** Returns the estimated memory of the most recently read command, including its reply. */
   of({ row, server }: CommandCall, underWay: number): number {
-    const isBlindRead = this.isBlind && underWay > TRUSTED_READS && row.isRead;
+    const isBlindRead = this.isReplySizeUnknown && underWay > TRUSTED_READS && row.isRead;
     const unknown =
       this.readKeys > TRUSTED_READS || isBlindRead ? unknownReplyBytes(server, this.readKeys) : 0;
     return this.runningBytes + Math.max(this.replyBytes, unknown);

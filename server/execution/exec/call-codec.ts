@@ -70,20 +70,20 @@ const VISIT = 'b';
 const NO_TOUCH = 'n';
 const FOLLOWER = 'f';
 const STAGED = 's';
-const HEAD = /^(s)?(f)?(n)?(\d+) ([23]) (-?\d+) (-?\d+)(?: (trial|tried|joint))?$/;
+const SETTINGS = /^(s)?(f)?(n)?(\d+) ([23]) (-?\d+) (-?\d+)(?: (trial|tried|joint))?$/;
 
 export function encodeCommand(
   settings: RemoteSettings,
   argv: readonly string[],
   visit?: Visit,
 ): string | undefined {
-  if (visit === undefined) return packStrings([COMMAND, head(settings), ...argv]);
+  if (visit === undefined) return packStrings([COMMAND, encodeSettings(settings), ...argv]);
   const { id, ticket, takes, slot } = visit;
-  return packStrings([VISIT, head(settings), `${id} ${ticket} ${takes ? 1 : 0} ${slot}`, ...argv]);
+  return packStrings([VISIT, encodeSettings(settings), `${id} ${ticket} ${takes ? 1 : 0} ${slot}`, ...argv]);
 }
 
 export function encodeWatch(settings: RemoteSettings, keys: readonly string[]): string | undefined {
-  return packStrings([WATCH, head(settings), ...keys]);
+  return packStrings([WATCH, encodeSettings(settings), ...keys]);
 }
 
 export function encodeExec(
@@ -92,7 +92,7 @@ export function encodeExec(
   queued: readonly QueuedCommand[],
   caller?: ScriptCaller,
 ): string | undefined {
-  const parts = [caller === undefined ? EXEC : CALLED_EXEC, head(settings), String(watches.length)];
+  const parts = [caller === undefined ? EXEC : CALLED_EXEC, encodeSettings(settings), String(watches.length)];
   for (const { db, key, state } of watches) parts.push(String(db), key, state);
   for (const { db, argv } of queued) {
     parts.push(String(db), String(argv.length));
@@ -109,7 +109,7 @@ export function encodeExec(
  */
 export function decodeRequest(payload: string, table: CommandTable): RemoteRequest | undefined {
   const parts = unpackStrings(payload);
-  const settings = parts === undefined ? undefined : parseHead(parts[1]);
+  const settings = parts === undefined ? undefined : decodeSettings(parts[1]);
   if (parts === undefined || settings === undefined) return undefined;
   if (parts[0] === COMMAND && parts.length > 2) return { kind: 'command', settings, argv: parts.slice(2) };
   if (parts[0] === VISIT && parts.length > 3) {
@@ -248,7 +248,7 @@ function decodeExec(
   return { kind: 'exec', settings, watches, queued };
 }
 
-function head(settings: RemoteSettings): string {
+function encodeSettings(settings: RemoteSettings): string {
   const { db, resp, readLevel, writeLevel, stage, noTouch, isFollower, isStaged } = settings;
   const flags = (isStaged ? STAGED : '') + (isFollower ? FOLLOWER : '') + (noTouch ? NO_TOUCH : '');
   const levels = `${flags}${db} ${resp} ${readLevel} ${writeLevel}`;
@@ -258,19 +258,19 @@ function head(settings: RemoteSettings): string {
 /**
  * Caches the settings that were parsed last, because most commands have the same settings as the one before.
  */
-let lastHead = '';
+let lastText = '';
 let lastSettings: RemoteSettings | undefined;
 
-function parseHead(text = ''): RemoteSettings | undefined {
-  if (text !== lastHead) {
+function decodeSettings(text = ''): RemoteSettings | undefined {
+  if (text !== lastText) {
     lastSettings = settingsIn(text);
-    lastHead = text;
+    lastText = text;
   }
   return lastSettings;
 }
 
 function settingsIn(text: string): RemoteSettings | undefined {
-  const [, staged, follower, noTouch, ...words] = HEAD.exec(text) ?? [];
+  const [, staged, follower, noTouch, ...words] = SETTINGS.exec(text) ?? [];
   if (words.length === 0) return undefined;
   const [db, resp, readLevel, writeLevel] = words.map(Number);
   const levels = {

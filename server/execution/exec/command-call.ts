@@ -16,7 +16,7 @@ import {
 } from '../table/index.js';
 import { encodeCommand, encodeReply, type RemoteSettings } from './call-codec.js';
 import { CommandFrame, LONG_REPLY } from './command-frame.js';
-import { readsApart } from './joint.js';
+import { retryAsPlainRead } from './joint.js';
 import type { Routable } from './routable.js';
 import { NOT_BEGUN } from './staging.js';
 
@@ -33,11 +33,11 @@ export interface CallOwner {
   finished(call: CommandCall): void;
 }
 
-export const NOBODY_ELSE: CallOwner = { ran: () => {}, finished: () => {} };
+export const NO_OWNER: CallOwner = { ran: () => {}, finished: () => {} };
 
 /** Returns an owner that passes the final reply to `done`, and does nothing else. */
 export function replyingTo(done: (reply: ReplyBytes) => void): CallOwner {
-  return { ran: NOBODY_ELSE.ran, finished: (call) => done(call.reply.take()) };
+  return { ran: NO_OWNER.ran, finished: (call) => done(call.reply.take()) };
 }
 
 /**
@@ -103,7 +103,7 @@ export class CommandCall extends CommandFrame implements Routable {
    */
   startedAt = 0;
   /** True if the session can send a long reply in slices. */
-  mayReplyInSteps = false;
+  mayReplyInSlices = false;
   /**
    * For a reply that is sent in slices: the iterator that writes the rest of it, and the record that it
    * reads. The session runs the iterator.
@@ -127,7 +127,7 @@ export class CommandCall extends CommandFrame implements Routable {
     this.isSlotStep = false;
     this.hotSince = 0;
     this.endsHotReads = false;
-    this.mayReplyInSteps = false;
+    this.mayReplyInSlices = false;
     this.restOfReply = null;
     this.isLate = false;
     this.staging = NOT_BEGUN;
@@ -157,7 +157,7 @@ export class CommandCall extends CommandFrame implements Routable {
     this.isFollower = client.followRun !== 0;
     this.takeLevels(client);
     this.remembered = client.tracking?.remembers === true && (this.row.isRead || this.row.isScript);
-    if (client.watching > 0 && client.transaction.looksAtWatched(this.row, this.argv))
+    if (client.watching > 0 && client.transaction.readsWatchedKey(this.row, this.argv))
       this.takeLevels({ readLevel: SERIAL, writeLevel: this.writeLevel });
   }
 
@@ -217,10 +217,10 @@ export class CommandCall extends CommandFrame implements Routable {
     this.serial = true;
   }
 
-  override replyInSteps(elements: Elements, count: number, steps: Iterator<void>): void {
+  override replyInSlices(elements: Elements, count: number, steps: Iterator<void>): void {
     const isLong = count > LONG_REPLY.elements || bytesIn(elements, count) > LONG_REPLY.bytes;
     if (isLong && this.mayReplyLater) this.restOfReply = { steps, record: this.record(0) };
-    else super.replyInSteps(elements, count, steps);
+    else super.replyInSlices(elements, count, steps);
   }
 
   override replyFromText(bytes: number, steps: Iterator<void>): void {
@@ -233,7 +233,7 @@ export class CommandCall extends CommandFrame implements Routable {
    * the register may run it again and stores its reply.
    */
   private get mayReplyLater(): boolean {
-    return this.mayReplyInSteps && !this.isWrite && !this.serial && this.keys.count === 1;
+    return this.mayReplyInSlices && !this.isWrite && !this.serial && this.keys.count === 1;
   }
 
   override later(): LateReply {
@@ -332,7 +332,7 @@ export class CommandCall extends CommandFrame implements Routable {
     if (failure !== null) {
       this.reply.take();
       this.restOfReply = null;
-      if (readsApart(this.coordinator, this, failure)) return;
+      if (retryAsPlainRead(this.coordinator, this, failure)) return;
       this.reply.error(
         (this.isWrite ? (this.doubtful ? failure.doubted() : failure) : failure.ofRead()).line,
       );
@@ -361,7 +361,7 @@ export class CommandCall extends CommandFrame implements Routable {
     if (!this.isLate) this.finish(null);
   }
 
-  protected override get mayGiveWay(): boolean {
+  protected override get mayStageOnDisk(): boolean {
     const isAlone = this.server.topology()?.alone === true && !this.serial && this.incoming === undefined;
     // A piece of a long transaction must not start a `LongStore`, which would wait for that transaction to
     // end.

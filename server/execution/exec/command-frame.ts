@@ -50,7 +50,7 @@ export class CommandFrame extends LargeValues implements ServerCall {
     this.now = now;
     this.isWrite = row.isWrite;
     this.whole = this;
-    this.placesThere = null;
+    this.operationIndexes = null;
     this.notices = null;
     this.isStaged = false;
     this.keys.clear();
@@ -91,7 +91,7 @@ export class CommandFrame extends LargeValues implements ServerCall {
     if (uses.isOn) this.whenCertain(() => uses.restore(stored, idleMs, frequency));
   }
 
-  replyInSteps(elements: Elements, count: number, steps: Iterator<void>): void {
+  replyInSlices(elements: Elements, count: number, steps: Iterator<void>): void {
     const { reply } = this;
     const bytes = bytesIn(elements, count);
     if (count > LONG_REPLY.elements) elements.meter?.expect(REPLY_COPIES * bytes);
@@ -122,7 +122,7 @@ export class CommandFrame extends LargeValues implements ServerCall {
       if (thrown instanceof NotAtHand) throw thrown;
       // The error can become a reply only if the command has left no partial write. Handlers read before they
       // write, so that is the usual case.
-      if (this.placesThere === null && this.operation?.wrote) throw thrown;
+      if (this.operationIndexes === null && this.operation?.wrote) throw thrown;
       this.reply.take();
       this.mustStage = thrown === STAGE_FIRST;
       if (this.mustStage) return;
@@ -199,7 +199,7 @@ export class CommandFrame extends LargeValues implements ServerCall {
     const { draftReads } = this.whole;
     for (let i = 0; i < this.keys.count; i++) {
       if (draftReads === undefined) tracking.remember(client, this.keys.at(i).key, this.keys.at(i).slot);
-      else draftReads.add(this.placeThere(i));
+      else draftReads.add(this.operationIndex(i));
     }
   }
 }

@@ -170,14 +170,14 @@ export class Executor implements ExecHost {
     if (call.client.readonlyMode) this.readHere(call);
     if (!row.isWrite) this.countReads(call);
     const { topology } = this.node;
-    if (this.server.hotReads.on && !topology.alone && this.answersHot(call)) return;
+    if (this.server.hotReads.on && !topology.alone && this.answerFromHotCache(call)) return;
     if (call.remembered && !topology.alone) this.expectChanges(call);
     const { keys } = call;
     if (keys.count > 1 && keys.inOneSlot && isJoint(this.node, call, keys.slot, keys.count))
       call.promote(true);
     const isCut = !topology.alone && row.isWrite && !call.serial && row.spec.fanout !== undefined;
     if (isCut && call.keys.count > 1) this.split(call);
-    else if (this.isFarAway(call)) this.node.forwarder.start(new Forwarded(this, call));
+    else if (this.mustForwardRead(call)) this.node.forwarder.start(new Forwarded(this, call));
     else if (this.largeSteps.takes(call)) this.startLarge(call);
     else route(this, call, this.lanesOf(call));
   }
@@ -260,7 +260,7 @@ export class Executor implements ExecHost {
    * Answers a read from the hot-key cache, and returns whether it did. The cache serves reads at ONE of keys
    * that this node is not a replica of. A write invalidates its keys.
    */
-  private answersHot(call: CommandCall): boolean {
+  private answerFromHotCache(call: CommandCall): boolean {
     const { hotKeys, hotReads } = this.server;
     if (call.isWrite) {
       hotReads.written(call.keys);
@@ -317,7 +317,7 @@ export class Executor implements ExecHost {
    * Whether a read has to be forwarded because this node has no current copy of the key. Reading a part of a
    * collection here would otherwise transfer the whole collection.
    */
-  private isFarAway({ row, keys, serial }: CommandCall): boolean {
+  private mustForwardRead({ row, keys, serial }: CommandCall): boolean {
     // OBJECT FREQ needs a replica too, because only replicas count a key's accesses.
     const needsReplica =
       row.readsParts || (this.server.memory.uses.areCounted && row.spec.name === 'object|freq');

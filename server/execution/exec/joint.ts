@@ -30,8 +30,8 @@ export function isJoint(node: Node, request: Request, slot: number, count: numbe
  * Retries a failed joint read as one quorum read per key, which needs no leader and no votes. Returns false
  * if the request is not retried, and so fails.
  */
-export function readsApart(coordinator: Coordinator, request: Routable, failure: Failure): boolean {
-  if (request.isWrite || !goesOnPlainly(request, failure)) return false;
+export function retryAsPlainRead(coordinator: Coordinator, request: Routable, failure: Failure): boolean {
+  if (request.isWrite || !demoteToPlain(request, failure)) return false;
   coordinator.begin(request);
   return true;
 }
@@ -40,11 +40,11 @@ export function readsApart(coordinator: Coordinator, request: Routable, failure:
  * Turns a joint write that was not applied into a plain write. Returns true if it did, and the caller must
  * then route the write again.
  */
-export function writesApart(request: Routable, failure: Failure): boolean {
-  return request.isWrite && failure.isNotApplied && goesOnPlainly(request, failure);
+export function demoteToPlainWrite(request: Routable, failure: Failure): boolean {
+  return request.isWrite && failure.isNotApplied && demoteToPlain(request, failure);
 }
 
-function goesOnPlainly(request: Routable, failure: Failure): boolean {
+function demoteToPlain(request: Routable, failure: Failure): boolean {
   if (!request.isJoint || failure.code === 'OVERLOADED') return false;
   request.isJoint = false;
   request.serial = false;

@@ -107,7 +107,7 @@ export abstract class KeyAccess implements Whole {
    * For a command inside a transaction or script: the indexes of its keys in the shared operation. Otherwise
    * null.
    */
-  protected placesThere: number[] | null = null;
+  protected operationIndexes: number[] | null = null;
   /** Callbacks that publish this run's notifications. They are called once its outcome is certain. */
   notices: (() => void)[] | null = null;
   /** Lets the command write a long new collection to disk before the command ends. */
@@ -136,7 +136,7 @@ export abstract class KeyAccess implements Whole {
   /** Makes this command part of a transaction or script. `places` are the indexes of its keys in `whole`. */
   join(whole: Whole, places: number[]): void {
     this.whole = whole;
-    this.placesThere = places;
+    this.operationIndexes = places;
   }
 
   reach(keys: Iterable<string>): boolean {
@@ -144,7 +144,7 @@ export abstract class KeyAccess implements Whole {
     const places = this.whole.placesOf!(refs);
     if (places === null) return false;
     this.takeKeys(refs);
-    this.placesThere = this.placesThere!.concat(places);
+    this.operationIndexes = this.operationIndexes!.concat(places);
     return true;
   }
 
@@ -153,16 +153,16 @@ export abstract class KeyAccess implements Whole {
   }
 
   record(index: number): KeyRecord | null {
-    return this.operation === null ? this.found : this.operation.record(this.placeThere(index));
+    return this.operation === null ? this.found : this.operation.record(this.operationIndex(index));
   }
 
   read(key: string, db = this.db): Value | undefined {
-    const value = this.look(key, db);
+    const value = this.readAny(key, db);
     if (value !== undefined && isCollection(value.type)) wrongType();
     return value;
   }
 
-  look(key: string, db = this.db): Value | undefined {
+  readAny(key: string, db = this.db): Value | undefined {
     const { expiredUpTo: now, server } = this;
     const index = this.placeOf(key, db);
     const record = this.record(index);
@@ -221,7 +221,7 @@ export abstract class KeyAccess implements Whole {
 
   write(key: string, payload: string, expireAt: number, db = this.db): void {
     if (expireAt !== KEEP_EXPIRY) return this.writeAt(this.placeOf(key, db), STRING, payload, expireAt);
-    const until = this.look(key, db)?.expireAt ?? 0;
+    const until = this.readAny(key, db)?.expireAt ?? 0;
     this.changeAt(this.placeOf(key, db), (record, dot) =>
       rewritten(record, this.expiredUpTo, dot, payload, until, this.writers),
     );
@@ -234,7 +234,7 @@ export abstract class KeyAccess implements Whole {
         typeof amount === 'object' ? amount.sum : BigInt(this.read(key, db)?.payload ?? 0) + BigInt(amount);
       return this.write(key, String(sum), KEEP_EXPIRY, db);
     }
-    this.coordinator.increment(this.operation!, this.placeThere(index), amount, this.expiredUpTo);
+    this.coordinator.increment(this.operation!, this.operationIndex(index), amount, this.expiredUpTo);
   }
 
   edit(key: string, type: CollectionType, all: readonly Edit[], kept?: readonly string[]): void {
@@ -296,7 +296,7 @@ export abstract class KeyAccess implements Whole {
    * Whether the command may stop and continue as a `LongStore`. That requires a standalone command on a
    * single node that has written nothing yet.
    */
-  protected get mayGiveWay(): boolean {
+  protected get mayStageOnDisk(): boolean {
     return false;
   }
 
@@ -307,7 +307,7 @@ export abstract class KeyAccess implements Whole {
     elements: Iterable<NewElement | undefined>,
     scored?: LargeElements,
   ): Staged | undefined {
-    if (!this.mayGiveWay) return undefined;
+    if (!this.mayStageOnDisk) return undefined;
     const index = this.placeOf(key, db);
     return this.staging?.take({
       key: this.keys.at(index),
@@ -344,7 +344,7 @@ export abstract class KeyAccess implements Whole {
     const record = this.record(index);
     // If a conflict policy has merged several strings, write the merged result as a new value.
     if (this.policyOf(record, index, db) !== null)
-      return this.writeAt(index, STRING, this.look(key, db)!.payload, expireAt);
+      return this.writeAt(index, STRING, this.readAny(key, db)!.payload, expireAt);
     this.changeAt(index, (_, dot) => keptUntil(record!, this.expiredUpTo, dot, expireAt, this.writers));
   }
 
@@ -386,16 +386,16 @@ export abstract class KeyAccess implements Whole {
     expireAt: number,
     over: Context | null = null,
   ): void {
-    this.coordinator.write(this.operation!, this.placeThere(index), type, payload, expireAt, over);
+    this.coordinator.write(this.operation!, this.operationIndex(index), type, payload, expireAt, over);
   }
 
   protected changeAt(index: number, contentOf: (record: KeyRecord | null, dot: NewDot) => Content): void {
-    this.coordinator.change(this.operation!, this.placeThere(index), contentOf);
+    this.coordinator.change(this.operation!, this.operationIndex(index), contentOf);
   }
 
   /** Converts an index among the command's keys into the index among the operation's keys. */
-  protected placeThere(index: number): number {
-    return this.placesThere === null ? index : this.placesThere[index];
+  protected operationIndex(index: number): number {
+    return this.operationIndexes === null ? index : this.operationIndexes[index];
   }
 
   private policyOf(record: KeyRecord | null, index: number, db: number): ConflictPolicy | null {

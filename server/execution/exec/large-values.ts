@@ -59,8 +59,8 @@ export abstract class LargeValues extends KeyAccess {
   /** The value of a long `SET`, read from its internal key. It replaces the value argument. */
   protected stagedValue: Value | undefined;
 
-  override look(key: string, db = this.db): Value | undefined {
-    const value = super.look(key, db);
+  override readAny(key: string, db = this.db): Value | undefined {
+    const value = super.readAny(key, db);
     if (!(value instanceof LargeVersion)) return value;
     const { chunks, expireAt } = value;
     return chunks ? new LongValue(chunks, expireAt, () => this.wholeText(key, value)!) : value;
@@ -70,7 +70,7 @@ export abstract class LargeValues extends KeyAccess {
     const staged = this.stagedValue;
     if (staged?.chunks === undefined) return super.write(key, staged?.payload ?? payload, expireAt, db);
     const keeps = expireAt === KEEP_EXPIRY;
-    const until = keeps ? (this.look(key, db)?.expireAt ?? 0) : expireAt;
+    const until = keeps ? (this.readAny(key, db)?.expireAt ?? 0) : expireAt;
     this.writeChunks(key, db, () => staged.chunks!, until, keeps ? 'value' : 'all');
   }
 
@@ -95,13 +95,13 @@ export abstract class LargeValues extends KeyAccess {
     if (chunks !== undefined) return this.writeChunks(key, this.db, () => chunks, expireAt, 'all');
     if (!(value instanceof LargeVersion) || !this.mayInherit(value)) return this.put(key, value, expireAt);
     const index = this.placeOf(key);
-    const dot = this.coordinator.nextDot(this.operation!, this.placeThere(index));
+    const dot = this.coordinator.nextDot(this.operation!, this.operationIndex(index));
     // Copy instead of moving if an element is not older than the new version, as after the clock was set
     // back.
     if (value.collection.elements.sum.newest >= dot.hlc) return this.put(key, value, expireAt);
     const contentOf = (record: KeyRecord | null): Content =>
       inherited(record, dot, value, expireAt, this.writers);
-    this.coordinator.change(this.operation!, this.placeThere(index), contentOf, dot);
+    this.coordinator.change(this.operation!, this.operationIndex(index), contentOf, dot);
   }
 
   /**

@@ -3,7 +3,7 @@ import { type Bounce, Failure, ForwardedRequest, type Lanes, type Step } from '.
 import { Errors } from '../../connections/resp/index.js';
 import type { Levels } from '../table/index.js';
 import type { ExecHost } from './exec-host.js';
-import { writesApart } from './joint.js';
+import { demoteToPlainWrite } from './joint.js';
 import type { Commands } from './large-steps.js';
 import type { Routable } from './routable.js';
 
@@ -84,7 +84,7 @@ export class Forwarded extends ForwardedRequest {
   }
 
   failed(failure: Failure): void {
-    if (writesApart(this.request, failure)) route(this.host, this.request);
+    if (demoteToPlainWrite(this.request, failure)) route(this.host, this.request);
     else this.request.finish(failure);
   }
 }

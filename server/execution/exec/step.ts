@@ -9,7 +9,7 @@ import { ALL_RIGHTS, type Rights } from '../../settings/acl/index.js';
 import { SMALL_STEP_KEYS } from '../../settings/config/index.js';
 import type { KeyRef } from '../table/index.js';
 import type { RemoteSettings } from './call-codec.js';
-import { type CallOwner, type CommandCall, NOBODY_ELSE } from './command-call.js';
+import { type CallOwner, type CommandCall, NO_OWNER } from './command-call.js';
 import { CommandFrame } from './command-frame.js';
 import type { ExecHost } from './exec-host.js';
 import { haveDatabases, type Whole } from './key-access.js';
@@ -135,7 +135,7 @@ export abstract class Step implements Request, Whole {
   }
 
   /** Starts a command without keys. Its reply may come later. */
-  startCall(command: QueuedCommand, resp = this.input.settings.resp, owner = NOBODY_ELSE): CommandCall {
+  startCall(command: QueuedCommand, resp = this.input.settings.resp, owner = NO_OWNER): CommandCall {
     const call = this.newCall(command, owner);
     call.reply.resp = resp;
     call.join(this, []);
@@ -143,7 +143,7 @@ export abstract class Step implements Request, Whole {
     return call;
   }
 
-  newCall(command: QueuedCommand, owner: CallOwner = NOBODY_ELSE): CommandCall {
+  newCall(command: QueuedCommand, owner: CallOwner = NO_OWNER): CommandCall {
     const call = this.executor.newCall();
     call.init(command.argv, command.row, this.input.client, owner, this.now);
     this.applySettings(call, command);
@@ -230,7 +230,7 @@ export abstract class Step implements Request, Whole {
 
   placesOf(refs: readonly KeyRef[]): readonly number[] | null {
     const lacking = refs.filter((ref) => !this.has(ref));
-    if (lacking.some((ref) => this.isElsewhere(ref))) return null;
+    if (lacking.some((ref) => this.isInOtherSlot(ref))) return null;
     if (lacking.length > 0) this.reach(lacking);
     return refs.map((ref) => this.placeOf(ref));
   }
@@ -260,7 +260,7 @@ export abstract class Step implements Request, Whole {
   private placeOf(ref: KeyRef): number {
     const place = this.keys.indexOf(this.physical[ref.db], ref.key);
     if (place !== -1) return place;
-    if (this.isElsewhere(ref)) throw new CommandError(NOT_LOCAL);
+    if (this.isInOtherSlot(ref)) throw new CommandError(NOT_LOCAL);
     this.reach([ref]);
     return this.keys.count - 1;
   }
@@ -269,7 +269,7 @@ export abstract class Step implements Request, Whole {
    * Whether the key is in a slot that this run may not use. On the coordinator in a sharded cluster, all keys
    * must be in one slot.
    */
-  private isElsewhere({ key }: KeyRef): boolean {
+  private isInOtherSlot({ key }: KeyRef): boolean {
     const isBound = this.keys.count > 0 && this.isCoordinated && !this.executor.node.topology.unsharded;
     return isBound && slotOf(key) !== this.keys.slot;
   }

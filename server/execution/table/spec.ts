@@ -115,10 +115,10 @@ export interface Call {
    */
   read(key: string, db?: number): Value | undefined;
   /** Returns the key's value of any type, or undefined if the key does not exist. */
-  look(key: string, db?: number): Value | undefined;
+  readAny(key: string, db?: number): Value | undefined;
   /**
-   * Returns the key's type, or TOMBSTONE if the key does not exist. Unlike `look`, it also works on unmerged
-   * siblings.
+   * Returns the key's type, or TOMBSTONE if the key does not exist. Unlike `readAny`, it also works on
+   * unmerged siblings.
    */
   typeOf(key: string): VersionType;
   /** Returns the live elements of a collection of this type. A missing key has no elements. */
@@ -149,8 +149,8 @@ export interface Call {
    * For a long plain read the slices run later, as the client reads, so they may use nothing of the call
    * except `reply`.
    */
-  replyInSteps(elements: Elements, count: number, steps: Iterator<void>): void;
-  /** Like `replyInSteps`, for a reply that is made from `bytes` bytes of a string. */
+  replyInSlices(elements: Elements, count: number, steps: Iterator<void>): void;
+  /** Like `replyInSlices`, for a reply that is made from `bytes` bytes of a string. */
   replyFromText(bytes: number, steps: Iterator<void>): void;
   /** Replaces the key's value with a collection of these elements. */
   replace(key: string, type: CollectionType, elements: Iterable<NewElement> | Staged, expireAt: number): void;
@@ -275,7 +275,7 @@ export interface CommandSpec<C extends Call = Call> {
    * Set if the reply is short although the key may be a huge collection. A node without a copy then forwards
    * the command instead of fetching the key.
    */
-  readonly tellsLittle?: true;
+  readonly hasShortReply?: true;
   /** Set if the command discovers further keys to read while it runs. See `ServerCall.reach`. */
   readonly reaches?: true;
   /**

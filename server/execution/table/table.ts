@@ -96,7 +96,7 @@ export class CommandRow {
     this.alone = !this.fetchesKeys && !INDEPENDENT.has(spec.name);
     this.isFlush = this.isWrite && !this.hasKeys;
     this.mayBeRefused = this.reaches || WITH_LIMITS.has(spec.name) || COLLECTIONS.has(spec.group);
-    this.readsParts = !this.isWrite && (spec.tellsLittle === true || COLLECTIONS.has(spec.group));
+    this.readsParts = !this.isWrite && (spec.hasShortReply === true || COLLECTIONS.has(spec.group));
     this.noMulti = spec.flags.includes('no_multi');
     this.answersAlike = spec.fanout !== 'sum';
     this.serial = spec.serial;

@@ -217,7 +217,7 @@ function streamEventsOf(
 /** Of a key that is there. A conflict policy is not asked for a value: it may refuse to make one. */
 function hasExpiry(call: ServerCall, key: string, db: number): boolean {
   const record = call.recordOf(key, db);
-  if (call.server.policies.ofRecord(db, key, record) === null) return call.look(key, db)!.expireAt > 0;
+  if (call.server.policies.ofRecord(db, key, record) === null) return call.readAny(key, db)!.expireAt > 0;
   return longestLife(record!.siblings.filter((version) => isLive(version, call.expiredUpTo))) > 0;
 }
 

@@ -41,7 +41,7 @@ class BatchFailed extends Error {}
  * Passes the outcome of a run to `done`. If the run exceeded its time on the main thread, restarts it as a
  * long script instead.
  */
-export function endOrGoOn(
+export function finishOrRunLong(
   run: ExecRun,
   outcome: ExecOutcome,
   reports: readonly ScriptReport[] | undefined,
@@ -154,10 +154,10 @@ class LongScriptRun implements LongScript {
 
   private async runCommand(run: OptimisticRun, command: QueuedCommand): Promise<ReplyBytes> {
     const { resp } = run.input.settings;
-    if (!command.row.isScript) return run.patiently(() => run.runCommand(command));
+    if (!command.row.isScript) return run.retryUntilLoaded(() => run.runCommand(command));
     const call = run.takeFrame(command);
     const trace = run.newTrace();
-    const prepared = await run.patiently(() => prepareScript(run, call, trace));
+    const prepared = await run.retryUntilLoaded(() => prepareScript(run, call, trace));
     if (typeof prepared === 'string') {
       call.reply.error(prepared);
       return call.reply.take();
@@ -256,7 +256,7 @@ async function serve(
   calls.resp = asked.resp;
   const { length } = run.publishes;
   // Copy the arguments for each attempt, because looking up a renamed command overwrites its name.
-  const reply = await run.patiently(() => calls.command([...asked.argv]));
+  const reply = await run.retryUntilLoaded(() => calls.command([...asked.argv]));
   if (run.publishes.length > length) run.keep(asked.argv);
   // Drop the cached answers of keyless commands: a long script never replays this command.
   run.needs.answers.clear();

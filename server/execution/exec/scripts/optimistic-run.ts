@@ -67,7 +67,7 @@ export class OptimisticRun extends DryRun {
   }
 
   /** Runs `work`. Whenever it throws `NotAtHand`, fetches the missing keys or answer and runs it again. */
-  async patiently<Result>(work: () => Result): Promise<Result> {
+  async retryUntilLoaded<Result>(work: () => Result): Promise<Result> {
     for (;;) {
       try {
         return work();

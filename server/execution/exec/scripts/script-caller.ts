@@ -69,7 +69,7 @@ export function callerOf(
  * Returns the caller to send with a forwarded request, or undefined if the other node does not need it. SORT
  * needs none, because the client's node checks its rights.
  */
-export function travelling({ caller, queued }: CalledRequest): ScriptCaller | undefined {
+export function callerToForward({ caller, queued }: CalledRequest): ScriptCaller | undefined {
   if (caller === undefined || !queued.some(({ row }) => row.isScript)) return undefined;
   const isLimited =
     !caller.rights.isAll || caller.lacksReplicas || caller.isOutOfMemory || caller.renames.length > 0;
@@ -80,7 +80,7 @@ export function travelling({ caller, queued }: CalledRequest): ScriptCaller | un
  * Wraps `done`, so that the scripts' reports first reach MONITOR, ACL LOG and CLIENT TRACKING. Call this on
  * the client's node before the request starts.
  */
-export function takingReports(
+export function withScriptReports(
   server: ServerContext,
   { client, queued, caller }: CalledRequest,
   done: ExecDone,

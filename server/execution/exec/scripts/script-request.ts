@@ -7,8 +7,8 @@ import { TURN_USED_UP } from '../call-codec.js';
 import type { CommandCall } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
 import { ExecRun } from '../transactions/exec-run.js';
-import { endOrGoOn } from './long-script.js';
-import { callerOf, takingReports } from './script-caller.js';
+import { finishOrRunLong } from './long-script.js';
+import { callerOf, withScriptReports } from './script-caller.js';
 
 /**
  * Whether a script or SORT may touch keys in any slot, so that no later command of its connection may
@@ -47,7 +47,7 @@ export function startScript(executor: ExecHost, call: CommandCall, lanes?: Lanes
   const queued = [{ argv, row: reader === undefined ? row : server.table.named(reader)!, db }];
   const caller = callerOf(server, client, queued, call.remembered);
   const input = { client, settings, queued, watches: [], caller };
-  const answer = takingReports(server, input, (outcome) => {
+  const answer = withScriptReports(server, input, (outcome) => {
     if (outcome instanceof Failure) return call.finish(outcome);
     call.reply.raw(outcome![0]);
     call.finish(null);
@@ -56,7 +56,7 @@ export function startScript(executor: ExecHost, call: CommandCall, lanes?: Lanes
     // If the script continues as a long script, hold back the connection's later steps until it ends.
     const release =
       outcome === TURN_USED_UP ? lanes?.of(call.isSlotStep ? call.keys.slot : ONLY_GROUP).hold() : undefined;
-    endOrGoOn(run, outcome, reports, (...last) => {
+    finishOrRunLong(run, outcome, reports, (...last) => {
       answer(...last);
       release?.(server.preciseNow());
     });

@@ -37,7 +37,7 @@ const CATCHABLE = new RegExp(
  * Matches the errors of keyspace commands such as KEYS that Redis would not give: nodes did not answer, or
  * the reply is too long.
  */
-const LOOK_REFUSED = /^-(?!ERR )|^-ERR so many keys/;
+const KEYSPACE_REFUSED = /^-(?!ERR )|^-ERR so many keys/;
 const SHA_LENGTH = 40;
 const NOTICE = 2;
 const PUBLISHES: ReadonlySet<string> = new Set(['publish', 'spublish']);
@@ -188,7 +188,7 @@ class ScriptRun implements ScriptCalls {
       const { name } = row.spec;
       const reply = name === 'scan' ? this.scan(argv, row) : this.runWithoutKeys(argv, row);
       if (!LOOKS_AT_ALL.has(name)) return reply;
-      if (LOOK_REFUSED.test(reply)) throw refusalOf(reply);
+      if (KEYSPACE_REFUSED.test(reply)) throw refusalOf(reply);
       return withOwnWrites(name, argv, reply, (among) => this.step.ownWrites(this.db, among));
     } catch (thrown) {
       if (thrown instanceof CommandError && !(thrown instanceof Refusal)) return `-${thrown.message}\r\n`;

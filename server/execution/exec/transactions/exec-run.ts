@@ -17,11 +17,11 @@ import { isSerial, type KeyRef } from '../../table/index.js';
 import { decodeAnswer, encodeExec, encodeOutcome, GARBLED, TURN_USED_UP } from '../call-codec.js';
 import { replyingTo } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
-import { isJoint, readsApart } from '../joint.js';
+import { isJoint, retryAsPlainRead } from '../joint.js';
 import type { Routable } from '../routable.js';
 import { routeAnySize } from '../router.js';
 import { KeyGuess } from '../scripts/dry-run.js';
-import { travelling } from '../scripts/script-caller.js';
+import { callerToForward } from '../scripts/script-caller.js';
 import { endOfScript, runScript } from '../scripts/script-run.js';
 import { Step, type StepInput } from '../step.js';
 import { LoadedValues, stepBytes, valuesRefusal } from '../step-memory.js';
@@ -123,7 +123,7 @@ export class ExecRun extends Step implements Routable {
   /** Encodes only the commands with keys for forwarding. Those without keys run on the client's node. */
   encode(): string | undefined {
     const { settings, watches } = this.input;
-    const caller = travelling(this.input);
+    const caller = callerToForward(this.input);
     const sent = this.isJoint ? { ...settings, stage: 'joint' as const } : settings;
     return encodeExec(sent, watches, this.withKeys, caller);
   }
@@ -228,7 +228,7 @@ export class ExecRun extends Step implements Routable {
 
   finish(failure: Failure | null): void {
     this.executor.largeSteps.end(this);
-    if (failure !== null && readsApart(this.executor.coordinator, this, failure)) return;
+    if (failure !== null && retryAsPlainRead(this.executor.coordinator, this, failure)) return;
     if (failure !== null) return this.done(this.doubtful ? failure.doubted() : failure);
     const { outcome } = this;
     if (outcome === OUT_OF_TIME) return this.done(TURN_USED_UP);

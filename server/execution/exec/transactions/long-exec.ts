@@ -5,7 +5,7 @@ import { unmeasuredKeys } from '../../../settings/config/index.js';
 import { replyAt } from '../call-codec.js';
 import type { ExecHost } from '../exec-host.js';
 import { Pieces } from '../pieces/pieces.js';
-import { takingReports } from '../scripts/script-caller.js';
+import { withScriptReports } from '../scripts/script-caller.js';
 import type { StepInput } from '../step.js';
 import { LoadedValues, valuesRefusal } from '../step-memory.js';
 import { ExecRun } from './exec-run.js';
@@ -55,7 +55,7 @@ export class LongExec extends Pieces {
     const watches = at === 0 ? input.watches : [];
     let hasRun = false;
     const piece = { ...input, queued, watches };
-    const done = takingReports(executor.server, piece, (outcome) => {
+    const done = withScriptReports(executor.server, piece, (outcome) => {
       // A failure ends the transaction if it happens in the trial, or before the watched keys were checked.
       if (outcome instanceof Failure && (trial !== null || (at === 0 && !hasRun)))
         this.failure ??= outcome.line;

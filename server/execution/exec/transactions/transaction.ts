@@ -14,8 +14,8 @@ import type { CommandCall } from '../command-call.js';
 import type { Executor } from '../executor.js';
 import { RequestMemory, takesAnySize } from '../request-memory.js';
 import { becomesStep, inOneGroup, routeAnySize } from '../router.js';
-import { endOrGoOn } from '../scripts/long-script.js';
-import { callerOf, keysOf, takingReports } from '../scripts/script-caller.js';
+import { finishOrRunLong } from '../scripts/long-script.js';
+import { callerOf, keysOf, withScriptReports } from '../scripts/script-caller.js';
 import type { StepInput } from '../step.js';
 import { CrossSlotExec, type CrossSlotHost, Parts, trySlots } from './cross-slot-exec.js';
 import { ExecRun } from './exec-run.js';
@@ -78,7 +78,7 @@ export class Transaction implements ClientTransaction {
   /** The watched keys, each as its database number, a space and its name. */
   private watchedNames: Set<string> | undefined;
   /** The keys whose WATCH failed. While there are any, EXEC is refused. */
-  private unguarded: KeyRef[] = [];
+  private failedWatches: KeyRef[] = [];
   /** The keys whose tombstones must not be collected, from before WATCH reads them until EXEC has run. */
   private readonly kept: string[][] = [];
 
@@ -184,7 +184,7 @@ export class Transaction implements ClientTransaction {
   unwatch(): void {
     this.watches = [];
     this.watchedNames = undefined;
-    this.unguarded = [];
+    this.failedWatches = [];
     this.letGo(this.kept.splice(0));
     this.client.watching = 0;
   }
@@ -200,14 +200,14 @@ export class Transaction implements ClientTransaction {
     const added = keys.filter((key) => !this.isWatched(call.db, key));
     if (added.length > 0) this.kept.push(added);
     this.executor.node.watched.add(added);
-    this.lookAt(call, keys, (outcome) => {
+    this.readFingerprints(call, keys, (outcome) => {
       const named = new Set(keys);
       const isOfThis = ({ db, key }: KeyRef): boolean => db === call.db && named.has(key);
-      this.unguarded = this.unguarded.filter((ref) => !isOfThis(ref));
+      this.failedWatches = this.failedWatches.filter((ref) => !isOfThis(ref));
       if (outcome instanceof Failure) {
         // Remember the failure, so that EXEC is refused. WATCH cannot fail in Redis, so pipelining clients do
         // not check its reply.
-        for (const key of keys) this.unguarded.push({ db: call.db, key });
+        for (const key of keys) this.failedWatches.push({ db: call.db, key });
         late.reply.error(outcome.line);
       } else {
         keys.forEach((key, i) => {
@@ -227,7 +227,7 @@ export class Transaction implements ClientTransaction {
    * Whether the command reads a watched key, and only keys of one group. Such a read goes through the
    * register, as WATCH and EXEC do, so that it never returns a value older than the one that EXEC checks.
    */
-  looksAtWatched(row: CommandRow, argv: readonly string[]): boolean {
+  readsWatchedKey(row: CommandRow, argv: readonly string[]): boolean {
     if (row.isWrite || !row.hasKeys) return false;
     const refs = row.keysOf(argv, this.client.db);
     return (
@@ -238,12 +238,12 @@ export class Transaction implements ClientTransaction {
 
   /** Runs the queued commands. `call` is the EXEC, whose reply may come later. */
   exec(call: CommandCall): void {
-    const { queued: all, spoiled, watches, unguarded } = this;
+    const { queued: all, spoiled, watches, failedWatches } = this;
     if (all === null) return call.reply.error('ERR EXEC without MULTI');
     if (this.refusal !== null) return call.reply.error(this.abort(this.refusal));
-    const kept = unguarded.length > 0 || spoiled ? [] : this.kept.splice(0);
+    const kept = failedWatches.length > 0 || spoiled ? [] : this.kept.splice(0);
     this.discard();
-    if (unguarded.length > 0) return call.reply.error(UNGUARDED);
+    if (failedWatches.length > 0) return call.reply.error(UNGUARDED);
     if (spoiled) return call.reply.error('EXECABORT Transaction discarded because of previous errors.');
     const rechecked = recheck(all, this.client, call.server);
     const queued = rechecked?.allowed ?? all;
@@ -280,7 +280,7 @@ export class Transaction implements ClientTransaction {
     return this.watchedNames?.has(`${db} ${key}`) === true;
   }
 
-  private lookAt(call: CommandCall, keys: readonly string[], done: WatchDone): void {
+  private readFingerprints(call: CommandCall, keys: readonly string[], done: WatchDone): void {
     const { executor } = this;
     const objection = this.executor.objection(call);
     if (objection !== null) return done(Failure.parse(objection));
@@ -368,14 +368,14 @@ export class Transaction implements ClientTransaction {
     const { executor } = this;
     const { node } = executor;
     const input = this.inputOf(call, queued, watches, part?.stage);
-    const done = takingReports(executor.server, input, answer);
+    const done = withScriptReports(executor.server, input, answer);
     const { hotReads, syncedCopies } = executor.server;
     const end: ExecDone = (outcome, reports) => {
       if (hotReads.on) hotReads.written(run.keys);
       if (run.repeatable === 'no')
         syncedCopies.wrote(this.client, run.serial ? SERIAL : run.writeLevel, call.startedAt);
       if (run.isTrial) done(outcome);
-      else endOrGoOn(run, outcome, reports, done);
+      else finishOrRunLong(run, outcome, reports, done);
     };
     const run = new ExecRun(executor, input, call.now, end);
     if (run.keys.count === 0) return this.startWithoutKeys(call, run);
