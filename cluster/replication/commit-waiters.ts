@@ -2,7 +2,7 @@ import { Effect, Failure } from '../rpc/index.js';
 import type { Operation } from './operation.js';
 
 const NOT_IN_THE_LOG = Failure.of(
-  "NOQUORUM this node's disk did not confirm the value in time",
+  "NOQUORUM this node's disk did not save the key's latest write in time",
   Effect.NothingRead,
 );
 

@@ -23,8 +23,10 @@ import { WriteFlow } from './write-flow.js';
 import { WriteGroups } from './write-groups.js';
 import { WritePause } from './write-pause.js';
 
-const PAUSED = 'NOQUORUM the database was being flushed for too long; the write was not applied';
-const TAKEN_BACK = 'MISCONF Errors writing to disk: what was found could not be written; nothing was read';
+const PAUSED =
+  'NOQUORUM the write timed out while a flush or a backup had paused writes; the write was not applied';
+const TAKEN_BACK =
+  'MISCONF Errors writing to disk: the latest write of this key could not be saved; nothing was read';
 
 /**
  * Carries out operations: fetches their records, runs them, and makes their writes durable on enough

@@ -10,8 +10,9 @@ import type { ReadOwner } from './reads/key-read.js';
 import type { QuorumReads } from './reads/quorum-reads.js';
 
 const GAVE_UP =
-  "NOQUORUM the key's newest version could not be determined in time; the write was not applied";
-const TOO_LATE = 'NOQUORUM its coordinator could not begin the write in time; it was not applied';
+  "NOQUORUM the key's replicas did not report its current value in time; the write was not applied";
+const TOO_LATE =
+  'NOQUORUM the node responsible for the key could not start the write in time; it was not applied';
 
 /** The most operations that one gate releases in a turn of the event loop. */
 const LET_IN_AT_ONCE = 256;

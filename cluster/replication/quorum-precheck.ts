@@ -53,7 +53,7 @@ export class QuorumPrecheck {
       if (reachable < operation.needed)
         return `NOQUORUM ${reachable} of ${operation.needed} needed replicas are reachable; the write was not applied`;
       if (fallbackFor !== -1 && this.hints.full)
-        return 'OVERLOADED no more hints can be kept for the home replicas; the write was not applied';
+        return 'OVERLOADED a replica is down, and the writes kept for it have reached max-hints-bytes: start that node or raise the limit; the write was not applied';
     }
     return null;
   }

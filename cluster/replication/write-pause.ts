@@ -5,13 +5,14 @@ import type { Progress } from '../rpc/index.js';
 export type AskOwner = (done: (isNeeded: boolean) => void) => void;
 
 /**
- * Holds back writes while a FLUSHALL is spreading through the cluster. Otherwise EXPIRE, COPY or a script
- * could rewrite a value that other nodes have already flushed, and so bring it back.
+ * Holds back writes while a FLUSHALL spreads through the cluster, or a backup takes its snapshot. During a
+ * flush, EXPIRE, COPY or a script could otherwise rewrite a value that other nodes have already flushed, and
+ * so bring it back.
  */
 export class WritePause {
-  /** True while writes are paused for at least one FLUSHALL. */
+  /** True while at least one pause holds. */
   isOn = false;
-  /** The timer that ends each pause, by the name of its FLUSHALL. */
+  /** The timer that ends each pause, by the pause's name. */
   private readonly timers = new Map<string, TimerHandle>();
   private readonly waiting = new Map<object, () => void>();
 

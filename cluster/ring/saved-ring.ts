@@ -68,7 +68,7 @@ export function shapeObjection({ ring, shape }: SavedRing, given: LastingShape):
   if (shape === undefined) return null;
   const { replicas, vnodes, databases } = shape;
   if (given.databases < databases)
-    return `databases is ${given.databases}, but there are ${databases} on the disk: there may be more of them later, not fewer`;
+    return `databases is ${given.databases}, but there are ${databases} on the disk: the number can be raised, but not lowered`;
   if (everybody(ring).length === 1) return null;
   if (ring.replicas === undefined && replicas !== given.replicas)
     return `replicas is ${given.replicas}, but the data was placed by replicas ${replicas}: start with ${replicas}; ringkv replicas changes the number while the cluster runs`;

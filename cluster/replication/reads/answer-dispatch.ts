@@ -49,7 +49,10 @@ export class AnswerDispatch {
       if (this.hlc.observeAll(record.context, this.clock.now())) return read.full(peer, record);
       // Ignore the record. Overwriting it would need an even later timestamp, and would drag this node's
       // clock ahead.
-      this.log.warn({ peer }, 'a record was read from a clock too far ahead of ours: it counts as no answer');
+      this.log.warn(
+        { peer },
+        'ignored a replica answer with a timestamp more than max-clock-drift ahead: check the clocks',
+      );
       read.lost(peer);
     });
     return !garbled;
