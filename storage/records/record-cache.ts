@@ -28,7 +28,7 @@ export interface LoadWaiter {
 export const LOST_TEXT =
   'ERR the stored value of this key is damaged (its checksum does not match) and no other replica has it';
 const DAMAGED_TEXT =
-  'NOQUORUM the stored value of this key is damaged here, and not all its other home replicas can be asked for it';
+  'NOQUORUM the stored value of this key is damaged here, and cannot be repaired until its other replicas answer';
 
 // Bits of `RecordEntry.flags`.
 const IN_BATCH = 1 << 0;

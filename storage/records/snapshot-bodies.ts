@@ -86,7 +86,9 @@ export class SnapshotBodies {
         this.store.putRow(Buffer.concat([prefix, key.subarray(prefix.length)]), value);
       this.store.whenSettled((failure) => {
         if (failure !== null)
-          done(new Error(`has a collection that cannot be kept here (${failure.message})`));
+          done(
+            new Error(`has a collection that could not be copied to this node's disk (${failure.message})`),
+          );
         else if (finished) done(null);
         else this.copy(rows, file, done);
       });

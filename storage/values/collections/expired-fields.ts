@@ -20,7 +20,7 @@ let mostBytes = (): number => Number.POSITIVE_INFINITY;
 export class TooManyExpired extends UnreadablePage {
   constructor() {
     super(
-      `so many fields of this hash have just expired that leaving them out takes more than max-command-memory (${mostBytes()} bytes); they are being removed`,
+      `too many fields of this hash have just expired to filter them out within max-command-memory (${mostBytes()} bytes); they are being removed, so try again shortly`,
       false,
     );
   }
