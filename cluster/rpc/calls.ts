@@ -11,33 +11,40 @@ import { TransitAges } from './transit-ages.js';
 import type { PeerId, Transport } from './transport.js';
 import { UnreadTime } from './unread-time.js';
 
-/** So long `whenServed` waits at most, ms, */
+/** The longest time that `whenServed` waits, in ms. */
 const SERVED_PATIENCE_MS = 2000;
-/** and looks so often; so do answers that wait for room. */
+/** How often `whenServed` checks, and how often replies that wait for queue space are retried, in ms. */
 const LOOK_MS = 50;
 
-/** The question whether calls with these numbers are still waited for, frozen among those of `keyspace-questions.ts`. */
+/**
+ * The kind of query that asks a sender whether it still waits for certain calls. The number is frozen, like
+ * those in `keyspace-questions.ts`.
+ */
 const AWAITED_QUERY = 9;
-/** The same as a claim: see `IncomingCalls`. */
+/**
+ * Like `AWAITED_QUERY`, but the sender also agrees never to retry these calls elsewhere (see
+ * `IncomingCalls`).
+ */
 const CLAIM_QUERY = 16;
 
-/** Takes the place of an answer that no message can carry; what it is the answer to was done. */
+/** Sent instead of a reply that is too long for a message between nodes. The command has run. */
 export const TOO_LONG =
   '-ERR the command was run, but its reply is longer than a message between nodes may be: ask a node that has the keys, or for less\r\n';
 
-/** Nodes of 0.14.0 send this in the place of an answer for which too much is queued. */
+/** Nodes of version 0.14.0 send this error instead of a reply when their send queue is full. */
 export const NO_ROOM =
   '-ERR the command was run, but too much is queued between two nodes for its reply, which is lost\r\n';
 
 /**
- * Answers of up to so many bytes go however much is queued: one large message may fill the queue, and who waits would not learn what was
- * done. Nobody is owed more of them than he has calls under way.
+ * Replies of up to this many bytes are sent even if the peer's queue is full. Otherwise one large message
+ * could fill the queue and keep callers from learning their results. Memory stays bounded, because there is
+ * one reply per open call.
  */
 const SHORT_ANSWER = 4096;
 
 interface Call extends PeerCall {
   readonly done: CallDone;
-  /** It changes nothing: another may be asked as well. */
+  /** True if the call changes nothing, so it is safe to send it to another node as well. */
   readonly isRead: boolean;
   isClaimed?: boolean;
 }
@@ -49,9 +56,9 @@ interface Answer {
   readonly text: string;
 }
 
-/** What the room above does for callers; `reply` is called once. */
+/** The handlers for calls that arrive from other nodes. Each must reply exactly once. */
 export interface CallHandlers {
-  /** Runs a command. */
+  /** Runs a command that another node has forwarded to this one. */
   forwarded(call: IncomingCall): void;
   /** Answers a question about the whole keyspace. */
   query(kind: number, payload: string, reply: (answer: string) => void, from: PeerId): void;
@@ -65,16 +72,16 @@ interface CallsContext {
   readonly topology: () => { readonly clusterLevel: number };
 }
 
-/** Commands and questions from node to node, and their answers. */
+/** Sends commands and queries to other nodes, receives theirs, and matches replies to calls. */
 export class Calls {
   private readonly open: PeerCalls<Call>;
   private readonly incoming: IncomingCalls;
   private readonly ages = new TransitAges();
   readonly unread: UnreadTime;
   private handlers: CallHandlers | undefined;
-  /** Commands and questions of other nodes that were begun here and not answered yet. */
+  /** The number of commands and queries from other nodes that this node has started and not yet answered. */
   private serving = 0;
-  /** Answers for which too much is queued. */
+  /** Replies that wait because the send queue of their peer is full. */
   private waiting: Answer[] = [];
   private readonly transport: Transport;
   private readonly clock: Clock;
@@ -83,10 +90,10 @@ export class Calls {
   constructor(
     { transport, clock, requests, progress, topology }: CallsContext,
     vitals: Pick<Vitals, 'stoppedMs'>,
-    /** ms */
+    /** Returns `request-timeout`, in ms. */
     private readonly requestTimeout: () => number,
   ) {
-    // A plain write that has timed out is never sent again.
+    // A claimed write is reported as timed out, because a plain write that timed out is never sent again.
     this.open = new PeerCalls(requests, ({ done, isClaimed }, why) =>
       done(null, isClaimed ? 'timeout' : why),
     );
@@ -105,7 +112,7 @@ export class Calls {
     });
   }
 
-  /** Calls without an answer. */
+  /** The number of calls that this node has sent and that have no reply yet. */
   get underWay(): number {
     return this.open.size;
   }
@@ -115,8 +122,9 @@ export class Calls {
   }
 
   /**
-   * Sends a command to its coordinator, which may begin it within `budgetMs`: clocks differ, so no moment is named. The time of
-   * sending goes along only to be held against that of others.
+   * Sends a command to its coordinator, which must start it within `budgetMs`. The limit is a duration
+   * because clocks differ. The receiver uses the time of sending only to compare it with earlier messages
+   * (see `TransitAges`).
    */
   readonly forward = (
     peer: PeerId,
@@ -147,7 +155,10 @@ export class Calls {
     if (!out.end()) this.open.take(peer, call)?.done(null, 'too-long');
   };
 
-  /** Asks a peer about the whole keyspace. */
+  /**
+   * Sends a peer a query that belongs to no single key. `done` gets the reply, or the reason why there is
+   * none.
+   */
   query(peer: PeerId, kind: number, payload: string, done: CallDone): void {
     const call = this.begin(peer, this.requestTimeout(), done);
     if (call === 0) return;
@@ -160,12 +171,12 @@ export class Calls {
     if (!out.end()) this.open.take(peer, call)?.done(null, 'too-long');
   }
 
-  /** Asks the peer's main thread for any answer. */
+  /** Checks that the peer's main thread responds, by sending it an empty query. */
   ping(peer: PeerId, done: (isAnswered: boolean) => void): void {
     this.query(peer, AWAITED_QUERY, '', (answer) => done(answer !== null));
   }
 
-  // Each false: the message is garbled.
+  // Each message handler below returns false if its message is malformed.
 
   onForward(peer: PeerId, body: FrameReader): boolean {
     const id = body.u32();
@@ -184,7 +195,8 @@ export class Calls {
     });
     call.step = step;
     if (!call.isDoubtful) this.handlers?.forwarded(call);
-    // A step runs only once wherever else it was tried, so an old answer is good enough.
+    // A step runs at most once even if it was also sent elsewhere, so a late confirmation by the sender is
+    // enough.
     else if (step !== undefined) call.askSender((isAwaited) => this.goOn(call, isAwaited));
     else call.confirm((isAwaited) => this.goOn(call, isAwaited));
     return true;
@@ -192,7 +204,7 @@ export class Calls {
 
   private goOn(call: IncomingCall, isAwaited: boolean): void {
     if (isAwaited) this.handlers?.forwarded(call);
-    // In case it is waited for after all: it was not begun.
+    // Tell the sender that the command was not started, in case the sender is still waiting.
     else call.decline();
   }
 
@@ -212,7 +224,10 @@ export class Calls {
     return true;
   }
 
-  /** Returns whether the claimed call is still open. */
+  /**
+   * Grants the peer's claim, so that the write is never retried elsewhere. Returns false if the call has
+   * already ended.
+   */
   private grant(peer: PeerId, id: number): boolean {
     const call = this.open.get(peer, id);
     if (call !== undefined) call.isClaimed = !call.isRead;
@@ -227,61 +242,76 @@ export class Calls {
     return true;
   }
 
-  /** The peer's answer to a call; a second one belongs to nothing. */
+  /** Completes a call with the peer's reply. A duplicate or late reply is ignored. */
   answer(peer: PeerId, id: number, answer: string): void {
     this.open.take(peer, id)?.done(answer, null);
   }
 
-  /** The connection has ended: over the next one another process of the peer may speak. */
+  /**
+   * Forgets what was known about the connection to the peer, because the next one may lead to a restarted
+   * process.
+   */
   linkDown(peer: PeerId): void {
     this.ages.forget(peer);
     this.incoming.linkDown(peer);
   }
 
-  /** The peer has answered a question that was asked so long ago. */
+  /**
+   * Records that the peer has answered a request sent `tookMs` ago, which bounds the age of its next
+   * messages.
+   */
   answered(peer: PeerId, tookMs: number): void {
     this.ages.answered(peer, this.clock.elapsed() - tookMs);
   }
 
-  /** Nothing is expected of it any more. */
+  /** Fails all open calls to the peer with `connection-lost`. */
   peerDown(peer: PeerId): void {
     this.open.peerDown(peer);
   }
 
-  /** Calls back when the commands and questions of others that are under way here are answered, or after a while. */
+  /**
+   * Calls `done` once this node has answered all commands and queries of other nodes, or after
+   * `SERVED_PATIENCE_MS`.
+   */
   whenServed(done: () => void): void {
     const deadline = this.clock.elapsed() + SERVED_PATIENCE_MS;
     const look = (): void => {
       if (this.serving === 0 || this.clock.elapsed() >= deadline) done();
       else this.clock.setTimer(LOOK_MS, look);
     };
-    // Some may be on their way.
+    // Wait before the first check, because some calls may still be on the network.
     this.clock.setTimer(2 * LOOK_MS, look);
   }
 
-  /** The peer is slow from now on: reads are asked of another. A write it may still begin, and undo what is written in its place meanwhile. */
+  /**
+   * Gives up the open reads to a slow peer, so that they are retried on another node. Writes keep waiting:
+   * the peer could still run them and overwrite newer values.
+   */
   peerSlow(peer: PeerId): void {
     this.open.giveUp('slow', (call) => call.peer === peer && call.isRead);
   }
 
-  /** The peer runs something for this node's clients. */
+  /** Whether this node is waiting for the peer to answer any call. */
   isServedBy(peer: PeerId): boolean {
     return this.open.oldestOf(peer) !== undefined;
   }
 
-  /** To be called some times a second. */
+  /** Times out overdue calls. Must be called several times a second. */
   tick(elapsedMs: number): void {
     this.unread.tick(elapsedMs);
     this.open.expire(this.progress.cutoff(2 * this.requestTimeout()));
   }
 
-  /** The number of a call that can be sent now; 0: it cannot, and `done` has been told why. */
+  /**
+   * Registers a new call and returns its id. If the peer is not connected, calls `done` with `not-sent` and
+   * returns 0.
+   */
   private begin(peer: PeerId, budgetMs: number, done: CallDone, isRead = false): number {
     if (this.transport.writer(peer, true) === undefined) {
       done(null, 'not-sent');
       return 0;
     }
-    // The other side gives up first, so that its word on what happened can still arrive.
+    // Wait longer than the peer's own time limit, so that its report of the outcome can still arrive.
     const deadline = this.clock.elapsed() + budgetMs + this.requestTimeout();
     return this.open.add({ peer, deadline, done, isRead });
   }

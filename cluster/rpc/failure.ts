@@ -1,8 +1,11 @@
-/** What a failed request has done, in the words of its error line. Clients and peers know these words: frozen. */
+/**
+ * The phrases with which an error says whether the request took effect. Clients and peers match them, so they
+ * must never change.
+ */
 export const Effect = {
   NotApplied: 'the write was not applied',
   InDoubt: 'the write may have been applied',
-  /** The same two, behind a reason that names the write. */
+  /** Shorter forms of the two phrases above, for errors whose reason already mentions the write. */
   ItNotApplied: 'it was not applied',
   ItInDoubt: 'it may have been applied',
   NothingApplied: 'nothing was applied',
@@ -16,55 +19,60 @@ const ANY_EFFECT = new RegExp(Object.values(Effect).join('|'), 'g');
 const isCertain = (effect: Effect): boolean => effect !== Effect.InDoubt && effect !== Effect.ItInDoubt;
 const isOfWrite = (effect: Effect): boolean => effect !== Effect.Untouched && effect !== Effect.NothingRead;
 
-/** Why a request has failed, and what it has done. It becomes a `line` for a client or a peer. */
+/** Says why a request failed and whether it took effect. `line` is the error text for a client or a peer. */
 export class Failure {
-  /** Each effect stands between two texts. A command's own error has none, and a line that quotes another may have several. */
+  /**
+   * The error line is `texts` with one of `effects` between each two. A command's own error has no effect
+   * phrase, and a line that quotes another error may have several.
+   */
   private constructor(
     private readonly texts: readonly string[],
     private readonly effects: readonly Effect[],
   ) {}
 
-  /** `reason` begins with the error code. */
+  /** Builds a failure from a reason, which must begin with the error code, and an optional effect phrase. */
   static of(reason: string, effect?: Effect): Failure {
     return effect === undefined ? new Failure([reason], []) : new Failure([`${reason}; `, ''], [effect]);
   }
 
-  /** Reads an error line without its `-`: of a peer, a script, a command or the store. */
+  /**
+   * Parses an error line, without its leading `-`, that came from a peer, a script, a command or the store.
+   */
   static parse(line: string): Failure {
     return new Failure(line.split(ANY_EFFECT), (line.match(ANY_EFFECT) ?? []) as Effect[]);
   }
 
-  /** undefined: the reply is no error, or is in chunks. */
+  /** Parses an error reply. Returns undefined if the reply is not an error or is a list of chunks. */
   static inReply(reply: string | readonly unknown[]): Failure | undefined {
     return typeof reply === 'string' && reply[0] === '-' ? Failure.parse(reply.slice(1, -2)) : undefined;
   }
 
-  /** Such as `NOQUORUM`. */
+  /** The error code, such as `NOQUORUM`. */
   get code(): string {
     return this.texts[0].split(' ', 1)[0];
   }
 
-  /** The code and the cause, without any effect. */
+  /** The error code and the cause, without the phrase that says whether the request took effect. */
   get reason(): string {
     return this.texts[0].replace(/; $/, '');
   }
 
-  /** Without the `-`. */
+  /** The whole error text, without the leading `-` of RESP. */
   get line(): string {
     return this.texts.map((text, i) => text + (this.effects[i] ?? '')).join('');
   }
 
-  /** Whether the cluster has turned a write away, so that it may be tried again. */
+  /** True if the error says that the write was not applied, so a retry is safe. */
   get isNotApplied(): boolean {
     return this.effects.includes(Effect.NotApplied) || this.effects.includes(Effect.ItNotApplied);
   }
 
-  /** Replicas did not answer in time. They may answer another try. */
+  /** True if too few replicas answered in time. A retry may succeed. */
   get lacksQuorum(): boolean {
     return this.code === 'NOQUORUM';
   }
 
-  /** Whether a command has thrown a `Refusal`, here or on another node. */
+  /** True if the failure comes from a command that threw a `Refusal`, on this node or another. */
   get isRefusal(): boolean {
     return this.effects.at(-1) === Effect.NothingApplied && this.texts.at(-1) === '';
   }
@@ -73,7 +81,10 @@ export class Failure {
     return !this.effects.every(isCertain);
   }
 
-  /** The line of a failed read, for a script that ends with it and states an effect of its own. */
+  /**
+   * The error line without a final "nothing was read". A script that fails on this read appends its own
+   * effect phrase.
+   */
   get reasonOfRead(): string {
     const { texts, effects, line } = this;
     const isLast =
@@ -81,17 +92,23 @@ export class Failure {
     return isLast ? line.slice(0, -`; ${Effect.NothingRead}`.length) : line;
   }
 
-  /** The failure as a read is told it: a read changes nothing. */
+  /** Returns this failure as worded for a read: a phrase about a write becomes "nothing was read". */
   ofRead(): Failure {
     return this.withEffect(isOfWrite, Effect.NothingRead);
   }
 
-  /** The effect of a write's last try says nothing about the tries before it. */
+  /**
+   * Returns this failure with "may have been applied" as its effect, for a write whose earlier attempt may
+   * have succeeded.
+   */
   doubted(): Failure {
     return this.withEffect(isCertain, Effect.InDoubt);
   }
 
-  /** The effect of one piece of a long command says nothing about the other pieces. */
+  /**
+   * Returns this failure with "a part of it may have been applied" as its effect, for a long command of which
+   * other pieces may have succeeded.
+   */
   doubtedInPart(): Failure {
     return this.withEffect(isCertain, Effect.ItInDoubt, 'a part of ');
   }

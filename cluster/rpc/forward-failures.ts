@@ -1,4 +1,4 @@
-// The failures of requests that found no coordinator, or got no answer.
+// The errors for requests that found no coordinator, or got no reply from it.
 import { Effect, Failure } from './failure.js';
 import type { CallFailure } from './peer-calls.js';
 

@@ -3,48 +3,78 @@ import type { Failure } from './failure.js';
 import type { Traveller } from './lanes.js';
 import type { Bounce, Step, StepWindow } from './steps.js';
 
-/** A request that has to run on the node that coordinates its slot, whichever that is. It ends exactly once. */
+/**
+ * A request that must run on the node that coordinates its slot, which may be this node. It ends exactly
+ * once.
+ */
 export abstract class ForwardedRequest {
-  /** By `Clock.elapsed`. */
+  /** When the forwarder took the request, on the `Clock.elapsed` clock. */
   startedMs = 0;
-  /** See `Progress.cutoff`. */
+  /**
+   * When the request times out, unless the cluster is making progress on a backlog (see `Progress.cutoff`).
+   */
   deadline = 0;
-  /** A try of it that was never answered may have been applied. */
+  /** True if an earlier attempt got no reply and may have been applied. */
   doubtful = false;
-  /** A try of it has ended without an outcome. */
+  /**
+   * True if an earlier attempt ended with an unknown outcome. Unlike `doubtful`, this is also set for reads.
+   */
   wasLost = false;
-  /** Replicas that have handed it on: they cannot lead the slot's register just now. */
+  /** The replicas that declined the request because they cannot lead the slot's register at the moment. */
   passedBy: Set<number> | undefined;
-  /** Of a write that later ones of its connection follow without waiting for its answer. */
+  /**
+   * The request's place in its lane, which keeps a connection's pipelined writes in order. Null if it is in
+   * no lane.
+   */
   traveller: Traveller | null = null;
-  /** It is to go as a step (`steps.ts`), and its request has a `wholeAnswer`. */
+  /**
+   * True if the request is sent as a step, which is safe to retry (`steps.ts`). Its operation must then have
+   * a `wholeAnswer`.
+   */
   isStep = false;
-  /** See `StepId`. */
+  /** True if the step goes to its slot's own register in a sharded cluster (see `StepId`). */
   isOfSlot = false;
-  /** A joint write. Only the coordinator of the slot's plain writes may lead it: on another leader it would race with them. */
+  /**
+   * True for a plain write of several keys that uses the slot's register to be atomic. Only the coordinator
+   * of the slot's plain writes may lead it, because another leader would race with those writes.
+   */
   isJointWrite = false;
-  /** Of a step, once it has set out: its journal, and its number there. */
+  /**
+   * The reply log that the step uses; `number` is the step's number in that log. Null until the step is first
+   * sent.
+   */
   window: StepWindow | null = null;
   number = 0;
-  /** Of a step: a leader has died or fallen silent under it. Its time has begun anew then, once. */
+  /**
+   * True once a leader has died or gone silent while it had this step. The deadline restarts only the first
+   * time.
+   */
   hasLostLeader = false;
-  /** Of a step: how many leaders were lost under it in a way that it may have caused. */
+  /** How many leaders were lost in a way that this step may have caused, for example by its size. */
   suspectLosses = 0;
-  /** When all live replicas had first handed it on; 0: they have not. */
+  /** When the request had first been declined by all live replicas, or 0 if that has not happened. */
   leaderlessMs = 0;
-  /** Of a step: once it is in doubt it is tried until its outcome is known, for `MAX_WAIT_MS` at most. */
+  /**
+   * If true, a step with an unknown outcome is retried until the outcome is known, for at most `MAX_WAIT_MS`.
+   */
   awaitsOutcome = false;
-  /** Of a pop: once its client has left, another try would take an element for nobody. */
+  /**
+   * The client that waits for a pop. After it disconnects the pop is not retried, because the element would
+   * be lost.
+   */
   client: { readonly hasLeft: boolean } | null = null;
 
   constructor(
     readonly slot: number,
     /**
-     * `yes`: doing it twice is as good as doing it once. `reads`: it does not even change anything. `no`: once its coordinator may
-     * have begun, it must not be tried again.
+     * Whether the request is safe to retry. `yes`: it is idempotent. `reads`: it changes nothing. `no`: it
+     * must not be retried once its coordinator may have started it.
      */
     readonly repeatable: 'yes' | 'reads' | 'no',
-    /** For the slot's register: it goes to the first live replica that can lead it, never to a fallback. */
+    /**
+     * True if the request runs through the slot's register. It then goes to the first live replica that can
+     * lead, never to a fallback.
+     */
     readonly serial = false,
   ) {}
 
@@ -53,14 +83,20 @@ export abstract class ForwardedRequest {
     this.doubtful ||= this.repeatable !== 'reads';
   }
 
-  /** Asked before each try. True: its keys have several coordinators by now, and others have taken its place. */
+  /**
+   * Called before each attempt. Returns true if the keys no longer share a coordinator and the request has
+   * been replaced by several smaller ones.
+   */
   fallsApart(_topology: Topology): boolean {
     return false;
   }
 
-  /** It as the coordinator's server understands it; undefined: it is too long to be sent. */
+  /** Encodes the request for the coordinator. Returns undefined if it is too long to send. */
   abstract payload(): string | undefined;
-  /** This node coordinates the slot itself; `moved` and `step` are for its operation (see `Route`). */
+  /**
+   * Runs the request on this node, which is the slot's coordinator. `moved` and `step` are passed on to the
+   * operation (see `Route`).
+   */
   abstract runHere(moved: (bounce?: Bounce) => void, step?: Step): void;
   abstract answered(answer: string): void;
   abstract failed(failure: Failure): void;

@@ -29,48 +29,58 @@ import {
 import { type PeerId, SELF } from './transport.js';
 import type { UnreadTime } from './unread-time.js';
 
-/** The most waiters that `hold` takes. The requests of this node's clients are bounded by `max-requests`. */
+/**
+ * The most waiters that `hold` accepts. Requests of this node's clients do not count; `max-requests` bounds
+ * them.
+ */
 const MAX_WAITING = 4096;
 
 /**
- * A step may be what killed its leader if it has more bytes than `LARGE_STEP`, or if the leader was busy within
- * `LAST_SIGN_MS` of its loss. After `MAX_SUSPECT_LOSSES` such leaders it is not sent again: it would kill every node.
+ * A step is suspected of crashing its leader if it has more bytes than `LARGE_STEP`, or if the leader was
+ * busy within `LAST_SIGN_MS` of its loss. After `MAX_SUSPECT_LOSSES` such losses the step is not retried,
+ * because it could crash every node.
  */
 const LARGE_STEP = 8 << 20;
 const LAST_SIGN_MS = 2000;
 const MAX_SUSPECT_LOSSES = 2;
 
-/** Where no replica can lead they are asked again so soon, ms, */
+/** If no replica can lead, the request is offered to them again after this many ms. */
 const LEADER_AGAIN_MS = 100;
-/** and for so long: one may have started only now. */
+/**
+ * A request fails after no replica could lead for this many ms. The wait covers a replica that has only just
+ * started.
+ */
 const LEADERLESS_MS = 500;
 
-/** In the place of the answer to a step that has run on this node, and has finished by itself. */
+/** Stands in for the reply of a step that ran on this node and has already answered its client. */
 const TOLD = '=';
 
-/** Waits until somebody comes or goes. */
+/** An operation that waits for a node to come up or go down, and is then retried. */
 export interface TopologyWaiter {
-  /** Those of one slot are tried again in their order; null: in whichever order. */
+  /** Waiters of the same slot are retried in arrival order. Null if the order does not matter. */
   readonly slot: number | null;
-  /** By `Clock.elapsed`. */
+  /** When the waiter gives up, on the `Clock.elapsed` clock. */
   readonly deadline: number;
-  /** It waits beyond its deadline while the cluster makes progress. */
+  /** If true, the waiter keeps waiting past its deadline while the cluster makes progress. */
   readonly isPatient?: boolean;
   again(): void;
   giveUp(): void;
 }
 
 /**
- * Takes requests to the coordinators of their slots, and to the next one when that one dies, as long as their time lasts.
+ * Sends each request to the coordinator of its slot. If that node dies, retries on the next coordinator until
+ * the request times out.
  *
- * Promises: what may have been applied is tried again only if that is as good as once, or it is a step; what a request is told never denies an
- * earlier try; requests of one slot are never put out of order by waiting, and writes of one connection not by being tried again.
+ * Guarantees:
+ * - A request that may have been applied is retried only if it is idempotent or a step.
+ * - An error never says "not applied" if an earlier attempt may have been applied.
+ * - Waiting never reorders the requests of a slot, and retries never reorder the writes of a connection.
  */
 export class Forwarder {
   readonly counters = { sent: 0, retried: 0, held: 0 };
-  /** Requests that were sent to another node, and are not answered. */
+  /** The number of requests that were sent to their coordinator and have no reply yet. */
   underWay = 0;
-  /** Requests that wait here for a coordinator. */
+  /** The number of requests that wait on this node for a coordinator to become available. */
   waitingRequests = 0;
   private isPaused = false;
   private waiting: TopologyWaiter[] = [];
@@ -78,7 +88,9 @@ export class Forwarder {
   private epoch = 0;
   private readonly windows: StepWindows;
   private changedMs = 0;
-  /** When to try again for a replica that can lead, or for room in a queue. No membership event announces these. */
+  /**
+   * When to retry requests that wait for a leader or for queue space. No membership event announces either.
+   */
   private retryAt = Number.POSITIVE_INFINITY;
 
   constructor(
@@ -92,26 +104,32 @@ export class Forwarder {
       step?: StepId,
     ) => void,
     private readonly elapsedMs: () => number,
-    /** ms */
+    /** Returns `request-timeout`, in ms. */
     private readonly requestTimeout: () => number,
     private readonly progress: Pick<Progress, 'cutoff' | 'timeLeft' | 'isBusy'>,
     private readonly unread: Pick<UnreadTime, 'ofClient'>,
-    /** Is told of each request, wherever it runs. */
+    /** Counts every request by its slot, whichever node runs it. */
     private readonly traffic: { count(slot: number): void },
-    /** Uniform in [0, 1). */
+    /** Returns a uniform random number in [0, 1). */
     chance: () => number = () => 0,
   ) {
     this.windows = new StepWindows(chance);
   }
 
-  /** Whether this node may run a request of the slot without asking anybody. If so, the caller runs it; if not, it goes to `start`. */
+  /**
+   * Returns true if the caller may run a request of this slot at once on this node. Otherwise the caller must
+   * pass it to `start`.
+   */
   runsHere(slot: number): boolean {
     if (this.topology().firstLive[slot] !== SELF || this.holds(slot)) return false;
     this.traffic.count(slot);
     return true;
   }
 
-  /** All requests wait, in their order, until `resume`: for a moment, so as many as clients may have under way. */
+  /**
+   * Queues all requests in order until `resume`. A pause is brief, so only the limit on clients' requests
+   * bounds the queue.
+   */
   pause(): void {
     this.isPaused = true;
   }
@@ -121,14 +139,18 @@ export class Forwarder {
     this.tryAgain();
   }
 
-  /** `lanes`: those of its connection, if it is a plain write or a step that others may follow before it is answered. */
+  /**
+   * Routes a request to its coordinator. Pass the connection's `lanes` for a plain write or step that later
+   * commands may follow before it is answered.
+   */
   start(request: ForwardedRequest, lanes?: Lanes): void {
     this.traffic.count(request.slot);
     const now = this.elapsedMs();
     request.startedMs = now;
     request.deadline = now + this.requestTimeout();
     if (request.serial && request.repeatable !== 'reads') {
-      // Its time counts from when it was sent: a client that has heard nothing asks the register afterwards what came of it, and the answer is to hold for good.
+      // Count the timeout from when the client sent the write. A client that got no reply may read the key to
+      // learn the outcome, and the write must not be applied after that read.
       request.deadline -= this.unread.ofClient(now);
       if (request.deadline <= now) return request.failed(TOO_OLD);
     }
@@ -138,7 +160,9 @@ export class Forwarder {
     else this.attempt(request);
   }
 
-  /** Somebody came or went, or can be talked to again: what waited for that is tried again, in order. */
+  /**
+   * Call when a node has come up, gone down or become reachable again. Retries the waiting requests in order.
+   */
   changed(): void {
     this.epoch = this.topology().membershipVersion;
     this.changedMs = this.elapsedMs();
@@ -151,20 +175,20 @@ export class Forwarder {
     this.waiting = [];
     this.waitingOfSlot.clear();
     for (const waiter of waiting) {
-      // One of the same slot that came before it waits again.
+      // If an earlier request of the same slot is waiting again, stay behind it.
       if (this.holds(waiter.slot)) this.keep(waiter);
       else waiter.again();
     }
   }
 
-  /** To be called some times a second. */
+  /** Expires and retries waiting requests. Must be called several times a second. */
   tick(now: number): void {
     this.expire(now);
     if (this.topology().membershipVersion !== this.epoch) this.changed();
     else if (now >= this.retryAt) this.tryAgain();
   }
 
-  /** False: too many wait already. */
+  /** Queues a waiter until the membership changes. Returns false if the queue is full. */
   hold(waiter: TopologyWaiter): boolean {
     if (this.waiting.length - this.waitingRequests >= MAX_WAITING && !this.isPaused) return false;
     this.keep(waiter);
@@ -198,7 +222,10 @@ export class Forwarder {
     return this.isPaused || this.waiting.length > 0;
   }
 
-  /** Whether a request of the slot would have to wait. */
+  /**
+   * Whether a new request for the slot must wait, because the forwarder is paused or earlier requests for the
+   * slot are waiting.
+   */
   holds(slot: number | null): boolean {
     if (slot === null) return false;
     return this.isPaused || (this.waiting.length > 0 && (this.waitingOfSlot.get(slot) ?? 0) > 0);
@@ -232,7 +259,10 @@ export class Forwarder {
     request.runHere((bounce = DECLINED) => this.declined(request, SELF, bounce));
   }
 
-  /** A lone request that this node leads needs none: the node finds out by itself what became of its round, as long as it stays a replica. */
+  /**
+   * Whether the step needs an entry in the reply log. A lone step that this node leads needs none: the node
+   * learns the outcome of its own proposal, as long as it stays a replica.
+   */
   private needsJournal(
     { isOfSlot, traveller, window, awaitsOutcome }: ForwardedRequest,
     owner: PeerId,
@@ -241,15 +271,19 @@ export class Forwarder {
     return this.topology().ring.phase !== 'stable';
   }
 
-  /** A step stays in its lane also while it runs on this node: it may come back, as from any other. */
+  /**
+   * Makes one attempt at a step. The step stays in its lane even when this node leads, because this node may
+   * decline it too.
+   */
   private attemptStep(request: ForwardedRequest, owner: PeerId): void {
     const { traveller } = request;
     const hasSteps = this.hasSteps(request);
-    // The cluster has no journals any more. Without one it goes alone, and only if that is its first try.
+    // The register no longer takes steps. The request can go on as a plain one only if no earlier attempt may
+    // have been applied.
     if (!hasSteps && request.doubtful) return this.fail(request, NOBODYS);
     if (request.doubtful && !this.mayRetry(request)) return this.fail(request, OF_CALL.timeout);
     const window = hasSteps ? this.windowOf(request) : null;
-    // No journal keeps the order of reads that do without the register.
+    // Reads that bypass the register are not ordered by a reply log, so they must be sent one at a time.
     const goesAlone = window === null || (request.repeatable === 'reads' && lacksWriters(this.topology()));
     if (traveller?.lane.admits(traveller, owner, goesAlone ? -1 - traveller.place : window.journal) === false)
       return this.waitInLane(request);
@@ -276,7 +310,8 @@ export class Forwarder {
     if (traveller !== null) traveller.step = number;
     const { journal, floor } = window;
     const isLone = isOfSlot && traveller === null;
-    // A read that was lost before a write of its connection may have its answer in the journal.
+    // A lost read also counts as a retry if its connection has written: its original reply may be in the
+    // reply log.
     const isRetry =
       doubtful || (request.wasLost && traveller?.lane.hasWrites === true && lacksWriters(this.topology()));
     return { journal, number, after, floor, isRetry, isOfSlot, isLone };
@@ -299,7 +334,7 @@ export class Forwarder {
       else {
         request.window?.end(request.number);
         if (id !== undefined && traveller !== null) traveller.lane.answeredMs = this.elapsedMs();
-        // First: the answer may hold the lane.
+        // Deliver the reply before leaving the lane, because handling the reply may put the lane on hold.
         if (answer !== TOLD) request.answered(answer);
         traveller?.lane.leave(traveller, 'done');
       }
@@ -318,7 +353,10 @@ export class Forwarder {
     this.send(owner, budget, payload, done, request.repeatable === 'reads' || id !== undefined, id);
   }
 
-  /** A failover may be under way; later on it is no use to keep everybody waiting. */
+  /**
+   * Handles a request whose slot has no coordinator. It waits only shortly after a membership change, when a
+   * failover may be in progress; later it fails at once.
+   */
   private waitForSomebody(request: ForwardedRequest): void {
     const now = this.elapsedMs();
     if (request.passedBy !== undefined) return this.waitForLeader(request, now);
@@ -326,7 +364,9 @@ export class Forwarder {
     else this.fail(request, NO_REPLICA);
   }
 
-  /** All replicas that are there have handed it on. */
+  /**
+   * Handles a request that all live replicas have declined to lead: retries for a short time, then fails it.
+   */
   private waitForLeader(request: ForwardedRequest, now: number): void {
     const topology = this.topology();
     const [live, needed] = [topology.liveReplicas(request.slot), topology.majorityOf(request.slot)];
@@ -343,14 +383,16 @@ export class Forwarder {
   private askAllAgain(request: ForwardedRequest): void {
     request.passedBy = undefined;
     this.retryAt = Math.min(this.retryAt, this.elapsedMs() + LEADER_AGAIN_MS);
-    // Of no slot: plain requests need no leader, and go past it.
+    // Wait without a slot, so that plain requests for this slot, which need no leader, are not held up.
     this.wait(request, LEADERLESS, null);
   }
 
   /**
-   * The node we take for the coordinator does not see it so, and has waited a while for news (`Node.takeForwarded`). One of us knows more
-   * by now, or soon: a node that has just started takes all those for dead whom it has not met yet. Or it is a replica that cannot lead the register: its disk
-   * is full, or it reaches too few of the others.
+   * Retries or fails a request that its presumed coordinator has declined.
+   *
+   * That node may disagree about who coordinates, even after waiting for news (`Node.takeForwarded`). The
+   * views converge soon: a node that has just started considers peers dead until it meets them. Or the node
+   * is a replica that cannot lead the register, because its disk is full or it reaches too few of the others.
    */
   private declined(request: ForwardedRequest, owner: PeerId, bounce: Bounce): void {
     const isRefused = bounce === DECLINED && request.isJointWrite && !request.doubtful;
@@ -368,12 +410,15 @@ export class Forwarder {
     return request.deadline <= this.progress.cutoff();
   }
 
-  /** Whether a step in doubt may be sent again. After `MAX_WAIT_MS` its journal could expire before the next try runs. */
+  /**
+   * Whether a step with an unknown outcome may be sent again. After `MAX_WAIT_MS` its reply log could expire
+   * before the retry runs.
+   */
   private mayRetry({ startedMs, client }: ForwardedRequest): boolean {
     return this.elapsedMs() - startedMs < MAX_WAIT_MS && client?.hasLeft !== true;
   }
 
-  /** `failure` is what it is told if its time runs out. */
+  /** Retries the request, or fails it with `failure` if it has timed out. */
   private again(request: ForwardedRequest, failure: Failure): void {
     if (this.isLate(request)) this.fail(request, failure);
     else if (this.holds(request.slot)) this.wait(request, failure);
@@ -388,7 +433,7 @@ export class Forwarder {
     const mayResend = isStep && request.suspectLosses < MAX_SUSPECT_LOSSES;
     if (mayResend && (failure === 'connection-lost' || failure === 'slow' || failure === 'timeout')) {
       request.lose();
-      // Most of its time has gone into noticing that the leader is silent.
+      // Restart the timeout once, because most of it was spent on detecting that the leader is silent.
       if (!request.hasLostLeader && failure !== 'timeout')
         request.deadline = this.elapsedMs() + this.requestTimeout();
       request.hasLostLeader = true;
@@ -399,7 +444,7 @@ export class Forwarder {
     this.counters.retried++;
     const isOver = failure === 'slow' || failure === 'timeout' || this.ownerOf(request) !== owner;
     if (isOver && !this.holds(request.slot)) this.attempt(request);
-    // Nobody is sure yet that it is dead.
+    // The coordinator has not been declared dead yet, so wait for the membership to change.
     else this.wait(request, OF_CALL[failure]);
   }
 

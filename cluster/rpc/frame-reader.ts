@@ -3,18 +3,19 @@ import { constants } from 'node:buffer';
 const EMPTY = Buffer.alloc(0);
 
 /**
- * Reads what `FrameWriter` wrote, never beyond the message: a field that is not wholly there reads as 0 or '' and turns `ok`
- * to false for good, so a codec reads all its fields and asks `finished` once, at the end. One reader serves all messages.
+ * Decodes a message that `FrameWriter` wrote. Reading past the end of the message returns 0 or '' and sets
+ * `ok` to false, so a decoder reads all its fields and checks `finished` once at the end. One reader is
+ * reused for all messages.
  */
 export class FrameReader {
-  /** false: something was read that is not there. */
+  /** Becomes false once a read goes past the end of the message. */
   ok = true;
   private buffer: Buffer = EMPTY;
   private view: DataView = new DataView(EMPTY.buffer, EMPTY.byteOffset, 0);
   private at = 0;
   private limit = 0;
 
-  /** Aims the reader at a message; the buffer is not kept beyond the next `reset`. */
+  /** Points the reader at a new message. The reader references the buffer until the next `reset`. */
   reset(buffer: Buffer, start: number, end: number): this {
     if (buffer !== this.buffer) {
       this.buffer = buffer;
@@ -26,17 +27,17 @@ export class FrameReader {
     return this;
   }
 
-  /** Lets go of the buffer. */
+  /** Drops the reference to the buffer, so that it can be garbage collected. */
   release(): void {
     this.reset(EMPTY, 0, 0);
   }
 
-  /** Everything was there and nothing is left over. */
+  /** True if all reads succeeded and the whole message has been consumed. */
   get finished(): boolean {
     return this.ok && this.at === this.limit;
   }
 
-  /** Bytes not yet read. */
+  /** The number of bytes of the message that are still unread. */
   get left(): number {
     return this.limit - this.at;
   }
@@ -57,7 +58,7 @@ export class FrameReader {
     return this.view.getUint32(this.at - 4);
   }
 
-  /** May be NaN or infinite: the sender's word is not checked here. */
+  /** Reads a double. The value is not validated, so it may be NaN or infinite. */
   f64(): number {
     if (!this.has(8)) return 0;
     this.at += 8;
@@ -74,7 +75,10 @@ export class FrameReader {
     return this.buffer.latin1Slice(this.at - length, this.at);
   }
 
-  /** The next bytes, without a length, in place: copy what outlives the message. Empty when they are not there. */
+  /**
+   * Returns a view of the next `length` bytes, or an empty buffer if too few are left. Copy the bytes to keep
+   * them after the message is handled.
+   */
   bytes(length: number): Buffer {
     if (!this.has(length)) return EMPTY;
     this.at += length;

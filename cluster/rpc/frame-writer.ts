@@ -3,18 +3,24 @@ import { giveBuffer, takeBuffer } from '../../storage/values/spare-buffers.js';
 /** Every message starts with its length, a u32. */
 export const LENGTH_BYTES = 4;
 
-/** Under this many chars a loop beats the call into C++ (measured: 8 chars 47 / 95 ns, 16 chars 117 / 99 ns). */
+/**
+ * Strings of up to this length are copied in a loop, which is faster than calling into C++ (loop / call: 47 /
+ * 95 ns for 8 chars, 117 / 99 ns for 16).
+ */
 const SHORT_STRING = 14;
 const FIRST_CAPACITY = 16 * 1024;
-/** A buffer that grew beyond this is let go after use, so that one large value does not cost memory for ever. */
+/**
+ * A buffer that grew beyond this size is released after use, so that one large value does not hold memory for
+ * ever.
+ */
 const KEPT_CAPACITY = 1024 * 1024;
 
 /**
- * Messages written one after the other, straight into the bytes that go out: each a u32 length and its body. Numbers are big
- * endian, strings latin1 (one char per byte) with a u32 length.
+ * Encodes messages one after another into an outgoing buffer, each as a u32 length and its content. Numbers
+ * are big endian. Strings are latin1 (one char per byte) with a u32 length.
  *
- * A message is either wholly there or not at all: one that outgrows `maxMessageBytes` is taken back by `end()`, which then
- * returns false. So memory is bounded by what its user lets gather plus one message.
+ * A message is written completely or not at all: `end()` discards one that exceeds `maxMessageBytes` and
+ * returns false. So memory is bounded by what the caller lets accumulate, plus one message.
  */
 export class FrameWriter {
   private buffer: Buffer;
@@ -22,9 +28,9 @@ export class FrameWriter {
   private at = 0;
   private start = -1;
   private overflowed = false;
-  /** What was taken last and has not come back. */
+  /** The buffer that `take` handed out last, until `giveBack` returns it. */
   private lent: Memory | undefined;
-  /** What came back and waits for its turn. */
+  /** A buffer that was given back. The writer switches to it at the next `take`. */
   private spare: Memory | undefined;
 
   constructor(private readonly maxMessageBytes: number) {
@@ -33,7 +39,7 @@ export class FrameWriter {
     this.view = view;
   }
 
-  /** Bytes of whole messages that wait to be taken. */
+  /** The total size in bytes of the finished messages that wait for `take`. */
   get length(): number {
     return this.start >= 0 ? this.start : this.at;
   }
@@ -46,7 +52,7 @@ export class FrameWriter {
     this.at += LENGTH_BYTES;
   }
 
-  /** Closes the message. false: it was longer than allowed and has been taken back. */
+  /** Finishes the open message. Returns false if the message was too long and has been discarded. */
   end(): boolean {
     const { start } = this;
     if (start < 0) throw new Error('no message is open');
@@ -59,7 +65,7 @@ export class FrameWriter {
     return true;
   }
 
-  /** Takes the open message back. */
+  /** Discards the message that is being written. */
   cancel(): void {
     if (this.start < 0) return;
     this.at = this.start;
@@ -88,7 +94,7 @@ export class FrameWriter {
     this.at += 8;
   }
 
-  /** u32 length, then one byte per char. */
+  /** Writes a u32 length, then one byte per char. */
   latin1(text: string): void {
     const { length } = text;
     if (!this.reserve(4 + length)) return;
@@ -99,20 +105,23 @@ export class FrameWriter {
     this.at += length;
   }
 
-  /** The bytes as they are, without a length. */
+  /** Writes raw bytes, without a length prefix. */
   bytes(from: Buffer, start = 0, end = from.length): void {
     if (!this.reserve(end - start)) return;
     from.copy(this.buffer, this.at, start, end);
     this.at += end - start;
   }
 
-  /** A message without a body (the transport's ping; an empty message is never delivered). */
+  /** Writes an empty message. The transport uses it as a ping and never delivers it to a handler. */
   empty(): void {
     this.begin();
     this.end();
   }
 
-  /** All whole messages, to be handed on. Its memory is not touched again until `giveBack`; writing goes on elsewhere. */
+  /**
+   * Returns all finished messages for sending. The writer continues in another buffer, and leaves this one
+   * untouched until `giveBack`.
+   */
   take(): Buffer {
     if (this.start >= 0) throw new Error('a message is still open');
     const full = this.buffer.subarray(0, this.at);
@@ -123,7 +132,7 @@ export class FrameWriter {
     return full;
   }
 
-  /** What `take` returned last is no longer needed by anybody: it serves again. */
+  /** Hands the buffer from the last `take` back to the writer for reuse, once it has been sent. */
   giveBack(taken: Buffer): void {
     const { lent } = this;
     if (lent === undefined || taken.buffer !== lent.buffer.buffer) return;
@@ -137,7 +146,7 @@ export class FrameWriter {
     this.view = memory.view;
   }
 
-  /** Room for `count` more bytes; false when the message must not grow so far. */
+  /** Makes space for `count` more bytes. Returns false if the message would exceed its size limit. */
   private reserve(count: number): boolean {
     const needed = this.at + count;
     if (needed - this.start > this.maxMessageBytes + LENGTH_BYTES) this.overflowed = true;

@@ -1,6 +1,6 @@
 /**
- * The same numbers with room for at least `length`: those that are new are 0. It at least doubles, so that a thousand peers who come one by one
- * are not copied a thousand times.
+ * Returns the array if it has at least `length` elements, or else a longer copy padded with zeros. The size
+ * at least doubles, so that adding peers one by one does not copy the array each time.
  */
 export function grown<T extends Uint8Array | Uint16Array | Uint32Array | Float64Array>(
   array: T,

@@ -4,63 +4,82 @@ import type { Progress } from './progress.js';
 import { DECLINED, type StepId } from './steps.js';
 import type { PeerId } from './transport.js';
 
-/** Who waited for an answer so long ago still does, ms: well below what it takes until a silent node is done without. */
+/**
+ * A sender that was waiting at most this many ms ago is assumed to be still waiting. This is well below the
+ * time after which a sender gives up on a silent node.
+ */
 const SURE_MS = 400;
-/** A call is claimed after so many late answers. */
+/**
+ * This node claims a call (see `IncomingCalls`) after this many confirmations from the sender have arrived
+ * too late.
+ */
 const CLAIM_AFTER = 2;
 
 const AWAITED = '1';
 const GIVEN_UP = '0';
 
-/** A command that another node has sent here for one of its clients. */
+/** A command that another node has forwarded to this node for one of its clients. */
 export class IncomingCall {
-  /** Its sender has told its client already. */
+  /** True if the sender already has the answer by another message, so no reply is sent. */
   isAnswered = false;
-  /** It will not run here. Its reply is a decline, in case its sender still waits. */
+  /**
+   * True if this node will not run the command. It replies `DECLINED`, in case the sender is still waiting.
+   */
   isGivenUp = false;
-  /** Which connection with its sender it came over, or was last asked about. */
+  /** Identifies the connection to the sender on which the call arrived or was last confirmed. */
   link = 0;
   step: StepId | undefined;
-  /** Answers of its sender that came too late because a node was busy. */
+  /** How many confirmations from the sender arrived too late because a node was busy. */
   lateAnswers = 0;
-  /** `Vitals.stoppedMs` when this node claimed it; -1: it has not. */
+  /** The value of `Vitals.stoppedMs` when this node claimed the call, or -1 if the call is unclaimed. */
   claimedAtStop = -1;
 
   constructor(
     private readonly calls: IncomingCalls,
     readonly from: PeerId,
-    /** It goes by this number there. */
+    /** The id that the sender gave the call. */
     readonly id: number,
     readonly payload: string,
-    /** See `Progress.cutoff`. All times here are by `Clock.elapsed`. */
+    /**
+     * When the call times out (see `Progress.cutoff`). All times in this class are on the `Clock.elapsed`
+     * clock.
+     */
     readonly deadline: number,
-    /** The latest time at which its sender is known to have waited for it. */
+    /** The latest time at which the sender is known to have been waiting for the reply. */
     public awaitedAt: number,
-    /** To be called once. */
+    /** Sends the reply to the sender. Must be called exactly once. */
     readonly reply: (answer: string) => void,
   ) {}
 
-  /** It was not begun here: its sender may try it elsewhere, or again. */
+  /** Tells the sender that the command was not started, so that the sender may retry it on any node. */
   decline(): void {
     this.reply(DECLINED);
   }
 
-  /** Its sender may have given it up: see `IncomingCalls`. */
+  /**
+   * True if the sender may have stopped waiting for this call, and must be asked before it runs (see
+   * `IncomingCalls`).
+   */
   get isDoubtful(): boolean {
     return this.calls.doubts(this);
   }
 
-  /** Whether a register must ask the sender before it runs the call: see `SenderCheck`. */
+  /** Whether a register must first ask the sender if it still waits for this call (see `SenderCheck`). */
   isStale(now: number): boolean {
     return this.calls.isStale(this, now);
   }
 
-  /** Asks whether its sender still waits, and asks again until an answer comes promptly. */
+  /**
+   * Asks the sender whether it still waits for this call, and repeats the question until an answer arrives
+   * promptly.
+   */
   confirm(goOn: (isAwaited: boolean) => void): void {
     this.calls.confirm({ call: this, goOn, needsPromptAnswer: true });
   }
 
-  /** Asks once whether its sender still waits. The answer may be old when it arrives. */
+  /**
+   * Asks the sender once whether it still waits for this call. The answer may be out of date when it arrives.
+   */
   askSender(goOn: (isAwaited: boolean) => void): void {
     this.calls.confirm({ call: this, goOn, needsPromptAnswer: false });
   }
@@ -76,35 +95,42 @@ export interface IncomingWorld {
   readonly clock: Clock;
   readonly progress: Pick<Progress, 'cutoff' | 'quietMs'>;
   readonly vitals: Pick<Vitals, 'stoppedMs'>;
-  /** All members understand claims. */
+  /** Whether all members run a version that supports claiming calls. */
   mayClaim(): boolean;
-  /** ms */
+  /** Returns `request-timeout`, in ms. */
   requestTimeout(): number;
-  /** Asks the peer about its calls with these numbers. */
+  /** Asks the peer which of the calls in `ids`, a comma-separated list, it still waits for. */
   ask(peer: PeerId, ids: string, done: CallDone, isClaim: boolean): void;
-  /** Answers to the peer wait for room. A question queues behind them, so asking keeps further answers from piling up. */
+  /**
+   * True if replies to the peer are waiting for queue space. A question queues behind them, so asking before
+   * each command keeps more replies from piling up.
+   */
   isCongested(peer: PeerId): boolean;
 }
 
 /**
- * Commands that have lain unread here, while this node stood still or the wire did, may have been tried elsewhere meanwhile, and newer ones have
- * taken effect. So their senders are asked first, whose clocks say nothing about ours: an answer is as old as its question at most.
+ * Keeps forwarded commands from running after their sender has given up on them.
  *
- * A node that goes from one long task to the next reads every answer too late. It then *claims* the calls: the sender
- * agrees never to try them elsewhere, and tells its clients "may have been applied" if it loses this node.
+ * A command can be delayed by a pause of this node or of the network. Meanwhile its sender may have retried
+ * it elsewhere, and newer writes may have been applied. So before running an old command, this node asks the
+ * sender whether it still waits. That needs no common clock: an answer is never older than its question.
  *
- * Promises: no unclaimed plain write is begun that its sender gave up more than `SURE_MS` ago, or with a connection that is known to have ended; what a peer has sent
- * stays in its order.
+ * A node that goes from one long task to the next reads every answer too late. It then *claims* the calls:
+ * the sender agrees never to retry them elsewhere, and tells its clients "may have been applied" if it loses
+ * this node.
+ *
+ * Guarantees: an unclaimed plain write never starts if its sender gave up more than `SURE_MS` ago, or if its
+ * connection is known to have ended. The commands of one peer stay in order.
  */
 export class IncomingCalls {
-  /** By peer, in their order. */
+  /** For each peer, the calls that wait for its confirmation, in arrival order. */
   private readonly doubtful = new Map<PeerId, Doubt[]>();
-  /** By peer: how many connections with it have ended. */
+  /** For each peer, the number of connections to it that have ended. */
   private readonly links: number[] = [];
 
   constructor(private readonly world: IncomingWorld) {}
 
-  /** A call that was sent so long ago. */
+  /** Creates the `IncomingCall` for a command that the peer sent `ageMs` ago. */
   take(
     from: PeerId,
     id: number,
@@ -119,7 +145,10 @@ export class IncomingCalls {
     return call;
   }
 
-  /** The peer tries its calls elsewhere, at once. */
+  /**
+   * Notes that the connection to the peer has ended. The peer retries its calls elsewhere at once, so they
+   * become doubtful.
+   */
   linkDown(peer: PeerId): void {
     this.links[peer] = this.linkOf(peer) + 1;
   }
@@ -143,7 +172,7 @@ export class IncomingCalls {
     const before = this.doubtful.get(from);
     if (before !== undefined) return void before.push(doubt);
     this.doubtful.set(from, [doubt]);
-    // Together with what came at the same time.
+    // Defer the question, so that it also covers the other calls that arrive in this turn.
     this.world.clock.defer(() => this.askAbout(from));
   }
 
@@ -175,7 +204,8 @@ export class IncomingCalls {
         call.awaitedAt = askedAt;
         call.link = this.linkOf(peer);
       }
-      // A call that came behind the question may go on if it is fresh. Otherwise the next question covers it.
+      // A call that arrived after the question was sent may run if it is recent. Otherwise the next question
+      // covers it.
       if (!call.isDoubtful || (i < asked && !needsPromptAnswer)) goOn(true);
       else if (call.deadline > this.world.progress.cutoff()) this.confirm(doubt);
       else goOn(false);
@@ -183,7 +213,10 @@ export class IncomingCalls {
   }
 }
 
-/** The answer to such a question. */
+/**
+ * Answers a peer's question about which calls this node still waits for, with one character per id: 1 for
+ * yes, 0 for no.
+ */
 export function awaited(ids: string, isOpen: (id: number) => boolean): string {
   return ids
     .split(',')

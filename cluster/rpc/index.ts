@@ -1,5 +1,5 @@
-// How a node talks to a peer: messages and their frames, requests with numbers and deadlines, and commands
-// forwarded to their coordinator. The connections are handed in as a `Transport`.
+// Communication between nodes: message formats, requests with ids and deadlines, and the forwarding of
+// commands to their coordinator. The connections are provided by a `Transport`.
 
 export { type CallHandlers, Calls, NO_ROOM, TOO_LONG } from './calls.js';
 export { Effect, Failure } from './failure.js';

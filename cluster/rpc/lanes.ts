@@ -1,48 +1,58 @@
 import { ONLY_GROUP } from '../ring/index.js';
 import type { PeerId } from './transport.js';
 
-/** A write in its lane. */
+/** A request's entry in a `Lane`, the queue that keeps one connection's writes to a slot in order. */
 export interface Traveller {
   readonly lane: Lane;
-  /** Its number there. */
+  /** The sequence number of the request within its lane. */
   readonly place: number;
-  /** Of a step: its number in its journal, once it has one. */
+  /** For a step, its number in the reply log. It is 0 until the step is first sent. */
   step: number;
-  /** Set while it waits for others of its lane. */
+  /** Resumes the request. It is set only while the request waits for earlier ones in its lane. */
   goOn: (() => void) | null;
 }
 
 /**
- * The writes of one connection to one slot that are on their way to a coordinator. As long as all take the same way they travel together, and the
- * bus keeps their order. One that comes back, declined or unanswered, breaks that.
+ * Keeps one connection's writes to one slot in order on their way to a coordinator. Writes to the same node
+ * are pipelined, because the bus preserves their order. If one is declined or gets no reply, the lane waits
+ * for all outstanding ones before it sends more.
  *
- * Promises: a write sets out only behind all earlier ones, to the same node as those that are under way; and not at all once a later one has
- * overtaken it.
+ * Guarantees: a write is sent only after all earlier ones, and to the same node as those in flight. It is
+ * never sent after a later write has overtaken it.
  */
 export class Lane {
-  /** In their order. */
+  /** The requests in this lane, oldest first. */
   private readonly travellers: Traveller[] = [];
   private entered = 0;
-  /** So many are under way, to this peer, and of steps in this journal. They are the first, unless the lane is broken. */
+  /**
+   * The number of requests in flight; the next two fields are their destination and reply log. Unless
+   * `isBroken`, they are the first entries of `travellers`.
+   */
   private underWay = 0;
   private peer: PeerId = 0;
   private journal = 0;
-  /** So many have left the lane and are being done in another way. Meanwhile nobody sets out. */
+  /**
+   * The number of requests that have left the lane and are still running in another way. Nothing is sent
+   * until it is 0.
+   */
   private holds = 0;
-  /** Nobody sets out until all are back. */
+  /** If true, nothing is sent until all requests in flight have returned. */
   private isBroken = false;
-  /** The last that was answered, and the last that has ended in doubt. */
+  /** The place of the latest request that was answered, and of the latest whose outcome is unknown. */
   private lastDone = -1;
   private lastInDoubt = -1;
-  /** Not all of its travellers have been reads. */
+  /** True if at least one request in this lane was a write. */
   hasWrites = false;
   private isMoving = false;
-  /** When its last step was answered, by `Clock.elapsed`: the time of those behind counts from then. */
+  /**
+   * When the lane's latest step was answered, on the `Clock.elapsed` clock. The timeouts of later requests
+   * count from then.
+   */
   answeredMs = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly emptied: () => void) {}
 
-  /** An empty lane is used again. */
+  /** Resets an empty lane for reuse. */
   renew(): void {
     this.hasWrites = false;
     this.answeredMs = Number.NEGATIVE_INFINITY;
@@ -54,23 +64,27 @@ export class Lane {
     return traveller;
   }
 
-  /** `wasLost`: its last try was never answered. Then a later one that was lost with it has taken effect behind that try, or not at all. */
+  /**
+   * Whether a later write of the lane was or may have been applied, so that this one must not be sent. If
+   * this write's last attempt got no reply (`wasLost`), a later write lost with it does not count: it ran
+   * after that attempt or not at all.
+   */
   isOvertaken({ place }: Traveller, wasLost: boolean): boolean {
     return place < this.lastDone || (!wasLost && place < this.lastInDoubt);
   }
 
-  /** Whether it may set out for that node now. */
+  /** Whether the request may be sent to `peer` at once without breaking the order of the lane. */
   admits(traveller: Traveller, peer: PeerId, journal = 0): boolean {
     if (this.underWay > 0 && (peer !== this.peer || journal !== this.journal)) this.isBroken = true;
     return !this.isBroken && this.holds === 0 && this.travellers[this.underWay] === traveller;
   }
 
-  /** The number of the last step that is under way; 0: none is. */
+  /** The number of the latest step in flight, or 0 if there is none. */
   get lastStep(): number {
     return this.underWay === 0 ? 0 : this.travellers[this.underWay - 1].step;
   }
 
-  /** Until the returned function is called. It is given the time. */
+  /** Stops the lane from sending until the returned function is called with the current time. */
   hold(): (now: number) => void {
     this.holds++;
     return (now) => {
@@ -87,7 +101,10 @@ export class Lane {
     this.peer = peer;
   }
 
-  /** One is not under way any more. */
+  /**
+   * Records that a request is no longer in flight. If it was not answered, the lane waits for all others to
+   * return.
+   */
   returned(isAnswered: boolean): void {
     this.isBroken = --this.underWay > 0 && (this.isBroken || !isAnswered);
   }
@@ -101,7 +118,7 @@ export class Lane {
     if (travellers.length === 0 && this.holds === 0) this.emptied();
   }
 
-  /** Those go on whose turn it is. */
+  /** Resumes the waiting requests, in order, for as long as the lane may send. */
   move(): void {
     if (this.isMoving) return;
     this.isMoving = true;
@@ -115,12 +132,20 @@ export class Lane {
   }
 }
 
-/** The lanes of one connection. */
+/**
+ * The lanes of one client connection, one per slot. Each keeps the connection's writes to that slot in order.
+ */
 export class Lanes {
-  /** Given up whenever it is empty: see `renew-map.ts`. */
+  /**
+   * The lanes by slot. The map is dropped whenever it is empty, which spares the garbage collector (see
+   * `renew-map.ts`).
+   */
   private bySlot: Map<number, Lane> | null = null;
 
-  /** The lane of an unsharded cluster's steps. Nearly every write takes it, so it is kept. */
+  /**
+   * The lane for the steps of an unsharded cluster. Nearly every write uses it, so it is kept even when
+   * empty.
+   */
   private first: Lane | undefined;
 
   enter(slot: number): Traveller {

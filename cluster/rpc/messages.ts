@@ -1,190 +1,302 @@
 /**
- * Every message between nodes, with its number on the wire: frozen. Bodies are written and read beside their handlers; all
- * strings are latin1 with a u32 length, all numbers big endian.
+ * The types of messages between nodes, with their numbers on the wire, which must never change. Each comment
+ * gives the fields and then the meaning. Encoders and decoders are beside the handlers. Strings are latin1
+ * with a u32 length, and numbers are big endian.
  *
  * Reserved, because released versions have used them: 55, 56, 58, 65, 67, 68 and 70.
  */
 export const Message = {
-  /** group:u32 epoch:u32 db:u8 slot:u16 key record -- one record of a write group. */
+  /** group:u32 epoch:u32 db:u8 slot:u16 key record -- Sends a replica one record of a batch of writes. */
   Write: 1,
-  /** group:u32 records:u32 -- the group is whole: commit and acknowledge it. */
+  /** group:u32 records:u32 -- Ends a batch of writes. The receiver commits the batch and acknowledges it. */
   WriteEnd: 2,
-  /** group:u32 ok:u8 -- more than 1: see `WriteAnswer`. */
+  /** group:u32 ok:u8 -- Acknowledges or refuses a batch of writes. For `ok` above 1 see `WriteAnswer`. */
   WriteAck: 3,
-  /** request:u32 epoch:u32 want:u8 db:u8 slot:u16 key -- `Want` in `replication/reads/read-answer.ts` */
+  /**
+   * request:u32 epoch:u32 want:u8 db:u8 slot:u16 key -- Reads a key from a replica. `want` selects the form
+   * of the reply (`Want` in `replication/reads/read-answer.ts`).
+   */
   Read: 4,
-  /** request:u32 a:u32 b:u32 -- the digest of what this replica has. */
+  /** request:u32 a:u32 b:u32 -- Answers a `Read` with the digest of the replica's record. */
   ReadDigest: 5,
-  /** request:u32 record (empty: none) */
+  /**
+   * request:u32 record -- Answers a `Read` with the replica's record, which is empty if the replica has none.
+   */
   ReadRecord: 6,
-  /** request:u32 damaged:u8 -- this replica cannot answer; with 1, since its copy is damaged: nobody will ever read it again. */
+  /**
+   * request:u32 damaged:u8 -- The replica cannot answer a `Read`. `damaged` is 1 if its copy is permanently
+   * unreadable.
+   */
   ReadFailed: 7,
-  /** db:u8 slot:u16 key record -- a newer record for a stale replica; not acknowledged. */
+  /** db:u8 slot:u16 key record -- Sends a newer record to a stale replica. It is not acknowledged. */
   Repair: 8,
   /**
-   * request:u32 sent:u32 budget:u32 payload -- a command for its coordinator (see `calls.ts`); the payload is the server's. Of a step (`steps.ts`) there
-   * follow journal:f64 number:u32 after:u32 floor:u32 isRetry:u8, and in a sharded cluster kind:u8 (1: in order, 2: lone).
+   * request:u32 sent:u32 budget:u32 payload -- Forwards a command to its coordinator (`calls.ts`). The server
+   * layer encodes the payload. A step (`steps.ts`) adds journal:f64 number:u32 after:u32 floor:u32
+   * isRetry:u8, and in a sharded cluster kind:u8 (1: in order, 2: lone).
    */
   Forward: 9,
-  /** request:u32 payload -- none: declined, see `forwarder.ts`. */
+  /**
+   * request:u32 payload -- The reply to a forwarded command. An empty payload means that it was declined
+   * (`forwarder.ts`).
+   */
   ForwardReply: 10,
-  /** request:u32 kind:u8 payload -- a question about the whole keyspace. */
+  /** request:u32 kind:u8 payload -- Asks a peer a question that belongs to no single key. */
   Query: 11,
-  /** request:u32 ok:u8 payload */
+  /** request:u32 payload -- The reply to a `Query`. */
   QueryReply: 12,
-  /** The sender's greeting, as JSON: its view of the members has changed. */
+  /** Carries the sender's greeting as JSON. It is sent when the sender's view of the members has changed. */
   News: 13,
   /**
-   * clock:f64 hears:u8 sumA:u32 sumB:u32 and, unless the sums suffice, of each member name generation:f64 version:u32 down:u8 -- opens an
-   * exchange of gossip (`membership/gossip-messages.ts`).
+   * clock:f64 hears:u8 sumA:u32 sumB:u32 and, unless the sums suffice, for each member name generation:f64
+   * version:u32 down:u8 -- Opens a gossip exchange (`membership/gossip-messages.ts`).
    */
   GossipSyn: 14,
-  /** clock:f64 hears:u8 echo:f64 states:u16, then of each name generation:f64 version:u32 down:u8 facts; then the names that are wanted */
+  /**
+   * clock:f64 hears:u8 echo:f64 states:u16, then for each name generation:f64 version:u32 down:u8 facts, then
+   * names -- Answers `GossipSyn` with member states, and names the members whose states the sender wants.
+   */
   GossipAck: 15,
-  /** states:u16, then of each name generation:f64 version:u32 down:u8 facts */
+  /**
+   * states:u16, then for each name generation:f64 version:u32 down:u8 facts -- Ends a gossip exchange with
+   * the member states that `GossipAck` asked for.
+   */
   GossipAck2: 16,
-  /** number:u32 name -- does the member answer you? */
+  /** number:u32 name -- Asks the receiver to probe the named member on the sender's behalf. */
   ProbeRequest: 17,
-  /** number:u32 name -- a sign of life, please, for the member of that name. */
+  /** number:u32 name -- Asks the receiver for a sign of life, on behalf of the named member. */
   Probe: 18,
-  /** number:u32 name heard:u8 load:u32 -- back to the asker, or to the one who asked for it. */
+  /**
+   * number:u32 name heard:u8 load:u32 -- Answers a `Probe`. It is relayed to the node that requested the
+   * probe.
+   */
   ProbeAnswer: 19,
-  /** group:u32 epoch:u32 replica db:u8 slot:u16 key record -- one record of a write group, for the replica of that name, which is down. */
+  /**
+   * group:u32 epoch:u32 replica db:u8 slot:u16 key record -- Like `Write`, but the receiver keeps the record
+   * for the named replica, which is down.
+   */
   WriteHinted: 20,
-  /** request:u32 db:u8 slot:u16 key record -- what the receiver missed; it answers once the record is in its log. */
+  /**
+   * request:u32 db:u8 slot:u16 key record -- Delivers a write that the receiver missed. The receiver answers
+   * once the record is in its log.
+   */
   Hint: 21,
-  /** request:u32 answer:u8 (`HintAnswer` in `replication/hints.ts`) */
+  /** request:u32 answer:u8 -- Answers a `Hint` (`HintAnswer` in `replication/hints.ts`). */
   HintAck: 22,
   /**
-   * request:u32 depth:u8 places:u16... -- the sums of your tree: 0 of all slots both of us hold, 1 of groups of slots, 2 of the slots of these
-   * groups, 3 of the leaves of these slots (`healing/anti-entropy`).
+   * request:u32 depth:u8 places:u16... -- Asks for sums from the receiver's Merkle tree
+   * (`healing/anti-entropy`). Depth 0 covers all slots that both nodes hold, 1 sets of slots, 2 the slots of
+   * the given sets, and 3 the leaves of the given slots.
    */
   TreeAsk: 24,
   /**
-   * request:u32 depth:u8, then sums, each a:u32 b:u32; with depth 3 for each slot databases:u16 (a bit each) and the leaves of these, and at the end those of
-   * the internal database, if slot 0 is asked for and has any
+   * request:u32 depth:u8, then sums, each a:u32 b:u32 -- Answers a `TreeAsk`. At depth 3 each slot has
+   * databases:u16 (one bit each) and the leaves of those databases. If slot 0 was requested, any leaves of
+   * the internal database come last.
    */
   TreeAnswer: 25,
-  /** request:u32 what:u8 db:u8 slot:u16 from:u32 to:u32 hashes:u32... -- a list of the keys in this range of hashes, or records (`Ask` in `wire.ts`). */
+  /**
+   * request:u32 what:u8 db:u8 slot:u16 from:u32 to:u32 hashes:u32... -- Asks for the list of keys in a range
+   * of hashes, or for their records (`Ask` in `wire.ts`).
+   */
   RangeAsk: 26,
-  /** request:u32 end:u32, then for each hash up to `end` hash:u32 a:u32 b:u32 */
+  /**
+   * request:u32 end:u32, then for each hash up to `end` hash:u32 a:u32 b:u32 -- Answers a `RangeAsk` with key
+   * hashes and their digests.
+   */
   RangeList: 27,
-  /** request:u32 pushed:u8 db:u8 slot:u16 key record -- was asked for, or is pushed. */
+  /**
+   * request:u32 pushed:u8 db:u8 slot:u16 key record -- Carries a record for repair, which the receiver
+   * requested or the sender pushes.
+   */
   RepairRecord: 28,
-  /** request:u32 what:u8 records:u32 number:u32 -- the end of pushed records, of an answer, or of hope for one (`End` in `wire.ts`). */
+  /**
+   * request:u32 what:u8 records:u32 number:u32 -- Ends a series of pushed or requested records, or says that
+   * no answer will come (`End` in `wire.ts`).
+   */
   RepairEnd: 29,
   /**
-   * request:u32 drop:u8 count:u16, then of each key db:u8 slot:u16 key a:u32 b:u32 -- tombstones with these digests may be forgotten as far as
-   * their coordinator knows: with `drop` 2, does the receiver agree? With 3 it forgets them, and there
-   * follow count:u32 and so many f64 for `ForgottenDots`, and the json of `Forgotten`.
+   * request:u32 drop:u8 count:u16, then for each key db:u8 slot:u16 key a:u32 b:u32 -- Lists tombstones, with
+   * digests, that their coordinator wants to purge. With `drop` 2 it asks whether the receiver agrees. With 3
+   * the receiver purges them, and the message continues with count:u32, that many f64 for `ForgottenDots`,
+   * and the JSON of `Forgotten`.
    */
   TombstoneAsk: 30,
-  /** request:u32 count:u16, then of each key yes:u8; the answer to a question ends with nodeId mark:f64 */
+  /**
+   * request:u32 count:u16, then for each key yes:u8 -- Answers a `TombstoneAsk`. The answer to `drop` 2 ends
+   * with nodeId mark:f64.
+   */
   TombstoneAnswer: 31,
   /**
-   * request:u32 epoch:u32 slot:u16 ballot count:u32, then of each key db:u8 key a:u32 b:u32 -- promise that ballot (round:f64 proposer) for the slot's
-   * register; and what do you hold of these keys, of which our records have these digests? The ballot of round 0: only say what you hold. With since:f64
-   * at the end: be brief, and leave out my own proposals from that round on.
+   * request:u32 epoch:u32 slot:u16 ballot count:u32, then for each key db:u8 key a:u32 b:u32 -- Paxos prepare
+   * for the slot's register. The receiver promises the ballot (round:f64 proposer) and reports its records of
+   * these keys if they differ from the digests. A ballot of round 0 asks only for the report. A final
+   * since:f64 asks for a brief answer without the sender's own proposals from that round on.
    */
   Prepare: 32,
   /**
-   * request:u32 vote:u8 promised proposals:u16, then of each ballot length:u32 proposal; count:u32, then of each key differs:u8 and, with 1, length:u32
-   * record, with 3 versions:u16 dots (`consensus/register-wire.ts`)
+   * request:u32 vote:u8 promised proposals:u16, then for each ballot length:u32 proposal; count:u32, then for
+   * each key differs:u8 and, with 1, length:u32 record, with 3 versions:u16 dots -- Paxos promise, the answer
+   * to `Prepare` (`consensus/register-wire.ts`).
    */
   Promise: 33,
-  /** request:u32 epoch:u32 slot:u16 ballot proposal -- all records of the proposal, or none (`consensus/proposal.ts`) */
+  /**
+   * request:u32 epoch:u32 slot:u16 ballot proposal -- Paxos accept. The receiver accepts all records of the
+   * proposal or none (`consensus/proposal.ts`).
+   */
   Accept: 34,
-  /** request:u32 vote:u8 promised */
+  /**
+   * request:u32 vote:u8 promised -- The receiver's vote in answer to `Accept`, with the ballot that it has
+   * promised.
+   */
   Accepted: 35,
-  /** slot:u16 ballot -- the proposal that you have accepted under this ballot was chosen. */
+  /** slot:u16 ballot -- Tells a replica that the proposal it accepted under this ballot was chosen. */
   Settled: 38,
-  /** request:u32 from:u16 -- what have you promised and accepted in our common slots, from this one on (`consensus/recovery/vote-recovery.ts`)? */
+  /**
+   * request:u32 from:u16 -- Asks for the receiver's promises and accepted proposals in the slots that both
+   * nodes hold, starting at slot `from` (`consensus/recovery/vote-recovery.ts`).
+   */
   RegistersAsk: 36,
   /**
-   * request:u32 fresh:u8 whole:u8 next:u16 slots:u16, then of each slot:u16 promised proposals:u16, then of each ballot length:u32 proposal
+   * request:u32 fresh:u8 whole:u8 next:u16 slots:u16, then for each slot:u16 promised proposals:u16, then for
+   * each ballot length:u32 proposal -- Answers `RegistersAsk` with the promises and accepted proposals of
+   * each slot.
    */
   RegistersTold: 37,
-  /** ring, as JSON (`ring/ring-json.ts`) -- a ring that was decided, or the first one. */
+  /**
+   * ring, as JSON (`ring/ring-json.ts`) -- Announces a ring that was decided, or the cluster's first ring.
+   */
   RingTold: 40,
-  /** epoch:u32 -- this is the ring I go by (0: none): if you know of a newer one, tell me. */
+  /**
+   * epoch:u32 -- Gives the epoch of the sender's ring (0 if it has none), and asks the receiver to send any
+   * newer ring.
+   */
   RingAsk: 41,
   /**
-   * request:u32 epoch:u32 ballot -- promise that ballot for the vote on the ring of that epoch; the ballot of round 0: only say what you
-   * remember (`rebalance/ring-register.ts`)
+   * request:u32 epoch:u32 ballot -- Paxos prepare for the ring of that epoch. A ballot of round 0 asks only
+   * for the receiver's state, without a promise (`rebalance/ring-register.ts`).
    */
   RingPrepare: 42,
-  /** request:u32 vote:u8 memory:u8 promised ballot, then, if its round is not 0, ring -- that was accepted */
+  /**
+   * request:u32 vote:u8 memory:u8 promised ballot, then ring unless the ballot's round is 0 -- Answers
+   * `RingPrepare` with a vote and the ring that the sender last accepted.
+   */
   RingPromise: 43,
-  /** request:u32 ballot ring */
+  /** request:u32 ballot ring -- Paxos accept for a proposed ring. */
   RingAccept: 44,
-  /** as RingPromise */
+  /** Answers `RingAccept`, with the same fields as `RingPromise`. */
   RingAccepted: 45,
-  /** replaces -- I want to be a member, as my greeting says; in the place of that one, or '' */
+  /**
+   * replaces -- The sender asks to join the cluster as its greeting describes. `replaces` names the member
+   * that it replaces, or is ''.
+   */
   JoinAsk: 46,
-  /** text -- why it does not join yet */
+  /** text -- Answers `JoinAsk` with the reason why the node cannot join yet. */
   JoinAnswer: 47,
   /**
-   * session:u32 how:u8 ranges:u16, then of each first:u16 last:u16 -- tell me from now on which keys of these slots change; how: 0 these as
-   * well, 1 only these, 2 these no more (`change-feed`).
+   * session:u32 how:u8 ranges:u16, then for each first:u16 last:u16 -- Subscribes to the changed keys of
+   * these slot ranges (`change-feed`). `how` is 0 to add the ranges, 1 to replace all with them, and 2 to
+   * remove them.
    */
   Follow: 50,
-  /** session:u32 number:u32 count:u16, then keys -- these have changed here. */
+  /**
+   * session:u32 number:u32 count:u16, then keys -- Tells a subscriber that these keys have changed on the
+   * sender.
+   */
   Changed: 51,
-  /** session:u32 number:u32 -- any key of the slots you follow may have changed here. */
+  /**
+   * session:u32 number:u32 -- Tells a subscriber that changes were lost, so any key in the slots it follows
+   * may have changed.
+   */
   ChangesLost: 52,
-  /** session:u32 number:u32 slots:u32 -- this was my last `Changed`, and so many slots you follow. */
+  /**
+   * session:u32 number:u32 slots:u32 -- The change feed's heartbeat. It gives the number of the sender's last
+   * `Changed` message, and how many slots the receiver follows.
+   */
   FeedPulse: 53,
   /**
-   * group:u32 epoch:u32 replica db:u8 slot:u16 key change (`replication/large/collection-change.ts`) -- what has changed in a large collection, in the place
-   * of `Write` or, with a replica, of `WriteHinted`.
+   * group:u32 epoch:u32 replica db:u8 slot:u16 key change (`replication/large/collection-change.ts`) -- Sends
+   * only the changed part of a large collection. It replaces `Write`, or `WriteHinted` if a replica is named.
    */
   WriteChange: 54,
-  /** request:u32 dots (`versions/record-dots.ts`) -- the versions that this replica has. Also in the place of a huge record. */
+  /**
+   * request:u32 dots (`versions/record-dots.ts`) -- Answers a `Read` with the ids of the replica's versions.
+   * It is also sent instead of a huge record.
+   */
   ReadDots: 57,
-  /** request:u32 db:u8 slot:u16 key change -- as `Hint`, without the elements: ask me for what you lack. */
+  /**
+   * request:u32 db:u8 slot:u16 key change -- Like `Hint`, but without the collection's elements. The receiver
+   * fetches those that it lacks.
+   */
   HintOffer: 59,
   /**
-   * number:u32 before:u32 change:f64 count:u16, then of each kind:u8 clients:u32 name -- so many clients here listen to this; it goes on from the
-   * message with the number `before`; 0: forget what I have told (`cluster/pubsub`).
+   * number:u32 before:u32 change:f64 count:u16, then for each kind:u8 clients:u32 name -- Reports how many of
+   * the sender's clients subscribe to each name (`cluster/pubsub`). It continues the message numbered
+   * `before`; if that is 0, it replaces all earlier reports.
    */
   Listeners: 60,
-  /** change:f64 -- I know your listeners up to this change. */
+  /** change:f64 -- Acknowledges the receiver's `Listeners` reports up to this change number. */
   ListenersHeard: 61,
-  /** kind:u8 channel message -- for your listeners. */
+  /** kind:u8 channel message -- Carries a published message for the receiver's subscribers. */
   Publish: 62,
-  /** id:u32 slot:u16 -- it is the turn of that client of yours; 0: ask again for the places of all of them (`cluster/blocking`). */
+  /**
+   * id:u32 slot:u16 -- Tells a node that it is the turn of its blocked client `id`. With id 0, the node must
+   * queue all its blocked clients again (`cluster/blocking`).
+   */
   WaiterCalled: 63,
-  /** id:u32 -- that client of mine waits no more. */
+  /** id:u32 -- Says that the sender's blocked client `id` has stopped waiting. */
   WaiterGone: 64,
-  /** request:u32 pushed:u8 db:u8 slot:u16 key change -- as `RepairRecord`, without the elements of a large collection: ask me for what you lack. */
+  /**
+   * request:u32 pushed:u8 db:u8 slot:u16 key change -- Like `RepairRecord`, but without the elements of a
+   * large collection. The receiver fetches those that it lacks.
+   */
   RepairOffer: 66,
   /**
-   * group:u32 request:u32 payload -- the answer to your `Forward`, whose write is in this group and in my log: yours is the last that it needs, so tell it
-   * when you confirm the group. `WriteAck` then has 1 and the number of answers told.
+   * group:u32 request:u32 payload -- An early reply to the receiver's `Forward`. The write is in this batch
+   * and in the sender's log, and needs only the receiver's copy. So the receiver answers its client when it
+   * commits the batch. Its `WriteAck` then carries 1 plus the number of replies delivered.
    */
   WriteAnswer: 69,
-  /** fill:u8 policy:u8 bound:f64 -- how the sender stands to its `maxmemory` (`cluster/eviction`). */
+  /**
+   * fill:u8 policy:u8 bound:f64 -- Reports how close the sender is to its `maxmemory`, and its eviction
+   * policy (`cluster/eviction`).
+   */
   Bound: 75,
-  /** id:u32... -- the sender's commands have used these keys. */
+  /** id:u32... -- Reports keys that the sender's commands have used, for eviction. */
   KeysUsed: 76,
-  /** id:u32 idleMs:f64 count:u8 -- RESTORE has given this key a past. */
+  /** id:u32 idleMs:f64 count:u8 -- Reports the idle time and use count that RESTORE has set for a key. */
   KeyRestored: 77,
-  /** json -- `Forgotten`: the marks of folders, as far as the sender knows them. */
+  /** json -- Shares the marks of data folders that the sender knows (`Forgotten`). */
   FolderMarks: 79,
-  /** request:u32 epoch:u32 count:u16, then of each key db:u8 slot:u16 key length:u32 record -- my folder is old: may it keep records with these dots? */
+  /**
+   * request:u32 epoch:u32 count:u16, then for each key db:u8 slot:u16 key length:u32 record -- A node that
+   * started from an old data folder asks whether it may keep the records with these dots.
+   */
   OldFolderAsk: 80,
-  /** request:u32 nodeId mark:f64 json count:u16, then of each key verdict:u8 */
+  /**
+   * request:u32 nodeId mark:f64 json count:u16, then for each key verdict:u8 -- Answers `OldFolderAsk` with a
+   * verdict for each key.
+   */
   OldFolderAnswer: 81,
-  /** A step of a copy of your record (`replication/large/copy-wire.ts`). */
+  /**
+   * Requests the next part of a large record that the sender is copying from the receiver
+   * (`replication/large/copy-wire.ts`).
+   */
   CopyAsk: 82,
-  /** The answer to each `CopyAsk` but the last. */
+  /** Answers a `CopyAsk`. The last `CopyAsk` of a copy gets no answer. */
   CopyTold: 83,
-  /** isBusy:u8 -- the sender has made progress on a backlog (`progress.ts`). */
+  /** isBusy:u8 -- Reports that the sender has made progress on a backlog (`progress.ts`). */
   Progress: 84,
-  /** group:u32 -- in the place of `WriteAck`: my disk is behind, so I took nothing of the group. Wait for `WriteRoom`. */
+  /**
+   * group:u32 -- Sent instead of `WriteAck` if the replica's disk is behind and it took none of the batch.
+   * The coordinator waits for `WriteRoom`.
+   */
   WriteLater: 90,
-  /** My disk has room for writes again. */
+  /** Says that the sender's disk has caught up and accepts writes again, after a `WriteLater`. */
   WriteRoom: 91,
-  /** epoch:u32 slot:u16 ballot -- I have voted for my proposal under this ballot, so your vote completes a majority. */
+  /**
+   * epoch:u32 slot:u16 ballot -- Says that the leader has voted for its own proposal under this ballot, so
+   * the receiver's vote completes a majority.
+   */
   LeaderVote: 85,
 } as const;

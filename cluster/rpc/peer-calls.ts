@@ -3,36 +3,46 @@ import { renewed } from './renew-map.js';
 import type { RequestNumbers } from './request-numbers.js';
 import type { PeerId } from './transport.js';
 
-/** Why an answer is waited for no longer. `slow`: only of reads, which another may answer sooner. */
+/**
+ * Why this node stopped waiting for a reply. `slow` applies only to reads, which another node may answer
+ * sooner.
+ */
 export type GivenUp = 'connection-lost' | 'slow' | 'timeout';
 
-/** `crowded`: the peer is up, but too much is queued for it; like `not-sent` and `too-long`, it has certainly not seen the call. */
+/**
+ * Why a call got no reply. `crowded` means that the peer's send queue is full. After `crowded`, `not-sent`
+ * and `too-long`, the peer has certainly not seen the call.
+ */
 export type CallFailure = 'not-sent' | 'crowded' | 'too-long' | GivenUp;
 
-/** The answer to a call, or why there is none. */
+/** The callback of a call. It gets either the reply, or null and the reason for the failure. */
 export type CallDone = (answer: string | null, failure: CallFailure | null) => void;
 
-/** Something one peer was asked. */
+/** A request to one peer that waits for a reply. */
 export interface PeerCall {
   readonly peer: PeerId;
-  /** By the time that `expire` is told; a part of the answer may put it off. Without one the owner says when to `giveUp`. */
+  /**
+   * When the call times out, on the clock that is passed to `expire`. A partial reply may extend it. Without
+   * a deadline, the owner must call `giveUp`.
+   */
   deadline?: number;
 }
 
 /**
- * The one way to wait for a peer: calls that are not answered yet, by their request numbers, oldest first.
+ * Tracks the calls to peers that have no reply yet, by request number, oldest first.
  *
- * Promises: a call is taken or given up, once; only the peer that was asked can answer it, and a late or repeated answer finds nothing.
+ * Guarantees: each call is either taken or given up, exactly once. Only the peer that was asked can answer
+ * it, and late or duplicate replies are ignored.
  *
- * Rounds (write groups, Paxos, indirect probes) put one question to many under one number, count the answers and outlast the loss of a
- * peer. They are no calls, and share only the `RequestNumbers`.
+ * Quorum requests (write batches, Paxos, indirect probes) are not tracked here, and share only the
+ * `RequestNumbers`. They send one number to many peers, count the replies, and survive the loss of a peer.
  */
 export class PeerCalls<Call extends PeerCall> {
   private open = new Map<number, Call>();
 
   constructor(
     private readonly numbers: RequestNumbers,
-    /** It may ask again at once: that is another call. */
+    /** Called for each call that is given up. It may retry at once, as a new call. */
     private readonly givenUp: (call: Call, why: GivenUp) => void = () => {},
   ) {}
 
@@ -40,7 +50,10 @@ export class PeerCalls<Call extends PeerCall> {
     return this.open.size;
   }
 
-  /** Returns the number that the call goes by. `id`: parts of it have been sent under that number already. */
+  /**
+   * Registers a call and returns its request number. Pass `id` if parts of the request were already sent
+   * under that number.
+   */
   add(call: Call, id = this.numbers.next()): number {
     this.open.set(id, call);
     return id;
@@ -51,7 +64,10 @@ export class PeerCalls<Call extends PeerCall> {
     return call?.peer === peer ? call : undefined;
   }
 
-  /** It is answered, or was never sent. */
+  /**
+   * Removes and returns a call that was answered or could not be sent. Returns undefined if no such call is
+   * open.
+   */
   take(peer: PeerId, id: number): Call | undefined {
     const call = this.get(peer, id);
     if (call !== undefined) this.open.delete(id);
@@ -62,7 +78,10 @@ export class PeerCalls<Call extends PeerCall> {
     this.giveUp('connection-lost', (call) => call.peer === peer);
   }
 
-  /** Some times a second, with `Clock.elapsed` or with the time that each peer has had. */
+  /**
+   * Gives up the calls whose deadline has passed. Call it several times a second, with `Clock.elapsed` or a
+   * `PeerTime`.
+   */
   expire(time: number | PeerTime): void {
     this.giveUp(
       'timeout',
@@ -75,7 +94,7 @@ export class PeerCalls<Call extends PeerCall> {
     for (const call of this.takeAll(isOver)) this.givenUp(call, why);
   }
 
-  /** Their answers are of no interest any more; `givenUp` is not told. */
+  /** Removes and returns the matching calls, without invoking `givenUp`. Their replies will be ignored. */
   takeAll(isOver: (call: Call) => boolean = () => true): Call[] {
     const over: Call[] = [];
     for (const [id, call] of this.open) {

@@ -1,8 +1,9 @@
 import type { Transport } from './transport.js';
 
 /**
- * How long each peer has had for its answers, ms. That time stands still while something long is on its way between the two of us: answers have
- * to wait behind it, and a value of hundreds of megabytes may take minutes over a slow wire.
+ * A clock for each peer, in ms, against which replies time out. It stops while a long message is in transit
+ * to or from that peer, because replies queue behind it. Hundreds of megabytes can take minutes on a slow
+ * link.
  */
 export class PeerTime {
   private readonly ms: number[] = [];
@@ -14,7 +15,9 @@ export class PeerTime {
     return this.ms[peer] ?? 0;
   }
 
-  /** To be called some times a second. */
+  /**
+   * Advances the clocks of the peers whose connection is not held up. Must be called several times a second.
+   */
   tick(peers: readonly number[], elapsedMs: number): void {
     const passed = elapsedMs - (this.lookedMs ?? elapsedMs);
     this.lookedMs = elapsedMs;

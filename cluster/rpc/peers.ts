@@ -3,11 +3,14 @@ import type { Forwarder } from './forwarder.js';
 import type { CallDone } from './peer-calls.js';
 import type { PeerId } from './transport.js';
 
-/** What a room needs of its node to ask the others: who there is, who lives, and a question to one of them. */
+/**
+ * The part of a node that other modules use to reach peers: the topology, which peers are up, and queries to
+ * them.
+ */
 export interface Peers {
-  /** Whether the cluster has formed and this node is in it. */
+  /** Whether the cluster has formed and this node is a member. */
   readonly ready: boolean;
-  /** Throws until the cluster has formed. */
+  /** The current topology. Reading it throws until the cluster has formed. */
   readonly topology: Topology;
   readonly forwarder: Forwarder;
   isUp(peer: PeerId): boolean;

@@ -1,49 +1,52 @@
 import type { Clock, Vitals } from '../environment.js';
 import type { PeerId } from './transport.js';
 
-/** A request is given up this long after its deadline even if the cluster makes progress, ms. */
+/** A request is given up this many ms after its deadline, even if the cluster is still making progress. */
 export const MAX_WAIT_MS = 600_000;
-/** A main thread that has not ticked for this long was in a long task or waited for a processor, ms. */
+/** A main thread that has not ticked for this many ms was in a long task or was waiting for a processor. */
 const LATE_TICK_MS = 100;
-/** A peer counts as busy for this long after it said so, ms. A busy peer says so several times within it. */
+/**
+ * A peer counts as busy for this many ms after it reports being busy. A busy peer reports several times in
+ * that period.
+ */
 const BUSY_MS = 600;
 
 /**
- * Knows when any live member last made progress on a backlog (`membership/progress-reports.ts`).
+ * Tracks when any live member last made progress on a backlog (`membership/progress-reports.ts`).
  *
- * Promise: a request fails for time only when its deadline has passed and no member has made progress for
+ * Guarantee: a request times out only when its deadline has passed and no member has made progress for
  * `request-timeout`. This decides only how long requests wait. No safety argument may rest on it.
  */
 export class Progress {
-  // All times are by `Clock.elapsed`.
-  /** The last progress of this node. */
+  // All times in this class are on the `Clock.elapsed` clock.
+  /** When this node last made progress on a backlog. */
   ownMs = Number.NEGATIVE_INFINITY;
   private peersMs = Number.NEGATIVE_INFINITY;
   private readonly busyMs: number[] = [];
   private tickedMs = Number.POSITIVE_INFINITY;
   private stoppedAtTick = 0;
-  /** When this process last resumed from a stop of `request-timeout` or more. */
+  /** When this process last resumed after being stopped for `request-timeout` or longer. */
   private resumedMs = Number.NEGATIVE_INFINITY;
 
   constructor(
     private readonly clock: Pick<Clock, 'elapsed'>,
     private readonly vitals: Pick<Vitals, 'stoppedMs'>,
-    /** ms */
+    /** Returns `request-timeout`, in ms. */
     private readonly requestTimeout: () => number,
   ) {}
 
-  /** This node has done a part of some long work that requests may be waiting for. */
+  /** Records that this node has done a slice of some long work that requests may be waiting for. */
   made(): void {
     this.ownMs = this.clock.elapsed();
   }
 
-  /** A peer has reported progress. `isBusy`: its work also delays its answers. */
+  /** Records a peer's progress report. `isBusy` is true if the peer's work also delays its replies. */
   heard(peer: PeerId, isBusy: boolean): void {
     this.peersMs = this.clock.elapsed();
     if (isBusy) this.busyMs[peer] = this.peersMs;
   }
 
-  /** Whether the peer has recently done long work, which would delay the answers of any node. */
+  /** Whether the peer has recently reported long work, which explains why its replies are late. */
   isBusy(peer: PeerId, withinMs = BUSY_MS): boolean {
     return this.clock.elapsed() - (this.busyMs[peer] ?? Number.NEGATIVE_INFINITY) < withinMs;
   }
@@ -57,8 +60,9 @@ export class Progress {
   }
 
   /**
-   * Deadlines up to this time have expired. It is the present time once the cluster has been quiet for `patienceMs`.
-   * Deadlines that passed during a long stop of this process always expire, because their clients may have moved on.
+   * Returns the time up to which deadlines count as expired. That is the current time once no member has made
+   * progress for `patienceMs`. Deadlines that passed during a long stop of this process always expire,
+   * because their clients may have moved on.
    */
   cutoff(patienceMs = this.requestTimeout()): number {
     const now = this.clock.elapsed();
@@ -71,7 +75,7 @@ export class Progress {
     return Math.max(0, deadline - this.clock.elapsed(), this.requestTimeout() - this.quietMs);
   }
 
-  /** To be called first in each tick of the node. */
+  /** Detects stops and long tasks since the last tick. Must be called first in each tick of the node. */
   tick(now: number): void {
     const stoppedMs = this.vitals.stoppedMs() - this.stoppedAtTick;
     this.stoppedAtTick += stoppedMs;

@@ -1,9 +1,9 @@
 /**
- * The numbers that a node's requests to others go by. They go on from where chance began, since an answer to a request of the
- * process before may still be on its way.
+ * Generates the ids of this node's requests to peers. They start at a random number, because replies to
+ * requests from before a restart may still arrive.
  */
 export class RequestNumbers {
-  /** `following`: 1 to 2^32 - 1. */
+  /** `following` is the first id to hand out, from 1 to 2^32 - 1. */
   constructor(private following: number) {}
 
   next(): number {

@@ -1,6 +1,6 @@
 import type { Random } from '../environment.js';
 
-/** At most `count` different elements, each as likely as any other. Takes the list apart. */
+/** Picks up to `count` distinct elements uniformly at random, and removes them from `list`. */
 export function sample<T>(list: T[], count: number, random: Random): T[] {
   const chosen: T[] = [];
   while (chosen.length < count && list.length > 0) {

@@ -1,71 +1,102 @@
 import { ONLY_GROUP, type Topology } from '../ring/index.js';
 
 /**
- * A *step* is a request for a register that has an id. The proposal that applies it also notes its answer in its sender's journal (`journal.ts` of
- * the registers). So the sender may send it again, to any leader, as long as it has no answer.
+ * Identifies a *step*: a request for a register that is safe to retry. The proposal that applies a step also
+ * stores its reply in the sender's reply log. So the sender can resend the step to any leader until it gets a
+ * reply, and the step is applied only once.
  */
 export interface StepId {
-  /** Names the journal: a number by chance. */
+  /** The id of the sender's reply log, a random number. */
   readonly journal: number;
-  /** The step's number there, from 1 on. */
+  /** The step's number in its reply log, starting at 1. */
   readonly number: number;
-  /** The step of the same connection that has to run before it; 0: none. */
+  /** The number of the step from the same connection that must run before this one, or 0 if there is none. */
   readonly after: number;
-  /** The sender waits for no step below this number. */
+  /** The sender no longer waits for steps below this number, so their stored replies can be dropped. */
   readonly floor: number;
-  /** An earlier try may have been applied, or may still arrive. */
+  /** True if an earlier attempt at this step may have been applied, or may still arrive. */
   readonly isRetry: boolean;
-  /** Its journal is that of its slot in a sharded cluster. No other register knows whether it was applied. */
+  /**
+   * True if the step uses its slot's own reply log in a sharded cluster. Only that slot's register knows
+   * whether it was applied.
+   */
   readonly isOfSlot?: boolean;
-  /** Of a slot's step: no other command of its connection on that slot is under way, so the register need not keep it in order. */
+  /**
+   * True if the connection has no other command in flight on this slot, so the register need not order this
+   * step. Used only with `isOfSlot`.
+   */
   readonly isLone?: boolean;
 }
 
-/** Whether the slot has a register of its own that takes steps. */
+/**
+ * Whether the slot has its own register that accepts steps. That requires a sharded cluster and more than one
+ * replica.
+ */
 export function hasSlotSteps(topology: Topology, slot: number): boolean {
   return !topology.unsharded && topology.sizeOf(slot) > 1;
 }
 
-/** Whether an unsharded cluster has a live majority, but too few of it can write. Reads then do without the register. */
+/**
+ * Whether an unsharded cluster has a live majority, but too few of those nodes have a working disk. Reads
+ * then bypass the register.
+ */
 export function lacksWriters(topology: Topology): boolean {
   if (!topology.unsharded || topology.failingDisks === 0) return false;
   const [live, needed] = [topology.liveReplicas(ONLY_GROUP), topology.majorityOf(ONLY_GROUP)];
   return live >= needed && live - topology.failingDisks < needed;
 }
 
-/** A step on the node that leads. */
+/** A step as the leader sees it: its id, and callbacks for its outcome. */
 export interface Step {
   readonly id: StepId;
-  /** In the place of the request's `finish`: an earlier try was applied, with this answer. */
+  /**
+   * Called instead of the request's `finish` if an earlier attempt was already applied. `answer` is the
+   * stored reply.
+   */
   replay(answer: string): void;
-  /** Called behind the request's `finish`. */
+  /** Called after the request's `finish`, once the step has run. */
   finished(): void;
 }
 
-/** The answer of a node that has not begun what was forwarded to it: it neither is a replica of the key nor stands in for one, or was late. */
+/**
+ * The reply of a node that did not start a forwarded request, because it is neither a replica nor a fallback
+ * for the key, or the request came too late.
+ */
 export const DECLINED = '';
-/** The leader has proposed the step, and cannot find out what came of it. */
+/** The reply of a leader that proposed the step but cannot find out whether it was applied. */
 export const IN_DOUBT = '?';
-/** The leader has not run the step, since it has not run the one before. */
+/** The reply of a leader that did not run the step because it has not run the connection's previous step. */
 export const OUT_OF_TURN = '^';
-/** The register has not applied a joint write, which may go on as a plain one. */
+/**
+ * The reply when the register did not apply a multi-key plain write. The sender may retry it without the
+ * register.
+ */
 export const NOT_JOINT = '!';
 
-/** How a request comes back without an answer. No reply looks like one of these. */
+/** The markers that a coordinator returns instead of a reply. No real reply equals one of them. */
 export type Bounce = typeof DECLINED | typeof IN_DOUBT | typeof OUT_OF_TURN | typeof NOT_JOINT;
 
 export function isBounce(answer: string): answer is Bounce {
   return answer === DECLINED || answer === IN_DOUBT || answer === OUT_OF_TURN || answer === NOT_JOINT;
 }
 
-/** A journal takes new steps for so long, ms. Then it can expire, and the names that it was written under go with it. */
+/**
+ * A reply log accepts new steps for this many ms. After that it can expire, together with the names of its
+ * writers.
+ */
 const JOURNAL_OPEN_MS = 300_000;
-/** The same for the journal of a slot. There may be one for each slot, and each leaves a tombstone. */
+/**
+ * How long the reply log of a single slot accepts new steps, in ms. It is longer because each slot may have a
+ * log, and each expired log leaves a tombstone.
+ */
 const SLOT_JOURNAL_OPEN_MS = 24 * 3_600_000;
-/** Steps that have ended above one that has not: their answers would travel with every round. */
+/**
+ * A sender starts a new reply log once this many steps have ended after one that is still open, because their
+ * stored replies would be part of every proposal.
+ */
 const MAX_ABOVE_FLOOR = 1024;
 
-/** What a sender knows of one journal. */
+/** The sender's view of one reply log: it numbers new steps and tracks which have ended. */
 export class StepWindow {
   floor = 1;
   private next = 1;
@@ -73,7 +104,7 @@ export class StepWindow {
 
   constructor(
     readonly journal: number,
-    /** By `Clock.elapsed`. */
+    /** When the log stops accepting new steps, on the `Clock.elapsed` clock. */
     private readonly untilMs: number,
   ) {}
 
@@ -81,12 +112,12 @@ export class StepWindow {
     return now < this.untilMs && this.endedAbove.size < MAX_ABOVE_FLOOR && this.next < 2 ** 31;
   }
 
-  /** The number of a new step. */
+  /** Allocates the number for a new step. */
   take(): number {
     return this.next++;
   }
 
-  /** Nobody waits for that step any more. */
+  /** Records that the sender no longer waits for this step, and advances `floor` if possible. */
   end(number: number): void {
     if (number !== this.floor) return void this.endedAbove.add(number);
     this.floor++;
@@ -94,12 +125,15 @@ export class StepWindow {
   }
 }
 
-/** The journals that take a sender's new steps. Each slot has its own numbers, so a slot that is stuck makes no other's journal grow. */
+/**
+ * The reply logs that accept a sender's new steps. Each slot has its own, so a stuck slot does not make other
+ * slots' logs grow.
+ */
 export class StepWindows {
-  /** By slot; null: of the only group. */
+  /** The current reply log of each slot. The key null is for the single register of an unsharded cluster. */
   private readonly windows = new Map<number | null, StepWindow>();
 
-  /** `chance`: uniform in [0, 1). */
+  /** `chance` returns a uniform random number in [0, 1). */
   constructor(private readonly chance: () => number) {}
 
   open(slot: number | null, now: number): StepWindow {

@@ -1,23 +1,29 @@
-/** The least is sought in the last one to two of these, ms: long enough to have seen an idle moment, short against clocks' drift. */
+/**
+ * The smallest clock offset is taken over the last one or two windows of this many ms. That is long enough to
+ * include an idle moment, and short enough to ignore clock drift.
+ */
 const WINDOW_MS = 300_000;
 
 interface Least {
   since: number;
   now: number;
   before: number;
-  /** When the last question was asked that the peer has answered, by our clock. */
+  /** When this node sent the latest request that the peer has answered, on this node's clock. */
   asked: number;
 }
 
 /**
- * How long messages were on their way: in the sender's queue, on the wire, and in the socket of a receiver that was stopped. Clocks of
- * two nodes have nothing in common, but what they differ by is never less than for the message that came quickest; what a
- * message exceeds that by, it has waited.
+ * Estimates how long a message was in transit: in the sender's queue, on the network, and in the socket of a
+ * stopped receiver. The two clocks are unrelated, but the offset between send time and receive time is
+ * smallest for the fastest message. A message's delay is its offset minus that minimum.
  */
 export class TransitAges {
   private readonly least = new Map<number, Least>();
 
-  /** `sentMs`: by the sender's `Clock.elapsed`, modulo 2^32; `now` by ours. */
+  /**
+   * Returns the estimated delay of a message, in ms. `sentMs` is the sender's `Clock.elapsed` modulo 2^32,
+   * and `now` is this node's.
+   */
   age(peer: number, sentMs: number, now: number): number {
     const offset = (Math.floor(now) - sentMs) | 0;
     let least = this.least.get(peer);
@@ -30,24 +36,31 @@ export class TransitAges {
       least.before = least.now;
       least.now = offset;
     }
-    // Differences of numbers modulo 2^32 are right whatever has wrapped around.
+    // Subtracting modulo 2^32 gives the right result even if a clock has wrapped around.
     if (((offset - least.now) | 0) < 0) least.now = offset;
     const age = Math.max(0, (offset - least.now) | 0, (offset - least.before) | 0);
     const most = Math.ceil(now - least.asked);
     if (age <= most) return age;
-    // The sender's clock has stood still, as that of a virtual machine does while it is paused.
+    // The message cannot be that old, so the sender's clock must have stopped, as in a paused virtual
+    // machine. Reset the minimum.
     least.now = (offset - most) | 0;
     least.before = least.now;
     return most;
   }
 
-  /** The peer has answered what it was asked at `askedMs`, by our clock: what comes from now on over the same connection was sent later. */
+  /**
+   * Records that the peer has answered a request sent at local time `askedMs`. All further messages on this
+   * connection were sent after that time.
+   */
   answered(peer: number, askedMs: number): void {
     const least = this.least.get(peer);
     if (least !== undefined) least.asked = askedMs;
   }
 
-  /** A new connection: its other end may have been started anew, and count from another moment. */
+  /**
+   * Drops the peer's clock offset when the connection ends, because the peer may restart with a different
+   * clock.
+   */
   forget(peer: number): void {
     this.least.delete(peer);
   }

@@ -1,93 +1,133 @@
 /**
- * The network as the protocol core sees it. `transport/tcp-transport.ts` does it over TCP, `compat-tests/sim/` inside one process.
+ * The network interface of the protocol code. `transport/tcp-transport.ts` implements it over TCP, and
+ * `compat-tests/sim/` inside one process.
  *
- * Promises: messages to one peer arrive in order and at most once while the connection lives; `onDown` comes exactly once
- * for each `onUp`; what was gathered or under way when a connection ends is lost, and nobody is told which messages.
+ * Guarantees: while a connection lasts, messages to its peer arrive in order and at most once. `onDown` is
+ * called exactly once for each `onUp`. Messages that are queued or in flight when a connection ends are lost
+ * without notice.
  */
 import type { FrameWriter } from './frame-writer.js';
 
-/** A small number this process gave a peer (index into the member table); never sent. */
+/**
+ * A peer's index in this process's member table. It is local to the process and is never sent to other nodes.
+ */
 export type PeerId = number;
 
-/** 128 random bits as 32 lower-case hex digits. */
+/** A node's id: 128 random bits as 32 lower-case hex digits. */
 export type NodeIdHex = string;
 
 export type HelloVerdict =
   | { readonly accept: true; readonly peer: PeerId }
-  /** The reason is sent to the other side and logged on both. */
+  /** Refuses the peer. The reason is sent to the peer, and both nodes log it. */
   | { readonly accept: false; readonly reason: string };
 
-/** How an attempt to reach an address ended. Every attempt is reported; all but `self` and `duplicate` are repeated when needed. */
+/**
+ * The result of an attempt to connect to an address. Every attempt is reported. The address is dialled again
+ * when needed, except after `self` and `duplicate`.
+ */
 export type DialOutcome =
-  /** The node at this address is connected (by this attempt, or it already was by another connection). */
+  /** The node at this address is connected, through this attempt or an existing connection. */
   | { readonly kind: 'up'; readonly nodeId: NodeIdHex }
-  /** The address is our own. It is not dialled again. */
+  /** The address belongs to this node. It is not dialled again. */
   | { readonly kind: 'self' }
-  /** Another process runs with our node id: a copied data folder. It is not dialled again. */
+  /**
+   * Another process has this node's id, because a data folder was copied. The address is not dialled again.
+   */
   | { readonly kind: 'duplicate' }
-  /** The node at this address will not talk to us. */
+  /** The node at this address refused the connection. */
   | { readonly kind: 'refused'; readonly nodeId: NodeIdHex; readonly reason: string }
-  /** We will not talk to the node at this address, by the verdict on its greeting. */
+  /** This node refused the node at this address after checking its greeting. */
   | { readonly kind: 'unwanted'; readonly nodeId: NodeIdHex; readonly reason: string }
   | { readonly kind: 'failed'; readonly reason: string };
 
 export interface TransportHandlers {
-  /** Our greeting, asked for at each new connection; at most `maxHelloBytes`. */
+  /** Returns this node's greeting, of at most `maxHelloBytes`. Called for each new connection. */
   hello(): Buffer;
   /**
-   * A node that has proven the cluster secret introduces itself; `payload` is its `hello()`, valid during the call. May come
-   * again for a connected node (a second connection, to be dropped): names the peer, does not mean it is up.
+   * Decides whether to accept a node that has proved that it knows the cluster secret. `payload` is that
+   * node's greeting, valid only during the call. This may be called for a redundant second connection, so it
+   * does not mean that the peer is up.
    */
   onHello(nodeId: NodeIdHex, payload: Buffer): HelloVerdict;
-  /** Messages may be sent from inside. */
+  /** Called when a connection to the peer is established. The handler may send messages at once. */
   onUp(peer: PeerId): void;
   onDown(peer: PeerId, reason: string): void;
   /**
-   * One whole message, in `buffer` from `start` to `end`, valid during the call only (strings read from it are copies).
-   * false: it makes no sense, close the connection.
+   * Handles one complete message, in `buffer` from `start` to `end`. The bytes are valid only during the call
+   * (strings read from them are copies). Return false if the message is malformed, which closes the
+   * connection.
    */
   onMessage(peer: PeerId, buffer: Buffer, start: number, end: number): boolean;
-  /** The peer's main thread is in a long task. `isWorking`: it uses the processor, and does not merely wait. */
+  /**
+   * Called when the peer signals that its main thread is in a long task. `isWorking` is true if it is using
+   * the processor, and false if it is blocked.
+   */
   onPulse?(peer: PeerId, isWorking: boolean): void;
   onDial(address: string, outcome: DialOutcome): void;
-  /** The first message since the last `flush` was begun: `flush` has to be called at the end of this turn. */
+  /**
+   * Called when the first message since the last `flush` is queued. The node must call `flush` at the end of
+   * this turn.
+   */
   onGathered(): void;
 }
 
 export interface Transport {
-  /** Once, before anything else. */
+  /** Sets the handlers. Must be called once, before any other method. */
   attach(handlers: TransportHandlers): void;
   /**
-   * The peer's outgoing frame of this turn: `begin()`, fields, `end()`. undefined: no live connection, or its queue is full
-   * (counted). Ask again for each message: a writer kept beyond the turn may belong to a dead connection.
+   * Returns the writer for one message to the peer: call `begin()`, write the fields, call `end()`. Returns
+   * undefined if the peer is not connected or its queue is full (which is counted). Get the writer anew for
+   * each message, because the connection may have changed.
    *
-   * `isEnd`: what completes, or answers, what was sent before, and what nobody would repeat. It goes however much is queued: one large message
-   * may fill the queue, and is worth nothing without the rest of its group.
+   * Set `isEnd` for a message that completes or answers earlier ones and would never be resent. It is
+   * accepted even if the queue is full: one large message may fill the queue, and is useless without the rest
+   * of its batch.
    */
   writer(peer: PeerId, isEnd?: boolean): FrameWriter | undefined;
-  /** Appends one message whose bytes are already there, and copies them. false as for `writer`, or when it is too long. */
+  /**
+   * Queues a copy of an already encoded message. Returns false if the peer is not connected, its queue is
+   * full, or the message is too long.
+   */
   send(peer: PeerId, message: Buffer): boolean;
-  /** Hands every gathered frame to its socket: one write per peer. Called by the node at the end of a turn. */
+  /** Sends all queued messages, with one socket write per peer. The node calls it at the end of a turn. */
   flush(): void;
   isUp(peer: PeerId): boolean;
-  /** Connected, but so much is queued that `writer` refuses. */
+  /** True if the peer is connected but its send queue is full, so that `writer` refuses messages. */
   isFull(peer: PeerId): boolean;
-  /** Signs of life over the present connection: a count that rises with everything that arrives. 0 when down. */
+  /**
+   * Returns a counter that rises whenever data arrives on the current connection to the peer, or 0 if the
+   * peer is down.
+   */
   signsOf(peer: PeerId): number;
-  /** Bytes gathered or handed to the socket and not yet taken by the kernel; 0 when down. */
+  /**
+   * Returns the number of bytes queued for the peer that the kernel has not accepted yet, or 0 if the peer is
+   * down.
+   */
   queuedBytes(peer: PeerId): number;
-  /** What is said now comes later: a frame to the peer is still being taken by the kernel, or one from it has come only in part. */
+  /**
+   * True if a new exchange with the peer would be delayed, because an outgoing frame is only partly sent or
+   * an incoming one only partly received.
+   */
   isHeldUp(peer: PeerId): boolean;
-  /** Stops reading from the peer (what was already read is still delivered) until `resume`. Not kept over a reconnection. */
+  /**
+   * Stops reading from the peer until `resume` or a reconnection. Messages that were already read are still
+   * delivered.
+   */
   pause(peer: PeerId): void;
   resume(peer: PeerId): void;
-  /** Ends the connection; `onDown` is called before it returns. If an address of the peer is known, it is dialled again. */
+  /**
+   * Closes the connection, and calls `onDown` before returning. The peer is dialled again if its address is
+   * known.
+   */
   drop(peer: PeerId, reason: string): void;
-  /** Keeps a connection to the node at `host:port` (`[v6]:port`), dialling again for ever. Repeating it does nothing. */
+  /**
+   * Keeps a connection to the node at `host:port` or `[v6]:port`, and reconnects indefinitely. A second call
+   * for the same address does nothing.
+   */
   connect(address: string): void;
-  /** Stops dialling the address. A live connection stays. */
+  /** Stops dialling the address. An established connection stays open. */
   forget(address: string): void;
 }
 
-/** This node in tables of members and peers; the others are numbered as they are met. */
+/** The peer id of this node itself. Other nodes are numbered in the order in which this node meets them. */
 export const SELF: PeerId = 0;

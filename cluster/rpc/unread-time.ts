@@ -1,28 +1,35 @@
 import type { Clock, Vitals } from '../environment.js';
 
-/** Less is ordinary work and no pause, ms: longer than the time between two ticks. */
+/**
+ * Delays below this many ms count as ordinary work and are ignored. It is longer than the interval between
+ * two ticks.
+ */
 const WORTH_MS = 100;
 /**
- * After a stop a node accepts the clients that connected during it, one in each turn of the event loop. That lasts for
- * so many ticks. A time would pass unused on a loaded machine.
+ * After a stop, the node accepts the clients that connected meanwhile, one per turn of the event loop. This
+ * is how many ticks are allowed for that. A limit in ms could run out unused on a loaded machine.
  */
 const ACCEPTING_TICKS = 5;
 
 /**
- * How long what is read at this moment may have lain in its socket. The kernel keeps no times, but what was there when the node last looked has been read; a
- * node that stood still (stopped, swapped out, in a long garbage collection) has not looked since.
+ * Estimates how long data that is being read has waited in its socket. The kernel gives no arrival times, but
+ * the data must have arrived after the node last polled its sockets. That can be long ago if the process was
+ * stopped, swapped out or in a long garbage collection.
  */
 export class UnreadTime {
-  // By `Clock.elapsed`. Infinity: it has yet to look for the first time.
+  // When the node last polled its sockets, and when it last had accepted all waiting clients, on the
+  // `Clock.elapsed` clock. Both are Infinity until the first tick.
   private lookedAt = Number.POSITIVE_INFINITY;
   private metAllAt = Number.POSITIVE_INFINITY;
-  /** `Vitals.stoppedMs` at these two times. */
+  /** The values of `Vitals.stoppedMs` at `lookedAt` and at `metAllAt`. */
   private stoppedAtLook = 0;
   private stoppedAtMetAll = 0;
   private acceptingTicks = 0;
-  /** The length of the stop whose clients are being accepted. */
+  /**
+   * The length in ms of the last stop, while the clients that connected during it are still being accepted.
+   */
   private stopMs = 0;
-  /** Of the command that begins just now. */
+  /** How long the command that is starting has already waited inside this node, in ms (see `begin`). */
   private waitedMs = 0;
 
   constructor(
@@ -30,10 +37,11 @@ export class UnreadTime {
     private readonly vitals: Pick<Vitals, 'stoppedMs'>,
   ) {}
 
-  /** To be called some times a second. */
+  /** Records that the sockets have been polled. Must be called several times a second. */
   tick(elapsed: number): void {
     const stoppedMs = this.vitals.stoppedMs();
-    // After a pause this may come before the sockets: they are read before what is put off.
+    // After a pause, timers may fire before the sockets are read. Deferring makes the update run after those
+    // reads.
     this.clock.defer(() => {
       if (this.acceptingTicks > 1 && stoppedMs - this.stoppedAtLook < this.stopMs) this.acceptingTicks--;
       else if (elapsed - this.lookedAt >= WORTH_MS) {
@@ -51,14 +59,17 @@ export class UnreadTime {
     });
   }
 
-  /** What a peer has sent: ms, at most. */
+  /**
+   * Returns the longest time, in ms, that a peer's message which is being read can have waited in its socket.
+   */
   ofPeer(elapsed: number): number {
     return worth(elapsed - this.lookedAt);
   }
 
   /**
-   * For how long a client's command may have waited while this process was stopped, ms. The client may have connected
-   * during the stop. Time in which the node was busy does not count, because clients wait for a busy Redis too.
+   * Returns how long a client's command may have waited while this process was stopped, in ms. The client may
+   * have connected during the stop. Time in which the node was busy does not count, because clients wait for
+   * a busy Redis too.
    */
   ofClient(elapsed: number): number {
     const unreadMs = worth(elapsed - this.metAllAt);
@@ -66,7 +77,10 @@ export class UnreadTime {
     return Math.max(this.waitedMs, Math.min(unreadMs, this.vitals.stoppedMs() - this.stoppedAtMetAll));
   }
 
-  /** Begins a command that was read earlier, and had waited for this node so long. */
+  /**
+   * Calls `run` to start a command that was read earlier and has waited `waitedMs`. During the call,
+   * `ofClient` returns at least that time.
+   */
   begin(waitedMs: number, run: () => void): void {
     this.waitedMs = waitedMs;
     try {

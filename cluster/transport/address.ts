@@ -3,7 +3,7 @@ export interface Address {
   readonly port: number;
 }
 
-/** `host:port` or `[v6]:port`; undefined when it is neither. */
+/** Parses `host:port` or `[v6]:port`. Returns undefined if the text is neither. */
 export function parseAddress(text: string): Address | undefined {
   const match = /^(?:\[([0-9a-fA-F:.%a-z]+)\]|([^:[\]\s]+)):(\d{1,5})$/.exec(text);
   if (match === null) return undefined;

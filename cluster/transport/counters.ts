@@ -1,21 +1,24 @@
-/** What the transport has done since it started. */
+/** Statistics of the transport since it started. */
 export interface Counters {
-  /** Socket writes of frames, pings included; handshakes are not. */
+  /** The number of frames written to sockets, including pings but not handshakes. */
   writes: number;
   bytesOut: number;
   bytesIn: number;
   messagesIn: number;
-  /** Times `writer` or `send` refused because a queue was full. */
+  /** How often `writer` or `send` refused a message because the peer's queue was full. */
   queueFull: number;
-  /** Times a message was longer than `maxFrameBytes` in `send`. */
+  /** How often `send` refused a message that was longer than `maxFrameBytes`. */
   tooLong: number;
-  /** Incoming connections. */
+  /** The number of incoming connections accepted. */
   taken: number;
-  /** Garbage, wrong secret, wrong version, too slow. */
+  /**
+   * The number of handshakes that failed from invalid data, a wrong secret, an incompatible version or a
+   * timeout.
+   */
   failedHandshakes: number;
-  /** Half-open connections pushed out by newer ones. */
+  /** The number of unauthenticated connections that were closed to make space for newer ones. */
   pushedOut: number;
-  /** Refusals by a node's word, either side's. */
+  /** The number of connections that either node explicitly refused during the handshake. */
   refused: number;
 }
 

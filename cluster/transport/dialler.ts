@@ -15,18 +15,21 @@ export interface DialHost {
 interface Target {
   readonly name: string;
   readonly address: Address;
-  /** Who answered there last. */
+  /** The id of the node that last answered at this address, if any. */
   nodeId: NodeIdHex | undefined;
-  /** Failures in a row. */
+  /** The number of consecutive failed attempts to connect. */
   failures: number;
   link: Link | undefined;
   cancelTimer: (() => void) | undefined;
-  /** Dialling it makes no sense: it is this node, or one that claims to be. */
+  /**
+   * True if the address is never dialled again, because it leads to this node or to a process with the same
+   * node id.
+   */
   pointless: boolean;
   reportedUp: boolean;
 }
 
-/** Keeps a connection to every address it is given: dials, and dials again after a pause that doubles up to a bound. */
+/** Keeps a connection to every address that it is given, and reconnects with bounded exponential backoff. */
 export class Dialler {
   private readonly targets = new Map<string, Target>();
   private readonly byLink = new Map<Link, Target>();
@@ -72,7 +75,7 @@ export class Dialler {
     for (const name of [...this.targets.keys()]) this.forget(name);
   }
 
-  /** A link is through its handshake. */
+  /** Called when a link has completed its handshake. */
   onUp(link: Link): void {
     const target = this.byLink.get(link);
     if (target === undefined) return;
@@ -80,7 +83,7 @@ export class Dialler {
     this.reportUp(target, link.nodeId);
   }
 
-  /** A link ended before it was up. */
+  /** Called when a link closes before completing its handshake. */
   onFailed(link: Link, outcome: DialOutcome): void {
     const target = this.byLink.get(link);
     if (target === undefined) return;
@@ -93,12 +96,15 @@ export class Dialler {
     }
     target.reportedUp = false;
     target.pointless = outcome.kind === 'self' || outcome.kind === 'duplicate';
-    // Before the report: the node may forget the address in it.
+    // Schedule the retry before reporting, because the handler may call `forget`, which must cancel it.
     if (!target.pointless) this.retry(target);
     this.host.report(target.name, outcome);
   }
 
-  /** A node's connection is gone, whoever dialled it. `steady`: it had stood for a while, so a new one is worth a quick try. */
+  /**
+   * Schedules a reconnection after the connection to a node has ended, whichever side dialled it. If it had
+   * been up for a while (`steady`), the backoff starts again from its minimum.
+   */
   onNodeDown(link: Link, steady: boolean): void {
     for (const target of this.targets.values()) {
       if (target.link === link) {
@@ -117,7 +123,7 @@ export class Dialler {
     const ceiling = Math.min(backoffMaxMs, backoffMinMs * 2 ** Math.min(target.failures, 30));
     target.failures++;
     target.cancelTimer?.();
-    // Half of it is chance: nodes that lost each other at one moment do not knock at one moment.
+    // Add jitter, so that nodes that lost their connections at the same time do not all reconnect at once.
     const delay = Math.ceil(ceiling * (0.5 + 0.5 * this.random.next()));
     target.cancelTimer = this.host.after(delay, () => this.dial(target));
   }

@@ -7,12 +7,13 @@ import { Link, type LinkOwner } from './link.js';
 import { dial } from './socket-listener.js';
 import { BOOT_BYTES, type TcpTransportOptions } from './tcp-transport.js';
 
-/** Who runs answers within this, ms. */
+/** A running node is expected to answer the handshake within this many ms. */
 const ANSWER_MS = 1000;
 
 /**
- * Whether another process answers at this address with our id: one of the two runs on a copy of the other's data folder. To be asked before our
- * own transport is attached, which turns us away until then.
+ * Checks whether another process with this node's id answers at the address, which means that a data folder
+ * was copied. Call it before this node's transport is attached: until then that transport refuses
+ * connections, so the node cannot find itself.
  */
 export function hasDuplicateNode(name: string, options: TcpTransportOptions): Promise<boolean> {
   const { nodeId, secret, clock, tls, limits } = options;

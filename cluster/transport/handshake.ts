@@ -1,22 +1,23 @@
 /**
- * How two nodes come to trust a connection, as a machine of bytes in and bytes out. Nothing else is accepted before it is
- * through.
+ * The handshake by which two nodes authenticate a connection. It takes and returns bytes and does no I/O.
+ * No other message is accepted before it completes.
  *
  *     dialler -> listener   opening: magic, newest and oldest version, node id, boot id, nonce
  *     listener -> dialler   opening
- *     dialler -> listener   proof: HMAC-SHA256(secret, role | the dialler's opening | the listener's opening | binding)
+ *     dialler -> listener   proof: HMAC-SHA256(secret, role | both openings, dialler's first | binding)
  *     listener -> dialler   proof (of the other role)
  *     both                  control frames: hello, then accept, refuse or duplicate
  *
- * A stranger gets nothing: not a byte before a valid opening, then a random id and nonce, after a failed proof only a close.
- * The dialler proves first, so a stranger who connects never sees anything made with the secret. (One who is dialled does:
- * secrets must be long enough not to be guessed offline.) The roles keep a proof from being reflected, the nonces from
- * being replayed. Without a secret everybody passes, but a node with one and a node without do not get along.
+ * The listener sends nothing before a valid opening, then only a random id and a nonce, and it closes after a
+ * wrong proof. The dialler proves first, so an attacker who connects sees nothing derived from the secret.
+ * An attacker who is dialled does see a proof, so secrets must be too long to guess offline. The roles
+ * prevent reflection of a proof, and the nonces prevent replay. Nodes without a secret accept each other, but
+ * a node with a secret and one without do not.
  *
- * What it does not do: the frames that follow are neither signed nor encrypted. Who can alter traffic between two nodes can
- * take a proven connection over, unless there is TLS under it (`socket-listener.ts`). The binding is what both ends of one TLS session
- * have in common and nobody else (RFC 5705, RFC 9266), so that nobody in the middle, with a certificate of his own, can pass
- * the proofs on from one session to another. Without TLS it is empty.
+ * Later frames are neither signed nor encrypted. An attacker who can alter traffic can take over a
+ * connection, unless it uses TLS (`socket-listener.ts`). The binding is a value known only to the two ends
+ * of a TLS session (RFC 5705, RFC 9266). It keeps a man in the middle who has a valid certificate from
+ * relaying proofs between sessions. Without TLS it is empty.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { LENGTH_BYTES } from '../rpc/frame-writer.js';
@@ -28,7 +29,7 @@ const ID_BYTES = 16;
 const BOOT_BYTES = 8;
 export const NONCE_BYTES = 32;
 const PROOF_BYTES = 32;
-/** The first byte of a TLS handshake; no command and no greeting of a node begins with it. */
+/** The first byte of a TLS handshake. No Redis command and no node's opening message begins with it. */
 export const TLS_HELLO = 0x16;
 const VERSION_AT = MAGIC.length;
 const OLDEST_AT = VERSION_AT + 1;
@@ -38,34 +39,50 @@ const NONCE_AT = BOOT_AT + BOOT_BYTES;
 export const OPENING_BYTES = NONCE_AT + NONCE_BYTES;
 const CONTROL_HEADER = 1 + LENGTH_BYTES;
 
-/** Control frames, type:u8 length:u32 payload; the numbers are frozen. */
+/**
+ * The types of the handshake's control frames (type:u8 length:u32 payload). The numbers must never change.
+ */
 export const Control = {
-  /** The node's greeting. */
+  /** Carries the sender's greeting, by which the receiver decides whether to accept it as a peer. */
   Hello: 1,
-  /** seq:u32 -- I want this connection; how many I had wanted before since I started. */
+  /**
+   * seq:u32 -- The sender wants to use this connection. `seq` counts the connections that it has wanted since
+   * it started.
+   */
   Accept: 2,
-  /** text -- I do not want you, and why. */
+  /** text -- The sender refuses the other node, and gives the reason. */
   Refuse: 3,
-  /** We have another connection. */
+  /** The sender closes this connection because the two nodes already have another. */
   Duplicate: 4,
-  /** In the place of a greeting: this connection carries only pulses (`pulse-thread.ts`). */
+  /**
+   * Sent instead of a greeting. It says that this connection carries only pulses, the signs of life of a busy
+   * node (`pulse-thread.ts`).
+   */
   Pulses: 5,
 } as const;
 
 export interface Opening {
-  /** 16 bytes in hex. */
+  /** The sender's node id: 16 bytes in hex. */
   readonly nodeId: string;
-  /** 8 random bytes in hex, new with each start of the process: tells a restarted node from one that is still there. */
+  /**
+   * Eight random bytes in hex, chosen at each start of the process. They show whether a peer has restarted.
+   */
   readonly boot: string;
-  /** 32 random bytes in hex, new with each connection. */
+  /** A nonce against replays: 32 random bytes in hex, chosen for each connection. */
   readonly nonce: string;
 }
 
 export interface HandshakeHost {
   send(bytes: Buffer): void;
-  /** The other side knows the secret, and speaks that version of the protocol with us. false: go no further. */
+  /**
+   * Called once the peer has proved that it knows the secret. `version` is the agreed protocol version.
+   * Return false to stop the handshake.
+   */
   onProven(remote: Opening, version: number): boolean;
-  /** false: go no further, whether up or closed. */
+  /**
+   * Handles a control frame. Return false when the handshake is over, because the link is either up or
+   * closed.
+   */
   onControl(type: number, payload: Buffer): boolean;
   onFailure(reason: string): void;
 }
@@ -82,7 +99,9 @@ export class Handshake {
     own: Opening,
     private readonly secret: string,
     private readonly maxHelloBytes: number,
-    /** Asked for once the other side has spoken. */
+    /**
+     * Returns the TLS channel binding for the proofs. It is called only after data from the peer has arrived.
+     */
     private readonly binding: () => Buffer,
     private readonly host: HandshakeHost,
   ) {
@@ -96,12 +115,15 @@ export class Handshake {
     if (this.ownOpening.length !== OPENING_BYTES) throw new Error('a node id is 32 hex digits');
   }
 
-  /** The connection stands; the dialler speaks first. */
+  /** Starts the handshake on a connected socket. Only the side that dialled sends first. */
   start(): void {
     if (this.dialler) this.host.send(this.ownOpening);
   }
 
-  /** Takes what arrived. Returns the bytes behind the last step, which are no longer the handshake's. */
+  /**
+   * Processes received bytes. Once the handshake has ended, returns the remaining bytes, which belong to
+   * normal messages.
+   */
   feed(chunk: Buffer): Buffer {
     this.held = this.held.length === 0 ? chunk : Buffer.concat([this.held, chunk]);
     while (!this.stopped && this.step());
@@ -111,7 +133,7 @@ export class Handshake {
     return rest;
   }
 
-  /** One step; false when it waits for bytes or has ended. */
+  /** Reads the next handshake message. Returns false if more bytes are needed or the handshake has failed. */
   private step(): boolean {
     if (this.theirOpening === undefined) return this.readOpening();
     if (!this.proven) return this.readProof(this.theirOpening);
@@ -128,7 +150,7 @@ export class Handshake {
         `speaks versions ${held[OLDEST_AT]} to ${held[VERSION_AT]} of the bus protocol, this node ${OLDEST_HANDSHAKE} to ${PROTOCOL}`,
       );
     }
-    // Neither side has anything to say behind its opening before it has heard the other.
+    // A correct peer sends nothing after its opening until it has had a reply.
     if (held.length > OPENING_BYTES) return this.fail('spoke out of turn');
     if (held.length < OPENING_BYTES) return false;
     this.theirOpening = Buffer.from(held);
@@ -182,7 +204,7 @@ export class Handshake {
   }
 }
 
-/** The bytes of a control frame. */
+/** Encodes a control frame of the handshake. */
 export function controlFrame(type: number, payload: Buffer): Buffer {
   const frame = Buffer.allocUnsafe(CONTROL_HEADER + payload.length);
   frame[0] = type;

@@ -1,50 +1,68 @@
 /**
- * The longest message taken from others, which is the most that `maxFrameBytes` can be set to: while it is changed on one node after the
- * other, what one may send the next must take. Memory grows only with the bytes that really come.
+ * The longest message accepted from a peer, and the upper limit for `maxFrameBytes`. It is fixed so that
+ * nodes accept each other's messages while that setting is changed node by node. Memory grows only with the
+ * bytes that actually arrive.
  */
 export const MOST_FRAME_BYTES = 1024 ** 3;
 
-/** The transport's bounds and times. Each has a default with its reason; tests shrink them. */
+/**
+ * The size limits and timeouts of the transport. `DEFAULT_LIMITS` explains the defaults; tests use smaller
+ * values.
+ */
 export interface TransportLimits {
-  /** Longest message sent; a longer one is not. Of others `MOST_FRAME_BYTES` are taken: announced more closes the connection. */
+  /**
+   * The longest message that this node sends, in bytes. Incoming messages may have up to `MOST_FRAME_BYTES`;
+   * a longer one closes the connection.
+   */
   readonly maxFrameBytes: number;
-  /** A peer's queue: at or above it `writer` and `send` refuse. One last message may overshoot it, and what belongs to it: see `Transport.writer`. */
+  /**
+   * `writer` and `send` refuse messages once this many bytes are queued for the peer. The last message, and
+   * those that complete it, may exceed the limit (see `Transport.writer`).
+   */
   readonly maxQueuedBytes: number;
-  /** Longest `hello` payload. A longer one closes the connection. */
+  /** The longest greeting accepted from a peer, in bytes. A longer one closes the connection. */
   readonly maxHelloBytes: number;
-  /** From the first byte (or the dial) to an accepted connection, ms. */
+  /** The time allowed from dialling or from the first byte until the handshake is complete, in ms. */
   readonly handshakeMs: number;
-  /** Incoming connections that have proven nothing yet. One more pushes the oldest out. */
+  /** The most incoming connections that may be unauthenticated at a time. One more closes the oldest. */
   readonly maxHalfOpen: number;
-  /** A ping is sent after so long without sending anything, ms. */
+  /** A ping is sent after this many ms in which nothing else was sent. */
   readonly heartbeatMs: number;
-  /** The connection is dead after so long without hearing anything, ms. */
+  /** A connection is closed after this many ms in which nothing was received. */
   readonly heartbeatTimeoutMs: number;
-  /** Between attempts to dial: from the first to the second, doubling, with jitter, ms. */
+  /**
+   * The delay between attempts to connect starts at `backoffMinMs` and doubles up to `backoffMaxMs`, with
+   * jitter.
+   */
   readonly backoffMinMs: number;
   readonly backoffMaxMs: number;
 }
 
 export const DEFAULT_LIMITS: TransportLimits = {
-  // A value of 512 MB (Redis's largest), its key, its versions.
+  // Fits a value of 512 MB (Redis's largest) with its key and versions.
   maxFrameBytes: 520 * 1024 * 1024,
-  // Half a second of a gigabit link: a peer further behind than this is better served by hints.
+  // This is half a second of a gigabit link. A peer that is further behind is better served by hints.
   maxQueuedBytes: 64 * 1024 * 1024,
-  // A member is some 60 bytes: room for a thousand.
+  // A member takes about 60 bytes in a greeting, so this fits a thousand members.
   maxHelloBytes: 64 * 1024,
   handshakeMs: 3000,
-  // A cluster's worth of nodes dialling at once.
+  // Enough for all nodes of a cluster to connect at the same time.
   maxHalfOpen: 64,
-  // Five signs of life a second let a silence be told from chance within a second, for 5 packets of 60 bytes.
+  // With five heartbeats a second, a dead peer is reliably detected within a second. The cost is five packets
+  // of 60 bytes.
   heartbeatMs: 200,
-  // The node itself stops using a silent peer long before; this only ends connections that will not come back.
+  // The node stops using a silent peer much earlier. This timeout only cleans up connections that will not
+  // recover.
   heartbeatTimeoutMs: 5000,
   backoffMinMs: 50,
-  // A restarted peer dials too, so this bounds only how long two nodes that both wait stay apart.
+  // A restarted peer dials at once, so this limit matters only when both nodes are backing off.
   backoffMaxMs: 2000,
 };
 
-/** Defaults with `changes`. Throws when the heartbeat could not be told from silence. */
+/**
+ * Returns the default limits with `changes` applied. Throws if the heartbeat timeout is too short for the
+ * heartbeat interval.
+ */
 export function limitsWith(changes: Partial<TransportLimits>): TransportLimits {
   const limits = { ...DEFAULT_LIMITS, ...changes };
   if (limits.heartbeatTimeoutMs < 3 * limits.heartbeatMs) {

@@ -8,52 +8,58 @@ import { MOST_FRAME_BYTES, type TransportLimits } from './limits.js';
 import { MessageSplitter } from './message-splitter.js';
 import { bindingOf } from './socket-listener.js';
 
-/** How long a closed connection may take to deliver its last words before it is cut. */
+/** How long a closing connection may take to deliver its remaining data before it is destroyed, in ms. */
 const LINGER_MS = 1000;
 
-/** What a link reports; all calls come from the event loop, never from inside `flush`. */
+/**
+ * The settings and callbacks that a `Link` needs. Callbacks run from the event loop, never from inside
+ * `flush`.
+ */
 export interface LinkOwner {
   readonly limits: TransportLimits;
   readonly counters: Counters;
   readonly secret: string;
-  /** Runs after `ms` unless the returned function is called first. */
+  /** Calls `run` after `ms`. Returns a function that cancels the timer. */
   after(ms: number, run: () => void): () => void;
   onProven(link: Link, remote: Opening, version: number): boolean;
   onControl(link: Link, type: number, payload: Buffer): void;
   onMessage(link: Link, buffer: Buffer, start: number, end: number): boolean;
-  /** Exactly once, whatever ended it. */
+  /** Called exactly once when the link closes, for any reason. */
   onClosed(link: Link, wasUp: boolean, reason: string): void;
 }
 
 /**
- * One TCP connection to another node: first the handshake, then messages both ways.
+ * One TCP connection to another node. It runs the handshake and then carries messages in both directions.
  *
- * Outgoing bytes alternate between two buffers: while the socket has one, the next frame gathers in the other, and goes out
- * when the first is written. So an idle link adds no delay, and a busy one sends fewer, larger frames by itself.
- * (Measured, per frame of one 170-byte message: 0.9 µs with two buffers, 2.7 µs and more with a fresh one each.)
+ * Outgoing bytes alternate between two buffers. While the socket writes one, the next frame accumulates in
+ * the other. So an idle link adds no delay, and a busy one sends fewer, larger frames. A frame with one
+ * 170-byte message costs 0.9 µs this way, and at least 2.7 µs with a fresh buffer.
  */
 export class Link implements HandshakeHost {
-  /** Who is there; '' until it has proven itself. */
+  /** The id of the remote node, or '' until it has authenticated. */
   nodeId: NodeIdHex = '';
   boot = '';
-  /** The node's number for the peer; -1 until it has accepted it. */
+  /** The local id of the peer, or -1 until this node has accepted the peer's greeting. */
   peer: PeerId = -1;
-  /** Position of the other side's wish for this connection among its wishes; see `pairing.ts`. */
+  /**
+   * The sequence number in the peer's `Accept` frame for this connection, or -1 before it arrives (see
+   * `pairing.ts`).
+   */
   wish = -1;
-  /** We want this connection. */
+  /** True once this node has told the peer that it wants to use this connection. */
   accepted = false;
-  /** When the handshake was over, ms. */
+  /** When the handshake completed, in ms. */
   upSince = 0;
-  /** Something waits in `out` and the transport knows it. */
+  /** True if `out` has unsent messages and the transport has listed this link for its next flush. */
   dirty = false;
-  /** Rises with every chunk that arrives. */
+  /** Counts signs of life from the peer. It rises with every chunk received. */
   signs = 0;
   readonly out: FrameWriter;
   private phase: 'handshake' | 'up' | 'closed' = 'handshake';
   private readonly handshake: Handshake;
   private readonly splitter: MessageSplitter;
   private readonly cancelDeadline: () => void;
-  /** Handed to the socket, not yet written. */
+  /** The frame that the socket is still writing, if any. */
   private inFlight: Buffer | undefined;
   private sentSinceTick = false;
   private silentTicks = 0;
@@ -62,9 +68,9 @@ export class Link implements HandshakeHost {
   constructor(
     private readonly owner: LinkOwner,
     private readonly socket: Socket,
-    /** We dialled. */
+    /** True if this node opened the connection, false if the peer did. */
     readonly dialler: boolean,
-    /** The other end, for the log. */
+    /** The remote address, for log messages. */
     readonly remote: string,
     readonly opening: Opening,
   ) {
@@ -83,7 +89,8 @@ export class Link implements HandshakeHost {
     );
     this.cancelDeadline = owner.after(limits.handshakeMs, () => this.close(this.lateness()));
     socket.setNoDelay(true);
-    // Heartbeats see a dead peer sooner; this is for links the node has paused.
+    // Heartbeats detect a dead peer sooner. TCP keepalive is for paused links, on which heartbeats are not
+    // read.
     socket.setKeepAlive(true, 10_000);
     socket.on('data', (chunk) => this.receive(chunk));
     socket.on('error', (error) => this.close(error.message));
@@ -105,19 +112,22 @@ export class Link implements HandshakeHost {
     return this.out.length + (this.inFlight?.length ?? 0);
   }
 
-  /** See `Transport`. */
+  /** True while a frame is only partly sent or partly received, which delays new messages. */
   get isHeldUp(): boolean {
     return this.inFlight !== undefined || this.splitter.isWithin;
   }
 
-  /** The handshake is over: messages may flow. */
+  /** Marks the handshake as complete, so that messages can be sent and received. */
   raise(now: number): void {
     this.cancelDeadline();
     this.upSince = now;
     this.phase = 'up';
   }
 
-  /** Hands the gathered frame to the socket, unless the one before is still on its way: then it follows that one. */
+  /**
+   * Writes the queued messages to the socket. If a write is still in progress, they are sent when it
+   * completes.
+   */
   flush(): void {
     this.dirty = false;
     if (this.phase !== 'up' || this.inFlight !== undefined || this.out.length === 0) return;
@@ -133,11 +143,14 @@ export class Link implements HandshakeHost {
     });
   }
 
-  /** Once every heartbeat period. Counts periods, not milliseconds: if this process slept, nobody else is to blame. */
+  /**
+   * Sends a ping if needed, and closes a silent link. Called once per heartbeat period. It counts periods and
+   * not ms, so that a pause of this process is not blamed on the peer.
+   */
   tick(): void {
     if (this.phase !== 'up') return;
     const { heartbeatMs, heartbeatTimeoutMs } = this.owner.limits;
-    // That nobody reads what it sends is not the peer's fault.
+    // A paused link reads nothing, so the peer counts as alive.
     if (this.paused) this.signs++;
     else if (++this.silentTicks > heartbeatTimeoutMs / heartbeatMs) {
       this.close(`nothing heard for ${heartbeatTimeoutMs} ms`);
@@ -150,7 +163,7 @@ export class Link implements HandshakeHost {
     this.sentSinceTick = false;
   }
 
-  /** The peer has given a sign of life. */
+  /** Records a sign of life from the peer, which resets the heartbeat timeout. */
   countSign(): void {
     this.silentTicks = 0;
     this.signs++;
@@ -167,18 +180,18 @@ export class Link implements HandshakeHost {
     this.socket.resume();
   }
 
-  /** A control frame of the handshake. */
+  /** Sends a control frame of the handshake. */
   control(type: number, payload: Buffer): void {
     this.send(controlFrame(type, payload));
   }
 
-  /** Says why, then closes. Only before the link is up. */
+  /** Sends the peer the reason for closing, and then closes the link. Allowed only during the handshake. */
   closeWith(type: typeof Control.Refuse | typeof Control.Duplicate, text: string): void {
     this.control(type, Buffer.from(text.slice(0, 1024), 'latin1'));
     this.close(text, true);
   }
 
-  /** Ends the link. With `gently` what was sent before is still delivered. */
+  /** Closes the link. If `gently` is true, data that is already queued is still delivered. */
   close(reason: string, gently = false): void {
     if (this.phase === 'closed') return;
     const wasUp = this.phase === 'up';
@@ -189,7 +202,7 @@ export class Link implements HandshakeHost {
     this.owner.onClosed(this, wasUp, reason);
   }
 
-  /** Ends the link; resolves when what was sent before is delivered, or after a while. */
+  /** Closes the link gracefully. Resolves when the queued data is delivered, or after `LINGER_MS`. */
   end(reason: string): Promise<void> {
     const ended = new Promise<void>((resolve) => this.socket.once('close', () => resolve()));
     this.close(reason, true);
@@ -218,11 +231,15 @@ export class Link implements HandshakeHost {
   private lateness(): string {
     if (this.socket.connecting)
       return 'no connection in time: nobody answers at its address, or its name is not found';
-    // A server for clients takes the opening for the beginning of a command, and waits for the rest.
+    // If a client port was dialled by mistake, it takes the opening for an incomplete command and never
+    // answers.
     return `no handshake in time${this.dialler ? ': is this its port for nodes, not that for clients?' : ''}`;
   }
 
-  /** Who refuses a stranger does not say why; the likeliest causes are worth a hint. */
+  /**
+   * Returns the reason to log when the peer closes the connection. A node does not say why it rejects an
+   * unauthenticated peer, so the text suggests the likely causes.
+   */
   private farewell(): string {
     if (!this.dialler || this.nodeId !== '') return 'closed by the other side';
     const tls =
@@ -236,7 +253,7 @@ export class Link implements HandshakeHost {
     const cancel = this.owner.after(LINGER_MS, () => this.socket.destroy());
     this.socket.once('close', cancel);
     this.socket.resume();
-    // What has gathered behind a frame that is still on its way.
+    // Also send the messages that were queued behind the frame that is being written.
     if (this.out.length > 0) this.socket.write(this.out.take());
     this.socket.end();
   }

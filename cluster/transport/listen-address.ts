@@ -1,11 +1,14 @@
 /** One of the addresses that a port listens on. */
 export interface ListenAddress {
   readonly host: string;
-  /** This machine may be without it. */
+  /** True if the address is optional, so it is skipped if this machine does not have it. */
   readonly mayMiss: boolean;
 }
 
-/** As Redis writes them: `127.0.0.1 -::1` listens on the first, and on the second if there is one. */
+/**
+ * Parses a `bind` list as Redis does. In `127.0.0.1 -::1` the first address is required, and `-` makes the
+ * second optional.
+ */
 export function listenAddresses(text: string): ListenAddress[] {
   return text
     .split(' ')
@@ -13,7 +16,7 @@ export function listenAddresses(text: string): ListenAddress[] {
     .map((one) => ({ host: one.replace(/^-/, ''), mayMiss: one.startsWith('-') }));
 }
 
-/** Only this machine reaches it. */
+/** Whether the host is a loopback address, which only this machine can reach. */
 export function isLoopback(host: string): boolean {
   return /^(localhost|127\..*|::1)$/.test(host);
 }

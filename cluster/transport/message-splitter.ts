@@ -1,24 +1,28 @@
 import { giveBuffer, takeBuffer } from '../../storage/values/spare-buffers.js';
 import { LENGTH_BYTES } from '../rpc/frame-writer.js';
 
-/** false: deliver nothing more. */
+/** Receives one complete message. Returns false to stop further deliveries. */
 type Deliver = (buffer: Buffer, start: number, end: number) => boolean;
 
 const NOTHING = Buffer.alloc(0);
-/** Room taken at once for a message under way; beyond it memory grows only with the bytes that really came. */
+/**
+ * The most bytes allocated up front for an incomplete message. Beyond that, memory grows only with the bytes
+ * that arrive.
+ */
 const FIRST_RESERVE = 1024 * 1024;
-/** Not to grow by a few bytes at a time while messages are small. */
+/** The smallest allocation, so that small messages do not grow the buffer a few bytes at a time. */
 const LEAST_RESERVE = 4 * 1024;
-/** Up to this much is kept for the next message cut by a chunk's end. */
+/** A buffer of up to this size is kept for the next message that spans two chunks. */
 const KEPT_RESERVE = 64 * 1024;
 
 /**
- * Cuts a stream of chunks into messages. Whole messages are delivered in place; only one cut by the end of a chunk is copied,
- * into memory that doubles, so a message costs time in proportion to its length however it is cut. No chunk is kept.
+ * Splits a stream of chunks into messages. A message within one chunk is delivered without copying. A message
+ * that spans chunks is copied into a buffer that grows by doubling, so the cost is linear in its length. No
+ * chunk is retained.
  */
 export class MessageSplitter {
   private held: Buffer = NOTHING;
-  /** Bytes of the unfinished message in `held`, its length field included. */
+  /** The number of bytes of the incomplete message in `held`, including its length field. */
   private have = 0;
 
   constructor(
@@ -26,12 +30,15 @@ export class MessageSplitter {
     private readonly deliver: Deliver,
   ) {}
 
-  /** A message has come in part. */
+  /** True if a message has been received only in part. */
   get isWithin(): boolean {
     return this.have > 0;
   }
 
-  /** Takes a chunk from `at`. Returns what is wrong with the stream, if anything; the rest of it is then worthless. */
+  /**
+   * Processes a chunk, starting at offset `at`. Returns an error text if the stream is invalid; the rest of
+   * the stream is then unusable.
+   */
   feed(chunk: Buffer, at = 0): string | undefined {
     const end = chunk.length;
     while (this.have > 0 && at < end) {
@@ -51,7 +58,7 @@ export class MessageSplitter {
       const start = at + LENGTH_BYTES;
       if (end - start < length) break;
       at = start + length;
-      // An empty message is the other side's ping: hearing it was its purpose.
+      // An empty message is a ping from the peer, and needs no handling.
       if (length > 0 && !this.deliver(chunk, start, at)) return undefined;
     }
     if (at < end) {
@@ -70,7 +77,7 @@ export class MessageSplitter {
     return goesOn;
   }
 
-  /** Copies `chunk[from..to)`, a part of a message of `target` bytes. Returns `to`. */
+  /** Appends `chunk[from..to)` to the incomplete message, whose full size is `target` bytes. Returns `to`. */
   private hold(chunk: Buffer, from: number, to: number, target: number): number {
     const needed = this.have + to - from;
     if (needed > this.held.length) {

@@ -1,34 +1,43 @@
 /**
- * One connection per pair of nodes, although both dial. The node with the smaller id settles it: the larger says which
- * connections it wants (`Accept`, numbered), the smaller takes the first that is wanted and turns the others away; the larger
- * follows. An established connection is not given up for one that was dialled at the same time, but at once for one that
- * shows that the other side has lost it.
+ * Picks one connection for each pair of nodes, although both nodes dial. The node with the larger id sends a
+ * numbered `Accept` on each connection that it wants. The node with the smaller id takes the first of these
+ * and closes the others. An established connection is kept against one that was dialled at the same time. It
+ * is replaced at once if a new one shows that the peer has lost it.
  */
 export interface Candidate {
-  /** Dialled by the smaller node, which is the one that decides. */
+  /** True if the node with the smaller id, which makes the decision, dialled this connection. */
   readonly dialler: boolean;
-  /** The other side's process. */
+  /** The peer's boot id, which changes when its process restarts. */
   readonly boot: string;
-  /** The number the other side gave its wish for this connection. */
+  /** The sequence number in the peer's `Accept` frame for this connection. */
   readonly wish: number;
 }
 
-/** The smaller node's decision about a connection both want, when it holds `current` to the same node. */
+/**
+ * Decides, on the node with the smaller id, whether to use a new connection that both nodes want, or to keep
+ * `current`.
+ */
 export function settle(current: Candidate | undefined, candidate: Candidate): 'take' | 'duplicate' {
   if (current === undefined) return 'take';
-  // The process behind the current one is gone; its death has not been noticed yet.
+  // The peer has restarted, so the current connection is dead, although that has not been detected yet.
   if (current.boot !== candidate.boot) return 'take';
-  // We dialled before the current one came up: no news about it.
+  // This node dialled before the current connection came up, so the candidate is no sign that the current one
+  // is broken.
   if (candidate.dialler) return 'duplicate';
-  // The larger node does not wish for what it dialled while it holds another (`wants`). A later wish: it has lost that.
+  // The larger node does not accept a connection that it dialled while it has another (see `wants`). So a
+  // later `Accept` means that it has lost the current one.
   return candidate.wish > current.wish ? 'take' : 'duplicate';
 }
 
-/** Whether the larger node wants a connection when it holds `current`, up or wished for, to the same node. */
+/**
+ * Decides, on the node with the larger id, whether to accept a new connection. `current` is any connection to
+ * the same node that is up or already accepted.
+ */
 export function wants(
   current: { boot: string } | undefined,
   candidate: { dialler: boolean; boot: string },
 ): boolean {
-  // What the smaller node dialled is left to its judgement: it may have lost the current one.
+  // Always accept a connection that the smaller node dialled, because that node may have lost the current
+  // one.
   return current === undefined || current.boot !== candidate.boot || !candidate.dialler;
 }

@@ -1,8 +1,11 @@
 import type { Link } from './link.js';
 
-/** A pulse is task:u32 isWorking:u8. */
+/** The size of a pulse message, whose fields are task:u32 isWorking:u8. */
 const PULSE_BYTES = 5;
-/** A peer sends heartbeats between its tasks. If none arrives during so many tasks, its main connection is broken. */
+/**
+ * A peer sends heartbeats between its long tasks. If none arrives during this many tasks, its main connection
+ * counts as broken and its pulses are ignored.
+ */
 const MAX_SILENT_TASKS = 20;
 
 /** Counts the pulses of a peer's pulse thread as signs of life on the main connection with that peer. */
@@ -16,7 +19,7 @@ export class PulseReceiver {
     private readonly onPulse: (isWorking: boolean) => void,
   ) {}
 
-  /** False: the message is garbled. */
+  /** Handles one pulse message. Returns false if it is malformed. */
   receive(buffer: Buffer, start: number, end: number): boolean {
     if (end - start !== PULSE_BYTES) return false;
     const task = buffer.readUInt32BE(start);

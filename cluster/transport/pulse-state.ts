@@ -1,8 +1,11 @@
 import type { TlsFiles } from './socket-listener.js';
 
-/** The pulse thread looks at the main thread so often, and sends a pulse if that has not ticked meanwhile, ms. */
+/**
+ * How often the pulse thread checks the main thread, in ms. It sends the peers a sign of life if the main
+ * thread has not ticked since the last check.
+ */
 export const PULSE_MS = 100;
-/** If neither thread has run for this long, the whole process was stopped, ms. */
+/** If neither thread has run for this many ms, the whole process was stopped. */
 const STOP_MS = 3 * PULSE_MS;
 
 const TICKS = 0;
@@ -10,7 +13,7 @@ const RAN_AT = 1;
 const STOPPED = 2;
 const WORK = 3;
 
-/** What the pulse thread is started with. */
+/** The data that the main thread passes to the pulse thread at its start. */
 export interface PulseSetup {
   readonly memory: SharedArrayBuffer;
   readonly nodeId: string;
@@ -19,7 +22,7 @@ export interface PulseSetup {
   readonly hangTimeoutMs: number;
 }
 
-/** The peers that get pulses, and the certificate to dial them with. */
+/** The addresses of the peers that get pulses, and the TLS files for connecting to them. */
 export interface PulseTargets {
   readonly addresses: readonly string[];
   readonly tls: TlsFiles | undefined;
@@ -33,7 +36,7 @@ export class PulseState {
     this.cells = new BigInt64Array(memory);
   }
 
-  /** Ticks of the main thread. */
+  /** How many times the main thread has ticked. It stays the same during a long task. */
   get ticks(): number {
     return Number(Atomics.load(this.cells, TICKS));
   }
@@ -42,7 +45,9 @@ export class PulseState {
     Atomics.add(this.cells, TICKS, 1n);
   }
 
-  /** Rises while a task handles keys or elements. */
+  /**
+   * A counter that rises while a long task processes keys or elements, which shows that the task is not hung.
+   */
   get work(): number {
     return Number(Atomics.load(this.cells, WORK));
   }
@@ -51,13 +56,17 @@ export class PulseState {
     Atomics.add(this.cells, WORK, 1n);
   }
 
-  /** Notes that the process runs. Returns for how long it has been stopped since its start, ms. */
+  /**
+   * Records that the process is running. Returns the total time for which it has been stopped since it
+   * started, in ms.
+   */
   noteRunning(): number {
     const { cells } = this;
     const now = process.hrtime.bigint() / 1_000_000n;
     const stopped = Atomics.load(cells, STOPPED);
     const ranAt = Atomics.load(cells, RAN_AT);
-    // Both threads resume together. The stop is counted before the new time hides it from the other thread.
+    // Both threads resume together. Count the stop before updating `RAN_AT`, or the other thread could miss
+    // it.
     if (ranAt > 0n && now - ranAt >= STOP_MS)
       Atomics.compareExchange(cells, STOPPED, stopped, stopped + now - ranAt);
     Atomics.compareExchange(cells, RAN_AT, ranAt, now);
@@ -65,7 +74,7 @@ export class PulseState {
   }
 }
 
-/** Processor time of all threads since the start, ms. */
+/** Returns the processor time that all threads have used since the process started, in ms. */
 export function processorMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1000;

@@ -5,21 +5,21 @@ import type { Identity } from './socket-listener.js';
 import type { TcpTransportOptions } from './tcp-transport.js';
 
 /**
- * Tells busy from dead. While the main thread is in a long task, a second thread (`pulse-worker.ts`) sends signs of
- * life to the peers. A process that is killed, stopped or cut off sends none, nor does one whose task has handled
- * no key or element for `hang-timeout`.
+ * Lets peers distinguish a busy node from a dead one. While the main thread is in a long task, a second
+ * thread (`pulse-worker.ts`) sends them signs of life, called pulses. A process that is killed, stopped or
+ * cut off sends none. Pulses also stop when a task has processed no key or element for `hang-timeout`.
  */
 export class PulseThread implements Vitals {
   readonly processorMs = processorMs;
   private readonly state = new PulseState();
   private worker: Worker | undefined;
   private addresses: readonly string[] = [];
-  /** The certificate that the thread has. */
+  /** The TLS identity last sent to the pulse thread, kept to detect a renewed certificate. */
   private identity: Identity | undefined;
 
   constructor(
     private readonly options: Pick<TcpTransportOptions, 'nodeId' | 'secret' | 'tls' | 'log'>,
-    /** That of the node's transport. */
+    /** The boot id of the node's transport, so that peers attribute the pulses to the same process. */
     private readonly boot: string,
     private readonly hangTimeoutMs: number,
   ) {}
@@ -30,7 +30,7 @@ export class PulseThread implements Vitals {
       this.pulseTo(this.addresses);
   }
 
-  /** The present task has handled further keys or elements. */
+  /** Records that the current task has processed more keys or elements, so it is not hung. */
   readonly countWork = (): void => this.state.countWork();
 
   stoppedMs(): number {

@@ -1,4 +1,5 @@
-// The pulse thread: see `pulse-thread.ts`. It dials a peer when it first has a pulse for it.
+// The code of the pulse thread (see `pulse-thread.ts`). It connects to a peer when it first has a pulse to
+// send.
 import { randomBytes } from 'node:crypto';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { parentPort, workerData } from 'node:worker_threads';
@@ -10,9 +11,9 @@ import { Link, type LinkOwner } from './link.js';
 import { PULSE_MS, type PulseSetup, PulseState, type PulseTargets, processorMs } from './pulse-state.js';
 import { dialWith } from './socket-listener.js';
 
-/** A process that uses less of a processor is not working. Its main thread waits, most likely for a disk. */
+/** A process that uses less than this share of one processor counts as blocked, most likely on a disk. */
 const WORKING_SHARE = 0.04;
-/** A task that goes on handling keys counts as hung after so many times `hang-timeout`. */
+/** Even a task that keeps processing keys counts as hung after this multiple of `hang-timeout`. */
 const MOST_TIMEOUTS = 10;
 
 const { memory, nodeId, boot, secret, hangTimeoutMs } = workerData as PulseSetup;
@@ -20,12 +21,12 @@ const state = new PulseState(memory);
 const links = new Map<string, Link>();
 let addresses: readonly string[] = [];
 let secureContext: SecureContext | undefined;
-/** The main thread's present task is known by the number of ticks before it. */
+/** The main thread's current task, identified by the tick count at which it began. */
 let task = { ticks: -1, ms: 0, work: 0, idleMs: 0 };
 let usedMs = processorMs();
 
 const owner: LinkOwner = {
-  // The peer may be in a long task too.
+  // Allow a slow handshake, because the peer may be in a long task too.
   limits: limitsWith({ handshakeMs: hangTimeoutMs }),
   counters: newCounters(),
   secret,
@@ -66,7 +67,7 @@ function watchMainThread(): void {
   const isSame = ticks === task.ticks;
   const idleMs = isSame && work === task.work ? task.idleMs + PULSE_MS : 0;
   task = { ticks, ms: isSame ? task.ms + PULSE_MS : 0, work, idleMs };
-  // From here on the node counts as stopped, for its peers and for itself.
+  // The task is hung. Stop sending pulses, so that both the peers and this node treat the process as stopped.
   if (idleMs > hangTimeoutMs || task.ms > MOST_TIMEOUTS * hangTimeoutMs) return;
   state.noteRunning();
   const usedBefore = usedMs;

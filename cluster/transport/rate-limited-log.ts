@@ -3,8 +3,8 @@ import type { Clock, Log } from '../environment.js';
 const LINE_EVERY_MS = 1000;
 
 /**
- * Warnings that strangers and broken links can cause at will: at most one line a second of each kind, with the number of
- * those that were left out, so that nobody fills a disk by knocking.
+ * Logs warnings that outsiders or broken connections can trigger without limit. It writes at most one line a
+ * second of each kind, with the number of suppressed lines, so that they cannot fill the disk.
  */
 export class RateLimitedLog {
   private readonly kinds = new Map<string, { nextAt: number; leftOut: number }>();
@@ -14,12 +14,15 @@ export class RateLimitedLog {
     private readonly clock: Clock,
   ) {}
 
-  /** `kind` is from a fixed set (it names the bound's counter). */
+  /**
+   * Logs a warning unless one of the same kind was logged within the last second. `kind` must come from a
+   * fixed set, because each kind keeps a counter.
+   */
   warn(kind: string, facts: object, text: string): void {
     const now = this.clock.elapsed();
     const state = this.kinds.get(kind) ?? { nextAt: now, leftOut: 0 };
     this.kinds.set(kind, state);
-    // The second test: a clock set back must not silence the kind for as long.
+    // The second condition keeps a clock that was set back from suppressing the warning for longer.
     if (now < state.nextAt && state.nextAt - now <= LINE_EVERY_MS) {
       state.leftOut++;
       return;

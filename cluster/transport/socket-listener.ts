@@ -17,14 +17,22 @@ import type { Address } from './address.js';
 import { TLS_HELLO } from './handshake.js';
 import { listenAddresses } from './listen-address.js';
 
-/** Whoever has said nothing for so long will not begin with TLS, whose clients speak at once, ms. */
+/**
+ * If TLS is optional, a client that is silent for this many ms is treated as plain TCP, because TLS clients
+ * send at once.
+ */
 const SILENT_MS = 1000;
-/** Who has to begin with TLS may be silent for so long, and the handshake may take as long again, ms. */
+/**
+ * If TLS is required, a client has this many ms to send its first byte, and as long again to finish the
+ * handshake.
+ */
 const HANDSHAKE_MS = 10_000;
 const BINDING_BYTES = 32;
 const NOTHING = Buffer.alloc(0);
 
-/** Who one is, and whose word one takes for who others are; each in PEM. */
+/**
+ * This node's certificate and private key, and the certificate authorities that it trusts, all in PEM format.
+ */
 export interface TlsFiles {
   readonly cert: Buffer;
   readonly key: Buffer;
@@ -32,40 +40,49 @@ export interface TlsFiles {
 }
 
 export interface Identity extends TlsFiles {
-  /** Made of the files once: with the authorities of a whole system it takes tens of milliseconds, too long for every call of a node that is down. */
+  /**
+   * The TLS context, built once from the files. With a system's whole CA list that takes tens of ms, too long
+   * to repeat for every attempt to connect.
+   */
   readonly context: SecureContext;
 }
 
-/** TLS on a listening port. */
+/** The TLS settings of a listening port. */
 export interface ListenerTls {
-  /** As it is now; another object when anything about this port's TLS has changed. */
+  /**
+   * Returns the current certificate and key. It returns a new object whenever any TLS setting of this port
+   * has changed.
+   */
   identity(): Identity;
-  /** Whoever does not begin with TLS is taken as well. */
+  /** If true, the port also accepts connections without TLS. */
   readonly optional: boolean;
-  /** Others have to show a certificate that `ca` has signed. */
+  /** Whether clients must present a certificate signed by `ca`. */
   asksForCertificate(): boolean;
 }
 
 export interface SocketListenerOptions {
-  /** undefined: plain TCP. */
+  /** The port's TLS settings. Without them the port speaks plain TCP. */
   readonly tls?: ListenerTls;
   readonly allowHalfOpen?: boolean;
-  /** While it says no, whoever comes is turned away as if nobody listened yet. */
+  /** While this returns false, new connections are reset, as if nothing were listening yet. */
   readonly isOpen?: () => boolean;
-  /** So many may be about to begin TLS at once; beyond it the one that has been longest goes. */
+  /** Returns how many connections may be waiting to complete a TLS handshake. One more closes the oldest. */
   maxWaiting(): number;
-  /** Somebody was not let in, since TLS failed. */
+  /** Called when a connection is rejected because its TLS handshake failed. */
   readonly refused: (from: string, reason: string) => void;
 }
 
-/** A listening port, on one address or several: plain TCP, TLS, or both on the one port, told apart by the first byte. */
+/**
+ * Listens on one port at one or more addresses. It accepts plain TCP, TLS, or both, which it distinguishes by
+ * the first byte.
+ */
 export class SocketListener {
   private readonly servers: Server[] = [];
   private onFailure: (error: Error) => void = () => {};
-  /** Shakes hands as `identity`. */
+  /** The TLS server that runs handshakes with the certificate in `identity`. */
   private tls: TlsServer | undefined;
   private identity: Identity | undefined;
-  /** By where they come from. */
+  /** The connections that have not completed a TLS handshake yet, keyed by remote address and port. */
   private readonly waiting = new Map<string, Socket>();
 
   constructor(
@@ -73,13 +90,16 @@ export class SocketListener {
     private readonly letIn: (socket: Socket) => void,
   ) {}
 
-  /** `hosts`: see `listenAddresses`. Resolves with the port (0: any free one). Rejects when an address cannot be had. */
+  /**
+   * Listens on all `hosts` (see `listenAddresses`), and resolves with the port. Port 0 picks a free one.
+   * Rejects if a required address cannot be bound.
+   */
   async listen(hosts: string, port: number, backlog?: number): Promise<number> {
     const addresses = listenAddresses(hosts);
     let missing: unknown;
     for (const { host, mayMiss } of addresses) {
       try {
-        // `::` alone is also all addresses of IPv4; beside one of these it could not be had.
+        // `::` normally covers IPv4 too, which would conflict with an IPv4 address in the same list.
         port = await this.listenOn({ host, port, backlog, ipv6Only: addresses.length > 1 });
       } catch (error) {
         missing = error;
@@ -112,36 +132,42 @@ export class SocketListener {
     });
   }
 
-  /** What goes wrong with the port later. */
+  /** Sets the handler for errors that occur after listening has started. */
   onError(told: (error: Error) => void): void {
     this.onFailure = told;
   }
 
-  /** So many have come, and are about to begin TLS. */
+  /** The number of accepted connections that have not completed a TLS handshake yet. */
   get arriving(): number {
     return this.waiting.size;
   }
 
-  /** Takes nobody new; who has come by now is still let in. */
+  /** Stops accepting new connections. Those that are in their handshake can still complete it. */
   stopListening(): void {
     for (const server of this.servers) server.close();
   }
 
-  /** Takes nobody any more; resolves when all who came in have gone. */
+  /**
+   * Stops listening and drops unfinished handshakes. Resolves when all established connections have closed.
+   */
   close(): Promise<void> {
     for (const socket of this.waiting.values()) socket.destroy();
     const closed = this.servers.map((server) => new Promise((resolve) => server.close(resolve)));
     return Promise.all(closed).then(() => {});
   }
 
-  /** Who was renewed meets newcomers as what it is now; handshakes under way end as they began. */
+  /**
+   * Starts a TLS handshake with the current certificate. After a renewal, handshakes already in progress
+   * finish with the old one.
+   */
   private secure(socket: Socket, socketListener: ListenerTls): void {
     const identity = socketListener.identity();
     if (this.tls === undefined || identity !== this.identity) {
       this.tls = this.serverFor(identity, socketListener.asksForCertificate());
       this.identity = identity;
     }
-    // Who leaves during the handshake has gone; from then on half a connection may be of use.
+    // A client that closes its side during the handshake is gone. Half-open connections are allowed again
+    // afterwards.
     socket.allowHalfOpen = false;
     this.tls.emit('connection', socket);
   }
@@ -157,7 +183,8 @@ export class SocketListener {
       this.letIn(socket);
     });
     tls.on('tlsClientError', (error, socket) => {
-      // Of a certificate that is not believed the error says nothing, and only the connection beneath still knows where it came from.
+      // For an untrusted certificate, the reason is in `authorizationError` and not in `error`. Only the
+      // underlying TCP socket still knows the remote address.
       const { authorizationError, _parent } = socket as TLSSocket & { _parent?: Socket };
       const { code, reason = error.message } = error as NodeJS.ErrnoException & { reason?: string };
       const why = code === 'ECONNRESET' ? 'it left: does it believe the certificate of this node?' : reason;
@@ -185,7 +212,10 @@ export class SocketListener {
     socket.destroy();
   }
 
-  /** By the first byte. Who leaves without one, as those do who only try whether the port is open, is no news. */
+  /**
+   * Decides from the first byte whether the connection uses TLS. One that closes without sending anything,
+   * such as a port check, is not logged.
+   */
   private tellApart(socket: Socket, tls: ListenerTls): void {
     const { optional } = tls;
     let heard = false;
@@ -196,7 +226,8 @@ export class SocketListener {
       this.waiting.delete(nameOf(socket));
       this.letIn(socket);
     };
-    // After a pause of this process what has come meanwhile is read before it counts as silence.
+    // This runs through `setImmediate`, so that data that arrived during a pause of this process is read
+    // first.
     const silence = (): void => {
       if (heard || socket.destroyed) return;
       if (optional) plain();
@@ -225,20 +256,24 @@ export class SocketListener {
 }
 
 /**
- * Calls another node, by TLS unless that is optional. The other side has to show a certificate of the same authority; its host name is not
- * compared, as nodes are known by addresses and prove who they are by the cluster secret, for this very session (`bindingOf`).
+ * Connects to another node, with TLS unless TLS is off or optional. The peer must present a certificate from
+ * the trusted authority. Its host name is not checked, because nodes are known by address and authenticate
+ * with the cluster secret, bound to this TLS session (`bindingOf`).
  */
 export function dial(to: Address, tls: ListenerTls | undefined): Socket {
   return dialWith(to, tls === undefined || tls.optional ? undefined : tls.identity().context);
 }
 
-/** Without a context it dials plain TCP. */
+/** Connects with TLS if `secureContext` is given, and otherwise with plain TCP. */
 export function dialWith(to: Address, secureContext: SecureContext | undefined): Socket {
   if (secureContext === undefined) return dialTcp(to);
   return dialTls({ ...to, secureContext, checkServerIdentity: () => undefined });
 }
 
-/** What both ends of a TLS session have in common and nobody else (RFC 5705); empty without TLS, and once the connection has ended. */
+/**
+ * Returns the TLS channel binding, a value known only to the two ends of the session (RFC 5705). It is empty
+ * without TLS and after the connection has closed.
+ */
 export function bindingOf(socket: Socket): Buffer {
   if (!(socket instanceof TLSSocket) || socket.destroyed) return NOTHING;
   return socket.exportKeyingMaterial(BINDING_BYTES, 'EXPORTER-ringkv-bus', NOTHING);

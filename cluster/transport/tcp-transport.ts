@@ -22,26 +22,30 @@ import { dial, type ListenerTls, SocketListener } from './socket-listener.js';
 import { PROTOCOL, TOO_OLD } from './versions.js';
 
 export const BOOT_BYTES = 8;
-/** Text of a refusal that is kept, chars. */
+/** The reason that a peer gives for a refusal is cut to this many characters. */
 const MAX_REASON = 1024;
-/** Why a connection is given up while another one to the same node comes up: no news for the log. */
+/** The reason for closing a redundant second connection to a node. This is normal, so it is not logged. */
 const DUPLICATE = 'there is another connection';
 
 export interface TcpTransportOptions {
   readonly nodeId: NodeIdHex;
-  /** Shared by all nodes; '' lets everybody without one in. */
+  /** The secret that all nodes of the cluster share. If it is '', any node without a secret is accepted. */
   readonly secret: string;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
   readonly limits?: Partial<TransportLimits>;
-  /** Nodes talk by TLS; where it is optional this one answers to it, and does not begin with it. */
+  /**
+   * The TLS settings for connections between nodes. If TLS is optional, this node accepts it but dials
+   * without it.
+   */
   readonly tls?: ListenerTls;
 }
 
 /**
- * Node-to-node messages over TCP: one connection per pair of nodes, whoever dialled it, proven by the cluster secret
- * (`handshake.ts`), one socket write per peer and turn (`link.ts`). What messages mean is none of its business.
+ * Carries messages between nodes over TCP, without interpreting them. Each pair of nodes shares one
+ * connection, which is authenticated with the cluster secret (`handshake.ts`). There is one socket write per
+ * peer and turn (`link.ts`).
  */
 export class TcpTransport implements Transport, LinkOwner, DialHost {
   readonly limits: TransportLimits;
@@ -60,20 +64,28 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
   private closed = false;
   private cancelTick: () => void = () => {};
   private readonly links = new Set<Link>();
-  /** Incoming links that have proven nothing, oldest first. */
+  /** The incoming links that have not authenticated yet, oldest first. */
   private readonly strangers = new Set<Link>();
   private readonly byNode = new Map<NodeIdHex, Link>();
   private readonly byPeer: (Link | undefined)[] = [];
-  /** Links that the peers' pulse threads have dialled. */
+  /** The extra links that the peers' pulse threads have opened, each with the receiver of its pulses. */
   private readonly pulses = new Map<Link, PulseReceiver>();
-  /** Links we want and the other side, whose id is smaller, has yet to settle. */
+  /**
+   * The links that this node has accepted and that wait for the decision of the peer, whose id is smaller.
+   */
   private readonly wished = new Map<NodeIdHex, Link>();
   private wishes = 0;
-  /** Nonces of our handshakes under way: who shows one of them is ourselves. */
+  /**
+   * The nonces of this node's open handshakes. If the other end presents one of them, this node has dialled
+   * itself.
+   */
   private readonly ownNonces = new Set<string>();
-  /** How dials ended whose links are about to close; a link without an entry failed for the reason it closes with. */
+  /**
+   * The outcome to report when a dialled link closes. A link without an entry is reported as failed, with its
+   * close reason.
+   */
   private readonly outcomes = new WeakMap<Link, DialOutcome>();
-  /** Links with something gathered this turn. */
+  /** The links that have messages queued in this turn and need a flush. */
   private readonly dirty: Link[] = [];
 
   constructor(options: TcpTransportOptions) {
@@ -103,8 +115,8 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
   }
 
   /**
-   * Takes connections on `host:port` (0: any free port); turns them away before `attach`. Returns the port. Rejects when it
-   * cannot (port in use).
+   * Listens on `host:port` and returns the port; 0 picks a free one. Connections are refused until `attach`
+   * is called. Rejects if the port cannot be bound.
    */
   async listen(host: string, port: number): Promise<number> {
     const got = await this.socketListener.listen(host, port);
@@ -112,7 +124,10 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
     return got;
   }
 
-  /** Ends every connection, after what is gathered has been sent; `onDown` is called for those that were up. */
+  /**
+   * Sends the queued messages and closes all connections. `onDown` is called for each peer that was
+   * connected.
+   */
   async close(): Promise<void> {
     this.closed = true;
     this.cancelTick();
@@ -155,7 +170,7 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
     this.dirty.length = 0;
   }
 
-  /** The connections there are; `since` by `Clock.elapsed`. */
+  /** Lists the established connections. `since` is on the `Clock.elapsed` clock. */
   openLinks(): { peer: PeerId; dialled: boolean; since: number; queuedBytes: number }[] {
     return this.byPeer.flatMap((link, peer) =>
       link === undefined
@@ -312,7 +327,10 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
     return link;
   }
 
-  /** Somebody with the secret shows our own id. The listening side waits for the dialling one to find out and close. */
+  /**
+   * Handles an authenticated peer that has this node's id: this node itself, or a copy of it. The dialling
+   * side records which and closes; the listening side waits for that.
+   */
   private metOwnId(link: Link, self: boolean): boolean {
     if (!link.dialler) return true;
     this.outcomes.set(link, { kind: self ? 'self' : 'duplicate' });
@@ -329,7 +347,7 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
     if (!verdict.accept) return this.refuse(link, verdict.reason);
     link.peer = verdict.peer;
     link.accepted = true;
-    // The smaller id settles which connection stays: see pairing.ts.
+    // The node with the smaller id decides which connection is kept (see `pairing.ts`).
     if (this.nodeId < link.nodeId) return;
     const current = this.wished.get(link.nodeId) ?? this.byNode.get(link.nodeId);
     if (!wants(current, link)) {
@@ -383,7 +401,7 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
 
   private raise(link: Link): void {
     if (link.isClosed) return;
-    // Both were let in before either was connected.
+    // Two different nodes were accepted under the same address before either had finished connecting.
     if (this.byPeer[link.peer] !== undefined)
       return link.close('another node is connected under its address');
     this.wished.delete(link.nodeId);
