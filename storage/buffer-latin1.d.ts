@@ -1,4 +1,7 @@
-/** Methods of Node's Buffer that @types/node leaves out: the cheapest way between bytes and one-byte strings. */
+/**
+ * Declares methods of Node's Buffer that @types/node omits. They are the fastest way to convert between bytes
+ * and latin1 strings.
+ */
 interface Buffer {
   latin1Slice(start?: number, end?: number): string;
   latin1Write(text: string, offset?: number, length?: number): number;

@@ -1,14 +1,14 @@
-/** An append that takes longer has stalled. */
+/** An append to the log that takes longer than this many ms counts as a stall. */
 const STALL_MS = 2;
-/** Stalls may take this share of the time, and so long at once. */
+/** Stalls are tolerated up to this share of the time, in bursts of up to `BURST_MS`. */
 const STALL_SHARE = 0.1;
 const BURST_MS = 25;
-/** Beyond that the disk counts as busy for so long. */
+/** Once stalls exceed that allowance, the disk counts as busy for this many ms. */
 const BUSY_MS = 1000;
 
 /**
- * Tells whether the event loop can afford to wait for appends. One stall says little: the process may only have lost its core for a time slice,
- * as it does several times a second on a machine that has work.
+ * Decides whether log appends are fast enough to run synchronously on the event loop. A single stall proves
+ * little, because on a loaded machine the process loses its core several times a second.
  */
 export class AppendStalls {
   private stalledMs = 0;

@@ -5,25 +5,37 @@ import type { LogClock } from './log-clock.js';
 import type { LogFrame, LoggedRow } from './log-frame.js';
 import { byName, type NamedRow, RowIndex } from './row-index.js';
 
-/** Rows wait so long for others that go to the database with them. */
+/** How long logged rows wait for more rows before they are written to the database together, in ms. */
 const GATHER_MS = 200;
-/** Or until there are so many: to hand them over takes a millisecond or two. */
+/**
+ * Rows are written earlier once there are this many, or `GATHER_BYTES`. Handing that many over takes one or
+ * two ms.
+ */
 const GATHER_ROWS = 1000;
 const GATHER_BYTES = 1 << 20;
-/** A full group waits for so many frames behind its last short-lived row. A proposal is deleted by then. */
+/**
+ * A full batch waits for this many more log frames after its last short-lived row. By then a proposal's row
+ * has been deleted, and need not be written.
+ */
 const SHORT_LIFE_FRAMES = 2;
-/** A larger group gets an index: many walks begin before the database has it. It is full, so its rows stay the same. */
+/**
+ * A batch with more rows gets a sorted index, because many scans may start before it is written. Such a batch
+ * is full, so the index stays valid.
+ */
 const INDEXED_ROWS = 8 * GATHER_ROWS;
-/** A database that has refused rows is asked again so often. */
+/** The delay before retrying a write that the database has refused, in ms. */
 const AGAIN_MS = 500;
-/** With more under way the database is behind, and writers wait. */
+/** When more bytes than this wait for the database, it counts as behind and writers must wait. */
 const BEHIND_BYTES = 32 << 20;
 
-/** Behind all other rows. Its value: the number of the frame up to which the database has everything that was in the log, f64. */
+/**
+ * The key of the row that stores, as an f64, the number of the last log frame that the database has applied.
+ * It sorts after all other keys.
+ */
 export const LOGGED_ROW = Buffer.alloc(16, 0xff);
 const logged = Buffer.alloc(8);
 
-/** With this batch the database has everything up to this frame. */
+/** Adds a row to the batch which records that the database has applied the log up to frame `seq`. */
 export function putLogged(batch: WriteBatch, seq: number): void {
   logged.writeDoubleBE(seq);
   batch.put(LOGGED_ROW, logged);
@@ -33,40 +45,51 @@ interface Group {
   readonly rows: Map<string, LoggedRow>;
   readonly frames: LogFrame[];
   bytes: number;
-  /** Of the last frame with rows in it. */
+  /** The number of the last log frame whose rows are in this batch. */
   seq: number;
-  /** Once it is full, it is handed over when the log has this frame. */
+  /** Once the batch is full, it is written when the log reaches this frame number. */
   dueSeq: number;
   index?: RowIndex;
 }
 
-/** The rows that are in the log and on their way to the database, which gets them by the hundred, and of several changes of a key the last. */
+/**
+ * Buffers the rows that are in the commit log but not yet in the database. It writes them in large batches,
+ * with only the latest value of each key.
+ */
 export class Backlog {
-  /** The last one gathers, the first one is being written. */
+  /** The pending batches, oldest first. New rows go into the last one, and the first one is written next. */
   private readonly groups: Group[] = [];
   private bytes = 0;
   private writing = false;
   private isOver = false;
   private timer: unknown = null;
   private whenWritten: (() => void)[] = [];
-  /** Why the database has refused the rows it was given last. They are kept. */
+  /**
+   * The error of the last write to the database, or null if it succeeded. Refused rows are kept and retried.
+   */
   refusal: Error | null = null;
 
-  /** `seq`: of the last frame that the database has. */
+  /** `seq` is the number of the last log frame that the database has already applied. */
   constructor(
     private readonly database: StorageEngine,
     private readonly clock: LogClock,
     private seq: number,
-    /** The database has taken some rows, or refused them. */
+    /** Called after each write to the database, whether it succeeded or failed. */
     private readonly handedOver: () => void = () => {},
   ) {}
 
-  /** Rows come a little faster than they are taken. */
+  /**
+   * True if the backlog has passed a quarter of its limit, an early sign that rows arrive faster than the
+   * database takes them.
+   */
   get grows(): boolean {
     return this.bytes > BEHIND_BYTES / 4 && this.refusal === null;
   }
 
-  /** It will be behind, unless fewer rows come. */
+  /**
+   * True if the backlog has passed half of its limit, so writers will soon have to wait unless they slow
+   * down.
+   */
   get lags(): boolean {
     return this.bytes > BEHIND_BYTES / 2 && this.refusal === null;
   }
@@ -97,12 +120,15 @@ export class Backlog {
     this.plan();
   }
 
-  /** The deletion is synced, so every replay of the log has it. The database need never get the row. */
+  /**
+   * Replaces pending writes of a key with its deletion, so that the database never gets the value. That is
+   * safe because the deletion is synced, so every replay of the log includes it.
+   */
   private cancel(deletion: LoggedRow): void {
     for (const { rows } of this.groups) if (rows.has(deletion.name)) rows.set(deletion.name, deletion);
   }
 
-  /** The newest row of this key, if there is one. */
+  /** Returns the newest pending row for this key, or undefined if there is none. */
   find(name: string): LoggedRow | undefined {
     for (let i = this.groups.length - 1; i >= 0; i--) {
       const row = this.groups[i].rows.get(name);
@@ -117,7 +143,7 @@ export class Backlog {
     return this.groups.length === 0;
   }
 
-  /** In the order of the walk. */
+  /** Returns the newest pending row of each key in the range, in the range's direction. */
   rowsIn({ from, to, reverse = false }: Range): NamedRow[] {
     const [first, end] = [from.latin1Slice(), to.latin1Slice()];
     const found: NamedRow[] = [];
@@ -129,26 +155,29 @@ export class Backlog {
         for (const row of group.rows.values())
           if (row.name >= first && row.name < end) found.push([row.name, row]);
     }
-    // The sort is stable, so the last row of a name is the newest.
+    // The sort is stable, so the last row for each key is the newest.
     const newest = found.sort(byName).filter((row, i) => found[i + 1]?.[0] !== row[0]);
     for (const row of newest) row[1].frame.lend();
     return reverse ? newest.reverse() : newest;
   }
 
-  /** The database has everything that is here, and has synced it; or it refuses. */
+  /**
+   * Writes all rows up to frame `upTo` to the database and syncs it. `done` gets an error if the database
+   * refuses.
+   */
   settle(done: Done, upTo = this.seq): void {
     if (this.writing) return void this.whenWritten.push(() => this.settle(done, upTo));
     const isLast = this.groups.length === 0 || this.groups[0].seq >= upTo;
     this.handOver(isLast, (error) => (error !== null || isLast ? done(error) : this.settle(done, upTo)));
   }
 
-  /** Runs when the database has caught up, or refuses. */
+  /** Calls `run` once the backlog is within its limit, or the database refuses writes. */
   whenCaughtUp(run: () => void): void {
     if (this.isBehind) this.whenWritten.push(() => this.whenCaughtUp(run));
     else run();
   }
 
-  /** The database is about to close. */
+  /** Stops scheduling writes, because the database is about to close. */
   stop(): void {
     this.isOver = true;
     if (this.timer !== null) this.clock.clearTimer(this.timer);

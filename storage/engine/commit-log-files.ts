@@ -3,10 +3,16 @@ import { join } from 'node:path';
 import { DiskFile } from './log-file.js';
 import { syncFolderNow } from './sync-folder.js';
 
-/** In the folder of the database: whoever moves or copies that has all of it. RocksDB leaves alone what has not a name of its own. */
+/**
+ * The two files of the commit log. They are inside the database folder, so that moving or copying it includes
+ * them. RocksDB ignores files with unknown names.
+ */
 const NAMES = ['commits-a', 'commits-b'] as const;
 
-/** They are made anew at most starts, and what is synced into a file is lost with its name. */
+/**
+ * Opens or creates both log files, and syncs the folder. Most starts create them, and synced data would be
+ * lost if a file's directory entry were lost.
+ */
 export function openLogFiles(databasePath: string): readonly [DiskFile, DiskFile] {
   const files: DiskFile[] = [];
   try {
@@ -19,7 +25,7 @@ export function openLogFiles(databasePath: string): readonly [DiskFile, DiskFile
   }
 }
 
-/** Whether the database may lack what is in its log. */
+/** Whether commit log files exist. If so, they may hold writes that the database lacks. */
 export function hasCommitLog(databasePath: string): boolean {
   return NAMES.some((name) => existsSync(join(databasePath, name)));
 }

@@ -7,41 +7,51 @@ import { LogFrame, type ReadFrame, Slabs, seqBefore } from './log-frame.js';
 import { LogReader } from './log-reader.js';
 
 export interface CommitLogOptions {
-  /** With so much in a file the other one takes its turn. What is in both is read again after a crash. */
+  /**
+   * The log switches to its other file once the active one has this many bytes. Both files are replayed after
+   * a crash.
+   */
   readonly longBytes: number;
-  /** Not more often: the database is synced each time. */
+  /** The minimum time between two switches of files, in ms, because each switch syncs the database. */
   readonly turnEveryMs: number;
 }
 
 const DEFAULTS: CommitLogOptions = { longBytes: 8 << 20, turnEveryMs: 1000 };
-/** What is longer is not written while the event loop waits. */
+/** Longer frames are appended asynchronously, so that they do not block the event loop. */
 const AT_ONCE_BYTES = 256 * 1024;
-/** Longer frames gain less by zeros ahead of them than the zeros cost. */
+/**
+ * Space is preallocated only for frames of up to this size. For longer ones, writing the zeros costs more
+ * than it saves.
+ */
 const RESERVED_FRAME_BYTES = 32 * 1024;
 const NOT_SYNCED = 'IO error: While syncing the commit log: it has failed before';
 
-/** In RocksDB's words, which those above know. */
+/** Rewords a file error in the style of RocksDB's errors, which the callers recognise. */
 function refusalOf(error: NodeJS.ErrnoException): Error {
   const reason = error.code === 'ENOSPC' ? 'No space left on device' : error.message;
   return new Error(`IO error: While appending to the commit log: ${reason}`);
 }
 
 /**
- * The log in front of the database: two files that take turns. One grows; the other has what the database may not have synced yet, and is
- * emptied when it has. A file begins with the frame that follows the last one of the other.
+ * The write-ahead log in front of the database. It alternates between two files. New frames go to the active
+ * file. The other holds frames that the database may not have synced, and is emptied once it has. Frame
+ * numbers continue from one file to the next.
  */
 export class CommitLog {
-  /** The one that grows. */
+  /** The active file, to which new frames are appended. */
   private file: LogFile;
   private other: LogFile;
   private turnedAt = Number.NEGATIVE_INFINITY;
   private readonly stalls = new AppendStalls();
-  /** Bytes may be left of a frame that was refused, or the disk has failed to sync: nothing may follow before `clear`. */
+  /**
+   * True if a sync has failed, or a failed frame could not be removed. Nothing may be appended until `clear`
+   * is called.
+   */
   isBroken = false;
-  /** Some of the other file may not be synced. */
+  /** True if the inactive file may still have unsynced bytes. */
   private otherUnsynced = false;
   private syncing = false;
-  /** They share the next sync. */
+  /** The callbacks that wait for the next sync, which serves them all. */
   private readonly waitingForSync: Done[] = [];
 
   constructor(
@@ -56,7 +66,10 @@ export class CommitLog {
     return this.file.size + this.other.size;
   }
 
-  /** All or nothing: what could not be written whole is cut off again. `done` may run at once. */
+  /**
+   * Appends a frame completely or not at all: a partial write is truncated again. `done` may be called
+   * synchronously.
+   */
   append(bytes: Buffer, done: Done, willSync = false): void {
     const { file } = this;
     const from = file.size;
@@ -76,7 +89,7 @@ export class CommitLog {
     end(null);
   }
 
-  /** The last frame was refused. */
+  /** Truncates the active file to `size`, to remove a frame whose write or sync has failed. */
   cut(size: number): void {
     try {
       this.file.cut(size);
@@ -85,14 +98,15 @@ export class CommitLog {
     }
   }
 
-  /** Where the next frame will begin. */
+  /** The offset in the active file at which the next frame will begin. */
   get end(): number {
     return this.file.size;
   }
 
   /**
-   * What was appended before survives a loss of power. One sync runs at a time: the system tells only one caller of what it could not write, and
-   * then takes it for written. So a sync beside one that fails, or after it, proves nothing.
+   * Makes all earlier appends survive a power loss. Only one sync runs at a time: the kernel reports a write
+   * error to one caller only, and then treats the pages as written. So a sync during or after a failed one
+   * proves nothing.
    */
   sync(done: Done): void {
     this.waitingForSync.push(done);
@@ -124,7 +138,10 @@ export class CommitLog {
     });
   }
 
-  /** Whether the files have changed places, and the one before can be released once the database has synced what is in it. */
+  /**
+   * Switches to the other file if the active one is large enough, and returns true if it did. The caller must
+   * then sync the database and call `release`.
+   */
   turn(): boolean {
     const now = this.clock.elapsed();
     const { longBytes, turnEveryMs } = this.options;
@@ -135,7 +152,7 @@ export class CommitLog {
     return true;
   }
 
-  /** The database has synced all that the other file has. */
+  /** Empties the inactive file. Call it once the database has synced everything in that file. */
   release(): void {
     this.otherUnsynced = false;
     try {
@@ -146,8 +163,9 @@ export class CommitLog {
   }
 
   /**
-   * The database has synced everything up to `seq`. Throws when the disk does not let the log begin anew. Its first frame tells where it
-   * begins: a database that knows less has lost something.
+   * Empties both files, once the database has synced everything up to frame `seq`. Throws on a disk error.
+   * The new log starts with a marker for `seq`, so that recovery can detect a database that has lost earlier
+   * frames.
    */
   clear(seq: number): void {
     this.file.cut(0);
@@ -157,7 +175,10 @@ export class CommitLog {
     this.isBroken = false;
   }
 
-  /** Makes `clear` durable. Otherwise a power loss could bring back dropped frames, whose numbers new frames reuse. */
+  /**
+   * Makes `clear` durable. Otherwise a power loss could bring back dropped frames, whose numbers new frames
+   * reuse.
+   */
   syncCleared(done: Done): void {
     this.otherUnsynced = true;
     this.sync(done);
@@ -168,29 +189,33 @@ export class CommitLog {
     this.other.close();
   }
 
-  /** The database has everything. */
+  /** Closes and deletes both files. Call it only when the database has synced everything in them. */
   remove(): void {
     this.file.remove();
     this.other.remove();
   }
 
   /**
-   * After which frame the database may lack something that is here, if it says that it has everything up to `seq`. After a loss of power RocksDB's
-   * log may lack a part and have what follows. So all is read that it had not synced, unless this log has lost more than the database.
+   * Returns the frame number after which replay must start, given that the database claims to have all frames
+   * up to `seq`. After a power loss, RocksDB's own log may have holes. So everything that RocksDB had not
+   * synced is replayed, unless this log ends before `seq`.
    */
   from(seq: number): number {
     let after = -1;
     let last = -1;
     for (const reader of this.readers()) {
       if (reader.isEmpty) continue;
-      // A loss of power may have brought back what the file had before it was emptied.
+      // A gap between the files means that a power loss brought back an emptied file. Start after the gap.
       if (reader.after !== last) after = reader.after;
       while (reader.next() !== undefined) last = reader.last;
     }
     return last < seq ? seq : Math.min(seq, after);
   }
 
-  /** The frames behind `seq`, in order, up to the first that is missing or damaged; returns what is lost by that. */
+  /**
+   * Yields the frames after `seq` in order, and stops at the first missing or damaged one. Returns a
+   * description of what was lost, or null.
+   */
   *framesAfter(seq: number): Generator<ReadFrame, DroppedLog | null> {
     let next = seq + 1;
     let rest: DroppedLog | null = null;
@@ -203,13 +228,14 @@ export class CommitLog {
         yield frame;
         next++;
       }
-      // A torn end of one file does not matter where the other goes on. Damage does: the database may lack a part of what it has not synced.
+      // A torn end of one file is harmless if the other file continues the sequence. Damage is not, because
+      // the database may lack unsynced rows from it.
       if (rest === null || (isAny && rest.isTornTail)) rest = reader.rest();
     }
     return rest;
   }
 
-  /** Of both files, in the order in which they were written. */
+  /** Returns readers for the non-empty files, the older file first. */
   private readers(): LogReader[] {
     const files = [this.file, this.other].filter((file) => file.size > 0);
     return files.map((file) => new LogReader(file)).sort((a, b) => a.after - b.after);

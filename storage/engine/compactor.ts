@@ -1,24 +1,31 @@
-/** Tables may take so many times what the live data needs, and so many bytes more. */
+/** Compaction starts when the tables exceed this multiple of the live data plus `SLACK_BYTES`. */
 const MOST_TIMES = 1.6;
 const SLACK_BYTES = 32 << 20;
-/** With more live data RocksDB's own merges keep dead rows to a small share, and merging everything would hold them up. */
+/**
+ * With more live data than this, no full compaction is forced. RocksDB's own compactions then keep dead rows
+ * to a small share, and a full one would delay them.
+ */
 const LARGEST_BYTES = 1 << 30;
-/** At least this share of the keys must have been removed since the last merge, which bounds its cost for each delete. */
+/**
+ * At least this share of the keys must have been removed since the last compaction, which bounds the cost per
+ * delete.
+ */
 const REMOVED_SHARE = 0.5;
 
 export interface CompactorWorld {
   readonly tableBytes: () => number;
-  /** Merges all tables. */
+  /** Compacts all tables of the database. */
   readonly compact: () => Promise<void>;
-  /** undefined while they are not counted. */
+  /** Returns the number and total size of the live keys, or undefined until they have been counted. */
   readonly live: () => { readonly keys: number; readonly bytes: number } | undefined;
-  /** Records that were taken off the disk since the start. */
+  /** Returns how many records have been deleted from the disk since the node started. */
   readonly removed: () => number;
 }
 
 /**
- * Frees the room of deleted rows in a small database. RocksDB merges its first two levels only when they hold 128 and 256 MB, and its
- * binding lets nobody change that. Until then a cache would take several times its bound, and walks would step over the dead rows.
+ * Reclaims the space of deleted rows in a small database. RocksDB compacts its first two levels only at 128
+ * and 256 MB, and its binding has no option for that. Until then a cache would use several times its size
+ * limit on disk, and scans would have to skip the dead rows.
  */
 export class Compactor {
   private isBusy = false;
@@ -26,7 +33,7 @@ export class Compactor {
 
   constructor(private readonly world: CompactorWorld) {}
 
-  /** To be called about once a second. */
+  /** Starts a compaction if dead rows take too much space. Must be called about once a second. */
   look(): void {
     const { tableBytes, compact, live, removed } = this.world;
     const now = live();

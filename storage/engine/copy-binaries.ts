@@ -1,11 +1,12 @@
-// A step of `npm run build`: copies RocksDB's binaries beside the program, and makes their iterators verify checksums.
+// Part of `npm run build`: copies RocksDB's binaries beside the program, and patches them so that iterators
+// verify checksums.
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { BESIDE_PROGRAM, COMPILED, IN_PROJECT } from './rocksdb-binding.js';
 
-/** The licences under which the binaries may be passed on. */
+/** The licence files that must be distributed with the binaries. */
 const LICENCES = [
   'LICENSE',
   'deps/rocksdb/rocksdb/LICENSE.Apache',
@@ -14,10 +15,10 @@ const LICENCES = [
 ];
 
 /**
- * The binding gives every iterator `verify_checksums = false`, and has no option for it. A damaged block then ends a
- * walk early, hides rows, or crashes the process. These are the offsets of that `false` in the Linux binaries of
- * version 5.2.1, by CRC-32: `objdump -dC` shows `movb $0x0,0x2c(...)` behind `ReadOptions()` in `iterator_init`.
- * `npm run build:rocksdb` makes the same change in the source.
+ * The binding gives every iterator `verify_checksums = false`, and has no option for it. A damaged block then
+ * ends a walk early, hides rows, or crashes the process. These are the offsets of that `false` in the Linux
+ * binaries of version 5.2.1, by CRC-32: `objdump -dC` shows `movb $0x0,0x2c(...)` behind `ReadOptions()` in
+ * `iterator_init`. `npm run build:rocksdb` makes the same change in the source.
  */
 const VERIFY_CHECKSUMS_AT: Readonly<Record<string, number | undefined>> = {
   a37b9288: 0x15dd64,
@@ -34,7 +35,7 @@ function contentOf(part: string): Buffer {
   return bytes;
 }
 
-/** Never writes into an existing file, which a running node may have loaded. */
+/** Copies one file by renaming a new copy into place, because a running node may have the old file loaded. */
 function copy(part: string): void {
   const [bytes, path] = [contentOf(part), join(BESIDE_PROGRAM, part)];
   if (existsSync(path) && readFileSync(path).equals(bytes)) return;

@@ -4,13 +4,13 @@ import { join, resolve } from 'node:path';
 import { loadRocksdb } from './rocksdb-binding.js';
 
 const LOCK = 'LOCK';
-/** RocksDB's words when another process has it. */
+/** Matches RocksDB's error when another process holds the database's lock. */
 const HELD = /While lock file/;
 
 /**
- * Whether a process has this database open, be it in another container, where process numbers are others. Only the kernel's lock of RocksDB tells,
- * and to take it RocksDB has to open something: here a folder without a database, whose lock file is that of the other. Not for a database that this
- * very process has open: it would lose its lock (fcntl(2)).
+ * Whether another process has this database open, even in another container, where process ids differ. Only
+ * RocksDB's file lock shows that, so this opens an empty folder whose lock file links to the real one. Never
+ * call it for a database that this process has open, which would lose its lock (fcntl(2)).
  */
 export async function isOpenElsewhere(databasePath: string): Promise<boolean> {
   const lock = resolve(databasePath, LOCK);

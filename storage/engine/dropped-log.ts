@@ -1,28 +1,31 @@
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** What RocksDB left out of its write-ahead log when it was opened. */
+/** Describes the part of a write-ahead log that could not be replayed when the database was opened. */
 export interface DroppedLog {
   readonly bytes: number;
-  /** RocksDB's word for the worst of it. */
+  /** The reason that was reported for the most serious loss. */
   readonly reason: string;
-  /** Only a last write that had never been completed. */
+  /** True if only an incomplete final write was dropped, which is normal after a crash. */
   readonly isTornTail: boolean;
 }
 
-/** Whether more is missing than an unclean stop may leave unfinished. */
+/** Whether the dropped bytes mean that data was lost. A torn final write after a crash does not count. */
 export function isLoss(dropped: DroppedLog | null, isAfterCleanStop: boolean): dropped is DroppedLog {
   return dropped !== null && (isAfterCleanStop || !dropped.isTornTail);
 }
 
-/** `LOG`, and `LOG.old.<time>` of opens before, if nobody has taken note of those. */
+/**
+ * Matches RocksDB's info logs: `LOG`, and the `LOG.old.<time>` of earlier opens until `forgetEvents` deletes
+ * them.
+ */
 const EVENTS = /^LOG(\.old\.\d+)?$/;
 const DROPPED = /: dropping (\d+) bytes(?:; (.*))?$/gm;
 const TORN = /truncated record body|truncated header|error reading trailing data/;
 
 /**
- * Without `paranoid_checks`, which the binding has off, RocksDB skips what is damaged in its log, goes on behind it, and says so nowhere but in
- * its log of events. null: it has read all there was.
+ * Returns what RocksDB dropped from its write-ahead log, or null if it dropped nothing. The binding turns
+ * `paranoid_checks` off, so RocksDB skips damaged records and reports them only in its info log.
  */
 export function droppedLog(folder: string): DroppedLog | null {
   const drops = eventsIn(folder).flatMap((name) => [
@@ -37,7 +40,10 @@ export function droppedLog(folder: string): DroppedLog | null {
   };
 }
 
-/** What they say was taken note of, for good. The one in use goes on without a name. */
+/**
+ * Deletes RocksDB's info logs, so that their losses are not reported again. RocksDB keeps writing to the
+ * unlinked current one.
+ */
 export function forgetEvents(folder: string): void {
   for (const name of eventsIn(folder)) rmSync(join(folder, name), { force: true });
 }

@@ -6,10 +6,10 @@ import { LoggedEngine } from './engine-logged.js';
 import { type EngineHealth, type EngineWatch, RocksEngine, type RocksOptions } from './engine-rocksdb.js';
 import { SYSTEM_CLOCK } from './log-clock.js';
 
-/** A close waits so long for a merge before its own time begins to count, ms. */
+/** How long `close` waits for a running compaction before the timeout for closing starts, in ms. */
 const MERGES_WITHIN_MS = 20_000;
 
-/** What a node keeps on its disk: RocksDB, with a log in front of it. */
+/** The storage engine of a real node: RocksDB with a commit log in front of it. */
 export class DiskEngine extends LoggedEngine {
   private readonly rocks: RocksEngine;
   private merging: Promise<void> | null = null;
@@ -25,13 +25,16 @@ export class DiskEngine extends LoggedEngine {
     this.rocks = rocks;
   }
 
-  /** What the logs lacked when this was opened, or at an open before, unless `forgetDropped` was called since. */
+  /**
+   * What was lost from the commit log or RocksDB's log at this or an earlier open. Null if nothing was lost
+   * since `forgetDropped`.
+   */
   get dropped(): DroppedLog | null {
     const { dropped } = this.rocks;
     return this.missing !== null && dropped?.isTornTail !== false ? this.missing : dropped;
   }
 
-  /** It has been made up for, or need not be. */
+  /** Clears the record of lost log data, once the loss has been repaired or found harmless. */
   forgetDropped(): void {
     this.forgetMissing();
     this.rocks.forgetDropped();
@@ -41,7 +44,10 @@ export class DiskEngine extends LoggedEngine {
     return this.rocks.tableBytes;
   }
 
-  /** Merges all tables, in the parts that these keys divide: old and new tables of one part are on the disk at once, and `close` waits for it. */
+  /**
+   * Compacts all tables, one key range at a time, split at `borders`. Each range needs disk space for its old
+   * and new tables, and `close` waits for the current range.
+   */
   async compact(borders: readonly Buffer[]): Promise<void> {
     const ends = [Buffer.alloc(1), ...borders, LOGGED_ROW];
     for (let i = 1; i < ends.length && !this.isClosing; i++) {
@@ -51,7 +57,7 @@ export class DiskEngine extends LoggedEngine {
     }
   }
 
-  /** RocksDB may never be done with what it is given last. */
+  /** Closes the engine and notifies the watcher first, because RocksDB may hang on the final writes. */
   override async close(): Promise<void> {
     this.isClosing = true;
     if (this.merging !== null) await this.merged(this.merging);

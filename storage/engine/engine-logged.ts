@@ -7,9 +7,12 @@ import { copyRows, LogFrame, type LoggedRow, Slabs } from './log-frame.js';
 import { MergedIterator } from './merged-iterator.js';
 import { CLOSED } from './rocks-calls.js';
 
-/** What the log lacked at a start, until that was made up for. Behind all rows but one. */
+/**
+ * The key of the row that records a loss from the commit log until the loss is repaired. It sorts just before
+ * `LOGGED_ROW`.
+ */
 const MISSING_ROW = Buffer.concat([Buffer.alloc(15, 0xff), Buffer.alloc(1, 0xfe)]);
-/** Of a batch that is made while the log is read. */
+/** The approximate size of each batch that is written to the database while the log is replayed. */
 const REPLAY_BYTES = 4 << 20;
 
 type Frames = ReturnType<CommitLog['framesAfter']>;
@@ -21,32 +24,34 @@ interface Waiting {
 }
 
 /**
- * Puts a log in front of a database. A batch is written when it is in the log, which takes a few microseconds; the database gets its rows a
- * little later, with those of others. Until then reads find them here.
+ * A storage engine that puts a commit log in front of a database. A batch is acknowledged once it is in the
+ * log, which takes a few microseconds. Its rows reach the database later, in bulk, and until then reads find
+ * them in memory.
  *
- * Nothing that is in the log is lost for the database's sake. When it refuses rows they stay here and in the log, and new batches are refused
- * until it has taken them. With the rows it keeps the number of the last frame it has, which tells after a crash what of the log it may lack.
+ * If the database refuses rows, they stay in memory and in the log, and new batches are refused until it
+ * accepts them. The database also stores the number of its last frame, which shows what must be replayed
+ * after a crash.
  */
 export class LoggedEngine implements StorageEngine {
-  /** What the log lacked when this was opened. */
+  /** What was found missing from the commit log at startup, or null if nothing was. */
   missing: DroppedLog | null = null;
-  /** `lags` and `beginsToLag` may have changed. */
+  /** Called after each write to the database, when `lags` and `beginsToLag` may have changed. */
   onHandedOver: () => void = () => {};
   private isOpen = false;
   private log!: CommitLog;
   private backlog: Backlog;
-  /** Of the last frame. */
+  /** The number of the last frame appended to the log. */
   private seq = 0;
-  /** The number for the next sync mark; 0: no sync has ended since the last mark. */
+  /** The frame number to put in the next sync mark, or 0 if no sync has completed since the last mark. */
   private syncedSeq = 0;
   private readonly slabs = new Slabs();
-  /** Batches are written one by one. */
+  /** The batches that wait for their turn. They are appended to the log one at a time. */
   private readonly waiting: Waiting[] = [];
   private writing = false;
-  /** Syncs under way that no batch waits for. */
+  /** The number of running syncs that do not hold up the queue of batches. */
   private syncs = 0;
   private whenIdle: (() => void) | null = null;
-  /** The log has a file that can be emptied once the database has synced what is in it. */
+  /** True if the log's inactive file waits to be emptied, which requires a sync of the database. */
   private hasFullFile = false;
   private releasing = false;
 
@@ -58,17 +63,20 @@ export class LoggedEngine implements StorageEngine {
     this.backlog = new Backlog(database, clock, 0);
   }
 
-  /** The database takes rows more slowly than they come: batches are about to wait for it. */
+  /** True if the database takes rows more slowly than they arrive, so writes will soon have to wait. */
   get lags(): boolean {
     return this.backlog.lags;
   }
 
-  /** Long before that: what is in no hurry should wait. */
+  /** An earlier warning than `lags`. While it is true, background work should hold back its writes. */
   get beginsToLag(): boolean {
     return this.backlog.grows;
   }
 
-  /** `writable` resolves when the database takes writes. */
+  /**
+   * Opens the database and replays the log, after waiting for `writable`, which resolves when the database
+   * accepts writes.
+   */
   async open(writable: () => Promise<void> = async () => {}): Promise<void> {
     await this.database.open();
     try {
@@ -82,7 +90,10 @@ export class LoggedEngine implements StorageEngine {
     }
   }
 
-  /** `open`, of a database that is open and takes writes. */
+  /**
+   * Replays the log and starts accepting batches. Unlike `open`, it expects the database to be open and
+   * writable already.
+   */
   start(done: Done): void {
     this.log = this.openLog();
     const end = (error: Error | null): void => {
@@ -100,7 +111,7 @@ export class LoggedEngine implements StorageEngine {
     });
   }
 
-  /** What the log lacked has been made up for. */
+  /** Clears the record of data missing from the log, once the loss has been repaired. */
   forgetMissing(): void {
     if (this.missing === null) return;
     this.missing = null;
@@ -117,13 +128,13 @@ export class LoggedEngine implements StorageEngine {
     await this.database.close();
   }
 
-  /** `close`, but for the database. */
+  /** Writes all pending rows to the database and closes the log, but leaves the database open. */
   stop(done: Done): void {
     this.isOpen = false;
     this.whenIdle = () =>
       this.backlog.settle((refusal) => {
         this.backlog.stop();
-        // The log keeps what the database does not take, for the next start.
+        // If the database refused the last rows, keep the log so that the next start replays them.
         done(errorOf(() => (refusal === null ? this.log.remove() : this.log.close())));
       });
     this.checkIdle();
@@ -179,7 +190,7 @@ export class LoggedEngine implements StorageEngine {
       if (error === null && frame.rows.length > 0) return this.append(one);
       frame.seal(this.seq);
       frame.release();
-      // What only wants everything before it synced holds nobody up.
+      // An empty batch only asks for a sync of earlier ones, so later batches need not wait for it.
       if (error === null && sync) this.sync(done);
       else this.tell(done, error);
       this.next();
@@ -223,7 +234,8 @@ export class LoggedEngine implements StorageEngine {
         end(failure);
       });
     };
-    // The first frame of a file tells which one it follows, so it must not be a mark of an earlier one.
+    // Recovery reads a file's position in the sequence from its first frame, so a file must not start with a
+    // sync mark of an older frame.
     const bytes = frame.seal(this.seq + 1, from === 0 ? 0 : this.syncedSeq);
     this.syncedSeq = 0;
     log.append(bytes, appended, sync);
@@ -248,14 +260,17 @@ export class LoggedEngine implements StorageEngine {
     });
   }
 
-  /** The log can be written, and the database has refused nothing. */
+  /**
+   * Calls `done` once a batch can be written, after repairing a broken log or retrying refused rows. Passes
+   * an error if that fails.
+   */
   private whenSound(done: Done): void {
     if (this.log.isBroken) this.renew(done);
     else if (this.backlog.refusal !== null) this.backlog.settle(done);
     else done(null);
   }
 
-  /** The database syncs all it was given, and the log begins anew. */
+  /** Writes all pending rows to the database, syncs it, and restarts the log empty. */
   private renew(done: Done): void {
     this.backlog.settle((refusal) => {
       if (refusal !== null) return done(refusal);
@@ -268,14 +283,16 @@ export class LoggedEngine implements StorageEngine {
     });
   }
 
-  /** What the database may not have, by its rows that tell of the log. */
+  /**
+   * Yields the log frames that the database may lack, given the values of its `LOGGED_ROW` and `MISSING_ROW`.
+   */
   private *framesToReplay([logged, missing]: readonly (Buffer | undefined)[]): Frames {
     this.seq = logged?.readDoubleBE() ?? 0;
     this.missing = missing === undefined ? null : JSON.parse(missing.latin1Slice());
     return yield* this.log.framesAfter(this.log.from(this.seq));
   }
 
-  /** Gives them to the database, batch by batch. */
+  /** Writes the frames' rows to the database, one batch at a time. */
   private replay(frames: Frames, done: Done): void {
     const batch = this.database.batch();
     let isOver = false;
@@ -287,7 +304,7 @@ export class LoggedEngine implements StorageEngine {
     batch.write(false, (error) => (error !== null || isOver ? done(error) : this.replay(frames, done)));
   }
 
-  /** Whether these were the last frames. */
+  /** Adds frames to the batch up to about `REPLAY_BYTES`. Returns true if no frames are left. */
   private fill(batch: WriteBatch, frames: Frames): boolean {
     for (let bytes = 0; bytes < REPLAY_BYTES; ) {
       const { done, value } = frames.next();
@@ -302,7 +319,10 @@ export class LoggedEngine implements StorageEngine {
     return false;
   }
 
-  /** For this start and, until it is made up for, the next ones: the log begins anew, and will not tell. */
+  /**
+   * Records a loss from the log. Unless it is only a torn end, it is also stored in the database, because the
+   * log is about to be emptied and later starts must still know.
+   */
   private noteMissing(missing: DroppedLog | null, batch: WriteBatch): void {
     if (missing === null || this.missing?.isTornTail === false) return;
     this.missing = missing;
@@ -310,7 +330,10 @@ export class LoggedEngine implements StorageEngine {
   }
 }
 
-/** Of the rows of the backlog, and where it has none, what the database has given. */
+/**
+ * Merges the results of a read: each key gets its backlog row if it has one, or else the next value from the
+ * database.
+ */
 function valuesOf(
   rows: readonly (LoggedRow | undefined)[],
   stored: readonly (Buffer | undefined)[],
@@ -319,7 +342,7 @@ function valuesOf(
   return rows.map((row) => (row === undefined ? stored[next++] : row.value));
 }
 
-/** What the log's files throw. */
+/** Calls `run`, and returns the error that it throws, or null. */
 function errorOf(run: () => void): Error | null {
   try {
     run();

@@ -10,24 +10,24 @@ import {
   type WriteBatch,
 } from './engine.js';
 
-/** One put (or, with null, one del) of a batch. */
+/** One operation of a batch: a put, or a delete if the value is null. */
 type Row = readonly [key: string, value: Buffer | null];
 
-/** What a disk is left with: whole batches, the synced ones and as many of the others as were lucky. */
+/** The contents of a simulated disk after a crash: all synced batches, and possibly some later ones. */
 export interface MemoryDisk {
   readonly batches: readonly (readonly Row[])[];
   readonly synced: number;
 }
 
 /**
- * The engine's twin in memory, for tests and the simulator. Deterministic: callbacks fire when the handed-in scheduler says.
- * It keeps its log, so that a loss of power can be played: `disk(keepUnsynced)` is what the next engine starts from.
+ * An in-memory storage engine for tests and the simulator. It is deterministic, because the caller's
+ * scheduler runs all callbacks. To simulate a power loss, start a new engine from `disk(keepUnsynced)`.
  */
 export class MemoryEngine implements StorageEngine {
   private readonly rows = new Map<string, Buffer>();
   private sorted: string[] | null = null;
   private readonly log: (readonly Row[])[] = [];
-  /** Batches whose writers have been told that they are in the log, and those they were told are on the disk. */
+  /** The number of batches acknowledged as written. `synced` is the number acknowledged as synced. */
   private confirmed = 0;
   private synced = 0;
   private open_ = false;
@@ -52,13 +52,18 @@ export class MemoryEngine implements StorageEngine {
     return Promise.resolve();
   }
 
-  /** The disk after a loss of power that kept `keepUnsynced` of the un-synced batches; at least everything synced. */
+  /**
+   * Returns the disk as a power loss would leave it: all synced batches, and the next `keepUnsynced` batches.
+   */
   disk(keepUnsynced: number): MemoryDisk {
     const kept = Math.min(this.log.length, this.synced + keepUnsynced);
     return { batches: this.log.slice(0, kept), synced: kept };
   }
 
-  /** The disk after the death of the process alone: everything confirmed, and of what was being written what was lucky. */
+  /**
+   * Returns the disk as a process kill would leave it: all acknowledged batches, and the next
+   * `keepUnconfirmed` batches.
+   */
   diskAfterKill(keepUnconfirmed: number): MemoryDisk {
     const kept = Math.min(this.log.length, this.confirmed + keepUnconfirmed);
     return { batches: this.log.slice(0, kept), synced: kept };
@@ -125,7 +130,7 @@ export class MemoryEngine implements StorageEngine {
   }
 
   private write(rows: readonly Row[], sync: boolean, done: Done): void {
-    // The log is written at once, the word of it comes later: a crash in between is the crash that matters.
+    // Apply the batch at once but acknowledge it later, so that tests can crash the engine in between.
     if (this.open_) this.apply(rows);
     const end = this.log.length;
     this.later((error) => {

@@ -19,64 +19,81 @@ import { OpenTables, openTableBytesFor } from './tables/open-tables.js';
 import { WriteGate } from './write-gate.js';
 
 export interface RocksOptions {
-  /** RocksDB's cache of blocks, bytes. Ours of records stands in front of it. */
+  /** The size of RocksDB's block cache, in bytes. RingKV's record cache is in front of it. */
   readonly blockCacheBytes: number;
-  /** A memtable, bytes. It bounds the log that has to be replayed after a crash, and so the time until the first reply. */
+  /**
+   * The size of a memtable, in bytes. It bounds the log that is replayed after a crash, and so the startup
+   * time.
+   */
   readonly memtableBytes: number;
-  /** The indexes and filters of open tables, bytes. */
+  /** The memory limit for the indexes and filters of open tables, in bytes. */
   readonly openTableBytes: number;
 }
 
-/** For a process that may take so much memory. */
+/** Returns RocksDB's memory settings for a process whose memory limit is `memoryBytes`. */
 export function rocksOptionsFor(memoryBytes: number): RocksOptions {
   const bytes = Math.min(32 << 20, Math.floor(memoryBytes / 32));
   return { blockCacheBytes: bytes, memtableBytes: bytes, openTableBytes: openTableBytesFor(memoryBytes) };
 }
 
-/** Of tools that only look into a database. */
+/** The default options, for tools that only inspect a database. */
 const DEFAULTS = rocksOptionsFor(2 ** 31);
 
-/** What RocksDB says about itself. */
+/** Indicators of RocksDB's health. */
 export interface EngineHealth {
-  /** Flushes and merges of tables that have failed since it was opened. */
+  /** The number of flushes and compactions that have failed since the database was opened. */
   readonly backgroundErrors: number;
-  /** It takes no writes for the time being: too much is waiting to be merged. */
+  /** True while RocksDB blocks writes because compaction is too far behind. */
   readonly writesStopped: boolean;
-  /** Free on its disk. */
+  /** The free space on the database's disk, in bytes. */
   readonly roomBytes: number;
 }
 
-/** Who is told how the engine fares. */
+/** Callbacks through which the engine reports failures and the start of a close. */
 export interface EngineWatch {
-  /** A read has failed. */
+  /** Called when a read fails. */
   failed(error: Error): void;
-  /** It was opened anew, and some of what had been written was gone from the log. The next start finds that too. */
+  /**
+   * Called when the database was reopened and written data was missing from its log. The next start detects
+   * the loss too.
+   */
   lostSome(dropped: DroppedLog): void;
-  /** It begins to close. RocksDB may never be done with that: what is returned runs when it is. */
+  /**
+   * Called when the database starts to close. The returned function is called when it has closed, which may
+   * never happen if RocksDB hangs.
+   */
   closing(): () => void;
 }
 
 const NOBODY: EngineWatch = { failed: () => {}, lostSome: () => {}, closing: () => () => {} };
 
-/** Bytes an iterator fetches ahead in one trip to the thread pool. */
+/** How many bytes an iterator reads ahead in one call to the thread pool. */
 const ITERATOR_BYTES = 64 * 1024;
 
-/** RocksDB through npm `rocksdb`, in a thread of its own. See `engine.ts` for what it promises. */
+/**
+ * The storage engine on RocksDB (npm `rocksdb`), which runs in its own thread. `engine.ts` states its
+ * guarantees.
+ */
 export class RocksEngine implements StorageEngine {
   private readonly thread = rocksThread();
   private readonly id = this.thread.newNumber();
-  /** Memory for the rows of a batch, which both threads see; null while a batch has it. */
+  /**
+   * A reusable buffer for the rows of a batch, shared with RocksDB's thread. Null while a batch is using it.
+   */
   private batchRoom: Buffer | null = null;
   private isOpen = false;
-  /** What the log lacked when this was opened, or at an open before, unless `forgetDropped` was called since. */
+  /**
+   * What RocksDB dropped from its log at this or an earlier open. Null if it has dropped nothing since
+   * `forgetDropped`.
+   */
   dropped: DroppedLog | null = null;
-  /** Calls under way and iterators not yet closed: the database is closed when there are none. */
+  /** The number of running calls and open iterators. The database can be closed only when it is 0. */
   private inUse = 0;
   private readonly iterators = new Set<RocksIterator>();
   private whenUnused: (() => void) | null = null;
-  /** Reads that wait for the database to be opened again; null when it is open. */
+  /** The reads that wait while the database is being reopened. Null at all other times. */
   private held: (() => void)[] | null = null;
-  /** It was closed to be mended, and did not open again yet. */
+  /** The error of the last attempt to reopen the database, or null if it is open. */
   private down: Error | null = null;
   private mendAfterMs = 0;
   private readonly gate = new WriteGate((done) => this.mend(done));
@@ -96,7 +113,7 @@ export class RocksEngine implements StorageEngine {
 
   async open(): Promise<void> {
     loadRocksdb();
-    // RocksDB would let every user of the machine read it.
+    // Create the folder here, because RocksDB would make it readable by every user.
     if (!existsSync(this.location)) mkdirSync(this.location, { recursive: true, mode: 0o700 });
     await new Promise<void>((resolve, reject) => {
       this.openDatabase((error) => (error ? reject(error) : resolve()));
@@ -106,7 +123,7 @@ export class RocksEngine implements StorageEngine {
     if (this.dropped === null) this.forgetDropped();
   }
 
-  /** What was dropped from the log has been made up for, or need not be. */
+  /** Clears the record of data dropped from the log, once the loss has been repaired or found harmless. */
   forgetDropped(): void {
     this.dropped = null;
     forgetEvents(this.location);
@@ -155,7 +172,7 @@ export class RocksEngine implements StorageEngine {
     });
   }
 
-  /** While the database is opened anew, its thread holds the read. */
+  /** Reads the keys synchronously. If the database is being reopened, the call blocks until that is done. */
   getManyNow(keys: readonly Buffer[]): (Buffer | undefined)[] {
     if (!this.isOpen) throw new Error(CLOSED);
     try {
@@ -177,7 +194,7 @@ export class RocksEngine implements StorageEngine {
     const walk = this.thread.newNumber();
     const { from, to, reverse = false, keysOnly = false, seeks = false, aheadBytes = ITERATOR_BYTES } = range;
     const way = { reverse, keysOnly, seeks, aheadBytes };
-    // The snapshot is taken before any later batch is written: calls keep their order.
+    // Calls run in order, so the snapshot is taken before any later batch is written.
     this.call({ op: 'iterate', walk, range: pack([from, to], false), way }, null);
     const iterator: RocksIterator = new RocksIterator(walk, {
       call: (call, done) => this.call(call, done),
@@ -217,7 +234,10 @@ export class RocksEngine implements StorageEngine {
     return folderBytes(this.location, '.sst') ?? 0;
   }
 
-  /** Merges the tables of this range, unless the disk lacks the room. It cannot be interrupted. */
+  /**
+   * Compacts the tables of this key range, unless the disk has too little free space. It cannot be
+   * interrupted.
+   */
   compact({ from, to }: Range): Promise<void> {
     return new Promise((resolve) => {
       if (this.held !== null) return void this.held.push(() => resolve(this.compact({ from, to })));
@@ -232,7 +252,7 @@ export class RocksEngine implements StorageEngine {
     });
   }
 
-  /** Runs at once, or when the database is open again. */
+  /** Calls `run` at once or, if the database is being reopened, when that is done. */
   private whenOpen(run: () => void): void {
     if (this.held === null) run();
     else this.held.push(run);
@@ -253,14 +273,18 @@ export class RocksEngine implements StorageEngine {
       const written: Done = (error) => (error ? passed(error) : this.boundTables(passed));
       const stored = (error: Error | null): void => {
         if (error || !sync || process.platform !== 'darwin') return written(error);
-        // On macOS RocksDB's sync ends in the drive's cache. That of Node.js is F_FULLFSYNC, which stores all that was synced before (fcntl(2)).
+        // On macOS RocksDB's sync ends in the drive's cache. That of Node.js is F_FULLFSYNC, which stores all
+        // that was synced before (fcntl(2)).
         syncFolder(this.location).then(() => written(null), written);
       };
       this.call({ op: 'write', rows, sync }, stored, memoryOf(rows));
     }, done);
   }
 
-  /** Opens an outgrown database anew, at a moment when that ends no walk, waits for no compaction and hides no loss. */
+  /**
+   * Reopens the database with a lower limit on open tables if they use too much memory. It does so only when
+   * no iterator or compaction is active and no log loss is unhandled.
+   */
   private boundTables(done: Done): void {
     const isFree =
       this.isOpen && this.iterators.size === 0 && this.compactions === 0 && this.dropped === null;
@@ -268,7 +292,10 @@ export class RocksEngine implements StorageEngine {
     else done(null);
   }
 
-  /** False, and `failed` is told, when the engine is closed. */
+  /**
+   * Registers a use of the database, which `leave` ends. If the database is closed, returns false and passes
+   * the error to `failed`.
+   */
   private enter(failed: Done): boolean {
     if (this.isOpen && this.down === null) {
       this.inUse++;
@@ -291,15 +318,16 @@ export class RocksEngine implements StorageEngine {
       maxFileSize: 32 << 20,
       maxOpenFiles: this.tables.chooseLimit(),
       compression: true,
-      // For `droppedLog`.
+      // `droppedLog` needs RocksDB's warnings about dropped log records.
       infoLogLevel: 'warn',
     };
     this.call({ op: 'open', binary: loadRocksdb().binary, location: this.location, options }, done);
   }
 
   /**
-   * Opens the database anew, which reads the log up to where it broke and begins another. Reads wait meanwhile. Not
-   * tried without the room it takes: while the disk is full, reads go on.
+   * Recovers from a failed write by reopening the database, which replays its log up to the failure and
+   * starts a new one. Reads wait meanwhile. It is not attempted while the disk is too full, so that reads
+   * keep working.
    */
   private mend(done: Done): void {
     const notNow = (): void => done(new Error('not now'));
@@ -312,8 +340,8 @@ export class RocksEngine implements StorageEngine {
   }
 
   /**
-   * After a flush that failed for lack of room RocksDB tries again by itself, and fails every write with the same words until it has
-   * succeeded. Closed before that, it would wait for ever (facebook/rocksdb#11440).
+   * Checks with a probe write whether RocksDB is still retrying a flush that failed on a full disk. Until
+   * that succeeds every write fails with the same error, and closing would hang (facebook/rocksdb#11440).
    */
   private whetherRecovering(done: (isSo: boolean) => void): void {
     const probe: Call = { op: 'write', rows: pack([NO_KEY, undefined], false), sync: false, isProbe: true };
@@ -327,7 +355,7 @@ export class RocksEngine implements StorageEngine {
       if (error === null) this.lookForLoss();
       const held = this.held ?? [];
       this.held = null;
-      // First, or a held walk would see a later batch.
+      // Start the waiting reads before calling `done`, or a waiting iterator would see a later batch.
       for (const run of held) run();
       done(error);
     };
@@ -335,7 +363,8 @@ export class RocksEngine implements StorageEngine {
     const closed = this.watch.closing();
     const close = (): void => {
       this.whenUnused = null;
-      // Both at once: a blocking read between them would find it closed.
+      // Queue the close and the open together, or a blocking read between them would find the database
+      // closed.
       this.call({ op: 'close' }, closed);
       this.openDatabase(opened);
     };
@@ -344,23 +373,26 @@ export class RocksEngine implements StorageEngine {
     else this.whenUnused = close;
   }
 
-  /** The write that had failed is a torn tail. */
+  /**
+   * After a reopen, reports any data that RocksDB dropped from its log. A torn end is only the write that had
+   * failed.
+   */
   private lookForLoss(): void {
     try {
       const dropped = droppedLog(this.location);
       if (dropped === null || dropped.isTornTail) this.forgetDropped();
       else this.watch.lostSome(dropped);
     } catch {
-      // What cannot be read now the next start reads.
+      // If the info log is unreadable, the next start checks it again.
     }
   }
 }
 
 const MEND_EVERY_MS = 500;
-/** RocksDB's words for ENOSPC. */
+/** Matches RocksDB's error text for a full disk (ENOSPC). */
 const NO_SPACE = /No space left on device/;
 
-/** The backlog hands over 1 to 3 MB at a time. */
+/** The size of the shared buffer for a batch. The backlog writes 1 to 3 MB at a time. */
 const BATCH_ROOM_BYTES = 4 << 20;
 const PROPERTIES = [
   'estimate-num-keys',

@@ -1,39 +1,45 @@
 /**
- * The narrow interface to a sorted key-value engine with a log. Everything above it (`record-store.ts` and up) runs unchanged
- * on RocksDB, on memory and on the simulator's disk; `engine-conformance.test.ts` is the suite every engine must pass.
+ * The interface to a sorted key-value engine with a log. All code above it runs unchanged on RocksDB, in
+ * memory and on the simulator's disk. Every engine must pass `engine-conformance.test.ts`.
  *
- * Keys order by unsigned bytes. Callbacks fire at most once and never before the call that took them has returned.
+ * Keys are ordered as unsigned bytes. Callbacks are called at most once, and never synchronously.
  */
 export type Done = (error: Error | null) => void;
 
-/** Whether the engine could not read because what it has stored is damaged: reading it again will not help. */
+/** Whether a read failed because the stored data is damaged, so that a retry will not help. */
 export function isCorruption(error: Error): boolean {
   return error.message.startsWith('Corruption');
 }
 
-/** Whether a walk that ended so will end there again: what is stored is damaged, or the disk does not give it. */
+/** Whether a scan failed on damaged data or a disk error, so that it would fail again at the same place. */
 export function isUnreadable(error: Error): boolean {
   return isCorruption(error) || error.message.startsWith('IO error');
 }
 
-/** Whether the engine was closed, perhaps to be opened anew at once: nothing is wrong with what it has. */
+/**
+ * Whether an operation failed only because the engine was closed, perhaps for a reopen. The stored data is
+ * intact.
+ */
 export function isClosed(error: Error): boolean {
   return error.message.endsWith('is closed');
 }
 
-/** The first byte of keys whose rows are deleted a few batches later. A log keeps them from its database if it can. */
+/**
+ * Keys that start with this byte are deleted a few batches after they are written. The commit log avoids
+ * passing their values on to the database.
+ */
 export const SHORT_LIVED = 0x75;
 
-/** One atomic group of writes. It is spent after `write`. */
+/** A set of writes that is applied atomically. A batch cannot be reused after `write`. */
 export interface WriteBatch {
-  /** Bytes are copied before `put` returns: the caller may reuse both buffers. */
+  /** Adds a write to the batch. Both buffers are copied, so the caller may reuse them. */
   put(key: Buffer, value: Buffer): void;
   del(key: Buffer): void;
-  /** Number of puts and dels so far. */
+  /** The number of puts and deletes in the batch so far. */
   readonly length: number;
   /**
-   * Appends the batch to the log, all or nothing. When `done(null)` fires the batch survives the death of the process;
-   * with `sync` it survives a loss of power too, and so does every batch written before it.
+   * Appends the batch to the log atomically. After `done(null)` the batch survives a crash of the process.
+   * With `sync`, this batch and all earlier ones also survive a power loss.
    */
   write(sync: boolean, done: Done): void;
 }
@@ -44,11 +50,14 @@ export interface Range {
   /** End of the range, exclusive. */
   readonly to: Buffer;
   readonly reverse?: boolean;
-  /** Do not fetch values: entries carry an empty value. */
+  /** If true, values are not read, and each entry has an empty value. */
   readonly keysOnly?: boolean;
-  /** About how many bytes to fetch in one trip; left out: what suits a long walk. */
+  /** About how many bytes to read ahead at a time. The default suits long scans. */
   readonly aheadBytes?: number;
-  /** The walk goes forward, and may `seek`. The engine must hold a row behind the range, as one with a log always does. */
+  /**
+   * Set this to allow `seek` on a forward iterator. The engine must then hold a row after the range, which is
+   * always so with a commit log.
+   */
   readonly seeks?: boolean;
 }
 
@@ -61,43 +70,51 @@ export function sizeOf({ key, value }: Entry): number {
   return key.length + value.length;
 }
 
-/** `next` gives no more entries once they are so long together: however long values are, a step of a walk fits into memory. */
+/** `next` stops adding entries once they total this many bytes, so that one result always fits in memory. */
 export const STEP_BYTES = 1 << 20;
 
-/** `finished`: there is nothing behind these entries. */
+/** The callback of `EngineIterator.next`. `finished` is true if the range has no more entries. */
 export type Stepped = (error: Error | null, entries: Entry[], finished: boolean) => void;
 
 /**
- * Walks a snapshot taken when it was made. Must be closed. One `next` at a time. It ends with an error at a damaged block, and
- * when the engine is closed before it: see `isClosed`. The entries of a step share their memory: copy the few that are kept for long.
+ * Iterates over a snapshot taken when the iterator was created. It must be closed, and allows one `next` at a
+ * time. It fails at a damaged block, or if the engine closes first (see `isClosed`). The entries of one
+ * `next` share their memory, so copy any that are kept for long.
  */
 export interface EngineIterator {
-  /** Further entries: one at least unless it has finished, `max` at most, and none beyond `STEP_BYTES`. */
+  /**
+   * Reads the next entries: at least one unless the range is finished, at most `max`, and about `STEP_BYTES`
+   * at most.
+   */
   next(max: number, done: Stepped): void;
-  /** Goes on at this key of the range, which may lie behind, in the same snapshot. Not during a `next`. See `Range.seeks`. */
+  /**
+   * Moves the iterator forward or back to this key, within the same range and snapshot. Requires
+   * `Range.seeks`, and must not be called during a `next`.
+   */
   seek(key: Buffer): void;
   close(done: () => void): void;
 }
 
 export interface EngineStats {
-  /** Bytes on disk (0 for memory engines that do not count). */
+  /** The size of the database on disk, in bytes. In-memory engines report 0. */
   readonly diskBytes: number;
-  /** The engine's own figures, for INFO. */
+  /** Statistics that are specific to the engine, for INFO. */
   readonly details: Readonly<Record<string, string | number>>;
 }
 
 export interface StorageEngine {
-  /** Rejects with a message that names the folder and the cause. */
+  /** Opens the engine. On failure it rejects with a message that names the folder and the cause. */
   open(): Promise<void>;
-  /** Waits for what is under way, syncs the log, releases the folder. */
+  /** Waits for running operations, syncs the log and releases the folder. */
   close(): Promise<void>;
   batch(): WriteBatch;
   /**
-   * `values[i]` belongs to `keys[i]`; undefined where there is none. Sees every batch whose `write` is done. One key whose value is
-   * damaged is an error for all: see `isCorruption`. The values may share their memory.
+   * Reads several keys. `values[i]` is the value of `keys[i]`, or undefined if the key is absent. The read
+   * sees every completed `write`. One damaged value fails the whole read (see `isCorruption`). The values may
+   * share their memory.
    */
   getMany(keys: readonly Buffer[], done: (error: Error | null, values: (Buffer | undefined)[]) => void): void;
-  /** `getMany` that blocks the thread until it has the values, and throws its error. */
+  /** Like `getMany`, but blocks the thread until the values are read, and throws on an error. */
   getManyNow(keys: readonly Buffer[]): (Buffer | undefined)[];
   iterate(range: Range): EngineIterator;
   stats(): EngineStats;

@@ -1,5 +1,5 @@
-// An ordered store of bytes behind one interface. It knows nothing of records. Who opens one names its file:
-// `engine-disk.ts` is RocksDB with a commit log in front of it.
+// A sorted store of byte keys and values, which knows nothing about records. To open one, import the
+// implementation directly: `engine-disk.ts` is RocksDB with a commit log in front of it.
 
 export {
   type Done,

@@ -1,8 +1,8 @@
-/** The time that the commit log and the rows behind it go by. The simulator hands in its own. */
+/** The clock and timers of the commit log and its backlog. The simulator provides its own. */
 export interface LogClock {
-  /** ms since some moment, with fractions. */
+  /** Returns monotonic time in fractional ms since an arbitrary start. */
   elapsed(): number;
-  /** Runs as soon as what runs now has returned. */
+  /** Calls `run` as soon as the current synchronous code has returned. */
   defer(run: () => void): void;
   setTimer(ms: number, run: () => void): unknown;
   clearTimer(timer: unknown): void;

@@ -16,27 +16,33 @@ import { syncFolderNow } from './sync-folder.js';
 
 const ZEROS = Buffer.alloc(256 * 1024);
 
-/** A file that grows at its end. */
+/** An append-only file of the commit log. */
 export interface LogFile {
-  /** Where the next append begins. Of a file that was just opened, this includes the zeros of `reserve`. */
+  /**
+   * The offset at which the next append begins. Right after opening, it includes any zeros that `reserve`
+   * wrote.
+   */
   readonly size: number;
-  /** Writes zeros ahead, unless so many are left. A sync of appends over them need not commit a new size of the file. */
+  /**
+   * Preallocates space by writing zeros, unless `bytes` are already preallocated. Syncing an append into that
+   * space is faster, because the file size does not change.
+   */
   reserve(bytes: number): void;
-  /** Throws when not all of it could be written; some of it may have been. */
+  /** Appends synchronously. Throws if not all bytes were written; some of them may have been. */
   append(bytes: Buffer): void;
-  /** The same, without holding the event loop up. */
+  /** Like `append`, but asynchronous, so it does not block the event loop. */
   appendLater(bytes: Buffer, done: Done): void;
-  /** What was appended before survives a loss of power. */
+  /** Makes all earlier appends survive a power loss. */
   sync(done: Done): void;
-  /** Drops what is behind `size`. */
+  /** Truncates the file to `size` bytes. */
   cut(size: number): void;
   read(at: number, length: number): Buffer;
   close(): void;
-  /** Closes it, and it is gone. */
+  /** Closes and deletes the file. */
   remove(): void;
 }
 
-/** A file of the operating system. */
+/** A `LogFile` on the real file system. */
 export class DiskFile implements LogFile {
   private readonly fd: number;
   size: number;
@@ -53,7 +59,7 @@ export class DiskFile implements LogFile {
     try {
       this.zerosEnd = from + writeSync(this.fd, ZEROS, 0, ZEROS.length, from);
     } catch {
-      // The append reports a full disk.
+      // Ignore the error: if the disk is full, the append that follows reports it.
     }
   }
 

@@ -12,27 +12,30 @@ import type { WriteBatch } from './engine.js';
  */
 export const FRAME_HEADER_BYTES = 18;
 const ROW_HEADER_BYTES = 8;
-/** Rows follow the numbers that the checksum covers too. */
+/** The offset in a frame at which the checksummed part begins: the sequence number, and then the rows. */
 const CHECKED_FROM = 12;
 
-/** A new frame gets so much room at first. */
+/** The size of a slab, a shared buffer in which frames are built. */
 const SLAB_BYTES = 256 * 1024;
-/** With less room left a slab is not used again. */
+/** A slab with less free space than this is not offered to new frames. */
 const WORTH_USING_BYTES = 8 * 1024;
-/** More slabs than these are left to the garbage collector: 4 MB. */
+/** The most slabs kept for reuse, 4 MB in all. Further ones are left to the garbage collector. */
 const MOST_FREE_SLABS = 16;
 
 const [keys, values] = [new Slices(), new Slices()];
 
-/** Where a row lies in its frame, counted from the frame's beginning. The frame keeps it until the database has it. */
+/**
+ * A row inside a log frame, stored as offsets from the frame's start. It is valid until the database has the
+ * row.
+ */
 export class LoggedRow {
   constructor(
     readonly frame: LogFrame,
-    /** The key as a string. */
+    /** The row's key as a latin1 string. */
     readonly name: string,
     private readonly keyAt: number,
     private readonly valueAt: number,
-    /** -1: the key is deleted. */
+    /** The offset at which the value ends, or -1 if the row deletes its key. */
     private readonly end: number,
   ) {}
 
@@ -45,7 +48,7 @@ export class LoggedRow {
     return buffer.subarray(begin + this.keyAt, begin + this.valueAt);
   }
 
-  /** undefined: the key is deleted. */
+  /** The row's value, or undefined if the row deletes its key. */
   get value(): Buffer | undefined {
     const { buffer, begin } = this.frame;
     return this.isDeleted ? undefined : buffer.subarray(begin + this.valueAt, begin + this.end);
@@ -60,13 +63,16 @@ export class LoggedRow {
 }
 
 /**
- * Memory that frames are made in, one behind the other: a buffer for each would cost more than filling it. A slab is used again once the database
- * has all its rows, because V8 collects its whole heap for each 64 MB of buffers that have lived for a while.
+ * A pool of large buffers (slabs) in which frames are built one after another, because allocating a buffer
+ * per frame costs more than filling it. A slab is reused once the database has all its rows. That spares V8 a
+ * full collection for every 64 MB of long-lived buffers.
  */
 export class Slabs {
   private readonly free: Slab[] = [];
 
-  /** For one frame, which adds to it until it gives it back. */
+  /**
+   * Returns a slab with at least `needed` free bytes, for the exclusive use of one frame until `giveBack`.
+   */
   take(needed = 0): Slab {
     const at = this.free.findLastIndex(({ used }) => used + needed <= SLAB_BYTES);
     const slab = at < 0 ? newSlab(Math.max(SLAB_BYTES, needed)) : this.free[at];
@@ -84,7 +90,7 @@ export class Slabs {
     if (isCommon && hasRoom && this.free.length < MOST_FREE_SLABS) this.free.push(slab);
   }
 
-  /** One of its frames is not needed any more. */
+  /** Notes that one frame in the slab is no longer needed, and recycles the slab after the last one. */
   release(slab: Slab): void {
     if (--slab.frames > 0 || slab.isLent) return;
     slab.used = 0;
@@ -96,9 +102,9 @@ export class Slabs {
 interface Slab {
   readonly buffer: Buffer;
   used: number;
-  /** Those that lie in it and are still needed. */
+  /** The number of frames in this slab that are still needed. */
   frames: number;
-  /** A reader may keep a row of it for any time: it is never written over. */
+  /** True if a reader may still reference a row in this slab, so the slab must never be overwritten. */
   isLent: boolean;
 }
 
@@ -106,11 +112,11 @@ function newSlab(bytes: number): Slab {
   return { buffer: takeBuffer(bytes), used: 0, frames: 0, isLent: false };
 }
 
-/** A batch as the log will have it. Rows are copied into it as they come. */
+/** A write batch in the format of the commit log. Rows are copied into it as they are added. */
 export class LogFrame {
   readonly rows: LoggedRow[] = [];
   private slab: Slab;
-  /** Where in `buffer`. Room for a sync mark lies before it. */
+  /** The frame's offset in `buffer`. Space for a sync mark is reserved before it. */
   begin: number;
   private end: number;
 
@@ -128,7 +134,7 @@ export class LogFrame {
     return this.end - this.begin;
   }
 
-  /** null: the key is deleted. */
+  /** Copies a row into the frame. A null value deletes the key. */
   add(key: Buffer, value: Buffer | null): void {
     countWork();
     const valueLength = value === null ? 0 : value.length;
@@ -153,7 +159,10 @@ export class LogFrame {
     );
   }
 
-  /** No rows follow. Returns its bytes for the log; with `syncedSeq`, behind a sync mark of that number. */
+  /**
+   * Finishes the frame with number `seq`, and returns the bytes to append to the log. If `syncedSeq` is not
+   * 0, they begin with a sync mark for that number.
+   */
   seal(seq: number, syncedSeq = 0): Buffer {
     const { begin, end, buffer } = this;
     const from = syncedSeq === 0 ? begin : begin - FRAME_HEADER_BYTES;
@@ -164,21 +173,24 @@ export class LogFrame {
     return buffer.subarray(from, end);
   }
 
-  /** Its rows stay as they are for ever. */
+  /** Keeps the frame's memory from ever being reused, because a reader holds one of its rows. */
   lend(): void {
     this.slab.isLent = true;
   }
 
-  /** Its rows are not read any more, unless it was lent. Once at most, and after `seal`. */
+  /** Allows the frame's memory to be reused, unless `lend` was called. Call it at most once, after `seal`. */
   release(): void {
     this.slabs.release(this.slab);
   }
 
-  /** Into memory with room for as much again. The old slab comes back only when it is empty: the next frame would outgrow it too. */
+  /**
+   * Moves the frame to a slab with space for about twice its size. The old slab is reused only once it is
+   * empty, because the next frame would outgrow it too.
+   */
   private grow(bytes: number): void {
     const { slab, begin, end, length } = this;
     const roomy = 2 * length + bytes;
-    // The index rows behind a long value shall not have it copied again.
+    // Leave extra space after a long value, so that the index rows that follow do not cause another copy.
     this.slab = this.slabs.take(
       FRAME_HEADER_BYTES + length + bytes > SLAB_BYTES
         ? roomy + WORTH_USING_BYTES
@@ -198,7 +210,10 @@ function writeHeader(buffer: Buffer, begin: number, end: number, seq: number): v
   buffer.writeUInt32LE(checksum(buffer, begin + CHECKED_FROM, end), begin + 8);
 }
 
-/** Searches bytes in which the frames' borders are not known; -1: they hold no sync mark. */
+/**
+ * Returns the highest frame number of any sync mark in these bytes, or -1 if there is none. It needs no frame
+ * boundaries.
+ */
 export function highestSyncMark(bytes: Buffer): number {
   let highest = -1;
   for (let at = 0; at + FRAME_HEADER_BYTES <= bytes.length; at++) {
@@ -208,33 +223,36 @@ export function highestSyncMark(bytes: Buffer): number {
   return highest;
 }
 
-/** What `parseFrame` finds at a place in a log. */
+/** A frame that `parseFrame` has read from the log. */
 export interface ReadFrame {
   readonly seq: number;
   readonly rows: Buffer;
-  /** Of the whole frame. */
+  /** The length of the whole frame in bytes, including its header. */
   readonly length: number;
 }
 
-/** The last frame before this one. A sync mark that begins a log has the number of that frame. */
+/**
+ * Returns the number of the frame that precedes this one. A sync mark at the start of a log carries that
+ * number itself.
+ */
 export function seqBefore({ seq, rows }: ReadFrame): number {
   return rows.length === 0 ? seq : seq - 1;
 }
 
-/** How long a frame with this header is; undefined: it is none. */
+/** Returns the frame length that this header states, or undefined if the bytes are not a valid header. */
 export function frameLength(header: Buffer): number | undefined {
   const length = header.readUInt32LE(0);
   return length >= FRAME_HEADER_BYTES && header.readUInt32LE(4) === ~length >>> 0 ? length : undefined;
 }
 
-/** undefined: these bytes are not what was written. */
+/** Parses one frame. Returns undefined if its checksum does not match. */
 export function parseFrame(bytes: Buffer): ReadFrame | undefined {
   const checked = bytes.subarray(CHECKED_FROM);
   if (bytes.readUInt32LE(8) !== zlib.crc32(checked)) return undefined;
   return { seq: checked.readUIntLE(0, 6), rows: checked.subarray(6), length: bytes.length };
 }
 
-/** Puts the rows of a frame in a batch. */
+/** Adds the puts and deletes of a frame to a database batch. */
 export function copyRows({ rows }: ReadFrame, batch: WriteBatch): void {
   for (let at = 0; at < rows.length; ) {
     const keyAt = at + ROW_HEADER_BYTES;

@@ -10,16 +10,19 @@ import {
 } from './log-frame.js';
 
 const AHEAD_BYTES = 1 << 20;
-/** A file system makes room in these units. */
+/** The size of the blocks in which a file system allocates space. */
 const PAGE_BYTES = 4096;
-/** A disk writes this much at once, or not at all. */
+/** The size of a sector, which a disk writes completely or not at all. */
 const SECTOR_BYTES = 512;
 
-/** Reads the frames of a log's file, up to the first that is not whole. */
+/** Reads the frames of one log file in order, and stops at the first incomplete or damaged one. */
 export class LogReader {
-  /** Of the last frame before this file; one without frames comes last. */
+  /**
+   * The number of the frame that precedes this file's first. It is Infinity for a file without frames, which
+   * then sorts last.
+   */
   readonly after: number;
-  /** The highest number of the frames that were read. */
+  /** The highest frame number read so far, or -1. */
   last = -1;
   private at = 0;
   private window: Buffer = Buffer.alloc(0);
@@ -45,7 +48,10 @@ export class LogReader {
     return frame;
   }
 
-  /** What is behind the last whole frame. One whose end is not there, or zeros, was being written: nobody was told that it is safe. */
+  /**
+   * Classifies the bytes after the last valid frame, or returns null if they are all zeros. A frame that is
+   * cut short or ends in zeros is a torn write, which was never reported as synced. Anything else is damage.
+   */
   rest(): DroppedLog | null {
     const left = this.file.size - this.at;
     if (this.isZeroFrom(this.at)) return null;
@@ -59,7 +65,7 @@ export class LogReader {
     return isTorn ? { ...this.lost('truncated'), isTornTail: true } : this.lost('checksum mismatch');
   }
 
-  /** Everything from here, and so many bytes before it. */
+  /** Reports as lost everything from `before` bytes ahead of the read position to the end of the file. */
   lost(reason: string, before = 0): DroppedLog {
     return { bytes: this.file.size - this.at + before, reason, isTornTail: false };
   }
@@ -69,7 +75,10 @@ export class LogReader {
     return header.length < FRAME_HEADER_BYTES ? undefined : frameLength(header);
   }
 
-  /** Sectors that are written over zeros reach the disk in any order, so a torn frame may lack one in its middle. */
+  /**
+   * Whether the next `length` bytes include a sector of zeros. Sectors written over preallocated zeros reach
+   * the disk in any order, so a torn frame may lack one in its middle.
+   */
   private hasBlankSector(length: number): boolean {
     for (let at = this.at; at < this.at + length; ) {
       const bytes = SECTOR_BYTES - (at % SECTOR_BYTES);
@@ -79,7 +88,10 @@ export class LogReader {
     return false;
   }
 
-  /** Whether a sync mark further on covers the next frame. Then that frame was whole once. */
+  /**
+   * Whether a later sync mark covers the next frame. If so, that frame was once complete, and has been
+   * damaged since.
+   */
   private get wasSynced(): boolean {
     for (let at = this.at; at < this.file.size; at += AHEAD_BYTES)
       if (highestSyncMark(this.file.read(at, AHEAD_BYTES + FRAME_HEADER_BYTES)) > this.last) return true;
@@ -92,7 +104,7 @@ export class LogReader {
     return true;
   }
 
-  /** Fewer at the end of the file. */
+  /** Returns `length` bytes at the read position without advancing it, or fewer at the end of the file. */
   private read(length: number): Buffer {
     const end = Math.min(this.at + length, this.file.size);
     if (this.at < this.windowAt || end > this.windowAt + this.window.length) {

@@ -4,14 +4,17 @@ import { type NamedRow, placeOf } from './row-index.js';
 
 const EMPTY = Buffer.alloc(0);
 
-/** Walks a database together with the rows that are on their way to it. */
+/**
+ * Iterates over the database merged with the logged rows that have not reached it yet. The logged rows take
+ * precedence.
+ */
 export class MergedIterator implements EngineIterator {
-  /** The entries that the database has given and the walk has yet to pass, the next one last. */
+  /** The entries read from the database and not yet returned, in reverse order. */
   private stored: Entry[] = [];
   private at = 0;
   private finished = false;
 
-  /** `rows` are in the order of the walk. */
+  /** `rows` must be sorted in the direction of the iteration. */
   constructor(
     private readonly inner: EngineIterator,
     private readonly rows: readonly NamedRow[],
@@ -48,17 +51,17 @@ export class MergedIterator implements EngineIterator {
       entries.push(entry);
       bytes += sizeOf(entry);
     }
-    // All that came may have been deleted.
+    // If all fetched entries were deleted by logged rows, fetch more.
     if (entries.length === 0 && !this.finished) this.next(max, done);
     else done(null, entries, this.finished && !this.hasNext);
   }
 
-  /** Whether the next key is known without asking the database. */
+  /** Whether the next key is known without another read from the database. */
   private get hasNext(): boolean {
     return this.stored.length > 0 || (this.finished && this.at < this.rows.length);
   }
 
-  /** Passes the next key; undefined: it is deleted. */
+  /** Advances past the next key and returns its entry, or undefined if the key is deleted. */
   private take(): Entry | undefined {
     const { stored, rows, range } = this;
     if (this.at === rows.length) return stored.pop();

@@ -1,15 +1,18 @@
 /**
- * A list of buffers as one piece of memory, which passes between threads at the cost of one:
+ * A list of buffers packed into one, so that it passes between threads as cheaply as a single buffer:
  *
  *     mark:u32 | padding | bytes | padding
  *
- * The mark is the length + 2, or `ABSENT`, or `APART`. Bytes begin at multiples of 8: V8 copies shared memory by words only there.
+ * The mark is the length + 2, or `ABSENT`, or `APART`. Each buffer starts at a multiple of 8, because V8
+ * copies shared memory by words only when it is aligned.
  */
 export type Packed = PackedMemory | string;
 
 interface PackedMemory {
   readonly bytes: Uint8Array;
-  /** The long buffers, each with memory of its own, which is handed over instead of copied. */
+  /**
+   * The long buffers. Each has its own memory, which is transferred to the other thread instead of copied.
+   */
   readonly apart: readonly Uint8Array[];
 }
 
@@ -19,7 +22,10 @@ const ABSENT = 0;
 const APART = 1;
 const MARK_BYTES = 8;
 const LONG_BYTES = 256 * 1024;
-/** What fits in here goes as a latin1 string, which costs a third of what memory of its own does. */
+/**
+ * A list that fits in this buffer is sent as a latin1 string, which costs a third as much as transferring a
+ * buffer.
+ */
 const scratch = Buffer.allocUnsafeSlow(16 * 1024);
 
 function packedSize(part: Part): number {
@@ -30,12 +36,15 @@ function padded(length: number): number {
   return (length + 7) & ~7;
 }
 
-/** Packs into the given memory, and moves to more when that is full. */
+/** Packs buffers into the given memory, and switches to a larger allocation when that is full. */
 export class Packer {
   private end = 0;
   private readonly apart: Uint8Array[] = [];
 
-  /** `takesOver`: nobody else needs the long buffers, and each has memory of its own. */
+  /**
+   * If `takesOver` is true, long buffers are not copied. Each must then have its own memory, which the caller
+   * no longer uses.
+   */
   constructor(
     private room: Buffer,
     private readonly takesOver = false,
@@ -64,7 +73,7 @@ export class Packer {
   }
 }
 
-/** `takesOver`: see `Packer`. */
+/** Packs a list of buffers for sending to another thread. For `takesOver` see `Packer`. */
 export function pack(parts: readonly Part[], takesOver: boolean): Packed {
   const packed = packInto(scratch, parts, takesOver);
   const { bytes, apart } = packed;
@@ -72,7 +81,7 @@ export function pack(parts: readonly Part[], takesOver: boolean): Packed {
   return apart.length === 0 ? scratch.latin1Slice(0, bytes.length) : { bytes: new Uint8Array(bytes), apart };
 }
 
-/** Into `room` if they fit, or else into memory of their size. */
+/** Packs the buffers into `room` if they fit, or else into a new buffer of the right size. */
 export function packInto(room: Buffer, parts: readonly Part[], takesOver: boolean): PackedMemory {
   let size = 0;
   for (const part of parts) size += packedSize(part);
@@ -81,7 +90,10 @@ export function packInto(room: Buffer, parts: readonly Part[], takesOver: boolea
   return packer.packed;
 }
 
-/** Views of the packed memory; with `copies` each has its own, and keeps no other alive. */
+/**
+ * Returns the packed buffers as views of the packed memory. With `copies` each gets its own memory, so that
+ * keeping one does not retain the others.
+ */
 export function unpack(packed: Packed, copies = false): Part[] {
   const all = typeof packed === 'string' ? Buffer.from(packed, 'latin1') : bufferOf(packed.bytes);
   const apart = typeof packed === 'string' ? [] : packed.apart;
@@ -100,7 +112,10 @@ export function unpack(packed: Packed, copies = false): Part[] {
   return parts;
 }
 
-/** For the transfer list of `postMessage`. Shared memory needs no transfer. */
+/**
+ * Returns the buffers to put in the transfer list of `postMessage`. Shared memory needs no transfer and is
+ * left out.
+ */
 export function memoryOf(packed: Packed): ArrayBuffer[] {
   if (typeof packed === 'string') return [];
   return [packed.bytes, ...packed.apart]
@@ -108,7 +123,10 @@ export function memoryOf(packed: Packed): ArrayBuffer[] {
     .filter((buffer) => buffer instanceof ArrayBuffer);
 }
 
-/** A `Buffer` arrives in another thread as a plain array of bytes. */
+/**
+ * Wraps the bytes in a `Buffer` without copying. A `Buffer` sent to another thread arrives as a plain
+ * `Uint8Array`.
+ */
 export function bufferOf({ buffer, byteOffset, length }: Uint8Array): Buffer {
   return Buffer.from(buffer, byteOffset, length);
 }

@@ -1,21 +1,27 @@
-// What the main thread (`rocks-thread.ts`) and RocksDB's thread (`rocks-worker.ts`) say to each other.
+// The messages between the main thread (`rocks-thread.ts`) and RocksDB's thread (`rocks-worker.ts`).
 import type { MessagePort } from 'node:worker_threads';
 import type { Packed } from './packed-buffers.js';
 
 export const CLOSED = 'the database is closed';
 
-/** Calls begin in the order in which they were made. Those that meet a database while it opens or closes wait for that. */
+/**
+ * A request to RocksDB's thread. Calls start in the order in which they were made, and wait while their
+ * database is opening or closing.
+ */
 export type Call =
   | { readonly op: 'open'; readonly binary: string; readonly location: string; readonly options: object }
   | { readonly op: 'close' }
-  /** Keys and values by turns; a key without a value is deleted. A probe that fails does not move the place where the log is cut. */
+  /**
+   * Writes a batch. `rows` alternates keys and values, and a key without a value is deleted. A failed probe
+   * write does not change where the log is truncated (`markLogEnds`).
+   */
   | { readonly op: 'write'; readonly rows: Packed; readonly sync: boolean; readonly isProbe?: boolean }
   | { readonly op: 'get'; readonly keys: Packed }
   | { readonly op: 'properties'; readonly names: readonly string[] }
   | { readonly op: 'compact'; readonly range: Packed }
-  /** Takes the snapshot. `range`: from and to. */
+  /** Creates an iterator on a new snapshot. `range` holds its start key and end key. */
   | { readonly op: 'iterate'; readonly walk: number; readonly range: Packed; readonly way: Way }
-  /** At least `rows` rows, unless they are `bytes` long together or the walk ends. */
+  /** Reads from an iterator until it has at least `rows` rows or `bytes` bytes, or reaches the end. */
   | {
       readonly op: 'step';
       readonly walk: number;
@@ -25,7 +31,7 @@ export type Call =
     }
   | { readonly op: 'end'; readonly walk: number };
 
-/** See `Range`. */
+/** The options of an iterator, with the same meanings as in `Range`. */
 export interface Way {
   readonly reverse: boolean;
   readonly keysOnly: boolean;
@@ -34,7 +40,10 @@ export interface Way {
 }
 
 export interface Request {
-  /** Of its reply. Negative: the main thread blocks for it. 0: none is wanted. */
+  /**
+   * The id that matches the reply to this request. It is negative if the main thread blocks for the reply,
+   * and 0 if no reply is wanted.
+   */
   readonly ticket: number;
   readonly database: number;
   readonly call: Call;
@@ -42,30 +51,32 @@ export interface Request {
 
 export interface Reply {
   readonly error?: string;
-  /** Values, properties, or the keys and values of a step by turns. */
+  /** The result: the values of a `get`, the properties, or an iterator's alternating keys and values. */
   readonly parts?: Packed;
-  /** The walk has ended. */
+  /** True if the iterator has reached the end of its range. */
   readonly finished?: boolean;
 }
 
 export type Answer = readonly [ticket: number, reply: Reply];
 
-/** Places in `Shared.signals`. */
+/** The indexes of the fields in `Shared.signals`. */
 export const Signal = {
-  /** The ticket that the main thread blocks for. */
+  /** Holds the ticket of the call for which the main thread is blocking. */
   awaited: 0,
-  /** The last such ticket that has its reply, or `GONE`. */
+  /**
+   * Holds the ticket of the last blocking call that was answered, or `GONE` if RocksDB's thread has exited.
+   */
   answered: 1,
-  /** Bytes of that reply in `Shared.room`, or `BY_PORT`. */
+  /** Holds the length of the reply in `Shared.room`, or `BY_PORT` if the reply was sent through the port. */
   length: 2,
 } as const;
 export const GONE = 1;
 export const BY_PORT = -1;
 
-/** For replies that the main thread blocks for. */
+/** The shared memory and the port through which RocksDB's thread answers blocking calls. */
 export interface Shared {
   readonly signals: Int32Array;
   readonly room: SharedArrayBuffer;
-  /** Carries errors, and what does not fit into the room. */
+  /** Carries errors, and replies that are too long for `room`. */
   readonly port: MessagePort;
 }

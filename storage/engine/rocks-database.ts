@@ -4,12 +4,12 @@ import { type Call, CLOSED, type Way } from './rocks-calls.js';
 import type { RocksBinding } from './rocksdb-binding.js';
 import { markLogEnds } from './torn-log.js';
 
-/** A `Reply` before it is packed. */
+/** The result of a call, before it is packed into a `Reply` for the main thread. */
 export interface Outcome {
   readonly error?: string;
   readonly parts?: readonly (Buffer | undefined)[];
   readonly finished?: boolean;
-  /** About how much memory the call has left to the garbage collector. */
+  /** About how many bytes of garbage the call has left, used to schedule garbage collections. */
   readonly bytes?: number;
 }
 
@@ -19,38 +19,50 @@ type CallOf<Op> = Extract<Call, { op: Op }>;
 interface Walk extends Way {
   readonly context: unknown;
   readonly to: Buffer;
-  /** Why its last step failed. RocksDB aborts if a failed iterator moves on without a seek. */
+  /**
+   * The error of the iterator's last read. RocksDB aborts the process if a failed iterator advances without a
+   * seek.
+   */
   failure?: string;
-  /** See `checkLastRow`. */
+  /** Set once `checkLastRow` has shown that seeking cannot abort the process. */
   maySeek?: true;
 }
 
-/** The binding takes a seek that has failed for one behind the last row. A walk that seeks always has a row behind it. */
+/**
+ * The error for a seek that finds no row. The binding reports a failed seek as the end of the data, but a
+ * seekable range always has a row after it.
+ */
 const SEEK_FAILED = 'IO error: a table cannot be read';
 const GET_OPTIONS = { asBuffer: true, fillCache: true };
-/** Threads that one read may use: the pool has four. Each gets so many keys at least. */
+/**
+ * One read is split over at most this many threads, the size of the pool. Each gets at least `LEAST_SHARE`
+ * keys.
+ */
 const READERS = 4;
 const LEAST_SHARE = 32;
-/** Reads get their turn after so many rows of a batch, which take about 0.1 ms. */
+/** Filling a batch yields to reads after this many rows, which take about 0.1 ms. */
 const ROWS_AT_ONCE = 200;
-/** The binding's batch is used again, and keeps its memory, up to this size. */
+/** A native batch of up to this size is reused and keeps its memory. */
 const KEPT_BATCH_BYTES = 4 << 20;
 
 const nowhere = new MessageChannel().port1;
 nowhere.close();
 let rocks: RocksBinding;
 
-/** One database, in RocksDB's thread. It guards the binding, which crashes the process when it is used before `open` or after `close`. */
+/**
+ * Runs the calls for one database inside RocksDB's thread. It guards the native binding, which crashes the
+ * process if it is used before `open` or after `close`.
+ */
 export class RocksDatabase {
   private db: unknown = null;
   private location = '';
-  /** Why it is not open; null: it is. */
+  /** The error to return while the database is not open, or null if it is open. */
   private down: string | null = CLOSED;
-  /** The calls that wait while it opens or closes. */
+  /** The calls that wait while the database is opening or closing. Null at other times. */
   private held: (() => void)[] | null = null;
   private readonly walks = new Map<number, Walk>();
   private spareBatch: unknown = null;
-  /** A write has failed since the database was opened: see `markLogEnds`. */
+  /** Set after a failed write. It truncates RocksDB's logs when the database closes (see `markLogEnds`). */
   private cutLogs: (() => void) | null = null;
 
   get isUnused(): boolean {
@@ -92,7 +104,7 @@ export class RocksDatabase {
     });
   }
 
-  /** The binding ends the walks, and waits for the calls that are under way. */
+  /** Closes the database. The binding ends open iterators and waits for running calls. */
   private close(tell: Tell): void {
     this.held = [];
     this.down = CLOSED;
@@ -111,7 +123,10 @@ export class RocksDatabase {
     for (const run of held) run();
   }
 
-  /** The binding reads one key after the other, and each may wait for the disk. So many keys are shared among threads of the pool. */
+  /**
+   * Reads several keys. The binding reads them one by one and each may wait for the disk, so a long list is
+   * split across the thread pool.
+   */
   private get(packed: Packed, tell: Tell): void {
     const keys = unpack(packed) as Buffer[];
     const share = Math.max(LEAST_SHARE, Math.ceil(keys.length / READERS));
@@ -137,7 +152,7 @@ export class RocksDatabase {
     this.spareBatch = null;
     this.fill(batch, parts, 0, (isFilled) => {
       if (!isFilled) return tell({ error: CLOSED });
-      // Before RocksDB makes yet another copy.
+      // Free the packed rows before RocksDB makes another copy of the batch.
       free(memory);
       rocks.batch_write(batch, { sync }, (error) => {
         rocks.batch_clear(batch);
@@ -179,7 +194,8 @@ export class RocksDatabase {
       keys: true,
       values: !way.keysOnly,
       keyAsBuffer: true,
-      // Otherwise the binding makes an empty buffer for each row, which costs as much as reading the row.
+      // Without this, the binding allocates an empty buffer for each row, which costs as much as reading the
+      // row.
       valueAsBuffer: !way.keysOnly,
       fillCache: false,
       highWaterMark: way.aheadBytes,
@@ -206,14 +222,18 @@ export class RocksDatabase {
         bytes += bytesOf(parts, before);
         if (finished || parts.length >= 2 * call.rows || bytes >= call.bytes)
           tell({ parts, finished, bytes });
-        // After this callback the binding takes the walk for idle, and would end it under a trip that began here.
+        // Fetch in the next tick. When this callback returns, the binding marks the iterator as idle, and
+        // could then free it during a fetch started here.
         else process.nextTick(fetch);
       });
     };
     fetch();
   }
 
-  /** After a failed seek the binding steps behind the last row, and aborts the process if that is damaged too. */
+  /**
+   * Checks that the database's last row is readable, and then runs the seek. After a failed seek the binding
+   * moves past the last row, and aborts the process if that row is damaged too.
+   */
   private checkLastRow(walk: Walk, call: CallOf<'step'>, tell: Tell): void {
     const last = rocks.iterator_init(this.db, { reverse: true, values: false, valueAsBuffer: false });
     rocks.iterator_next(last, (error) =>
@@ -238,19 +258,25 @@ export class RocksDatabase {
   }
 }
 
-/** The main thread has loaded it, with the flags that it needs. */
+/**
+ * Loads the native binding in this thread. The main thread has already loaded the binary with the right
+ * `dlopen` flags.
+ */
 function bindingIn(binary: string): RocksBinding {
   const module = { exports: {} };
   process.dlopen(module, binary);
   return module.exports as RocksBinding;
 }
 
-/** At once, without the garbage collector: a closed port drops what is transferred to it. */
+/** Frees the buffers at once, without the garbage collector, by transferring them to a closed port. */
 function free(memory: ArrayBuffer[]): void {
   if (memory.length > 0) nowhere.postMessage(null, memory);
 }
 
-/** The binding gives pairs back to front. False: some lie behind the range. */
+/**
+ * Appends the keys and values, which the binding returns in reverse order, to `parts`. Returns false if some
+ * were past the end of the range.
+ */
 function addPairs(parts: (Buffer | undefined)[], pairs: readonly Buffer[], walk: Walk): boolean {
   const { keysOnly, seeks, to } = walk;
   const isPastEnd = seeks && pairs.length > 0 && pairs[1].compare(to) >= 0;

@@ -5,27 +5,30 @@ import type { Replied } from './rocks-thread.js';
 
 const EMPTY = Buffer.alloc(0);
 
-/** The engine, as its iterators know it. */
+/** The part of the engine that its iterators use. */
 export interface IteratorHost {
   call(call: Call, done: Replied): void;
-  /** A step has failed. */
+  /** Reports that a read of an iterator has failed. */
   failed(error: Error): void;
-  /** It waits for them to be closed. */
+  /** Whether the engine is waiting for its iterators to close, so that it can close or reopen. */
   isClosing(): boolean;
-  /** One is closed. */
+  /** Tells the engine that an iterator has closed. */
   leave(): void;
 }
 
-/** Walks a snapshot of RocksDB, until the engine is about to close: a long walk shall not hold that up. */
+/**
+ * Iterates over a snapshot of RocksDB. It fails when the engine is about to close, so that a long scan cannot
+ * delay that.
+ */
 export class RocksIterator implements EngineIterator {
   private ready: Entry[] = [];
   private readyBytes = 0;
   private finished = false;
   private closed = false;
   private isStepping = false;
-  /** Where the next step begins; null: behind the last one. */
+  /** The key to seek to before the next read, or null to continue after the last entry. */
   private sought: Uint8Array | null = null;
-  /** Who waits for the snapshot to be released; null: it is released. */
+  /** The callbacks that wait for the snapshot to be released. Null once it has been released. */
   private whenEnded: (() => void)[] | null = [];
 
   constructor(
@@ -77,14 +80,20 @@ export class RocksIterator implements EngineIterator {
     }
   }
 
-  /** One trip to the database brings few bytes, or one long value: what is ready is not much more than a step. */
+  /**
+   * Removes up to `max` buffered entries. It needs no byte limit, because the buffer never holds much more
+   * than `STEP_BYTES` or one long value.
+   */
   private take(max: number): Entry[] {
     const entries = this.ready.splice(0, max);
     for (const entry of entries) this.readyBytes -= sizeOf(entry);
     return entries;
   }
 
-  /** The engine is about to close, and cannot wait for a walk that rests. A step under way comes back here. */
+  /**
+   * Closes an idle iterator because the engine is closing. If a read is in progress, this is called again
+   * when the read returns.
+   */
   abandon(): void {
     if (!this.isStepping) this.close(() => {});
   }
@@ -103,7 +112,10 @@ export class RocksIterator implements EngineIterator {
   }
 }
 
-/** An iterator asked for while the database is being opened again. Its snapshot is taken as soon as that is done. */
+/**
+ * An iterator that was requested while the database is being reopened. Its snapshot is taken as soon as the
+ * database is open.
+ */
 export class HeldIterator implements EngineIterator {
   private real: EngineIterator | undefined;
 
@@ -127,7 +139,7 @@ export class HeldIterator implements EngineIterator {
   }
 
   private withReal(run: (real: EngineIterator) => void): void {
-    // Once it walks, it is treated like any other when the database is opened again another time.
+    // Once the real iterator exists, a later reopen ends it like any other iterator.
     if (this.real !== undefined) return run(this.real);
     this.whenOpen(() => {
       this.real ??= this.make();
@@ -136,7 +148,7 @@ export class HeldIterator implements EngineIterator {
   }
 }
 
-/** What a closed database walks. */
+/** The iterator that a closed database returns. Every read fails. */
 export class ClosedIterator implements EngineIterator {
   next(_max: number, done: Stepped): void {
     process.nextTick(done, new Error(CLOSED), [], false);

@@ -6,28 +6,41 @@ import { type Answer, BY_PORT, type Call, GONE, type Reply, type Shared, Signal 
 
 export type Replied = (error: Error | null, reply: Reply) => void;
 
-/** A thread cannot run TypeScript, so tests of the sources use the built file too. */
+/**
+ * The path of the compiled worker. A worker thread cannot run TypeScript, so tests use the built file too.
+ */
 const WORKER = join(
   dirname(createRequire(import.meta.url).resolve('ringkv/package.json')),
   'dist/storage/engine/rocks-worker.js',
 );
-/** Longer replies to a blocking call take the slower way of a message. */
+/**
+ * The size of the shared buffer for replies to blocking calls. Longer replies are sent as messages, which is
+ * slower.
+ */
 const ROOM_BYTES = 512 * 1024;
-/** A blocking call gives up after so long, ms. */
+/** The timeout of a blocking call, in ms. */
 const PATIENCE_MS = 30_000;
-/** It counts waits of this length instead of reading a clock: a process that was suspended has not waited. */
+/**
+ * The timeout counts waits of this many ms instead of reading a clock, so that a suspension of the process
+ * does not use it up.
+ */
 const WAIT_MS = 100;
 const MOST_TICKETS = 2 ** 30;
 
 let shared: RocksThread | undefined;
 
-/** The thread of this process's databases. The first call starts it, which takes a while in the background. */
+/**
+ * Returns the one thread that runs all databases of this process. The first call starts it in the background.
+ */
 export function rocksThread(): RocksThread {
   shared ??= new RocksThread();
   return shared;
 }
 
-/** The main thread's end of `rocks-worker.ts`. It keeps the process alive only while a reply is due. The thread's death is an uncaught error. */
+/**
+ * The main thread's handle on `rocks-worker.ts`. It keeps the process alive only while a reply is
+ * outstanding. If the worker dies, that is an uncaught error.
+ */
 export class RocksThread {
   private readonly signals = new Int32Array(new SharedArrayBuffer(12));
   private readonly room = new SharedArrayBuffer(ROOM_BYTES);
@@ -47,9 +60,9 @@ export class RocksThread {
       workerData,
       transferList: [workerData.port],
       execArgv: [],
-      // Without NODE_OPTIONS: what that preloads is meant for the main thread.
+      // Do not pass on NODE_OPTIONS, because the modules that it preloads are meant for the main thread.
       env: {},
-      // It prints nothing, and to pipe its streams would open those of the process.
+      // Do not pipe the worker's output. It prints nothing, and piping would open the process's own streams.
       stdout: true,
       stderr: true,
       resourceLimits: { maxYoungGenerationSizeMb: 3, codeRangeSizeMb: 16 },
@@ -59,12 +72,14 @@ export class RocksThread {
     process.once('exit', () => this.closeAll());
   }
 
-  /** For a database or a walk. */
+  /** Allocates an id for a database or an iterator. */
   newNumber(): number {
     return ++this.numbers;
   }
 
-  /** `transfer`: memory of the call that this thread gives up. */
+  /**
+   * Sends a call to RocksDB's thread. The buffers in `transfer` move to that thread and become unusable here.
+   */
   call(database: number, call: Call, done: Replied | null, transfer?: ArrayBuffer[]): void {
     const ticket = done === null ? 0 : this.newTicket();
     if (call.op === 'open') this.open.add(database);
@@ -74,19 +89,19 @@ export class RocksThread {
     this.waiting.set(ticket, done);
   }
 
-  /** The database is closed for good. */
+  /** Notes that the database is closed for good, so it need not be closed when the process exits. */
   forget(database: number): void {
     this.open.delete(database);
   }
 
-  /** Blocks until the call has its reply, and throws its error. */
+  /** Makes a call and blocks this thread until the reply arrives. Throws if the call fails or times out. */
   callNow(database: number, call: Call): (Buffer | undefined)[] {
     const ticket = this.ask(database, call);
     if (!this.waitFor(ticket)) throw new Error("RocksDB's thread does not answer");
     const length = Atomics.load(this.signals, Signal.length);
     if (length !== BY_PORT) return unpack({ bytes: new Uint8Array(this.room, 0, length), apart: [] }, true);
     for (;;) {
-      // A reply that was given up may lie before it.
+      // Skip replies to earlier calls that timed out.
       const [answered, { error, parts }]: Answer = receiveMessageOnPort(this.channel.port1)!.message;
       if (answered !== ticket) continue;
       if (error !== undefined) throw new Error(error);
@@ -123,8 +138,8 @@ export class RocksThread {
   }
 
   /**
-   * Node.js is about to end the thread, and would wait without a limit for the binding to close what is open. RocksDB may never be done with that
-   * (facebook/rocksdb#11440); all that was acknowledged is in the logs.
+   * Closes the open databases at exit, and kills the process if that times out. Node.js would otherwise wait
+   * for ever when RocksDB hangs (facebook/rocksdb#11440). All acknowledged writes are in the logs.
    */
   private closeAll(): void {
     for (const database of this.open) {

@@ -1,4 +1,5 @@
-// RocksDB's thread. The binding reads only with callbacks, so a thread that blocks for a row needs another one to take them.
+// The code of RocksDB's thread. The binding has only asynchronous reads, so the main thread can block for a
+// row only if another thread runs the callbacks.
 import { createRequire } from 'node:module';
 import { parentPort, workerData } from 'node:worker_threads';
 import { memoryOf, pack, packInto } from './packed-buffers.js';
@@ -7,11 +8,14 @@ import { type Outcome, RocksDatabase } from './rocks-database.js';
 
 type Collect = (options?: { type: 'minor' }) => void;
 
-/** Dead buffers and batches may take so much memory. V8 would let them reach 32 MB and more, as this thread makes few objects. */
+/**
+ * A garbage collection is forced after this many bytes of dead buffers. V8 would let them exceed 32 MB,
+ * because this thread allocates few objects.
+ */
 const GARBAGE_BYTES = 2 << 20;
-/** After so many bytes the whole heap is collected, which takes a few milliseconds. */
+/** A full collection, which takes a few ms, is forced after this many bytes of garbage. */
 const OLD_GARBAGE_BYTES = 256 << 20;
-/** A call of this size may have outlived two collections of young objects. */
+/** A call of this size forces a full collection, because its buffers may have reached the old generation. */
 const LARGE_BYTES = 4 << 20;
 
 const { signals, port, room: sharedRoom } = workerData as Shared;
@@ -62,7 +66,10 @@ function dropped(bytes: number): void {
   setImmediate(() => (isOld ? gc!() : gc!({ type: 'minor' })));
 }
 
-/** Not at the start: with a changed flag V8 refuses the compiled code that Node.js brings for its modules. */
+/**
+ * Returns V8's `gc` function. The flag is set only when first needed, because a changed flag makes V8 reject
+ * Node.js's precompiled modules.
+ */
 function exposeGc(): Collect {
   const require = createRequire(import.meta.url);
   require('node:v8').setFlagsFromString('--expose-gc');

@@ -5,8 +5,8 @@ import { dirname, join } from 'node:path';
 import { familySync, MUSL } from 'detect-libc';
 
 /**
- * The part of npm `rocksdb`'s native binding that RingKV calls. Going below abstract-leveldown saves an object and a dozen
- * argument checks per row; what those checks guarded (no use after close) is guarded in `rocks-database.ts`.
+ * The functions of npm `rocksdb`'s native binding that RingKV calls. Bypassing abstract-leveldown saves an
+ * object and a dozen argument checks per row. `rocks-database.ts` prevents use after close instead.
  */
 export interface RocksBinding {
   db_init(): unknown;
@@ -21,7 +21,7 @@ export interface RocksBinding {
   db_get_property(db: unknown, name: string): string;
   db_compact_range(db: unknown, from: Buffer, to: Buffer, done: (error: Error | null) => void): void;
   batch_init(db: unknown): unknown;
-  /** An empty value has to be null: the binding never frees its copy of an empty buffer, which takes 32 bytes. */
+  /** Pass an empty value as null, because the binding leaks 32 bytes for each empty buffer. */
   batch_put(batch: unknown, key: Buffer, value: Buffer | null): void;
   batch_del(batch: unknown, key: Buffer): void;
   batch_clear(batch: unknown): void;
@@ -37,22 +37,24 @@ export interface RocksBinding {
 
 const require = createRequire(import.meta.url);
 const root = dirname(require.resolve('ringkv/package.json'));
-/** The npm package `rocksdb`, of which the project is made. */
+/** The folder of the npm package `rocksdb` in a source checkout. */
 export const IN_PROJECT = join(root, 'node_modules/rocksdb');
 /**
- * Its binaries in the package `ringkv`, which has them from `copy-binaries.ts` instead of depending on `rocksdb`: the install script of that takes them for
- * broken on Node.js 22 and later, and compiles for ten minutes.
+ * The folder of RocksDB's binaries in the `ringkv` package, filled by `copy-binaries.ts`. The package does
+ * not depend on `rocksdb`, whose install script rejects its own binaries on Node.js 22 and later and compiles
+ * for ten minutes.
  */
 export const BESIDE_PROGRAM = join(root, 'dist/rocksdb');
-/** In either folder: the binary of `npm run build:rocksdb`. */
+/** The path of the binary that `npm run build:rocksdb` compiles, relative to either folder above. */
 export const COMPILED = 'build/Release/leveldown.node';
 
 const COMPILE =
   'with a C++ compiler, make and python3, run "npm run build:rocksdb" in the project (and "npm pack" for a package that has it)';
 
 /**
- * Throws with the way out when there is no binary that serves here. The main thread loads it first, and for good: Node.js unloads what only a
- * worker has loaded when that ends, under the threads that still run its code.
+ * Loads the native binding, or throws an error that says how to build one. The main thread must load it
+ * first: Node.js unloads a library that only a worker loaded when that worker ends, while RocksDB's threads
+ * still run its code.
  */
 export function loadRocksdb(): { readonly rocks: RocksBinding; readonly binary: string } {
   const compiled = [IN_PROJECT, BESIDE_PROGRAM].map((folder) => join(folder, COMPILED)).find(existsSync);
@@ -70,10 +72,10 @@ export function loadRocksdb(): { readonly rocks: RocksBinding; readonly binary: 
   }
 }
 
-/** Throws when there is none for this system. */
+/** Returns the path of the prebuilt binary for this system. Throws if there is none. */
 function prebuiltIn(folder: string): string {
   const { platform, arch } = process;
-  // `darwin-x64+arm64` serves both.
+  // A folder may cover several architectures, as `darwin-x64+arm64` does.
   const system = readdirSync(folder).find((name) => {
     const [itsPlatform, archs] = name.split('-');
     return itsPlatform === platform && archs.split('+').includes(arch);
@@ -84,13 +86,15 @@ function prebuiltIn(folder: string): string {
 }
 
 /**
- * For dlopen(3). Since version 22 Node.js brings a `std::regex` of a newer ABI, and the linker of Linux would have the package's binary use that one
- * in place of its own: it ends the process with std::bad_alloc (nodejs/node#57639). `RTLD_DEEPBIND` makes it look at itself first; but then at the
- * C library's `free` too, for what another allocator has given out. Throws when that leaves no way.
+ * Returns the dlopen(3) flags for the prebuilt binary. Node.js 22 and later export a `std::regex` with a
+ * newer ABI. On Linux the binary would link to that one and crash with std::bad_alloc (nodejs/node#57639).
+ * `RTLD_DEEPBIND` prevents this, but also bypasses the `free` of a preloaded allocator, so this function
+ * throws if one is preloaded.
  */
 export function flagsForPrebuilt({ versions, env }: Pick<NodeJS.Process, 'versions' | 'env'>): number {
   const { RTLD_LAZY, RTLD_DEEPBIND } = constants.dlopen;
-  // Other systems have no such linker; the binary for musl is of the newer ABI itself.
+  // Systems without `RTLD_DEEPBIND` do not need it: their linkers differ, and the musl binary has the newer
+  // ABI.
   if (Number.parseInt(versions.node, 10) < 22 || RTLD_DEEPBIND === undefined) return RTLD_LAZY;
   const preload = env['LD_PRELOAD'] ?? '';
   if (/malloc/.test(preload))

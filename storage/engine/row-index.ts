@@ -9,7 +9,10 @@ export function byName(a: NamedRow, b: NamedRow): number {
   return a[0] < b[0] ? -1 : a[0] > b[0] ? 1 : 0;
 }
 
-/** Finds ranges among very many rows. Rows with the same first byte are sorted when a range first needs them. */
+/**
+ * Finds key ranges in a large set of rows. The rows are bucketed by first byte, and each bucket is sorted
+ * when first needed.
+ */
 export class RowIndex {
   private readonly parts: { readonly rows: NamedRow[]; isSorted: boolean }[] = [];
 
@@ -21,7 +24,7 @@ export class RowIndex {
     }
   }
 
-  /** Adds to `found` the rows from `first` up to, but without, `end`. */
+  /** Appends to `found` the rows with keys from `first` (inclusive) to `end` (exclusive). */
   collect(first: string, end: string, found: NamedRow[]): void {
     for (let byte = firstByte(first); byte <= firstByte(end); byte++) {
       const part = this.parts[byte];
@@ -39,7 +42,7 @@ function firstByte(name: string): number {
   return name.charCodeAt(0) || 0;
 }
 
-/** The place of the first of these sorted rows that is not before `name`. */
+/** Returns the index of the first of the sorted rows whose key is not less than `name`. */
 export function placeOf(rows: readonly NamedRow[], name: string): number {
   let [low, high] = [0, rows.length];
   while (low < high) {

@@ -1,13 +1,16 @@
 import { closeSync, fsyncSync, openSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 
-/** The names in the folder survive a loss of power: the sync of a file promises that only of its bytes. */
+/**
+ * Syncs a directory, so that created, renamed and deleted names survive a power loss. Syncing a file covers
+ * only its contents.
+ */
 export async function syncFolder(path: string): Promise<void> {
   const folder = await open(path, 'r');
   await folder.sync().finally(() => folder.close());
 }
 
-/** The same while the event loop waits: for a start or a stop. */
+/** Like `syncFolder`, but blocks the event loop. It is meant for startup and shutdown. */
 export function syncFolderNow(path: string): void {
   const folder = openSync(path, 'r');
   try {

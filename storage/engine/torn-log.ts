@@ -1,14 +1,16 @@
 import { readdirSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** RocksDB's write-ahead logs. */
+/** Matches the file names of RocksDB's write-ahead logs. */
 const LOG = /^\d+\.log$/;
 
 /**
- * To be called when a write has failed, before the next one. What is returned cuts RocksDB's logs back to where they end now, once it is closed.
+ * Records the sizes of RocksDB's logs after a failed write; call it before the next write. Returns a function
+ * that truncates the logs to those sizes once the database is closed.
  *
- * RocksDB keeps a write that it had room for only in part, and appends all of it again when it is next written to or closed. Its log would then
- * read as one that is damaged in the middle; cut back it has a torn end, and all that was acknowledged.
+ * RocksDB keeps a write that only partly fit on the disk, and appends all of it again at the next write or
+ * close. The log would then look damaged in the middle. Truncated, it has only a torn end, and still holds
+ * every acknowledged write.
  */
 export function markLogEnds(folder: string): () => void {
   const ends = logSizes(folder);
@@ -18,13 +20,13 @@ export function markLogEnds(folder: string): () => void {
       try {
         if (end < size) truncateSync(path, end);
       } catch {
-        // It is taken for damaged then, which errs on the safe side.
+        // If truncation fails, the log is later reported as damaged, which is the safe outcome.
       }
     }
   };
 }
 
-/** By path; none where the folder cannot be read. */
+/** Returns the size of each of RocksDB's logs by path. The map is empty if the folder cannot be read. */
 function logSizes(folder: string): Map<string, number> {
   try {
     const paths = readdirSync(folder).flatMap((name) => (LOG.test(name) ? join(folder, name) : []));

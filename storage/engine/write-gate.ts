@@ -6,8 +6,9 @@ interface Waiting {
 }
 
 /**
- * Lets writes to a log through one by one, and after one that failed none until the log is mended: RocksDB goes on behind a
- * record it could write only in part, and when it next reads its log, it skips the rest of that block, whatever was written there.
+ * Runs writes one at a time, and after a failed write refuses more until the log is repaired. RocksDB would
+ * append after the partly written record, and on recovery would skip the rest of that block, losing those
+ * later writes.
  */
 export class WriteGate {
   private readonly waiting: Waiting[] = [];
@@ -15,7 +16,10 @@ export class WriteGate {
   private broken: Error | null = null;
   private whenIdle: (() => void) | null = null;
 
-  /** `mend` makes the log sound again, or says why it cannot be now. It is tried before each write until then. */
+  /**
+   * `mend` repairs the log or reports an error. After a failed write, it is called before each write until it
+   * succeeds.
+   */
   constructor(private readonly mend: (done: Done) => void) {}
 
   pass(write: (done: Done) => void, done: Done): void {
@@ -23,7 +27,7 @@ export class WriteGate {
     this.next();
   }
 
-  /** Resolves when no write is under way. */
+  /** Resolves when no write is running or queued. */
   idle(): Promise<void> {
     if (!this.busy) return Promise.resolve();
     return new Promise((resolve) => (this.whenIdle = resolve));

@@ -6,7 +6,10 @@ import { isOpenElsewhere } from '../engine/database-lock.js';
 import { syncFolder } from '../engine/sync-folder.js';
 import { type FolderStart, folderStarts } from './folder-starts.js';
 
-/** Layouts of data folders (CONTRIBUTING.md). A folder has the lowest that fits what it holds: a clean stop leaves no commit log. */
+/**
+ * The format versions of a data folder (CONTRIBUTING.md). A folder is marked with the lowest one that its
+ * contents allow; a clean shutdown leaves no commit log.
+ */
 const FORMAT_WITHOUT_LOG = 1;
 const FORMAT_WITH_LOG = 2;
 const FORMAT_WITH_STAMPS = 3;
@@ -18,9 +21,9 @@ const IDENTITY_FILE = 'ringkv.json';
 const LOCK_FILE = 'ringkv.lock';
 const DATABASE = 'db';
 const BROKEN = /^db\.broken-(\d+)$/;
-/** A run that ends sooner, once the database is open, was a short one, ms. */
+/** A run that crashes within this many ms after opening the database counts as a quick crash. */
 const SHORT_MS = 15_000;
-/** What an empty folder may hold: a new ext4 volume has `lost+found`. */
+/** The names that a folder may contain and still count as empty. A new ext4 volume has `lost+found`. */
 const OF_NOBODY: ReadonlySet<string> = new Set([LOCK_FILE, `${IDENTITY_FILE}.new`, 'lost+found']);
 /** The largest incarnation a writer id can carry. */
 const MAX_INCARNATION = 0xffff;
@@ -28,101 +31,135 @@ const MAX_INCARNATION = 0xffff;
 interface Identity extends FolderStart {
   readonly format: number;
   readonly nodeId: string;
-  /** Those this folder had before its database was rebuilt. */
+  /** The node ids that this folder had before its database was rebuilt. */
   readonly formerIds?: readonly string[];
   readonly createdAt: string;
-  /** There has been a database: one that is gone must not be taken for a new one. */
+  /**
+   * True once a database was opened in this folder. A missing database is then an error, and is not created
+   * anew.
+   */
   readonly hadDatabase?: boolean;
-  /** What was found wrong with the database. */
+  /** A description of the damage that was found in the database, if any. */
   readonly damage?: string;
-  /** This run was no short one. Not its beginning tells that: who starts it again may wait for minutes, and ever longer. */
+  /**
+   * True once this run has lasted `SHORT_MS`. Start times cannot show that, because a supervisor may wait
+   * minutes before a restart.
+   */
   readonly lasted?: boolean;
   readonly quickEnds?: number;
   readonly load?: LoadState | undefined;
-  /** While a load is `begun` it equals `life`. Builds up to 0.11 raise only that, and those before 0.11 serve clients in spite of the load. */
+  /**
+   * Equals `life` while `load` is `begun`. Versions up to 0.11 raise only `life`, so a difference shows that
+   * one of them ran. Versions before 0.11 serve clients despite the unfinished load.
+   */
   readonly lifeOfLoad?: number | undefined;
   readonly knownDump?: string | undefined;
 }
 
 /**
- * - `due`: a new folder was given files of a Redis.
- * - `begun`: some of their keys may be in the database, and nothing else is.
- * - `mixed`: an older build has run since then, so the database may also hold the writes of clients.
+ * The state of loading Redis data files that were placed in a new data folder.
+ * - `due`: the files were found, and loading has not started.
+ * - `begun`: the database may hold some of their keys, and nothing else.
+ * - `mixed`: an older version has run since then, so the database may also hold the writes of clients.
  */
 type LoadState = 'due' | 'begun' | 'mixed';
 
 export interface DataFolder {
-  /** 128 random bits as 32 hex digits: this disk's identity. */
+  /** The id of the node that owns this folder: 128 random bits as 32 hex digits. */
   readonly nodeId: string;
-  /** When it was an empty folder, or was rebuilt, Unix ms. */
+  /** When the folder was initialised or last rebuilt, in Unix ms. */
   readonly createdMs: number;
-  /** Goes up at each start after an unclean stop. */
+  /** A counter that rises at each start after an unclean shutdown. */
   readonly incarnation: number;
-  /** Goes up at each start. */
+  /** A counter that rises at every start of the node. */
   readonly startNumber: number;
-  /** The run before this one ended with everything synced. */
+  /** True if the previous run shut down cleanly, with everything synced. */
   readonly isAfterCleanStop: boolean;
   /** Where the engine keeps its files. */
   readonly databasePath: string;
-  /** The next start has a higher number, and a higher incarnation, than these, which others remember. Before `markClean`. */
+  /**
+   * Makes the next start use a higher start number and incarnation than these, which peers remember for this
+   * node. Call it before `markClean`.
+   */
   outlive(by: { readonly life: number; readonly incarnation: number }): void;
-  /** What an earlier run found wrong with the database; undefined: nothing. */
+  /** The damage that an earlier run found in the database, or undefined if none did. */
   readonly damage: string | undefined;
-  /** So many runs before this one, in a row, ended uncleanly and soon, and nobody has looked at the database since. */
+  /** How many consecutive earlier runs crashed soon after starting, since the database was last checked. */
   readonly quickEnds: number;
-  /** The database was looked at, and is not known to be what ended them. */
+  /** Resets `quickEnds`, after a check has found no sign that the database caused the crashes. */
   forgetQuickEnds(): Promise<void>;
-  /** Rejects when there has been a database and now there is none: an empty one in its place would know nothing of its own past. */
+  /**
+   * Rejects if the folder once had a database that is missing. An empty one must not replace it, because the
+   * node would forget its own past writes.
+   */
   checkDatabase(): Promise<void>;
-  /** The database is open. */
+  /**
+   * Records that the database has been opened, and starts the timer after which a crash no longer counts as
+   * quick.
+   */
   databaseOpened(): Promise<void>;
-  /** The database is damaged, and will be at the next start. */
+  /** Records in the folder that the database is damaged, so that the next start knows. */
   markDamaged(what: string): Promise<void>;
   /**
-   * Moves the database aside and makes the folder one of a new node, with a new identity: the old one may have issued versions that
-   * the empty disk knows nothing of. Returns it, to be used in place of this.
+   * Moves the database aside and gives the folder a new node id, because the old id may have issued versions
+   * that the empty database does not know. Use the returned folder instead of this one.
    */
   rebuild(): Promise<{ readonly folder: DataFolder; readonly movedTo: string }>;
   /**
-   * The node has all that is its own: of databases that were moved aside only the last is kept, for who wants to know what was wrong with it. Returns
-   * how many were deleted.
+   * Deletes the damaged databases that were moved aside, except the latest, which is kept for diagnosis. Call
+   * it once the node has all its data again. Returns how many were deleted.
    */
   dropOldBroken(): Promise<number>;
-  /** undefined: there was nothing to load, or that is over for good. */
+  /** The state of loading Redis data files, or undefined if there were none or the load is over. */
   readonly load: LoadState | undefined;
   markLoad(state: LoadState | undefined): Promise<void>;
-  /** Tells the RDB file that this node has last saved, or found at its first start, from one that was put in its place. */
+  /**
+   * Identifies the RDB file that this node last saved or found at its first start, so that a replaced file is
+   * noticed.
+   */
   readonly knownDump: string | undefined;
   markDump(stamp: string | undefined): Promise<void>;
-  /** Its records may have stamps, from here on for ever: versions of RingKV that cannot read these do not open it. */
+  /**
+   * Permanently marks the folder as holding records with stamps, so that older versions, which cannot read
+   * them, refuse to open it.
+   */
   markStamped(): Promise<void>;
-  /** Before large collections are first written as pages, or long strings and moved bodies: older programs take those for damaged. */
+  /**
+   * Raises the folder's format before large collections are first stored as pages, or with `hasChunks` before
+   * long strings and moved bodies are. Older versions would read those rows as damaged.
+   */
   markPaged(hasChunks?: boolean): Promise<void>;
-  /** Everything is synced: the next start need not take a new incarnation. */
+  /** Records a clean shutdown with everything synced, so that the next start can keep its incarnation. */
   markClean(): Promise<void>;
   close(): Promise<void>;
 }
 
 export interface DataFolderOptions {
-  /** 32 hex digits, for a new folder; another one must have this identity, or have had it before it was rebuilt. */
+  /**
+   * The node id for a new folder, as 32 hex digits. An existing folder must have this id, or have had it
+   * before a rebuild.
+   */
   readonly nodeId?: string | undefined;
-  /** A new 128-bit identity, 32 hex digits. */
+  /** Generates a random 128-bit node id as 32 hex digits. */
   readonly randomId: () => string;
-  /** Whether a folder that no node has used may hold a file of this name. */
+  /** Whether a new data folder may already contain a file with this name. */
   readonly mayHold?: (name: string) => boolean;
-  /** Asked of a folder that no node has used: whether it holds files of a Redis, and may then hold anything else; whether any are to be loaded. */
+  /**
+   * Called for a new folder. `areHere` is true if it holds Redis data files, in which case other files are
+   * allowed too. `areDue` is true if any of them must be loaded.
+   */
   readonly redisFiles?: () => { readonly areHere: boolean; readonly areDue: boolean };
 }
 
 /**
- * Opens the folder a node lives in, or makes a new one, and takes it for this process alone. Rejects with a message that
- * names the folder and the way out.
+ * Opens or creates a node's data folder, and locks it for this process. An empty folder becomes a new node.
+ * Rejects with a message that names the folder and says what to do.
  *
- * After an unclean stop the node gets a new incarnation, synced before anything is written under it: it may have forgotten
- * un-synced writes of its own, and must not claim to have seen them (riak_kv#679). An empty folder is a new node.
+ * After an unclean shutdown the node gets a new incarnation, which is synced before any write uses it. The
+ * node may have lost its own unsynced writes, and must not claim to have seen them (riak_kv#679).
  */
 export async function openDataFolder(dir: string, options: DataFolderOptions): Promise<DataFolder> {
-  // There Node.js neither syncs a folder nor cuts a file that is open for appending.
+  // On Windows, Node.js can neither sync a folder nor truncate a file that is open for appending.
   if (process.platform === 'win32')
     throw new Error('a node does not run on Windows: use Linux, in WSL 2 or a container');
   await makeFolder(dir);
@@ -159,7 +196,10 @@ async function openLocked(
   return folderOf(dir, identity, options, unlock, found?.cleanShutdown === true);
 }
 
-/** The setting stays as it was when the folder is rebuilt. */
+/**
+ * Whether `id` is the folder's current or former node id. Former ids count because a rebuild does not change
+ * the `node-id` setting.
+ */
 function isOf({ nodeId, formerIds = [] }: Identity, id: string): boolean {
   return nodeId === id || formerIds.includes(id);
 }
@@ -231,7 +271,7 @@ function folderOf(
     },
     markDamaged: (what) => (identity.damage === undefined ? change({ damage: what }) : writing),
     rebuild: async () => {
-      // It would write the old identity.
+      // Cancel the timer, which would write the old identity back.
       clearTimeout(lasting);
       const movedTo = await moveAside(databasePath);
       const formerIds = [...(identity.formerIds ?? []), nodeId];
@@ -265,7 +305,7 @@ function formatAfterStop({ format }: Identity, databasePath: string): number {
   return hasCommitLog(databasePath) ? FORMAT_WITH_LOG : FORMAT_WITHOUT_LOG;
 }
 
-/** To `db.broken-1`, or behind the last there is. */
+/** Renames the database to `db.broken-N`, with the next higher N, and returns the new path. */
 async function moveAside(databasePath: string): Promise<string> {
   const last = (await brokenOnes(dirname(databasePath))).at(-1) ?? 0;
   const movedTo = brokenPath(databasePath, last + 1);
@@ -277,7 +317,7 @@ function brokenPath(databasePath: string, n: number): string {
   return `${databasePath}.broken-${n}`;
 }
 
-/** Numbers of the databases that were moved aside, the oldest first. */
+/** Returns the numbers N of the `db.broken-N` folders, oldest first. */
 async function brokenOnes(dir: string): Promise<number[]> {
   const found = (await readdir(dir)).map((name) => Number(BROKEN.exec(name)?.[1]));
   return found.filter((n) => n > 0).sort((a, b) => a - b);
@@ -288,7 +328,7 @@ async function exists(path: string): Promise<boolean> {
     await stat(path);
     return true;
   } catch (error) {
-    // What may not be looked at is there all the same.
+    // Only ENOENT means that the path is absent. A path without read permission may still exist.
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false;
     throw error;
   }
@@ -314,19 +354,19 @@ async function makeFolder(dir: string): Promise<void> {
   }
 }
 
-/** Whether a node needs this name in its folder for itself. Some file systems ignore case. */
+/** Whether the node reserves this file name in its data folder. Case is ignored, as on some file systems. */
 export function isOwnName(name: string): boolean {
   const lower = name.toLowerCase();
   return lower === DATABASE || lower === IDENTITY_FILE || OF_NOBODY.has(lower) || BROKEN.test(lower);
 }
 
-/** Whether every user of the machine may look into the folder and its database. */
+/** Whether every user of the machine has access to the data folder and its database. */
 export async function isOpenToAll(dir: string): Promise<boolean> {
   const modes = await Promise.all([dir, join(dir, DATABASE)].map(async (path) => (await stat(path)).mode));
   return modes.every((mode) => (mode & constants.S_IXOTH) !== 0);
 }
 
-/** Whether the node of this folder, which does not run, has stopped with everything synced. */
+/** Whether the stopped node of this folder was shut down cleanly, with everything synced. */
 export async function isStoppedCleanly(dir: string): Promise<boolean> {
   return (await readIdentity(dir))?.cleanShutdown === true;
 }
@@ -371,7 +411,7 @@ function isIncarnation(value: unknown): boolean {
   return Number.isInteger(value) && (value as number) >= 0 && (value as number) <= MAX_INCARNATION;
 }
 
-/** Replaces the file as a whole and syncs it, its name and its bytes. */
+/** Replaces the identity file atomically, and syncs both the file and its folder. */
 async function writeIdentity(dir: string, identity: Identity): Promise<void> {
   const path = join(dir, IDENTITY_FILE);
   try {
@@ -385,7 +425,10 @@ async function writeIdentity(dir: string, identity: Identity): Promise<void> {
   }
 }
 
-/** Takes the folder for this process; a lock whose process is gone is taken over. */
+/**
+ * Locks the folder for this process, and returns the function that unlocks it. A lock left by a dead process
+ * is taken over.
+ */
 async function lock(dir: string): Promise<() => Promise<void>> {
   const path = join(dir, LOCK_FILE);
   for (let attempt = 0; ; attempt++) {
@@ -403,7 +446,8 @@ async function lock(dir: string): Promise<() => Promise<void>> {
       if (Number(owner) > 0 && Number(owner) !== process.pid && (await isRunning(Number(owner), birth))) {
         throw new Error(`the data folder ${dir} is in use by process ${owner}`);
       }
-      // In containers every node is process 1.
+      // Process ids prove nothing across containers, where every node is process 1, so check RocksDB's lock
+      // too.
       if (await isOpenElsewhere(join(dir, DATABASE)))
         throw new Error(`the data folder ${dir} is in use by a process that is not seen from here`);
       await rm(path, { force: true });
@@ -411,7 +455,10 @@ async function lock(dir: string): Promise<() => Promise<void>> {
   }
 }
 
-/** Whether the very process that took the lock still runs: its number alone may be another's after a restart of the machine. */
+/**
+ * Whether the process that took the lock is still running. Its start time is compared too, because a pid can
+ * be reused after a reboot.
+ */
 async function isRunning(pid: number, birth: string | undefined): Promise<boolean> {
   try {
     process.kill(pid, 0);
@@ -422,7 +469,10 @@ async function isRunning(pid: number, birth: string | undefined): Promise<boolea
   return now === undefined || birth === undefined || birth === '' || now === birth;
 }
 
-/** When a process began, in the kernel's ticks (proc(5)); undefined where that cannot be read, `dead` for one that has ended. */
+/**
+ * Returns a process's start time in kernel ticks (proc(5)), `dead` if it has exited, or undefined if that
+ * cannot be read.
+ */
 async function birthOf(pid: number): Promise<string | undefined> {
   try {
     const fields = (await readFile(`/proc/${pid}/stat`, 'latin1')).split(') ')[1].split(' ');
@@ -437,7 +487,7 @@ function reason(error: unknown): string {
   if (code === 'ENOSPC') return 'the disk is full';
   if (code === 'EROFS') return 'it is read-only';
   if (code === 'EACCES' || code === 'EPERM') {
-    // In a container it is often a surprise who that is.
+    // Name the user id, because in a container it is often not the expected one.
     const who = process.getuid === undefined ? 'this user' : `user ${process.getuid()}`;
     return `no permission to write there for ${who} (${code})`;
   }

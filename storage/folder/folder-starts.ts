@@ -1,19 +1,22 @@
-/** What a data folder says of the process starts of its node. */
+/** What a data folder records about the starts of its node. */
 export interface FolderStart {
-  /** The start number, by its name on the disk. */
+  /** The start number, which rises at every start. `life` is its name on disk. */
   readonly life: number;
-  /** Part of the name under which the node makes versions. */
+  /**
+   * Rises after each unclean shutdown. It is part of the writer id in the versions that this node creates.
+   */
   readonly incarnation: number;
-  /** The last run ended with everything synced. */
+  /** True if the last run shut down with everything synced. */
   readonly cleanShutdown: boolean;
 }
 
 /**
- * How starts follow one another. After an unclean end the node may have forgotten un-synced writes of its own and must not claim to have seen them: it
- * writes under another name (riak_kv#679). Servers keep this in a file, the simulator in its machines.
+ * The rules for advancing the start number and incarnation, shared by the server and the simulator. After a
+ * crash the node may have lost its own unsynced writes and must not claim to have seen them, so it writes
+ * under a new incarnation (riak_kv#679).
  */
 export const folderStarts = {
-  /** The next start. */
+  /** Returns the state for a new start, with a higher incarnation if the last shutdown was unclean. */
   begin({ life, incarnation, cleanShutdown }: FolderStart): FolderStart {
     return {
       life: life + 1,
@@ -22,7 +25,10 @@ export const folderStarts = {
     };
   },
 
-  /** Others remember a later start, or a higher incarnation: the next is above both. */
+  /**
+   * Raises the stored numbers so that the next start exceeds the start number and incarnation that peers
+   * remember (`by`).
+   */
   outlive(found: FolderStart, by: { readonly life: number; readonly incarnation: number }): FolderStart {
     return {
       ...found,

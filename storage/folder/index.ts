@@ -1,4 +1,4 @@
-// A node's data folder: whose it is, that one process has it, and how often it was started.
+// A node's data folder: its identity, its lock, and the count of its starts.
 
 export { type DataFolder, isOpenToAll, isOwnName, isStoppedCleanly, openDataFolder } from './data-folder.js';
 export { redisFilesNote } from './redis-files.js';

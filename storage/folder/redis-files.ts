@@ -1,10 +1,13 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 
-/** Where Redis and Valkey keep their data, unless they are told otherwise. */
+/** The default names of the data files of Redis and Valkey. */
 const NAMES = ['dump.rdb', 'appendonlydir', 'appendonly.aof'];
 
-/** What somebody should know who starts a new node in this folder, and expects the data of a Redis; undefined: none is there. */
+/**
+ * Returns a notice for the operator if this folder has Redis data files that the node will not load, or
+ * undefined if it has none.
+ */
 export function redisFilesNote(folder: string): string | undefined {
   const found = NAMES.map((name) => resolve(folder, name)).find(existsSync);
   if (found === undefined) return undefined;

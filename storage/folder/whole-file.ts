@@ -4,18 +4,27 @@ import { dirname, join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { syncFolder } from '../engine/sync-folder.js';
 
-/** Names its machine, its process, and that process's start: in a container every process may be number 1. */
+/**
+ * Matches the name of a temporary file, which holds its writer's machine, pid and start time. The pid alone
+ * is not enough, because in containers it is often 1.
+ */
 const DRAFT = /^\.ringkv-(\w+)-(\d+)-(\w+)-\d+\.tmp$/;
 const MACHINE = crc32(hostname()).toString(16);
 const START = Math.round(performance.timeOrigin * 1000).toString(36);
-/** Another machine's draft is abandoned when nothing was written to it for so long, ms. */
+/** A temporary file of another machine counts as abandoned after this many ms without a write. */
 const ABANDONED_MS = 3_600_000;
-/** One sync of gigabytes would hold up the commit log on the same disk. */
+/**
+ * The file is synced after this many bytes, because one sync of gigabytes would stall the commit log on the
+ * same disk.
+ */
 const SYNC_EVERY_BYTES = 16 << 20;
 
 let drafts = 0;
 
-/** A file that only its owner can read, and that takes the place of the one before it only when it is whole and synced. */
+/**
+ * Writes a file atomically: it replaces the old file only once it is complete and synced. Only its owner can
+ * read it.
+ */
 export class WholeFile {
   private unsynced = 0;
 
@@ -25,10 +34,13 @@ export class WholeFile {
     private readonly file: FileHandle,
   ) {}
 
-  /** Deletes the drafts that killed processes have left in the same folder. */
+  /**
+   * Starts writing a temporary file for `path`, and deletes those that killed processes left in the same
+   * folder.
+   */
   static async begin(path: string): Promise<WholeFile> {
     const folder = dirname(path);
-    // A folder may take files without showing them.
+    // Ignore errors, because a folder may be writable without being listable.
     for (const name of await readdir(folder).catch(() => []))
       await removeIfAbandoned(folder, name).catch(() => {});
     const draft = join(folder, `.ringkv-${MACHINE}-${process.pid}-${START}-${drafts++}.tmp`);
@@ -52,7 +64,10 @@ export class WholeFile {
     });
   }
 
-  /** After `commit` it does nothing. It never rejects: a later `begin` deletes what it could not. */
+  /**
+   * Deletes the temporary file; after `commit` it does nothing. It never rejects, because a later `begin`
+   * removes any leftover.
+   */
   async discard(): Promise<void> {
     await Promise.allSettled([rm(this.draft, { force: true }), this.file.close()]);
   }

@@ -11,29 +11,31 @@ import { expiriesOf, payloadBytes } from '../values/index.js';
 import { walkRows } from './row-walk.js';
 import type { SlotTrees } from './slot-trees.js';
 
-/** Rows that go in one group commit, at most, and about so many bytes. */
+/** The most rows that one call of `dropRows` deletes. `BYTES_AT_ONCE` limits their approximate size. */
 const ROWS_AT_ONCE = 256;
 const BYTES_AT_ONCE = 256 * 1024;
-/** What a row costs beyond key and payload, about. */
+/** The approximate size of a row in addition to its key and payload, in bytes. */
 const ROW_OVERHEAD = 60;
 
-/** What became of some rows. */
+/** The result of one call of `dropRows`. */
 export interface Dropped {
-  /** Where to go on; null: these were the last. */
+  /** The key at which the next call continues, or null if no rows are left. */
   readonly next: Buffer | null;
-  /** The slots of rows that had to stay: once for each row. */
+  /** The slot of each row that could not be deleted. A slot appears once per row. */
   readonly kept: readonly number[];
   readonly dropped: number;
   readonly bytes: number;
 }
 
 /**
- * Takes rows of these slots, which rise, off this node without a word to anybody, as if they had never been here: no tombstones are written. Some
- * at a time, from `from` on (null: the beginning); whoever calls goes on at `next`. What is left behind by a crash is found again. Slots between
- * them are walked over: see `nearby-slots.ts`.
+ * Deletes one batch of the given slots' rows from this node only, without writing tombstones. `slots` must be
+ * ascending. Pass null as `from` at first, and then the `next` of the previous result. Rows that a crash
+ * leaves behind are found by a later pass. Slots between the given ones are scanned but kept (see
+ * `nearby-slots.ts`).
  *
- * `mayGo` is asked about each record, once it is in the cache; its entry is pinned. A damaged one is an entry without a record. Rows of the
- * expiry index go with their records; those of tombstones are found to be stale by who walks them.
+ * `mayGo` decides for each record, which is cached and pinned at that time; a damaged record is an entry
+ * without a record. Expiry index rows are deleted with their records. Index rows of tombstones are left for
+ * their reader to discard as stale.
  */
 export function dropRows(
   store: RecordStore,
@@ -61,10 +63,11 @@ export function dropRows(
       bytes += value.length;
       const entry = store.pin(db, slot, key);
       entries.push(entry);
-      // What was put before this walk began is in the cache, or on the disk and found; what was put since has changed the sums.
+      // If the slot's Merkle sums are unchanged, nothing was written since the scan began, so the row can be
+      // cached as read.
       if (trees.slotA(slot) === then.a && trees.slotB(slot) === then.b) {
         store.found(entry, value);
-        // A large collection, which has yet to be loaded, is enough for one step.
+        // A large collection still has to be loaded, so it ends this batch.
         if (entry.record === undefined) bytes += BYTES_AT_ONCE;
       }
       return true;
@@ -88,7 +91,7 @@ function drop(
   const kept: number[] = [];
   let bytes = 0;
   for (const entry of entries) {
-    // One that could not be read now may be read another time.
+    // Keep a record that failed to load, because a later attempt may succeed.
     if (entry.loadError !== null || !mayGo(entry)) kept.push(entry.slot);
     else {
       bytes += ROW_OVERHEAD + entry.key.length + (entry.record == null ? 0 : payloadBytes(entry.record));
@@ -108,6 +111,6 @@ function dropOne(store: RecordStore, entry: RecordEntry): void {
       store.putRow(expiryKey(expireAt, dataKey(slot, db, hash, key)), null);
   store.put(entry, null);
   entry.reset();
-  // It is not to take the place of what clients ask for.
+  // Mark the entry as short-lived, so that it does not evict records that clients use.
   entry.passing = true;
 }

@@ -13,16 +13,19 @@ import {
   uncheckedBody,
 } from '../records/index.js';
 
-/** The marks of earlier runs are looked for after this many ticks, when the start is over. */
+/** Fork marks left by earlier runs are first searched for after this many ticks, when startup is over. */
 const FIRST_LOOK_TICKS = 1200;
-/** Marks that one look handles. Further ones wait until these are gone. */
+/** The most fork marks handled in one pass. Further marks wait until these are deleted. */
 const MARKS_AT_ONCE = 256;
 
 /**
- * Frees the rows of forks that no record has taken over. Only memory knows these rows, so after a crash the fork's
- * mark leads to its body. The rows behind the head's last one are reserved, and the next checkpoint frees them.
+ * Frees the rows of abandoned forks. A fork is a second tree in a large collection's body, into which a
+ * replica writes the changes that it lacks. Its rows are tracked only in memory, so after a crash they are
+ * found through the fork's mark row. Rows beyond those that the head record uses are reserved, and the next
+ * checkpoint frees them.
  *
- * Promise: a mark is deleted only when its body is dropped, or has no row that the head does not account for.
+ * Guarantee: a mark is deleted only when its body is dropped, or has no row that the head record does not
+ * account for.
  */
 export class ForkRows {
   private ticks = 0;
@@ -68,14 +71,17 @@ export class ForkRows {
     });
   }
 
-  /** While no write of the body is under way. `lastRow`: the key of its last row on the disk. */
+  /**
+   * Deletes the mark, or arranges for the fork's rows to be freed. No write to the body may be in progress.
+   * `lastRow` is the key of the body's last row on disk.
+   */
   private free(entry: RecordEntry, mark: Buffer, lastRow: Buffer | undefined): void {
     const { store } = this;
     if (entry.record === undefined) return;
     const { body } = parseForkKey(mark);
     const paged = bodiesOf(entry.body).find(({ id }) => id === body)?.paged;
     const end = lastRow === undefined ? 0 : rowOfPage(lastRow) + 1;
-    // A fork of this run is freed, or takes over, with the key's next commit.
+    // A fork from the current run is freed or adopted by the key's next commit.
     if (paged?.fork !== undefined) return store.upkeep.rest(entry);
     if (paged === undefined || end <= paged.pages.next) return store.putFirst(mark, null);
     if (paged.isCheckpointing) return;
@@ -83,7 +89,7 @@ export class ForkRows {
     store.upkeep.rest(entry);
   }
 
-  /** The first rows of the range; undefined: the disk has failed. */
+  /** Reads up to `most` rows from the start of the range. `done` gets undefined if the read fails. */
   private read(range: Range, most: number, done: (rows: readonly Entry[] | undefined) => void): void {
     const iterator = this.store.iterate(range);
     iterator.next(most, (error, rows) => iterator.close(() => done(error === null ? rows : undefined)));

@@ -2,7 +2,7 @@ import { isCorruption } from '../engine/index.js';
 import { dataKey, hintKey, hintRange, parseHintKey, type RecordStore } from '../records/index.js';
 import { fnv1a } from '../values/index.js';
 
-/** What names a key; a `RecordEntry` does. */
+/** The fields that identify a key. A `RecordEntry` has them all. */
 export interface HintedKey {
   readonly db: number;
   readonly slot: number;
@@ -10,33 +10,39 @@ export interface HintedKey {
   readonly key: string;
 }
 
-/** How things stand with one member. */
+/** Statistics about the hints that are stored for one member. */
 export interface HintFigures {
-  /** The member's name. */
+  /** The name of the member that the hints are for. */
   readonly target: string;
   readonly count: number;
   readonly bytes: number;
-  /** Unix ms when the oldest was first kept. */
+  /** When the member's oldest hint was created, in Unix ms. */
   readonly oldestMs: number;
 }
 
-/** Where a hint's row is, if not in the group commit of that number. */
+/** The value of `Hint.rowSeq` once the hint's row has been committed. */
 const ON_DISK = 0;
-/** The group commit failed: the row may be there or not. */
+/** The value of `Hint.rowSeq` after a failed commit, when the row may or may not be on disk. */
 const UNSURE = -1;
 
-/** "The member lacks the newest record of this key." */
+/** A note that a member lacks the newest record of a key, and must be sent it later. */
 export class Hint {
-  /** The group commit that carries its row; ON_DISK once that is over; UNSURE if it failed. */
+  /**
+   * The number of the group commit that writes this hint's row. It becomes `ON_DISK` if the commit succeeds
+   * and `UNSURE` if it fails.
+   */
   rowSeq = ON_DISK;
-  /** Goes up each time the member has missed another write of the key. */
+  /** Counts the writes of this key that the member has missed. */
   kept = 1;
 
   constructor(
-    /** Database and key in one string: the hint's place in the index, without a copy of its own. */
+    /**
+     * The database number and the key in one string. It is also the hint's key in the index, which saves a
+     * copy.
+     */
     readonly id: string,
     readonly slot: number,
-    /** Unix ms. */
+    /** When the hint was created, in Unix ms. */
     readonly sinceMs: number,
     /** Hints are delivered in this order. */
     readonly order: number,
@@ -55,14 +61,20 @@ export class Hint {
   }
 }
 
-/** What a hint costs in memory beyond its key, in bytes: measured on a heap of a million hints. Its row costs less. */
+/**
+ * The memory that a hint uses in addition to its key, in bytes, measured with a million hints. Its row on
+ * disk is smaller.
+ */
 const HINT_OVERHEAD = 180;
-/** Rows fetched in one trip when the hints are read at the start. */
+/** How many hint rows are read at a time at startup. */
 const ROWS_PER_TRIP = 2000;
-/** `order` is a reading of the clock times this, so that it goes on rising over restarts. */
+/**
+ * A hint's `order` starts from the time in ms multiplied by this factor, so that it keeps rising across
+ * restarts.
+ */
 const ORDERS_PER_MS = 1024;
 
-/** What became of hints in one group commit. */
+/** The hints that one group commit adds and removes. */
 interface Changes {
   readonly seq: number;
   readonly kept: Hint[];
@@ -70,15 +82,16 @@ interface Changes {
 }
 
 /**
- * Who lacks which writes: by member the keys whose newest record it has to be sent once it is back, oldest first. The record itself
- * lies in this node's ordinary data row, so a hint is small, and many writes of one key are one hint. (Dynamo, section 4.6.)
+ * Stores hints for hinted handoff (Dynamo, section 4.6): for each member, the keys whose newest record it
+ * must be sent when it returns, oldest first. The record itself stays in its ordinary row, so a hint is small
+ * and covers any number of writes to its key.
  *
- * Promise: when the write that a hint was kept with is in the log, so is the hint. A hint that a failed disk or a crash brings back
- * after it was forgotten does no harm: it is delivered once more.
+ * Guarantee: a hint is in the log whenever its write is. If a crash or a disk error brings back a deleted
+ * hint, it is delivered again, which is harmless.
  */
 export class HintStore {
   readonly counters = { kept: 0, delivered: 0, refused: 0, dropped: 0 };
-  /** The hints of earlier runs are known too. */
+  /** True once the hints from earlier runs have been read from disk. */
   loaded = false;
   bytes = 0;
   private readonly index = new Map<string, TargetHints>();
@@ -90,7 +103,7 @@ export class HintStore {
     private readonly maxBytes: () => number,
   ) {}
 
-  /** The bound is reached: nothing new can be kept. */
+  /** True if the hints have reached their size limit, so that new ones are refused. */
   get full(): boolean {
     return this.bytes >= this.maxBytes();
   }
@@ -102,8 +115,8 @@ export class HintStore {
   }
 
   /**
-   * Reads the rows of earlier runs; what is kept meanwhile stays. After an error it has to be called again, unless they are `loaded`: what can be read of
-   * rows that are damaged.
+   * Reads the hints of earlier runs and merges them with those added meanwhile. After an error, call it again
+   * unless `loaded` is true. On damaged data it keeps the hints that it could read, and sets `loaded`.
    */
   load(done: (error: Error | null) => void): void {
     const found = new Map<string, Hint[]>();
@@ -130,8 +143,8 @@ export class HintStore {
   }
 
   /**
-   * Notes that `target` lacks the key's newest record; the row goes with the group commit that carries rows put now. False: too many
-   * are kept already.
+   * Records that `target` lacks the key's newest record, as part of the current group commit. Returns false
+   * if the hint store is full.
    */
   keep(target: string, entry: HintedKey, nowMs: number, beyondBound = false): boolean {
     const id = idOf(entry);
@@ -154,8 +167,8 @@ export class HintStore {
   }
 
   /**
-   * Whether any member is known to lack the key's newest record; if so, its hint is in the log, or goes with rows put now: what
-   * only this process knows would leave the record behind without one.
+   * Returns whether the key has a hint for any member. If so, it also ensures that one is in the log or in
+   * the current group commit, so that a crash cannot leave the record without a hint.
    */
   secure(entry: HintedKey): boolean {
     if (this.index.size === 0) return false;
@@ -186,7 +199,7 @@ export class HintStore {
     this.changesOf(seq).forgotten.push({ target, hint });
   }
 
-  /** The hints for a member in the order of their delivery. They may be forgotten, and others kept, during the walk. */
+  /** Iterates over a member's hints in delivery order. Hints may be added or removed during the iteration. */
   hintsOf(target: string): IterableIterator<Hint> {
     return (this.index.get(target)?.byId ?? NONE).values();
   }
@@ -195,7 +208,7 @@ export class HintStore {
     return this.index.get(target)?.byId.size ?? 0;
   }
 
-  /** The members for whom anything is kept. */
+  /** Returns statistics for each member that has hints. */
   targets(): HintFigures[] {
     return [...this.index].map(([target, { byId, bytes }]) => {
       const [oldest] = byId.values();
@@ -203,7 +216,7 @@ export class HintStore {
     });
   }
 
-  /** Its row is in the log, or goes with the very group that rows put now go with. */
+  /** Whether the hint's row is already in the log, or is part of the current group commit. */
   private isSafe({ rowSeq }: Hint): boolean {
     return rowSeq === ON_DISK || rowSeq === this.store.rowsSeq;
   }
@@ -253,7 +266,10 @@ export class HintStore {
     return changes;
   }
 
-  /** After a failed commit the rows may be on the disk or not: what was forgotten comes back, what is kept again is written again. */
+  /**
+   * Updates the hints when their group commit ends. After a failure their rows are uncertain: deleted hints
+   * are restored, and added ones are rewritten by the next `keep`.
+   */
   private over({ seq, kept, forgotten }: Changes, error: Error | null): void {
     for (const hint of kept) if (hint.rowSeq === seq) hint.rowSeq = error === null ? ON_DISK : UNSURE;
     if (error === null) return;
@@ -266,7 +282,7 @@ export class HintStore {
 }
 
 interface TargetHints {
-  /** In the order of their delivery. */
+  /** The member's hints by id, in delivery order. */
   readonly byId: Map<string, Hint>;
   bytes: number;
 }
@@ -292,7 +308,10 @@ function rowValue(hint: Hint): Buffer {
   return out;
 }
 
-/** A damaged row is still a hint: only its age is lost. */
+/**
+ * Reads a timestamp from a hint's row, or returns 0 if it is damaged. The hint stays valid and loses only its
+ * age.
+ */
 function timeAt(value: Buffer, offset: number): number {
   const time = value.length < offset + 8 ? 0 : value.readDoubleBE(offset);
   return time >= 0 && time <= Number.MAX_SAFE_INTEGER ? time : 0;

@@ -1,5 +1,5 @@
-// What is kept beside the records so that nobody has to read them all: hints, counts, Merkle trees, damaged
-// records, and walks over rows.
+// Structures that are kept beside the records to avoid reading them all: hints, key counts, Merkle trees and
+// copies of damaged records. Also the scans over data rows.
 
 export { type Dropped, dropRows } from './drop-rows.js';
 export { ForkRows } from './fork-rows.js';

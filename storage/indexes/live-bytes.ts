@@ -15,13 +15,16 @@ import {
   type Version,
 } from '../values/index.js';
 
-/** What a key counts for beside its name and value: about what its row has around them. */
+/**
+ * The bytes charged for each key in addition to its name and value. This is about the overhead of its row.
+ */
 export const KEY_OVERHEAD = 64;
 const ROWS_AT_ONCE = 1000;
 
 /**
- * What a live key counts for against `maxmemory`. Of concurrent values the newest counts. The head of a large collection
- * from before pages does not tell how long its elements are: `BodyWalk` does.
+ * Returns the size that a live key counts toward `maxmemory`. Of concurrent values only the newest counts.
+ * The elements of a large collection in the old layout without pages are not included; `BodyWalk` measures
+ * them.
  */
 export function liveBytes(keyBytes: number, record: KeyRecord): number {
   if (record instanceof SingleRecord && !isHead(record))
@@ -33,17 +36,20 @@ export function liveBytes(keyBytes: number, record: KeyRecord): number {
 
 interface Body {
   readonly db: number;
-  /** What the rows of its elements begin with. */
+  /** The key prefix of the rows that hold the collection's elements. */
   readonly prefix: Buffer;
   readonly head: Version;
   bytes: number;
   expires: boolean;
 }
 
-/** Measures bodies with a row for each element, beside a walk over the records of the same moment. Both lie in the same order. */
+/**
+ * Measures large collections that store one row per element. It runs alongside a scan of the records at the
+ * same moment, since both are in the same key order.
+ */
 export class BodyWalk {
   private readonly iterator: EngineIterator;
-  /** In the order of their rows, the next one last. */
+  /** The collections that are still to be measured, in reverse key order. */
   private bodies: Body[] = [];
   private rows: readonly Entry[] = [];
   private at = 0;
@@ -56,13 +62,13 @@ export class BodyWalk {
     this.iterator = store.iterate(allElements());
   }
 
-  /** The walk over the records has met this head. */
+  /** Queues for measuring a collection whose head record the scan has reached. */
   add(row: DataKey, head: Version): void {
     const prefix = bodyKey(row, decodeHead(head, this.store.writers).body);
     this.bodies.push({ db: row.db, prefix, head, bytes: 0, expires: false });
   }
 
-  /** Measures what was added, and skips the rows of other bodies before it. */
+  /** Measures all queued collections, and skips the rows of other collections that come before them. */
   catchUp(done: (error: Error | null) => void): void {
     this.bodies.sort((a, b) => b.prefix.compare(a.prefix));
     while (this.bodies.length > 0) {

@@ -9,29 +9,50 @@ import {
 } from '../values/index.js';
 import { liveBytes } from './live-bytes.js';
 
-/** Of a database in what `save` keeps: its number, the keys that have an expiry, and the sum of these. */
+/**
+ * The size of each database's header in the saved form: its number, its count of expiring keys, and the sum
+ * of their expiry times.
+ */
 const HEADER_BYTES = 17;
-/** `save` ends with the bytes of each database: of the first 17 if no other is used, as older builds expect. */
+/**
+ * The possible numbers of per-database byte totals at the end of the saved form. Older versions expect 17,
+ * which is used unless a higher database has keys.
+ */
 const TRAILERS = [INTERNAL_DB + 1, DATABASES];
 
 /**
- * How many keys are alive per database and slot, and how many bytes they take, kept exact by telling it every change of a record. A key whose time is up
- * counts until the expiry sweep has made a tombstone of it, as in Redis it counts until it is deleted.
+ * Counts the live keys per database and slot, and their bytes. The counts are exact because every record
+ * change is reported here. An expired key counts until the sweep replaces it with a tombstone, as in Redis it
+ * counts until it is deleted.
  */
 export class LiveCounts implements RecordObserver {
-  /** False: the bytes lack those of large collections, or all that were there at the start, until `Recounter` has measured them. */
+  /**
+   * False while the byte totals are incomplete, until `Recounter` has measured them. They may lack large
+   * collections, or all keys that existed at startup.
+   */
   isMeasured = true;
-  /** The bytes may include those of a damaged record that was replaced: its length could not be read and subtracted. */
+  /**
+   * True if the byte totals may still include a damaged record that was replaced, whose size could not be
+   * read and subtracted.
+   */
   mayBeTooHigh = false;
-  /** A key has come to life, or is gone; null as long as nobody asks. */
+  /**
+   * An optional listener that is called when a key is created or deleted. `born` is undefined for a deletion.
+   */
   onLife: ((key: DataKey, born: Version | undefined) => void) | null = null;
   private readonly sizes = new Float64Array(DATABASES);
   private readonly totals: number[] = [];
   private clearedKeys = 0;
   private readonly expiring: number[] = [];
-  /** Of their expiries, in whole seconds: so that sums of millions stay exact. */
+  /**
+   * The sum of the keys' expiry times per database, in whole seconds so that sums over millions of keys stay
+   * exact.
+   */
   private readonly expirySums: number[] = [];
-  /** Below nothing while the background count has not come yet to keys that were removed meanwhile. */
+  /**
+   * The number of keys per database and slot. It can be negative if keys are deleted before the background
+   * recount has counted them.
+   */
   private readonly slots: Int32Array[] = [];
 
   constructor(
@@ -76,7 +97,10 @@ export class LiveCounts implements RecordObserver {
     this.totals[db] = (this.totals[db] ?? 0) + keys;
   }
 
-  /** Has `Recounter` measure the bytes if they may be too high. That reads all records, so only a node above its bound asks. */
+  /**
+   * Asks `Recounter` to measure the byte totals again if they may be too high. That reads all records, so
+   * only a node above its `maxmemory` asks.
+   */
   measureIfInDoubt(): void {
     if (this.mayBeTooHigh) this.isMeasured = false;
   }
@@ -85,7 +109,7 @@ export class LiveCounts implements RecordObserver {
     this.sizes[db] += bytes;
   }
 
-  /** Of the live keys of clients: see `liveBytes`. */
+  /** The total size of the live keys in the clients' databases, as `liveBytes` counts it. */
   get bytes(): number {
     let bytes = 0;
     for (let db = 0; db < this.totals.length; db++)
@@ -93,7 +117,7 @@ export class LiveCounts implements RecordObserver {
     return bytes;
   }
 
-  /** The sum of a figure over the databases of clients. */
+  /** Returns the number of keys, or of keys with an expiry, in all databases except the internal one. */
   ofClients(figure: 'total' | 'withExpiry'): number {
     let keys = 0;
     for (let db = 0; db < this.totals.length; db++) if (db !== INTERNAL_DB) keys += this[figure](db);
@@ -104,19 +128,19 @@ export class LiveCounts implements RecordObserver {
     return Math.max(0, this.totals[db] ?? 0);
   }
 
-  /** The keys that flushes have taken since the last call. */
+  /** Returns the number of keys that flushes have removed since the last call. */
   takeCleared(): number {
     const keys = this.clearedKeys;
     this.clearedKeys = 0;
     return keys;
   }
 
-  /** Keys with an expiry. */
+  /** Returns the number of keys in the database that have an expiry. */
   withExpiry(db: number): number {
     return Math.max(0, this.expiring[db] ?? 0);
   }
 
-  /** When the keys that have an expiry expire, on average, Unix ms. */
+  /** Returns the average expiry time of the database's expiring keys, in Unix ms. */
   meanExpiry(db: number): number {
     return ((this.expirySums[db] ?? 0) * 1000) / this.withExpiry(db);
   }
@@ -125,14 +149,14 @@ export class LiveCounts implements RecordObserver {
     return Math.max(0, this.slots[db]?.[slot] ?? 0);
   }
 
-  /** Of all databases together. */
+  /** Returns the number of live keys in the slot, summed over all databases. */
   inSlot(slot: number): number {
     let keys = 0;
     for (const counts of this.slots) if (counts !== undefined) keys += counts[slot];
     return Math.max(0, keys);
   }
 
-  /** All figures, to be kept over a clean stop. */
+  /** Serialises all counts, so that they survive a clean shutdown. */
   save(): Buffer {
     const dbs = this.slots.flatMap((counts, db) => (counts ? [db] : []));
     const rowBytes = HEADER_BYTES + this.slotCount * 4;
@@ -151,7 +175,10 @@ export class LiveCounts implements RecordObserver {
     return out;
   }
 
-  /** Adds what `save` kept. False when it does not fit, as what earlier versions kept, without sums. */
+  /**
+   * Adds the counts that `save` wrote. Returns false if the layout does not match, as with older versions
+   * that saved no expiry sums.
+   */
   restore(saved: Buffer): boolean {
     const rowBytes = HEADER_BYTES + this.slotCount * 4;
     const sizes = [...TRAILERS, 0].find(
@@ -181,14 +208,14 @@ export class LiveCounts implements RecordObserver {
     this.slots[db]?.fill(0);
   }
 
-  /** A damaged record counts until another takes its place. */
+  /** Does nothing, because a damaged record still counts as a key until it is replaced. */
   doubted(): void {}
 
   blank(): LiveCounts {
     return new LiveCounts(this.slotCount, this.writers);
   }
 
-  /** Adds everything in `from`, or with -1 takes it out. */
+  /** Adds the counts of `from`, or subtracts them if `times` is -1. */
   addAll(from: LiveCounts, times: 1 | -1): void {
     for (let db = 0; db < DATABASES; db++) this.sizes[db] += times * from.sizes[db];
     from.slots.forEach((counts, db) => {

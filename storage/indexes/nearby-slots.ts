@@ -1,12 +1,12 @@
 /**
- * What it costs to begin a walk over the disk and to end it, in rows: three trips to the thread pool, since the binding gives a first row by
- * itself, make 130 µs, and a row 2 µs.
+ * Starting and ending a disk scan costs as much as reading this many rows. It takes three calls to the thread
+ * pool, 130 µs in all, and a row takes 2 µs.
  */
 const ROWS_PER_WALK = 60;
 
 /**
- * How many of these slots, which rise, lie so near each other from the first on that one walk over all costs less than one for each: what
- * is between them is walked over as well.
+ * Returns how many of the ascending `slots`, counted from the first, are cheaper to read in one scan than in
+ * separate ones. That scan also reads the slots between them.
  */
 export function neighbours(slots: readonly number[], rowsIn: (slot: number) => number): number {
   let count = Math.min(1, slots.length);

@@ -1,7 +1,7 @@
 import zlib from 'node:zlib';
 import { type DataKey, dataKey, quarantineKey, quarantineRange, type RecordStore } from '../records/index.js';
 
-/** Rows kept, at most: each costs some memory. */
+/** The most damaged records that are kept, because each one uses some memory. */
 const MAX_ROWS = 10_000;
 const ROWS_PER_TRIP = 16;
 const TIME_BYTES = 8;
@@ -9,17 +9,17 @@ const TIME_BYTES = 8;
 interface Held {
   readonly key: Buffer;
   readonly bytes: number;
-  /** Tells whether a damaged record is the one that is held already. */
+  /** The checksum of the damaged bytes, used to avoid storing the same record twice. */
   readonly crc: number;
   readonly sinceMs: number;
 }
 
 /**
- * Damaged records as they were found, for whoever wants to know what the disk has done to them: their place itself is filled
- * again from the other replicas. The oldest go when there are too many.
+ * Keeps copies of damaged records for diagnosis, while the records themselves are restored from other
+ * replicas. The oldest copies are deleted when the limits are reached.
  */
 export class Quarantine {
-  /** Oldest first. */
+  /** The stored copies by row key, oldest first. */
   private held = new Map<string, Held>();
   private heldBytes = 0;
 
@@ -36,7 +36,7 @@ export class Quarantine {
     return this.heldBytes;
   }
 
-  /** Learns what earlier runs of the node have put there. */
+  /** Loads the list of copies that earlier runs of the node stored. */
   start(): void {
     const iterator = this.store.iterate(quarantineRange());
     const found: Held[] = [];
@@ -50,7 +50,7 @@ export class Quarantine {
     step();
   }
 
-  /** Keeps a copy of a damaged record; false: it is held already. */
+  /** Stores a copy of a damaged record. Returns false if the same copy is already stored. */
   keep({ slot, db, hash, key }: DataKey, record: Buffer, nowMs: number): boolean {
     const row = quarantineKey(dataKey(slot, db, hash, key));
     const value = Buffer.allocUnsafe(TIME_BYTES + record.length);

@@ -4,7 +4,7 @@ import { walkRows } from './row-walk.js';
 import { leafOf, leafRange } from './slot-trees.js';
 import type { Summaries } from './summaries.js';
 
-/** Which keys of one slot and database: those with these hashes, both ends included. */
+/** The keys of one slot and database whose hashes are between `from` and `to`, both inclusive. */
 export interface HashRange {
   readonly db: number;
   readonly slot: number;
@@ -12,26 +12,31 @@ export interface HashRange {
   readonly to: number;
 }
 
-/** The hashes of keys and, for each, the 64-bit sum over the records of the keys that have it; in order of the hashes. */
+/**
+ * A list of key hashes in ascending order. For each hash, `a` and `b` are the two halves of a 64-bit sum over
+ * the records with that hash.
+ */
 export interface RangeList {
-  /** The last hash of which this tells everything. */
+  /** The list is complete for all hashes up to and including this one. */
   readonly end: number;
   readonly hashes: readonly number[];
   readonly a: readonly number[];
   readonly b: readonly number[];
 }
 
-/** All rows of a range. */
+/** Returns the range of row keys that covers a range of key hashes. */
 export function rowsOf({ db, slot, from, to }: HashRange): { from: Buffer; to: Buffer } {
   const end = to === 0xffffffff ? dataKeyFrom(slot, db + 1) : dataKeyFrom(slot, db, to + 1);
   return { from: dataKeyFrom(slot, db, from), to: end };
 }
 
 /**
- * Lists what there is of a range, `max` hashes of it at most, as of one moment. A damaged row is there with a sum of its own.
+ * Lists up to `max` key hashes of the range with their sums, as of one moment. A damaged row is listed with a
+ * special sum.
  *
- * Whole leaves among it are compared with their sums, which are put right should they be wrong: after a record was found
- * damaged, nobody else could know what it had added. `isSummed` tells whether that could be done.
+ * It also corrects the sums of the Merkle leaves that the list covers completely. That is the only way to
+ * remove the share of a record that was found damaged. `isSummed` is false if the correction was not
+ * possible.
  */
 export function listRange(
   store: RecordStore,
@@ -57,7 +62,7 @@ export function listRange(
 
 class Listing {
   private readonly sums = new Map<number, { a: number; b: number }>();
-  /** What the cache holds of this range and the disk does not yet. */
+  /** The records of this range that are newer in the cache than on disk, by key. */
   private readonly ahead = new Map<string, { hash: number; record: KeyRecord | null }>();
   private readonly exact: boolean;
   private readonly rectified: number;
@@ -117,7 +122,10 @@ class Listing {
     else this.sums.set(hash, { a: (sum.a + a) >>> 0, b: (sum.b + b) >>> 0 });
   }
 
-  /** What the trees said at the moment of the listing is taken out of them and what was listed put in; changes since then stay. */
+  /**
+   * Corrects each fully listed leaf by the difference between the listed records and the leaf's sum at that
+   * moment, which preserves later changes. Returns false if that is not safe.
+   */
   rectify({ hashes, a, b, end }: RangeList): boolean {
     const { db, slot, from } = this.range;
     const { summaries } = this;

@@ -14,36 +14,44 @@ import { walkRows } from './row-walk.js';
 import { leafOf, leafRange } from './slot-trees.js';
 import type { SavedSummaries, Summaries } from './summaries.js';
 
-/** After a recount that could not read the disk. */
+/** The delay before retrying a recount that failed to read the disk, in ms. */
 const RETRY_MS = 60_000;
-/** So long a recount waits for what is being deleted, ms: in a large database that takes hours, and all that goes by the trees waits too. */
+/**
+ * The longest time that a recount waits for background deletion to finish, in ms. Deletion can take hours in
+ * a large database, and everything that needs the Merkle trees waits for the recount.
+ */
 const PATIENCE_MS = 10_000;
-/** More damaged records than this, and everything is counted again instead of leaf by leaf. */
+/** If more leaves than this have damaged records, everything is recounted instead of each leaf. */
 const MAX_DOUBTS = 1000;
 
-/** What the summaries of a database go by: all its rows, or a flush that left nothing but what was cached. */
+/**
+ * What a database's summaries are based on: nothing yet, a flush that left only cached records, or a count of
+ * all its rows.
+ */
 type Ground = 'nothing' | 'flush' | 'rows';
 
 /**
- * Keeps the summaries true: takes those of a clean stop, or counts all records again in the background while the node already
- * serves; counts again after a flush that may have left more than the cache holds; and sums the leaves of damaged records anew.
+ * Keeps the key counts and Merkle trees correct. It loads those saved at a clean shutdown, or else recounts
+ * all records in the background while the node serves. It also recounts after a flush that may have left
+ * uncached records, and recomputes the leaves of damaged records.
  *
- * A recount is exact although writes go on: at a moment when it is known what the cache is ahead of the disk (`aheadOfDisk`) the
- * summaries are copied and a snapshot of the rows is taken; what the snapshot adds up to is put in, the copy taken out. Every
- * change since is a difference and stays as it is, in whichever order it came.
+ * A recount is exact despite concurrent writes. At a moment when the unwritten records are known
+ * (`aheadOfDisk`), it copies the summaries and takes a snapshot of the rows. It then adds the snapshot's
+ * totals and subtracts the copy. Later changes are deltas, so they are preserved in any order.
  *
- * The bytes of large collections are measured by a second recount, which reads their elements too and which nobody waits for.
+ * A second recount measures the bytes of large collections. It reads their elements too, and nothing waits
+ * for it.
  */
 export class Recounter {
-  /** Recounts of everything, and leaves summed again. */
+  /** The number of full recounts, and of single Merkle leaves that were recomputed. */
   readonly counters = { recounts: 0, leaves: 0 };
   private counted = false;
   private readonly grounds: Ground[] = Array(DATABASES).fill('nothing');
   private busy = false;
-  /** The last recount was begun only for the bytes. */
+  /** True if the latest recount was started only to measure bytes. */
   private isMeasuring = false;
   private retryAt = 0;
-  /** When a recount begins that waits; null: none does. */
+  /** The time at which a postponed recount starts regardless, or null if none is postponed. */
   private patientUntil: number | null = null;
   private readonly waiting: (() => void)[] = [];
   private readonly doubts = new Map<string, { db: number; slot: number; leaf: number }>();
@@ -57,12 +65,12 @@ export class Recounter {
     summaries.onDoubt = (db, slot, hash) => this.doubt(db, slot, leafOf(hash));
     summaries.onClear = (db, isAll) => {
       if (isAll) this.grounds[db] = 'flush';
-      // Of one in which there was nothing as much is known as before.
+      // A flush of a database that was already empty does not invalidate its summaries.
       else if (summaries.trees.databases.includes(db)) this.grounds[db] = 'nothing';
     };
   }
 
-  /** Before anything is put. */
+  /** Restores the saved summaries, or starts a recount if none are usable. Call it before the first write. */
   start(saved: SavedSummaries | undefined): void {
     if (saved !== undefined && this.summaries.restore(saved)) {
       if (saved.keys !== undefined) this.store.uncached.restoreKeys(saved.keys);
@@ -73,28 +81,33 @@ export class Recounter {
     }
   }
 
-  /** Runs it once the keys have been counted. */
+  /** Calls `run` once the first count of the keys has ended. */
   whenCounted(run: () => void): void {
     if (this.counted) run();
     else this.waiting.push(run);
   }
 
-  /** The trees tell of all records; those of damaged ones may still be in them. */
+  /** True if the Merkle trees cover all records. They may still include stale sums of damaged records. */
   get known(): boolean {
     return !this.grounds.includes('nothing');
   }
 
-  /** Nothing in the summaries is known to be wrong. */
+  /** True if no recount or correction of the summaries is pending, apart from measuring bytes. */
   get isRight(): boolean {
     return this.known && (!this.busy || this.isMeasuring) && this.doubts.size === 0;
   }
 
-  /** They also tell of the rows on the disk, and may be kept over a clean stop. */
+  /**
+   * True if the summaries are correct and every record is on disk, so they can be saved at a clean shutdown.
+   */
   get exact(): boolean {
     return this.isRight && this.store.aheadOfDisk?.length === 0;
   }
 
-  /** `now`: ms of a clock that only goes on. `calm`: nothing is being deleted that a recount would have to walk over, and leave out. */
+  /**
+   * Starts a recount or a leaf correction if one is due. `now` is monotonic time in ms. `calm` is true if no
+   * background deletion is running, whose rows a recount would have to skip.
+   */
   tick(now: number, calm: boolean): void {
     if (this.busy || now < this.retryAt) return;
     if (!this.known) {
@@ -111,7 +124,7 @@ export class Recounter {
     this.doubts.set(`${db} ${slot} ${leaf}`, { db, slot, leaf });
     this.store.uncached.doubt(db);
     if (this.doubts.size > MAX_DOUBTS) this.grounds.fill('nothing');
-    // It was there before the flush, and was not counted since.
+    // The damaged record predates the flush and was not counted since, so the database needs a recount.
     if (this.grounds[db] === 'flush') this.grounds[db] = 'nothing';
   }
 
@@ -141,7 +154,7 @@ export class Recounter {
     this.store.whenSettled(() => {
       const ahead = this.store.aheadOfDisk;
       if (ahead === undefined) {
-        // Tried again with the next tick: a write has just failed.
+        // A write has just failed. The next tick tries again.
         this.busy = false;
         return;
       }
@@ -169,14 +182,15 @@ export class Recounter {
     const bodies = withBodies ? new BodyWalk(this.store, (db, n) => found.counts.addBytes(db, n)) : undefined;
     const visit = (row: DataKey, value: Buffer): boolean => {
       uncached.tell(row);
-      // A damaged record still counts as a key, until something takes its place.
+      // A damaged record still counts as a key until it is replaced.
       const record = this.store.readRow(row, value);
       if (record !== null) uncached.add(row.db, record);
       if (record === null || newer.has(`${row.db} ${row.key}`)) return true;
       found.changed(row.db, row.slot, row.hash, null, record, row.key);
       const head = headOf(record);
       if (head === undefined) return true;
-      // The head tells of flushed elements too, until the sweeper has written what is left.
+      // The size in the head record includes flushed elements, until the sweeper has rewritten the
+      // collection.
       if (bodies === undefined && isPartlyFlushed(record, this.store.flushedUpTo(row.db)))
         found.counts.isMeasured = false;
       if (bytesByHead(head) !== undefined) return true;
@@ -205,7 +219,7 @@ export class Recounter {
     );
   }
 
-  /** But for databases that were flushed meanwhile, or put right by somebody else. */
+  /** Applies the result of a recount, except for databases that were flushed or corrected while it ran. */
   private take(before: Summaries, found: Summaries, rectified: readonly number[]): void {
     const { summaries, grounds } = this;
     for (let db = 0; db < DATABASES; db++) {
@@ -223,13 +237,16 @@ export class Recounter {
   }
 
   private retry(error: Error, now: number): void {
-    // Tried again with the next tick, should it be open by then.
+    // If the engine was only closed for a reopen, the next tick tries again without a delay.
     if (isClosed(error)) return;
     this.retryAt = now + RETRY_MS;
     this.failed(error);
   }
 
-  /** Also when it failed, or a flush has made it worthless: who asks for the number of keys shall not wait for ever. */
+  /**
+   * Releases the callers of `whenCounted`. This happens even if the recount failed or a flush invalidated it,
+   * so that they do not wait for ever.
+   */
   private ended(): void {
     this.counted = true;
     for (const run of this.waiting.splice(0)) run();

@@ -1,15 +1,18 @@
 import type { Range } from '../engine/index.js';
 import { type DataKey, parseDataKey, type RecordStore } from '../records/index.js';
 
-/** Rows asked for at once: first few, then as many as fit the bytes below at the size of those before them. */
+/**
+ * The number of rows in the first read. Later reads take as many as fit in `BYTES_AT_ONCE`, judged by the
+ * previous rows.
+ */
 const FIRST_ROWS = 16;
 const MAX_ROWS = 1000;
 const BYTES_AT_ONCE = 256 * 1024;
 
 /**
- * Reads data rows in their order, some at a time, so that neither memory nor the turn of the event loop is filled by a large
- * range. `visit` returns false when it has seen enough. `done` comes once, after the last row.
- * `between` runs after each few rows, and the walk waits for it.
+ * Scans the data rows of a range in key order, in small batches, so that neither memory nor the event loop is
+ * overloaded. `visit` returns false to stop. `between` runs after each batch, and the scan waits for it.
+ * `done` is called once at the end.
  */
 export function walkRows(
   store: RecordStore,

@@ -11,34 +11,41 @@ import {
 import { CORRUPT, headOf, SLOTS, UnreadablePage } from '../values/index.js';
 import { walkRows } from './row-walk.js';
 
-/** While this row is there, each start begins a scrub. */
+/**
+ * The key of the marker row for an unfinished scrub. While the row exists, every start of the node begins a
+ * scrub.
+ */
 export const SCRUB_ROW = metaKey('scrub');
-/** What one tick reads, bytes. An item or a record counts with some more than it has, and so does a load. */
+/**
+ * How many bytes the scrub reads per tick. Each item or record is charged `ITEM_BYTES` extra, and each load
+ * `LOAD_BYTES`.
+ */
 const BYTES_PER_TICK = 1 << 20;
 const ITEM_BYTES = 128;
 const LOAD_BYTES = 16 * 1024;
-/** A collection that the disk does not give at so many tries is left to the next start. */
+/** A collection that cannot be read in this many attempts is skipped until the next start. */
 const MOST_TRIES = 3;
 
 interface Reading {
-  /** Pinned, so that damage is reported for it. */
+  /** The collection's cache entry. It is pinned, so that any damage is reported for it. */
   readonly entry: RecordEntry;
   readonly items: Iterator<number>;
   readonly release: () => void;
 }
 
 /**
- * Reads every row of every large collection once, after a log has lost batches from its middle. A later head may then name rows that never reached
- * the disk. Repair compares only heads, so such a replica would count as a copy until a client read the hole.
+ * Reads every row of every large collection once, after batches were lost from the middle of a log. A head
+ * record may then refer to rows that never reached the disk. Repair compares only head records, so the hole
+ * would go unnoticed until a client read it.
  *
- * The scrub mends nothing: a read that fails reports the record as damaged.
+ * The scrub repairs nothing itself. A failed read reports the record as damaged.
  */
 export class Scrub {
-  /** The next data row; undefined: all were read. */
+  /** The key of the next data row to read, or undefined once all have been read. */
   private cursor: Buffer | undefined = dataKeyFrom(0);
   private reading: Reading | undefined;
   private isWaiting = false;
-  /** What is left of this tick's bytes. */
+  /** How many more bytes the scrub may read in this tick. */
   private room = 0;
   private tries = 0;
   private hasSkipped = false;
@@ -52,7 +59,10 @@ export class Scrub {
     return this.isDue && this.cursor !== undefined;
   }
 
-  /** `isMended`: no record is known to be damaged. A restart forgets those, so it has to scrub again. */
+  /**
+   * Continues the scrub. It is marked as finished only when `isMended` says that no damaged record awaits
+   * repair, because a restart would forget those records.
+   */
   tick(isMended: boolean): void {
     if (!this.isDue) return;
     this.room = BYTES_PER_TICK;
@@ -89,7 +99,7 @@ export class Scrub {
     });
   }
 
-  /** The load reads the roots and the journal. */
+  /** Starts reading one collection. Loading its record reads its root pages and its journal. */
   private open({ db, slot, key }: DataKey): void {
     const { store } = this;
     const entry = store.pin(db, slot, key);
@@ -114,7 +124,7 @@ export class Scrub {
       }
     } catch (error) {
       if (!(error instanceof UnreadablePage)) throw error;
-      // The next load of the record tells whether it is damaged.
+      // The next load of the record shows whether it is damaged.
       this.close(entry, false);
     }
   }

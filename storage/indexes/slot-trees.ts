@@ -1,17 +1,20 @@
 import type { RecordObserver } from '../records/index.js';
 import { type KeyRecord, UNKNOWN } from '../values/index.js';
 
-/** Two 32-bit hashes of a record, the same on every node. */
+/** Computes two 32-bit hashes of a record, which are the same on every node. */
 export interface RecordDigest {
   a(record: KeyRecord): number;
   b(record: KeyRecord): number;
 }
 
-/** Leaves of a slot: the top bits of a key's hash say in which it is, so a leaf is one range of data keys. */
+/**
+ * The number of Merkle leaves per slot. The top bits of a key's hash select its leaf, so a leaf is one
+ * contiguous range of rows.
+ */
 export const LEAVES = 16;
 const LEAF_SHIFT = 28;
 
-/** The first and the last key hash of a leaf. */
+/** Returns the first and the last key hash that belong to a leaf. */
 export function leafRange(leaf: number): { readonly from: number; readonly to: number } {
   return { from: leaf * 2 ** LEAF_SHIFT, to: (leaf + 1) * 2 ** LEAF_SHIFT - 1 };
 }
@@ -20,7 +23,10 @@ export function leafOf(hash: number): number {
   return hash >>> LEAF_SHIFT;
 }
 
-/** One database: 64-bit sums as two halves, per leaf and, so that comparing starts small, per slot. 2.1 MB for 16384 slots. */
+/**
+ * The Merkle sums of one database, each as two 32-bit halves. There is one per leaf, and one per slot so that
+ * a comparison can start coarse. They take 2.1 MB for 16384 slots.
+ */
 interface Sums {
   readonly leafA: Uint32Array;
   readonly leafB: Uint32Array;
@@ -28,21 +34,27 @@ interface Sums {
   readonly slotB: Uint32Array;
 }
 
-/** In the place of a damaged record's digest: it is like no record, so that whoever compares notices, and like any other damaged one. */
+/**
+ * The digest used for a damaged record. It differs from that of an intact copy, so repair notices, and it is
+ * the same for all damaged copies.
+ */
 const DAMAGED = 0xbad;
 
-/** The saved form's number, in its first byte; it goes up when what is summed changes, so that old sums are not taken. */
+/**
+ * The version in the first byte of the saved trees. Raise it when the hashing changes, so that old sums are
+ * rejected.
+ */
 const FORMAT = 1;
 const ENTRY_BYTES = 12;
 const DB_HEADER_BYTES = 5;
 
 /**
- * A Merkle tree per database and slot over the versions of the keys: a slot's sum over 16 leaves' sums over one 64-bit hash per
- * record. Sums instead of hashes of hashes (Bellare and Micciancio's AdHash): what a record gives is taken back and put in
- * again in O(1), in any order, and each record's hash has its database and its key in it, so the place is part of the sum.
+ * A Merkle tree for each database and slot: the slot's sum covers 16 leaves, and each leaf sums one 64-bit
+ * hash per record. Using sums instead of hashes of hashes (Bellare and Micciancio's AdHash) lets a record be
+ * removed or added in O(1) and in any order. A record's hash includes its database and key.
  *
- * Only dots and contexts are hashed, no values, and not whether a version has expired: replicas that hold the same versions have
- * the same tree, whichever of them has swept already.
+ * Only dots and contexts are hashed, and neither values nor expiry state. So replicas with the same versions
+ * have the same tree, even if only one has swept expired keys.
  */
 export class SlotTrees implements RecordObserver {
   private readonly dbs: (Sums | undefined)[] = [];
@@ -73,17 +85,17 @@ export class SlotTrees implements RecordObserver {
 
   doubted(): void {}
 
-  /** What a record adds to its leaf: the first half. */
+  /** Returns the first 32-bit half of the hash that a record adds to its leaf. */
   hashA(db: number, hash: number, record: KeyRecord): number {
     return mix(hash + db, record === UNKNOWN ? DAMAGED : this.digest.a(record), 0x9e3779b1);
   }
 
-  /** The second half. */
+  /** Returns the second 32-bit half of the hash that a record adds to its leaf. */
   hashB(db: number, hash: number, record: KeyRecord): number {
     return mix(hash - db, record === UNKNOWN ? DAMAGED : this.digest.b(record), 0x85ebca6b);
   }
 
-  /** Adds to a leaf, modulo 2^32 in each half. */
+  /** Adds `a` and `b` to the two halves of a leaf's sum and of its slot's sum, modulo 2^32. */
   add(db: number, slot: number, leaf: number, a: number, b: number): void {
     const sums = this.sumsOf(db);
     const at = slot * LEAVES + leaf;
@@ -93,7 +105,7 @@ export class SlotTrees implements RecordObserver {
     sums.slotB[slot] += b;
   }
 
-  /** Databases of which anything is in the trees. */
+  /** The numbers of the databases that have a tree. */
   get databases(): number[] {
     return this.dbs.flatMap((sums, db) => (sums === undefined ? [] : [db]));
   }
@@ -106,27 +118,33 @@ export class SlotTrees implements RecordObserver {
     return this.dbs[db]?.leafB[slot * LEAVES + leaf] ?? 0;
   }
 
-  /** Whether a slot of a database is (as good as certainly) without any record. */
+  /**
+   * Whether the slot has no records in this database. The test is that its sum is zero, which is almost
+   * certainly right.
+   */
   isEmpty(db: number, slot: number): boolean {
     const sums = this.dbs[db];
     return sums === undefined || (sums.slotA[slot] === 0 && sums.slotB[slot] === 0);
   }
 
-  /** A slot's sum over all databases: the first half. */
+  /** Returns the first 32-bit half of a slot's sum over all databases. */
   slotA(slot: number): number {
     let sum = 0;
     for (const sums of this.dbs) if (sums !== undefined) sum += sums.slotA[slot];
     return sum >>> 0;
   }
 
-  /** The second half. */
+  /** Returns the second 32-bit half of a slot's sum over all databases. */
   slotB(slot: number): number {
     let sum = 0;
     for (const sums of this.dbs) if (sums !== undefined) sum += sums.slotB[slot];
     return sum >>> 0;
   }
 
-  /** The sum over all databases of those of the slots `from` to before `end` for which `has` is 1. */
+  /**
+   * Returns the sum, over all databases, of the slots from `from` up to but excluding `end` for which
+   * `has[slot]` is 1.
+   */
   sumOver(has: Uint8Array, from: number, end: number): { readonly a: number; readonly b: number } {
     let a = 0;
     let b = 0;
@@ -146,12 +164,12 @@ export class SlotTrees implements RecordObserver {
     return new SlotTrees(this.slotCount, this.digest);
   }
 
-  /** Adds everything in `from`, or with -1 takes it out. */
+  /** Adds the sums of `from`, or subtracts them if `times` is -1. */
   addAll(from: SlotTrees, times: 1 | -1): void {
     for (const db of from.databases) addSums(this.sumsOf(db), from.dbs[db]!, times);
   }
 
-  /** All leaves that are not empty, to be kept over a clean stop. */
+  /** Serialises all non-empty leaves, so that the trees survive a clean shutdown. */
   save(): Buffer {
     const parts = [Buffer.from([FORMAT])];
     for (const db of this.databases) {
@@ -172,7 +190,10 @@ export class SlotTrees implements RecordObserver {
     return Buffer.concat(parts);
   }
 
-  /** Adds what `save` kept. False, and nothing is added, when it does not fit. */
+  /**
+   * Adds the sums that `save` wrote. Returns false and adds nothing if the data is invalid or has another
+   * format.
+   */
   restore(saved: Buffer): boolean {
     const kept = this.blank();
     if (saved.length === 0 || saved[0] !== FORMAT) return false;
@@ -216,7 +237,7 @@ function addSums(to: Sums, from: Sums, times: 1 | -1): void {
   }
 }
 
-/** Spreads place and digest over 32 bits (murmur3's avalanche, twice). */
+/** Mixes a key's position and a record's digest into a 32-bit hash (murmur3's avalanche, twice). */
 function mix(place: number, digest: number, salt: number): number {
   let h = Math.imul(place ^ salt, 0xcc9e2d51);
   h = Math.imul(h ^ (h >>> 15), 0x1b873593) ^ digest;

@@ -3,26 +3,32 @@ import { type KeyRecord, UNKNOWN } from '../values/index.js';
 import type { LiveCounts } from './live-counts.js';
 import type { SlotTrees } from './slot-trees.js';
 
-/** What a clean stop keeps of the summaries. */
+/** The key counts and Merkle trees as saved at a clean shutdown, so that the next start need not recount. */
 export interface SavedSummaries {
   readonly counts: Buffer;
   readonly trees: Buffer;
-  /** Which keys there can be on the disk: see `Uncached`. */
+  /** A summary of which keys may exist on the disk (see `Uncached`). */
   readonly keys?: Buffer | undefined;
 }
 
-/** What is known about all records of this node without reading them. */
+/** The key counts and Merkle trees of all records on this node, kept up to date with every change. */
 export class Summaries implements RecordObserver {
   /**
-   * Of each database; goes up with everything but a change of a record. Whoever has looked at the summaries and at the disk to put the ones right
-   * by the other must not do so when somebody else has done it meanwhile.
+   * A counter per database that rises whenever its summaries are corrected or cleared. Code that computes a
+   * correction from the disk must discard it if this counter changed meanwhile.
    */
   readonly rectified: number[] = Array(DATABASES).fill(0);
-  /** A database is about to be cleared; `isAll`: what is told of it then is all there is. */
+  /**
+   * Called before a database's summaries are cleared. If `isAll` is true, the changes reported afterwards
+   * cover all its remaining records.
+   */
   onClear: (db: number, isAll: boolean) => void = () => {};
-  /** A record of this place was found damaged: its leaf has to be summed again. */
+  /** Called when a record is found damaged, so that its Merkle leaf is recomputed. */
   onDoubt: (db: number, slot: number, hash: number) => void = () => {};
-  /** Which keys there can be on the disk, to be kept with the summaries; undefined: any. */
+  /**
+   * Returns a summary of which keys may exist on the disk, to save at shutdown. Undefined means that any key
+   * may exist.
+   */
   knownKeys: () => Buffer | undefined = () => undefined;
 
   constructor(
@@ -39,7 +45,8 @@ export class Summaries implements RecordObserver {
     key: string,
   ): void {
     this.counts.changed(db, slot, hash, before, after, key);
-    // What a damaged record was in the trees is not known either: its leaf is summed again.
+    // A damaged record's old share of the tree is unknown, so nothing is subtracted. Its leaf is recomputed
+    // later.
     this.trees.changed(db, slot, hash, before === UNKNOWN ? null : before, after);
   }
 
@@ -64,18 +71,18 @@ export class Summaries implements RecordObserver {
     return copy;
   }
 
-  /** Adds everything in `from`, or with -1 takes it out. */
+  /** Adds the counts and sums of `from`, or subtracts them if `times` is -1. */
   addAll(from: Summaries, times: 1 | -1): void {
     this.counts.addAll(from.counts, times);
     this.trees.addAll(from.trees, times);
   }
 
-  /** Once nothing is written any more. */
+  /** Serialises the summaries for a clean shutdown. Call it after the last write. */
   save(): SavedSummaries {
     return { counts: this.counts.save(), trees: this.trees.save(), keys: this.knownKeys() };
   }
 
-  /** Takes what `save` kept; false, and nothing is taken, when it does not fit. */
+  /** Loads the output of `save`. Returns false and changes nothing if the format does not match. */
   restore(saved: SavedSummaries): boolean {
     const kept = this.blank();
     if (!kept.counts.restore(saved.counts) || !kept.trees.restore(saved.trees)) return false;

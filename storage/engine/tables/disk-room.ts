@@ -1,19 +1,25 @@
 import { readdirSync, statfsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** For the new log, manifest and options, and what RocksDB rounds up. */
+/** The free space that RocksDB needs to open: for a new log, manifest and options file, and for rounding. */
 export const ROOM_TO_OPEN_BYTES = 8 << 20;
-/** Blocking reads wait while the logs are replayed: about 50 ms for each MB. They are this short after a flush. */
+/**
+ * The largest size of RocksDB's logs at which a reopen counts as quick. Blocking reads wait about 50 ms per
+ * MB replayed. The logs are this short after a flush.
+ */
 const SHORT_LOG_BYTES = 4 << 20;
 const AMPLE_ROOM_BYTES = 256 << 20;
 
-/** Opening turns what is in the logs into tables before the logs are deleted. */
+/**
+ * Whether the disk has enough space to open the database, which writes its logs out as tables before deleting
+ * them.
+ */
 export function hasRoomToOpen(folder: string): boolean {
   const logs = folderBytes(folder, '.log');
   return logs !== null && roomBytes(folder) > logs + ROOM_TO_OPEN_BYTES;
 }
 
-/** For an opening that can wait: it is quick, and will not fail for lack of room. */
+/** Whether this is a good moment for an optional reopen: it would be quick, and the disk has ample space. */
 export function isCheapToOpen(folder: string): boolean {
   const logs = folderBytes(folder, '.log');
   return logs !== null && logs <= SHORT_LOG_BYTES && roomBytes(folder) > AMPLE_ROOM_BYTES;
@@ -24,17 +30,20 @@ export function roomBytes(folder: string): number {
     const { bavail, bsize } = statfsSync(folder);
     return bavail * bsize;
   } catch {
-    return 0; // The disk itself is gone.
+    return 0; // The disk is inaccessible.
   }
 }
 
-/** null: the disk does not say. */
+/**
+ * Returns the total size of the folder's files whose names end in `ending`, or null if the folder cannot be
+ * read.
+ */
 export function folderBytes(folder: string, ending = ''): number | null {
   let bytes = 0;
   try {
     for (const name of readdirSync(folder)) {
       if (!name.endsWith(ending)) continue;
-      // Compaction deletes files while we look.
+      // A compaction may have deleted the file since it was listed.
       bytes += statSync(join(folder, name), { throwIfNoEntry: false })?.size ?? 0;
     }
   } catch {

@@ -1,9 +1,12 @@
-/** What RocksDB tells only in texts for people: its levels, and for how long it has held writes back. */
+/**
+ * Parses the size of each level and the total time of write stalls out of RocksDB's human-readable
+ * statistics.
+ */
 export function figuresIn(levelstats: string, dbstats: string): Record<string, number> {
   return { ...levelsIn(levelstats), 'stall-seconds': stallIn(dbstats) };
 }
 
-/** Each line has a level, its files and their size in MB. */
+/** Parses the `levelstats` table. Each line has a level, its number of files and their size in MB. */
 function levelsIn(table: string): Record<string, number> {
   const rows = [...table.matchAll(/^ *(\d+) +(\d+) +(\d+)/gm)].map((row) => row.map(Number));
   return Object.fromEntries(

@@ -2,24 +2,33 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { READER_BYTES, tableMemory } from './table-memory.js';
 
-/** The share of a table that stays in memory if its rows are small, measured. It is assumed of tables that do not tell. */
+/**
+ * The measured share of a table's size that stays in memory when its rows are small. It is assumed for tables
+ * whose metadata cannot be read.
+ */
 const WORST_SHARE = 0.025;
-/** RocksDB splits its limit over this many shards, so it cannot keep fewer tables open. */
+/** RocksDB splits its table cache into this many shards, so it cannot keep fewer tables open. */
 const SHARDS = 64;
-/** The part of `max_open_files` that RocksDB keeps for other files. */
+/** The part of `max_open_files` that RocksDB reserves for files other than tables. */
 const OTHER_FILES = 10;
-/** The binding's own choice. */
+/** The binding's default for `max_open_files`, and the highest value used here. */
 const MOST_OPEN_FILES = 1000;
-/** One table of small rows for each shard. */
+/** The smallest memory limit for open tables. It fits one table of small rows in each cache shard. */
 const LEAST_BYTES = 100e6;
 const COUNT_EVERY_MS = 500;
 
-/** The memory that the indexes and filters of open tables may take. A read from a table that is not open loads both first. */
+/**
+ * Returns the memory limit for the indexes and filters of open tables. Reading a table that is not open must
+ * load both first.
+ */
 export function openTableBytesFor(memoryBytes: number): number {
   return Math.max(LEAST_BYTES, Math.floor(memoryBytes / 8));
 }
 
-/** RocksDB's `max_open_files` under which any choice of these tables fits into `mostBytes`. */
+/**
+ * Returns a `max_open_files` low enough that the open tables fit in `mostBytes`, even if the largest ones are
+ * open.
+ */
 export function openFilesFor(tableBytes: readonly number[], mostBytes: number): number {
   let room = mostBytes;
   for (const [fitting, bytes] of tableBytes.toSorted((a, b) => b - a).entries()) {
@@ -31,17 +40,20 @@ export function openFilesFor(tableBytes: readonly number[], mostBytes: number): 
 }
 
 /**
- * Keeps the memory of a database's open tables within a bound. Under a small limit, two tables of one shard push each
- * other out however few tables there are. So RocksDB gets a limit only when the tables do not all fit, which takes a
- * new opening.
+ * Limits the memory of a database's open tables through `max_open_files`. Under a low limit, two tables in
+ * one cache shard evict each other however few tables exist. So the limit is lowered only when the tables do
+ * not all fit, which requires a reopen.
  */
 export class OpenTables {
-  /** The limit of the present opening; 0: there was none yet. */
+  /** The `max_open_files` with which the database was last opened, or 0 before the first open. */
   private limit = 0;
-  /** It never rises when tables are merged, or a database near the bound would be opened again and again. */
+  /**
+   * The `max_open_files` that the tables need. It never rises again, or a database near the memory limit
+   * would be reopened repeatedly.
+   */
   private wanted = MOST_OPEN_FILES;
   private countAfterMs = 0;
-  /** By file name. A finished table never changes. */
+  /** Caches the memory use of each table by file name. A finished table never changes. */
   private known = new Map<string, number | undefined>();
 
   constructor(
@@ -49,14 +61,14 @@ export class OpenTables {
     private readonly mostBytes: number,
   ) {}
 
-  /** RocksDB's `max_open_files` for an opening that follows. */
+  /** Returns the `max_open_files` to use for the next open of the database. */
   chooseLimit(): number {
     this.count();
     this.limit = this.wanted;
     return this.limit;
   }
 
-  /** Whether the tables need a lower limit than RocksDB has. */
+  /** Whether the tables have grown so much that the database must be reopened with a lower limit. */
   isOutgrown(): boolean {
     const mayFall = this.wanted === this.limit && this.limit > OTHER_FILES + SHARDS;
     if (mayFall && performance.now() >= this.countAfterMs) {
@@ -74,7 +86,7 @@ export class OpenTables {
       const tableBytes = Array.from(this.known, ([name, bytes]) => bytes ?? atWorst(join(folder, name)));
       this.wanted = Math.min(this.wanted, openFilesFor(tableBytes, this.mostBytes));
     } catch {
-      // The disk itself is gone.
+      // The disk is inaccessible, so keep the current limit.
     }
   }
 }

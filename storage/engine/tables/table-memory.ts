@@ -1,17 +1,17 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 
-// The layout is that of RocksDB's `table/format.h`.
+// The footer of a table file, as defined in RocksDB's `table/format.h`.
 const FOOTER_BYTES = 53;
 const MAGIC = Buffer.from('f7cff485b741e288', 'hex');
-/** The blocks that are read here take about 1 KB. A longer one is damaged. */
+/** The metadata blocks that are read here take about 1 KB, so a block longer than this is damaged. */
 const MOST_BLOCK_BYTES = 64 * 1024;
 
-/** The memory of an open table beside its index and filter: its reader and its properties. */
+/** The memory that an open table needs for its reader and properties, in addition to its index and filter. */
 export const READER_BYTES = 16 * 1024;
 
 /**
- * The memory that a table takes while it is open, by the sizes of its index and filter. undefined: the table does not
- * tell them, because it is still being written, is damaged, or is gone.
+ * Estimates the memory of an open table from the sizes of its index and filter. Returns undefined if the file
+ * is incomplete, damaged or deleted.
  */
 export function tableMemory(path: string): number | undefined {
   let file: number | undefined;
@@ -37,7 +37,10 @@ function readAt(file: number, position: number, length: number): Buffer {
   return bytes;
 }
 
-/** The entries of an uncompressed block. `handle` begins with its position and length. Each name shares a prefix with the one before. */
+/**
+ * Reads the entries of an uncompressed block. `handle` starts with the block's offset and length. Each key is
+ * stored as a suffix to a prefix of the previous key.
+ */
 function readBlock(file: number, handle: Buffer): Map<string, Buffer> {
   const place = new Cursor(handle);
   const block = readAt(file, place.varint(), place.varint());
@@ -57,7 +60,7 @@ class Cursor {
 
   constructor(private readonly bytes: Buffer) {}
 
-  /** Throws at the end of the bytes. */
+  /** Reads a variable-length integer. Throws if the buffer ends first. */
   varint(): number {
     for (let value = 0, factor = 1; ; factor *= 128) {
       const byte = this.bytes.readUInt8(this.at++);
