@@ -14,7 +14,7 @@ import { UnreadTime } from './unread-time.js';
 /** The longest time that `whenServed` waits, in ms. */
 const SERVED_PATIENCE_MS = 2000;
 /** How often `whenServed` checks, and how often replies that wait for queue space are retried, in ms. */
-const LOOK_MS = 50;
+const POLL_MS = 50;
 
 /**
  * The kind of query that asks a sender whether it still waits for certain calls. The number is frozen, like
@@ -275,12 +275,12 @@ export class Calls {
    */
   whenServed(done: () => void): void {
     const deadline = this.clock.elapsed() + SERVED_PATIENCE_MS;
-    const look = (): void => {
+    const poll = (): void => {
       if (this.serving === 0 || this.clock.elapsed() >= deadline) done();
-      else this.clock.setTimer(LOOK_MS, look);
+      else this.clock.setTimer(POLL_MS, poll);
     };
     // Wait before the first check, because some calls may still be on the network.
-    this.clock.setTimer(2 * LOOK_MS, look);
+    this.clock.setTimer(2 * POLL_MS, poll);
   }
 
   /**
@@ -334,7 +334,7 @@ export class Calls {
   private wait(answer: Answer): void {
     this.waiting.push(answer);
     if (this.waiting.length > 1) return;
-    this.clock.setTimer(LOOK_MS, () => {
+    this.clock.setTimer(POLL_MS, () => {
       const { waiting } = this;
       this.waiting = [];
       for (const one of waiting) this.reply(one);

@@ -11,14 +11,14 @@ export const TOO_OLD = Failure.of(
   'NOQUORUM the request waited too long before this node could begin it',
   Effect.NotApplied,
 );
-export const NOBODYS = Failure.of('NOQUORUM no node that was asked holds this key', Effect.NotApplied);
-export const NOT_TAKEN = Failure.of("NOQUORUM the slot's register cannot take it", Effect.NotApplied);
+export const NO_OWNER = Failure.of('NOQUORUM no node that was asked holds this key', Effect.NotApplied);
+export const JOINT_REFUSED = Failure.of("NOQUORUM the slot's register cannot take it", Effect.NotApplied);
 export const OVERTAKEN = Failure.of(
   "NOQUORUM a later command of this connection reached the key's coordinator first",
   Effect.NotApplied,
 );
 
-export const OF_CALL: Readonly<Record<CallFailure, Failure>> = {
+export const CALL_FAILURES: Readonly<Record<CallFailure, Failure>> = {
   'not-sent': Failure.of("NOQUORUM the key's coordinator is not reachable", Effect.NotApplied),
   crowded: Failure.of(
     "OVERLOADED try again, too much is queued for the key's coordinator",

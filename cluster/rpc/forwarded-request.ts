@@ -1,6 +1,6 @@
 import type { Topology } from '../ring/index.js';
 import type { Failure } from './failure.js';
-import type { Traveller } from './lanes.js';
+import type { LaneEntry } from './lanes.js';
 import type { Bounce, Step, StepWindow } from './steps.js';
 
 /**
@@ -26,7 +26,7 @@ export abstract class ForwardedRequest {
    * The request's place in its lane, which keeps a connection's pipelined writes in order. Null if it is in
    * no lane.
    */
-  traveller: Traveller | null = null;
+  laneEntry: LaneEntry | null = null;
   /**
    * True if the request is sent as a step, which is safe to retry (`steps.ts`). Its operation must then have
    * a `wholeAnswer`.

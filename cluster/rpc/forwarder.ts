@@ -1,11 +1,11 @@
 import { NOBODY, type Topology } from '../ring/index.js';
 import { Effect, Failure } from './failure.js';
 import {
+  CALL_FAILURES,
+  JOINT_REFUSED,
   LEADERLESS,
+  NO_OWNER,
   NO_REPLICA,
-  NOBODYS,
-  NOT_TAKEN,
-  OF_CALL,
   OVERTAKEN,
   TOO_OLD,
 } from './forward-failures.js';
@@ -53,7 +53,7 @@ const LEADER_AGAIN_MS = 100;
 const LEADERLESS_MS = 500;
 
 /** Stands in for the reply of a step that ran on this node and has already answered its client. */
-const TOLD = '=';
+const ALREADY_ANSWERED = '=';
 
 /** An operation that waits for a node to come up or go down, and is then retried. */
 export interface TopologyWaiter {
@@ -154,9 +154,9 @@ export class Forwarder {
       request.deadline -= this.unread.ofClient(now);
       if (request.deadline <= now) return request.failed(TOO_OLD);
     }
-    if (lanes !== undefined) request.traveller = lanes.enter(request.slot);
-    if (request.traveller !== null && request.repeatable !== 'reads') request.traveller.lane.hasWrites = true;
-    if (this.holds(request.slot)) this.wait(request, OF_CALL['not-sent']);
+    if (lanes !== undefined) request.laneEntry = lanes.enter(request.slot);
+    if (request.laneEntry !== null && request.repeatable !== 'reads') request.laneEntry.lane.hasWrites = true;
+    if (this.holds(request.slot)) this.wait(request, CALL_FAILURES['not-sent']);
     else this.attempt(request);
   }
 
@@ -240,22 +240,22 @@ export class Forwarder {
     if (request.fallsApart(this.topology())) return;
     const owner = this.ownerOf(request);
     if (request.isStep && this.needsJournal(request, owner)) return this.attemptStep(request, owner);
-    const { traveller } = request;
-    if (traveller?.lane.isOvertaken(traveller, request.doubtful)) return this.fail(request, OVERTAKEN);
-    if (traveller?.lane.admits(traveller, owner) === false) return this.waitInLane(request);
+    const { laneEntry } = request;
+    if (laneEntry?.lane.isOvertaken(laneEntry, request.doubtful)) return this.fail(request, OVERTAKEN);
+    if (laneEntry?.lane.admits(laneEntry, owner) === false) return this.waitInLane(request);
     if (owner === SELF) this.runPlainly(request);
-    else if (owner === NOBODY) this.waitForSomebody(request);
+    else if (owner === NOBODY) this.waitForCoordinator(request);
     else this.sendTo(owner, request);
-    traveller?.lane.move();
+    laneEntry?.lane.move();
   }
 
   private waitInLane(request: ForwardedRequest): void {
-    request.traveller!.goOn = () => this.again(request, OF_CALL['not-sent']);
+    request.laneEntry!.goOn = () => this.again(request, CALL_FAILURES['not-sent']);
   }
 
   private runPlainly(request: ForwardedRequest): void {
-    request.traveller?.lane.leave(request.traveller, 'done');
-    request.traveller = null;
+    request.laneEntry?.lane.leave(request.laneEntry, 'done');
+    request.laneEntry = null;
     request.runHere((bounce = DECLINED) => this.declined(request, SELF, bounce));
   }
 
@@ -264,10 +264,10 @@ export class Forwarder {
    * learns the outcome of its own proposal, as long as it stays a replica.
    */
   private needsJournal(
-    { isOfSlot, traveller, window, awaitsOutcome }: ForwardedRequest,
+    { isOfSlot, laneEntry, window, awaitsOutcome }: ForwardedRequest,
     owner: PeerId,
   ): boolean {
-    if (!isOfSlot || traveller !== null || window !== null || owner !== SELF || awaitsOutcome) return true;
+    if (!isOfSlot || laneEntry !== null || window !== null || owner !== SELF || awaitsOutcome) return true;
     return this.topology().ring.phase !== 'stable';
   }
 
@@ -276,24 +276,24 @@ export class Forwarder {
    * decline it too.
    */
   private attemptStep(request: ForwardedRequest, owner: PeerId): void {
-    const { traveller } = request;
+    const { laneEntry } = request;
     const hasSteps = this.hasSteps(request);
     // The register no longer takes steps. The request can go on as a plain one only if no earlier attempt may
     // have been applied.
-    if (!hasSteps && request.doubtful) return this.fail(request, NOBODYS);
-    if (request.doubtful && !this.mayRetry(request)) return this.fail(request, OF_CALL.timeout);
+    if (!hasSteps && request.doubtful) return this.fail(request, NO_OWNER);
+    if (request.doubtful && !this.mayRetry(request)) return this.fail(request, CALL_FAILURES.timeout);
     const window = hasSteps ? this.windowOf(request) : null;
     // Reads that bypass the register are not ordered by a reply log, so they must be sent one at a time.
     const goesAlone = window === null || (request.repeatable === 'reads' && lacksWriters(this.topology()));
-    if (traveller?.lane.admits(traveller, owner, goesAlone ? -1 - traveller.place : window.journal) === false)
+    if (laneEntry?.lane.admits(laneEntry, owner, goesAlone ? -1 - laneEntry.place : window.journal) === false)
       return this.waitInLane(request);
     if (window === null) {
       request.isStep = false;
       return this.attempt(request);
     }
-    if (owner === NOBODY) this.waitForSomebody(request);
+    if (owner === NOBODY) this.waitForCoordinator(request);
     else this.sendTo(owner, request, this.idOf(request, window));
-    traveller?.lane.move();
+    laneEntry?.lane.move();
   }
 
   private windowOf({ window, isOfSlot, slot }: ForwardedRequest): StepWindow {
@@ -305,46 +305,46 @@ export class Forwarder {
       request.window = window;
       request.number = window.take();
     }
-    const { traveller, number, doubtful, isOfSlot } = request;
-    const after = traveller?.lane.lastStep ?? 0;
-    if (traveller !== null) traveller.step = number;
+    const { laneEntry, number, doubtful, isOfSlot } = request;
+    const after = laneEntry?.lane.lastStep ?? 0;
+    if (laneEntry !== null) laneEntry.step = number;
     const { journal, floor } = window;
-    const isLone = isOfSlot && traveller === null;
+    const isLone = isOfSlot && laneEntry === null;
     // A lost read also counts as a retry if its connection has written: its original reply may be in the
     // reply log.
     const isRetry =
-      doubtful || (request.wasLost && traveller?.lane.hasWrites === true && lacksWriters(this.topology()));
+      doubtful || (request.wasLost && laneEntry?.lane.hasWrites === true && lacksWriters(this.topology()));
     return { journal, number, after, floor, isRetry, isOfSlot, isLone };
   }
 
   private sendTo(owner: PeerId, request: ForwardedRequest, id?: StepId): void {
-    const { traveller } = request;
+    const { laneEntry } = request;
     const payload = owner === SELF ? '' : request.payload();
-    if (payload === undefined) return this.fail(request, OF_CALL['too-long']);
+    if (payload === undefined) return this.fail(request, CALL_FAILURES['too-long']);
     const isLarge = payload.length > LARGE_STEP;
     this.underWay++;
-    traveller?.lane.sent(owner, id?.journal);
+    laneEntry?.lane.sent(owner, id?.journal);
     const done: CallDone = (answer, failure) => {
       this.underWay--;
-      traveller?.lane.returned(answer !== null && !isBounce(answer));
+      laneEntry?.lane.returned(answer !== null && !isBounce(answer));
       const isLost = failure === 'connection-lost' && !request.awaitsOutcome;
       if (isLost && (isLarge || this.progress.isBusy(owner, LAST_SIGN_MS))) request.suspectLosses++;
       if (answer === null) this.failed(request, owner, failure!, id !== undefined);
       else if (isBounce(answer)) this.declined(request, owner, answer);
       else {
         request.window?.end(request.number);
-        if (id !== undefined && traveller !== null) traveller.lane.answeredMs = this.elapsedMs();
+        if (id !== undefined && laneEntry !== null) laneEntry.lane.answeredMs = this.elapsedMs();
         // Deliver the reply before leaving the lane, because handling the reply may put the lane on hold.
-        if (answer !== TOLD) request.answered(answer);
-        traveller?.lane.leave(traveller, 'done');
+        if (answer !== ALREADY_ANSWERED) request.answered(answer);
+        laneEntry?.lane.leave(laneEntry, 'done');
       }
-      traveller?.lane.move();
+      laneEntry?.lane.move();
     };
     if (owner === SELF) {
       const step = {
         id: id!,
         replay: (answer: string) => done(answer, null),
-        finished: () => done(TOLD, null),
+        finished: () => done(ALREADY_ANSWERED, null),
       };
       return request.runHere((bounce = DECLINED) => done(bounce, null), step);
     }
@@ -357,7 +357,7 @@ export class Forwarder {
    * Handles a request whose slot has no coordinator. It waits only shortly after a membership change, when a
    * failover may be in progress; later it fails at once.
    */
-  private waitForSomebody(request: ForwardedRequest): void {
+  private waitForCoordinator(request: ForwardedRequest): void {
     const now = this.elapsedMs();
     if (request.passedBy !== undefined) return this.waitForLeader(request, now);
     if (now - this.changedMs < this.requestTimeout()) this.wait(request, NO_REPLICA);
@@ -396,15 +396,15 @@ export class Forwarder {
    */
   private declined(request: ForwardedRequest, owner: PeerId, bounce: Bounce): void {
     const isRefused = bounce === DECLINED && request.isJointWrite && !request.doubtful;
-    if (isRefused || bounce === NOT_JOINT) return this.fail(request, NOT_TAKEN);
+    if (isRefused || bounce === NOT_JOINT) return this.fail(request, JOINT_REFUSED);
     if (bounce === IN_DOUBT) request.lose();
     if (request.serial && bounce !== OUT_OF_TURN) request.passedBy = new Set(request.passedBy).add(owner);
     if (!this.isLate(request)) this.counters.retried++;
-    this.again(request, bounce === IN_DOUBT ? OF_CALL.timeout : NOBODYS);
+    this.again(request, bounce === IN_DOUBT ? CALL_FAILURES.timeout : NO_OWNER);
   }
 
   private isLate(request: ForwardedRequest): boolean {
-    const lane = request.traveller?.lane;
+    const lane = request.laneEntry?.lane;
     if (lane !== undefined)
       request.deadline = Math.max(request.deadline, lane.answeredMs + this.requestTimeout());
     return request.deadline <= this.progress.cutoff();
@@ -428,7 +428,7 @@ export class Forwarder {
   private failed(request: ForwardedRequest, owner: PeerId, failure: CallFailure, isStep: boolean): void {
     if (failure === 'crowded') {
       this.retryAt = 0;
-      return this.wait(request, OF_CALL[failure]);
+      return this.wait(request, CALL_FAILURES[failure]);
     }
     const mayResend = isStep && request.suspectLosses < MAX_SUSPECT_LOSSES;
     if (mayResend && (failure === 'connection-lost' || failure === 'slow' || failure === 'timeout')) {
@@ -439,13 +439,14 @@ export class Forwarder {
       request.hasLostLeader = true;
     } else if (!isStep && failure === 'connection-lost' && request.repeatable !== 'no') {
       if (request.repeatable === 'yes') request.doubtful = true;
-    } else if (failure !== 'not-sent' && failure !== 'slow') return this.fail(request, OF_CALL[failure]);
-    if (this.isLate(request)) return this.fail(request, OF_CALL[failure]);
+    } else if (failure !== 'not-sent' && failure !== 'slow')
+      return this.fail(request, CALL_FAILURES[failure]);
+    if (this.isLate(request)) return this.fail(request, CALL_FAILURES[failure]);
     this.counters.retried++;
     const isOver = failure === 'slow' || failure === 'timeout' || this.ownerOf(request) !== owner;
     if (isOver && !this.holds(request.slot)) this.attempt(request);
     // The coordinator has not been declared dead yet, so wait for the membership to change.
-    else this.wait(request, OF_CALL[failure]);
+    else this.wait(request, CALL_FAILURES[failure]);
   }
 
   private wait(request: ForwardedRequest, failure: Failure, slot: number | null = request.slot): void {
@@ -475,11 +476,11 @@ export class Forwarder {
       request.deadline = this.elapsedMs() + this.requestTimeout();
       return this.askAllAgain(request);
     }
-    const { traveller } = request;
+    const { laneEntry } = request;
     request.window?.end(request.number);
     const told = request.doubtful ? failure.doubted() : failure;
-    traveller?.lane.leave(traveller, told.isNotApplied ? 'not applied' : 'in doubt');
+    laneEntry?.lane.leave(laneEntry, told.isNotApplied ? 'not applied' : 'in doubt');
     request.failed(told);
-    traveller?.lane.move();
+    laneEntry?.lane.move();
   }
 }

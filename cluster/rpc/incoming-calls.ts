@@ -8,7 +8,7 @@ import type { PeerId } from './transport.js';
  * A sender that was waiting at most this many ms ago is assumed to be still waiting. This is well below the
  * time after which a sender gives up on a silent node.
  */
-const SURE_MS = 400;
+const STILL_WAITING_MS = 400;
 /**
  * This node claims a call (see `IncomingCalls`) after this many confirmations from the sender have arrived
  * too late.
@@ -119,8 +119,8 @@ export interface IncomingWorld {
  * the sender agrees never to retry them elsewhere, and tells its clients "may have been applied" if it loses
  * this node.
  *
- * Guarantees: an unclaimed plain write never starts if its sender gave up more than `SURE_MS` ago, or if its
- * connection is known to have ended. The commands of one peer stay in order.
+ * Guarantees: an unclaimed plain write never starts if its sender gave up more than `STILL_WAITING_MS` ago,
+ * or if its connection is known to have ended. The commands of one peer stay in order.
  */
 export class IncomingCalls {
   /** For each peer, the calls that wait for its confirmation, in arrival order. */
@@ -160,7 +160,7 @@ export class IncomingCalls {
   doubts({ from, awaitedAt, link, claimedAtStop }: IncomingCall): boolean {
     if (link !== this.linkOf(from) || this.world.isCongested(from)) return true;
     if (claimedAtStop !== -1 && claimedAtStop === this.world.vitals.stoppedMs()) return false;
-    return this.doubtful.has(from) || this.world.clock.elapsed() >= awaitedAt + SURE_MS;
+    return this.doubtful.has(from) || this.world.clock.elapsed() >= awaitedAt + STILL_WAITING_MS;
   }
 
   isStale({ from, awaitedAt }: IncomingCall, now: number): boolean {
@@ -192,7 +192,7 @@ export class IncomingCalls {
     const doubts = this.doubtful.get(peer)!;
     this.doubtful.delete(peer);
     const tookMs = this.world.clock.elapsed() - askedAt;
-    const isLateForWork = tookMs >= SURE_MS && this.world.progress.quietMs < tookMs;
+    const isLateForWork = tookMs >= STILL_WAITING_MS && this.world.progress.quietMs < tookMs;
     for (const [i, doubt] of doubts.entries()) {
       const { call, goOn, needsPromptAnswer } = doubt;
       if (i < asked && (answer === null || answer[i] === GIVEN_UP)) {

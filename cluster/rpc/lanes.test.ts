@@ -5,8 +5,8 @@ it('a lane is given up once when its last step ends the moment its hold does', (
   const lanes = new Lanes();
   const lane = lanes.of(1);
   const release = lane.hold();
-  const traveller = lanes.enter(1);
-  traveller.goOn = () => lane.leave(traveller, 'not applied');
+  const laneEntry = lanes.enter(1);
+  laneEntry.goOn = () => lane.leave(laneEntry, 'not applied');
   release(1);
   expect(lanes.of(1)).not.toBe(lane);
 });

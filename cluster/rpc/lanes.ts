@@ -2,7 +2,7 @@ import { ONLY_GROUP } from '../ring/index.js';
 import type { PeerId } from './transport.js';
 
 /** A request's entry in a `Lane`, the queue that keeps one connection's writes to a slot in order. */
-export interface Traveller {
+export interface LaneEntry {
   readonly lane: Lane;
   /** The sequence number of the request within its lane. */
   readonly place: number;
@@ -22,11 +22,11 @@ export interface Traveller {
  */
 export class Lane {
   /** The requests in this lane, oldest first. */
-  private readonly travellers: Traveller[] = [];
+  private readonly laneEntries: LaneEntry[] = [];
   private entered = 0;
   /**
    * The number of requests in flight; the next two fields are their destination and reply log. Unless
-   * `isBroken`, they are the first entries of `travellers`.
+   * `isBroken`, they are the first entries of `laneEntries`.
    */
   private underWay = 0;
   private peer: PeerId = 0;
@@ -58,10 +58,10 @@ export class Lane {
     this.answeredMs = Number.NEGATIVE_INFINITY;
   }
 
-  enter(): Traveller {
-    const traveller = { lane: this, place: this.entered++, step: 0, goOn: null };
-    this.travellers.push(traveller);
-    return traveller;
+  enter(): LaneEntry {
+    const laneEntry = { lane: this, place: this.entered++, step: 0, goOn: null };
+    this.laneEntries.push(laneEntry);
+    return laneEntry;
   }
 
   /**
@@ -69,19 +69,19 @@ export class Lane {
    * this write's last attempt got no reply (`wasLost`), a later write lost with it does not count: it ran
    * after that attempt or not at all.
    */
-  isOvertaken({ place }: Traveller, wasLost: boolean): boolean {
+  isOvertaken({ place }: LaneEntry, wasLost: boolean): boolean {
     return place < this.lastDone || (!wasLost && place < this.lastInDoubt);
   }
 
   /** Whether the request may be sent to `peer` at once without breaking the order of the lane. */
-  admits(traveller: Traveller, peer: PeerId, journal = 0): boolean {
+  admits(laneEntry: LaneEntry, peer: PeerId, journal = 0): boolean {
     if (this.underWay > 0 && (peer !== this.peer || journal !== this.journal)) this.isBroken = true;
-    return !this.isBroken && this.holds === 0 && this.travellers[this.underWay] === traveller;
+    return !this.isBroken && this.holds === 0 && this.laneEntries[this.underWay] === laneEntry;
   }
 
   /** The number of the latest step in flight, or 0 if there is none. */
   get lastStep(): number {
-    return this.underWay === 0 ? 0 : this.travellers[this.underWay - 1].step;
+    return this.underWay === 0 ? 0 : this.laneEntries[this.underWay - 1].step;
   }
 
   /** Stops the lane from sending until the returned function is called with the current time. */
@@ -90,7 +90,7 @@ export class Lane {
     return (now) => {
       if (--this.holds > 0) return;
       this.answeredMs = now;
-      if (this.travellers.length === 0) this.emptied();
+      if (this.laneEntries.length === 0) this.emptied();
       else this.move();
     };
   }
@@ -109,24 +109,24 @@ export class Lane {
     this.isBroken = --this.underWay > 0 && (this.isBroken || !isAnswered);
   }
 
-  leave(traveller: Traveller, end: 'done' | 'in doubt' | 'not applied'): void {
-    const { travellers } = this;
-    if (end === 'done') this.lastDone = Math.max(this.lastDone, traveller.place);
-    if (end === 'in doubt') this.lastInDoubt = Math.max(this.lastInDoubt, traveller.place);
-    if (travellers[0] === traveller) travellers.shift();
-    else travellers.splice(travellers.indexOf(traveller), 1);
-    if (travellers.length === 0 && this.holds === 0) this.emptied();
+  leave(laneEntry: LaneEntry, end: 'done' | 'in doubt' | 'not applied'): void {
+    const { laneEntries } = this;
+    if (end === 'done') this.lastDone = Math.max(this.lastDone, laneEntry.place);
+    if (end === 'in doubt') this.lastInDoubt = Math.max(this.lastInDoubt, laneEntry.place);
+    if (laneEntries[0] === laneEntry) laneEntries.shift();
+    else laneEntries.splice(laneEntries.indexOf(laneEntry), 1);
+    if (laneEntries.length === 0 && this.holds === 0) this.emptied();
   }
 
   /** Resumes the waiting requests, in order, for as long as the lane may send. */
   move(): void {
     if (this.isMoving) return;
     this.isMoving = true;
-    for (let next = this.travellers[this.underWay]; !this.isBroken && this.holds === 0 && next?.goOn; ) {
+    for (let next = this.laneEntries[this.underWay]; !this.isBroken && this.holds === 0 && next?.goOn; ) {
       const { goOn } = next;
       next.goOn = null;
       goOn();
-      next = this.travellers[this.underWay];
+      next = this.laneEntries[this.underWay];
     }
     this.isMoving = false;
   }
@@ -148,7 +148,7 @@ export class Lanes {
    */
   private first: Lane | undefined;
 
-  enter(slot: number): Traveller {
+  enter(slot: number): LaneEntry {
     return (slot === ONLY_GROUP && this.first !== undefined ? this.first : this.of(slot)).enter();
   }
 

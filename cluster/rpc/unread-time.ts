@@ -4,7 +4,7 @@ import type { Clock, Vitals } from '../environment.js';
  * Delays below this many ms count as ordinary work and are ignored. It is longer than the interval between
  * two ticks.
  */
-const WORTH_MS = 100;
+const MIN_PAUSE_MS = 100;
 /**
  * After a stop, the node accepts the clients that connected meanwhile, one per turn of the event loop. This
  * is how many ticks are allowed for that. A limit in ms could run out unused on a loaded machine.
@@ -19,11 +19,11 @@ const ACCEPTING_TICKS = 5;
 export class UnreadTime {
   // When the node last polled its sockets, and when it last had accepted all waiting clients, on the
   // `Clock.elapsed` clock. Both are Infinity until the first tick.
-  private lookedAt = Number.POSITIVE_INFINITY;
-  private metAllAt = Number.POSITIVE_INFINITY;
-  /** The values of `Vitals.stoppedMs` at `lookedAt` and at `metAllAt`. */
-  private stoppedAtLook = 0;
-  private stoppedAtMetAll = 0;
+  private polledAt = Number.POSITIVE_INFINITY;
+  private acceptedAllAt = Number.POSITIVE_INFINITY;
+  /** The values of `Vitals.stoppedMs` at `polledAt` and at `acceptedAllAt`. */
+  private stoppedAtPoll = 0;
+  private stoppedAtAcceptedAll = 0;
   private acceptingTicks = 0;
   /**
    * The length in ms of the last stop, while the clients that connected during it are still being accepted.
@@ -43,19 +43,19 @@ export class UnreadTime {
     // After a pause, timers may fire before the sockets are read. Deferring makes the update run after those
     // reads.
     this.clock.defer(() => {
-      if (this.acceptingTicks > 1 && stoppedMs - this.stoppedAtLook < this.stopMs) this.acceptingTicks--;
-      else if (elapsed - this.lookedAt >= WORTH_MS) {
-        this.metAllAt = this.lookedAt;
-        this.stoppedAtMetAll = this.stoppedAtLook;
-        this.acceptingTicks = stoppedMs > this.stoppedAtLook ? ACCEPTING_TICKS : 0;
-        this.stopMs = stoppedMs - this.stoppedAtLook;
+      if (this.acceptingTicks > 1 && stoppedMs - this.stoppedAtPoll < this.stopMs) this.acceptingTicks--;
+      else if (elapsed - this.polledAt >= MIN_PAUSE_MS) {
+        this.acceptedAllAt = this.polledAt;
+        this.stoppedAtAcceptedAll = this.stoppedAtPoll;
+        this.acceptingTicks = stoppedMs > this.stoppedAtPoll ? ACCEPTING_TICKS : 0;
+        this.stopMs = stoppedMs - this.stoppedAtPoll;
       } else {
         this.acceptingTicks = 0;
-        this.metAllAt = elapsed;
-        this.stoppedAtMetAll = stoppedMs;
+        this.acceptedAllAt = elapsed;
+        this.stoppedAtAcceptedAll = stoppedMs;
       }
-      this.lookedAt = elapsed;
-      this.stoppedAtLook = stoppedMs;
+      this.polledAt = elapsed;
+      this.stoppedAtPoll = stoppedMs;
     });
   }
 
@@ -63,7 +63,7 @@ export class UnreadTime {
    * Returns the longest time, in ms, that a peer's message which is being read can have waited in its socket.
    */
   ofPeer(elapsed: number): number {
-    return worth(elapsed - this.lookedAt);
+    return pauseOrZero(elapsed - this.polledAt);
   }
 
   /**
@@ -72,9 +72,9 @@ export class UnreadTime {
    * a busy Redis too.
    */
   ofClient(elapsed: number): number {
-    const unreadMs = worth(elapsed - this.metAllAt);
-    if (unreadMs === 0 || this.vitals.stoppedMs() === this.stoppedAtMetAll) return this.waitedMs;
-    return Math.max(this.waitedMs, Math.min(unreadMs, this.vitals.stoppedMs() - this.stoppedAtMetAll));
+    const unreadMs = pauseOrZero(elapsed - this.acceptedAllAt);
+    if (unreadMs === 0 || this.vitals.stoppedMs() === this.stoppedAtAcceptedAll) return this.waitedMs;
+    return Math.max(this.waitedMs, Math.min(unreadMs, this.vitals.stoppedMs() - this.stoppedAtAcceptedAll));
   }
 
   /**
@@ -91,6 +91,6 @@ export class UnreadTime {
   }
 }
 
-function worth(ms: number): number {
-  return ms < WORTH_MS ? 0 : ms;
+function pauseOrZero(ms: number): number {
+  return ms < MIN_PAUSE_MS ? 0 : ms;
 }

@@ -25,7 +25,7 @@ interface Target {
    * True if the address is never dialled again, because it leads to this node or to a process with the same
    * node id.
    */
-  pointless: boolean;
+  isOwnId: boolean;
   reportedUp: boolean;
 }
 
@@ -53,7 +53,7 @@ export class Dialler {
       failures: 0,
       link: undefined,
       cancelTimer: undefined,
-      pointless: false,
+      isOwnId: false,
       reportedUp: false,
     };
     this.targets.set(name, target);
@@ -95,9 +95,9 @@ export class Dialler {
       return;
     }
     target.reportedUp = false;
-    target.pointless = outcome.kind === 'self' || outcome.kind === 'duplicate';
+    target.isOwnId = outcome.kind === 'self' || outcome.kind === 'duplicate';
     // Schedule the retry before reporting, because the handler may call `forget`, which must cancel it.
-    if (!target.pointless) this.retry(target);
+    if (!target.isOwnId) this.retry(target);
     this.host.report(target.name, outcome);
   }
 

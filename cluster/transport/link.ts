@@ -87,14 +87,14 @@ export class Link implements HandshakeHost {
       () => bindingOf(socket),
       this,
     );
-    this.cancelDeadline = owner.after(limits.handshakeMs, () => this.close(this.lateness()));
+    this.cancelDeadline = owner.after(limits.handshakeMs, () => this.close(this.timeoutReason()));
     socket.setNoDelay(true);
     // Heartbeats detect a dead peer sooner. TCP keepalive is for paused links, on which heartbeats are not
     // read.
     socket.setKeepAlive(true, 10_000);
     socket.on('data', (chunk) => this.receive(chunk));
     socket.on('error', (error) => this.close(error.message));
-    socket.on('end', () => this.close(this.farewell()));
+    socket.on('end', () => this.close(this.peerCloseReason()));
     socket.on('close', () => this.close('connection closed'));
     const ready = socket instanceof TLSSocket ? 'secureConnect' : 'connect';
     if (dialler) socket.on(ready, () => this.handshake.start());
@@ -228,7 +228,7 @@ export class Link implements HandshakeHost {
     this.close(reason);
   }
 
-  private lateness(): string {
+  private timeoutReason(): string {
     if (this.socket.connecting)
       return 'no connection in time: nobody answers at its address, or its name is not found';
     // If a client port was dialled by mistake, it takes the opening for an incomplete command and never
@@ -240,7 +240,7 @@ export class Link implements HandshakeHost {
    * Returns the reason to log when the peer closes the connection. A node does not say why it rejects an
    * unauthenticated peer, so the text suggests the likely causes.
    */
-  private farewell(): string {
+  private peerCloseReason(): string {
     if (!this.dialler || this.nodeId !== '') return 'closed by the other side';
     const tls =
       this.socket instanceof TLSSocket

@@ -204,7 +204,7 @@ export class SocketListener {
     socket.once('close', () => {
       if (this.waiting.get(name) === socket) this.waiting.delete(name);
     });
-    this.tellApart(socket, tls);
+    this.detectTls(socket, tls);
   }
 
   private turnAway(socket: Socket, reason: string): void {
@@ -216,7 +216,7 @@ export class SocketListener {
    * Decides from the first byte whether the connection uses TLS. One that closes without sending anything,
    * such as a port check, is not logged.
    */
-  private tellApart(socket: Socket, tls: ListenerTls): void {
+  private detectTls(socket: Socket, tls: ListenerTls): void {
     const { optional } = tls;
     let heard = false;
     const gone = (): void => void socket.destroy();

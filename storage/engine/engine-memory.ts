@@ -3,8 +3,8 @@ import {
   type EngineIterator,
   type EngineStats,
   type Entry,
+  MAX_NEXT_BYTES,
   type Range,
-  STEP_BYTES,
   type StorageEngine,
   sizeOf,
   type WriteBatch,
@@ -113,7 +113,7 @@ export class MemoryEngine implements StorageEngine {
     return {
       next: (max, done) => {
         const from = at;
-        for (let bytes = 0; at < entries.length && at - from < max && bytes < STEP_BYTES; at++)
+        for (let bytes = 0; at < entries.length && at - from < max && bytes < MAX_NEXT_BYTES; at++)
           bytes += sizeOf(entries[at]);
         const slice = entries.slice(from, at);
         this.later((error) => done(error, error ? [] : slice, at === entries.length));

@@ -270,7 +270,7 @@ export class RocksEngine implements StorageEngine {
   private write(rows: Packed, sync: boolean, done: Done): void {
     if (!this.isOpen) return void process.nextTick(done, new Error(CLOSED));
     this.gate.pass((passed) => {
-      const written: Done = (error) => (error ? passed(error) : this.boundTables(passed));
+      const written: Done = (error) => (error ? passed(error) : this.limitOpenTables(passed));
       const stored = (error: Error | null): void => {
         if (error || !sync || process.platform !== 'darwin') return written(error);
         // On macOS RocksDB's sync ends in the drive's cache. That of Node.js is F_FULLFSYNC, which stores all
@@ -285,7 +285,7 @@ export class RocksEngine implements StorageEngine {
    * Reopens the database with a lower limit on open tables if they use too much memory. It does so only when
    * no iterator or compaction is active and no log loss is unhandled.
    */
-  private boundTables(done: Done): void {
+  private limitOpenTables(done: Done): void {
     const isFree =
       this.isOpen && this.iterators.size === 0 && this.compactions === 0 && this.dropped === null;
     if (isFree && this.tables.isOutgrown() && isCheapToOpen(this.location)) this.reopen(done);
@@ -336,14 +336,14 @@ export class RocksEngine implements StorageEngine {
     if (now < this.mendAfterMs || !hasRoomToOpen(this.location)) return void process.nextTick(notNow);
     this.mendAfterMs = now + MEND_EVERY_MS;
     if (this.down !== null) this.reopen(done);
-    else this.whetherRecovering((isSo) => (isSo ? notNow() : this.reopen(done)));
+    else this.checkRecovering((isSo) => (isSo ? notNow() : this.reopen(done)));
   }
 
   /**
    * Checks with a probe write whether RocksDB is still retrying a flush that failed on a full disk. Until
    * that succeeds every write fails with the same error, and closing would hang (facebook/rocksdb#11440).
    */
-  private whetherRecovering(done: (isSo: boolean) => void): void {
+  private checkRecovering(done: (isSo: boolean) => void): void {
     const probe: Call = { op: 'write', rows: pack([NO_KEY, undefined], false), sync: false, isProbe: true };
     this.call(probe, (error) => done(NO_SPACE.test(error?.message ?? '')));
   }
@@ -352,7 +352,7 @@ export class RocksEngine implements StorageEngine {
     this.held = [];
     const opened = (error: Error | null): void => {
       this.down = error;
-      if (error === null) this.lookForLoss();
+      if (error === null) this.reportLoss();
       const held = this.held ?? [];
       this.held = null;
       // Start the waiting reads before calling `done`, or a waiting iterator would see a later batch.
@@ -377,7 +377,7 @@ export class RocksEngine implements StorageEngine {
    * After a reopen, reports any data that RocksDB dropped from its log. A torn end is only the write that had
    * failed.
    */
-  private lookForLoss(): void {
+  private reportLoss(): void {
     try {
       const dropped = droppedLog(this.location);
       if (dropped === null || dropped.isTornTail) this.forgetDropped();

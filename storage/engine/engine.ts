@@ -71,7 +71,7 @@ export function sizeOf({ key, value }: Entry): number {
 }
 
 /** `next` stops adding entries once they total this many bytes, so that one result always fits in memory. */
-export const STEP_BYTES = 1 << 20;
+export const MAX_NEXT_BYTES = 1 << 20;
 
 /** The callback of `EngineIterator.next`. `finished` is true if the range has no more entries. */
 export type Stepped = (error: Error | null, entries: Entry[], finished: boolean) => void;
@@ -83,8 +83,8 @@ export type Stepped = (error: Error | null, entries: Entry[], finished: boolean)
  */
 export interface EngineIterator {
   /**
-   * Reads the next entries: at least one unless the range is finished, at most `max`, and about `STEP_BYTES`
-   * at most.
+   * Reads the next entries: at least one unless the range is finished, at most `max`, and about
+   * `MAX_NEXT_BYTES` at most.
    */
   next(max: number, done: Stepped): void;
   /**

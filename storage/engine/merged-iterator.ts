@@ -1,4 +1,11 @@
-import { type EngineIterator, type Entry, type Range, STEP_BYTES, type Stepped, sizeOf } from './engine.js';
+import {
+  type EngineIterator,
+  type Entry,
+  MAX_NEXT_BYTES,
+  type Range,
+  type Stepped,
+  sizeOf,
+} from './engine.js';
 import type { LogClock } from './log-clock.js';
 import { type NamedRow, placeOf } from './row-index.js';
 
@@ -45,7 +52,7 @@ export class MergedIterator implements EngineIterator {
 
   private give(max: number, done: Stepped): void {
     const entries: Entry[] = [];
-    for (let bytes = 0; this.hasNext && entries.length < max && bytes < STEP_BYTES; ) {
+    for (let bytes = 0; this.hasNext && entries.length < max && bytes < MAX_NEXT_BYTES; ) {
       const entry = this.take();
       if (entry === undefined) continue;
       entries.push(entry);

@@ -1,4 +1,4 @@
-import { type EngineIterator, type Entry, STEP_BYTES, type Stepped, sizeOf } from './engine.js';
+import { type EngineIterator, type Entry, MAX_NEXT_BYTES, type Stepped, sizeOf } from './engine.js';
 import { type Packed, unpack } from './packed-buffers.js';
 import { type Call, CLOSED } from './rocks-calls.js';
 import type { Replied } from './rocks-thread.js';
@@ -41,7 +41,7 @@ export class RocksIterator implements EngineIterator {
       this.abandon();
       return void process.nextTick(done, new Error(CLOSED), [], false);
     }
-    if (this.ready.length >= max || this.readyBytes >= STEP_BYTES || this.finished) {
+    if (this.ready.length >= max || this.readyBytes >= MAX_NEXT_BYTES || this.finished) {
       const entries = this.take(max);
       process.nextTick(done, null, entries, this.finished && this.ready.length === 0);
       return;
@@ -49,7 +49,7 @@ export class RocksIterator implements EngineIterator {
     this.isStepping = true;
     const { walk, sought: seek } = this;
     this.sought = null;
-    const [rows, bytes] = [max - this.ready.length, STEP_BYTES - this.readyBytes];
+    const [rows, bytes] = [max - this.ready.length, MAX_NEXT_BYTES - this.readyBytes];
     this.host.call({ op: 'step', walk, rows, bytes, seek }, (error, { parts, finished }) => {
       this.isStepping = false;
       if (error) {
@@ -82,7 +82,7 @@ export class RocksIterator implements EngineIterator {
 
   /**
    * Removes up to `max` buffered entries. It needs no byte limit, because the buffer never holds much more
-   * than `STEP_BYTES` or one long value.
+   * than `MAX_NEXT_BYTES` or one long value.
    */
   private take(max: number): Entry[] {
     const entries = this.ready.splice(0, max);

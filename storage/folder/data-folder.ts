@@ -24,7 +24,7 @@ const BROKEN = /^db\.broken-(\d+)$/;
 /** A run that crashes within this many ms after opening the database counts as a quick crash. */
 const SHORT_MS = 15_000;
 /** The names that a folder may contain and still count as empty. A new ext4 volume has `lost+found`. */
-const OF_NOBODY: ReadonlySet<string> = new Set([LOCK_FILE, `${IDENTITY_FILE}.new`, 'lost+found']);
+const IGNORED_NAMES: ReadonlySet<string> = new Set([LOCK_FILE, `${IDENTITY_FILE}.new`, 'lost+found']);
 /** The largest incarnation a writer id can carry. */
 const MAX_INCARNATION = 0xffff;
 
@@ -205,7 +205,7 @@ function isOf({ nodeId, formerIds = [] }: Identity, id: string): boolean {
 }
 
 async function firstIdentity(dir: string, options: DataFolderOptions): Promise<Identity> {
-  const others = (await readdir(dir)).filter((name) => !OF_NOBODY.has(name));
+  const others = (await readdir(dir)).filter((name) => !IGNORED_NAMES.has(name));
   if (others.includes(DATABASE))
     throw new Error(
       `the data folder ${dir} holds a database but its ${IDENTITY_FILE} is missing: restore that file, or use an empty folder`,
@@ -357,7 +357,7 @@ async function makeFolder(dir: string): Promise<void> {
 /** Whether the node reserves this file name in its data folder. Case is ignored, as on some file systems. */
 export function isOwnName(name: string): boolean {
   const lower = name.toLowerCase();
-  return lower === DATABASE || lower === IDENTITY_FILE || OF_NOBODY.has(lower) || BROKEN.test(lower);
+  return lower === DATABASE || lower === IDENTITY_FILE || IGNORED_NAMES.has(lower) || BROKEN.test(lower);
 }
 
 /** Whether every user of the machine has access to the data folder and its database. */
@@ -433,7 +433,7 @@ async function lock(dir: string): Promise<() => Promise<void>> {
   const path = join(dir, LOCK_FILE);
   for (let attempt = 0; ; attempt++) {
     try {
-      await writeFile(path, `${process.pid} ${(await birthOf(process.pid)) ?? ''}`, {
+      await writeFile(path, `${process.pid} ${(await startTimeOf(process.pid)) ?? ''}`, {
         flag: 'wx',
         mode: 0o600,
       });
@@ -465,7 +465,7 @@ async function isRunning(pid: number, birth: string | undefined): Promise<boolea
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EPERM') return false;
   }
-  const now = await birthOf(pid);
+  const now = await startTimeOf(pid);
   return now === undefined || birth === undefined || birth === '' || now === birth;
 }
 
@@ -473,7 +473,7 @@ async function isRunning(pid: number, birth: string | undefined): Promise<boolea
  * Returns a process's start time in kernel ticks (proc(5)), `dead` if it has exited, or undefined if that
  * cannot be read.
  */
-async function birthOf(pid: number): Promise<string | undefined> {
+async function startTimeOf(pid: number): Promise<string | undefined> {
   try {
     const fields = (await readFile(`/proc/${pid}/stat`, 'latin1')).split(') ')[1].split(' ');
     return fields[0] === 'Z' || fields[0] === 'X' ? 'dead' : fields[19];

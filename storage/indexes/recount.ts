@@ -28,7 +28,7 @@ const MAX_DOUBTS = 1000;
  * What a database's summaries are based on: nothing yet, a flush that left only cached records, or a count of
  * all its rows.
  */
-type Ground = 'nothing' | 'flush' | 'rows';
+type Basis = 'nothing' | 'flush' | 'rows';
 
 /**
  * Keeps the key counts and Merkle trees correct. It loads those saved at a clean shutdown, or else recounts
@@ -46,7 +46,7 @@ export class Recounter {
   /** The number of full recounts, and of single Merkle leaves that were recomputed. */
   readonly counters = { recounts: 0, leaves: 0 };
   private counted = false;
-  private readonly grounds: Ground[] = Array(DATABASES).fill('nothing');
+  private readonly bases: Basis[] = Array(DATABASES).fill('nothing');
   private busy = false;
   /** True if the latest recount was started only to measure bytes. */
   private isMeasuring = false;
@@ -64,9 +64,9 @@ export class Recounter {
     summaries.knownKeys = () => store.uncached.saveKeys();
     summaries.onDoubt = (db, slot, hash) => this.doubt(db, slot, leafOf(hash));
     summaries.onClear = (db, isAll) => {
-      if (isAll) this.grounds[db] = 'flush';
+      if (isAll) this.bases[db] = 'flush';
       // A flush of a database that was already empty does not invalidate its summaries.
-      else if (summaries.trees.databases.includes(db)) this.grounds[db] = 'nothing';
+      else if (summaries.trees.databases.includes(db)) this.bases[db] = 'nothing';
     };
   }
 
@@ -74,7 +74,7 @@ export class Recounter {
   start(saved: SavedSummaries | undefined): void {
     if (saved !== undefined && this.summaries.restore(saved)) {
       if (saved.keys !== undefined) this.store.uncached.restoreKeys(saved.keys);
-      this.grounds.fill('rows');
+      this.bases.fill('rows');
       this.ended();
     } else {
       this.recount(0);
@@ -89,7 +89,7 @@ export class Recounter {
 
   /** True if the Merkle trees cover all records. They may still include stale sums of damaged records. */
   get known(): boolean {
-    return !this.grounds.includes('nothing');
+    return !this.bases.includes('nothing');
   }
 
   /** True if no recount or correction of the summaries is pending, apart from measuring bytes. */
@@ -105,17 +105,17 @@ export class Recounter {
   }
 
   /**
-   * Starts a recount or a leaf correction if one is due. `now` is monotonic time in ms. `calm` is true if no
-   * background deletion is running, whose rows a recount would have to skip.
+   * Starts a recount or a leaf correction if one is due. `now` is monotonic time in ms. `isDeletionIdle` is
+   * true if no background deletion is running, whose rows a recount would have to skip.
    */
-  tick(now: number, calm: boolean): void {
+  tick(now: number, isDeletionIdle: boolean): void {
     if (this.busy || now < this.retryAt) return;
     if (!this.known) {
       this.patientUntil ??= now + PATIENCE_MS;
-      if (calm || now >= this.patientUntil) this.recount(now);
+      if (isDeletionIdle || now >= this.patientUntil) this.recount(now);
     } else if (this.doubts.size > 0) {
       this.sumNextDoubt(now);
-    } else if (!this.summaries.counts.isMeasured && calm) {
+    } else if (!this.summaries.counts.isMeasured && isDeletionIdle) {
       this.recount(now, true);
     }
   }
@@ -123,9 +123,9 @@ export class Recounter {
   private doubt(db: number, slot: number, leaf: number): void {
     this.doubts.set(`${db} ${slot} ${leaf}`, { db, slot, leaf });
     this.store.uncached.doubt(db);
-    if (this.doubts.size > MAX_DOUBTS) this.grounds.fill('nothing');
+    if (this.doubts.size > MAX_DOUBTS) this.bases.fill('nothing');
     // The damaged record predates the flush and was not counted since, so the database needs a recount.
-    if (this.grounds[db] === 'flush') this.grounds[db] = 'nothing';
+    if (this.bases[db] === 'flush') this.bases[db] = 'nothing';
   }
 
   private sumNextDoubt(now: number): void {
@@ -166,7 +166,7 @@ export class Recounter {
     const { uncached } = this.store;
     const { counts } = this.summaries;
     const rectified = [...this.summaries.rectified];
-    for (const { db } of this.doubts.values()) this.grounds[db] = 'nothing';
+    for (const { db } of this.doubts.values()) this.bases[db] = 'nothing';
     this.doubts.clear();
     uncached.begin();
     // The flag is cleared here, so that a record which is replaced during the walk sets it again.
@@ -221,11 +221,11 @@ export class Recounter {
 
   /** Applies the result of a recount, except for databases that were flushed or corrected while it ran. */
   private take(before: Summaries, found: Summaries, rectified: readonly number[]): void {
-    const { summaries, grounds } = this;
+    const { summaries, bases } = this;
     for (let db = 0; db < DATABASES; db++) {
       if (summaries.rectified[db] === rectified[db]) {
         summaries.rectified[db]++;
-        grounds[db] = 'rows';
+        bases[db] = 'rows';
       } else {
         before.cleared(db);
         found.cleared(db);
