@@ -268,7 +268,9 @@ describe('a request for a register that its leader hands on', () => {
       expect(now).toBeLessThan(11_000);
     }
     expect(sent.slice(0, 6).map(({ peer }) => peer)).toEqual([1, 2, 3, 1, 2, 3]);
-    expect(request.ends).toEqual([expect.stringMatching(/^NOQUORUM .*can lead a round; .*was not applied$/)]);
+    expect(request.ends).toEqual([
+      expect.stringMatching(/^NOQUORUM no reachable replica can coordinate .*was not applied$/),
+    ]);
   });
 });
 

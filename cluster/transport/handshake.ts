@@ -142,16 +142,19 @@ export class Handshake {
 
   private readOpening(): boolean {
     const { held } = this;
-    if (held[0] === TLS_HELLO) return this.fail('it begins with TLS, and tls-cluster is no here');
+    if (held[0] === TLS_HELLO)
+      return this.fail('the other side uses TLS, but this node has tls-cluster set to no');
     const magic = Math.min(held.length, MAGIC.length);
-    if (held.compare(MAGIC, 0, magic, 0, magic) !== 0) return this.fail('not a node of this kind');
+    if (held.compare(MAGIC, 0, magic, 0, magic) !== 0)
+      return this.fail('the other side is not a RingKV node, or this is not its bus port');
     if (held.length > OLDEST_AT && (held[VERSION_AT] < OLDEST_HANDSHAKE || held[OLDEST_AT] > PROTOCOL)) {
       return this.fail(
         `speaks versions ${held[OLDEST_AT]} to ${held[VERSION_AT]} of the bus protocol, this node ${OLDEST_HANDSHAKE} to ${PROTOCOL}`,
       );
     }
     // A correct peer sends nothing after its opening until it has had a reply.
-    if (held.length > OPENING_BYTES) return this.fail('spoke out of turn');
+    if (held.length > OPENING_BYTES)
+      return this.fail('the other side sent unexpected data during the handshake');
     if (held.length < OPENING_BYTES) return false;
     this.theirOpening = Buffer.from(held);
     this.held = held.subarray(OPENING_BYTES);
@@ -161,7 +164,8 @@ export class Handshake {
 
   private readProof(theirOpening: Buffer): boolean {
     const { held } = this;
-    if (!this.dialler && held.length > PROOF_BYTES) return this.fail('spoke out of turn');
+    if (!this.dialler && held.length > PROOF_BYTES)
+      return this.fail('the other side sent unexpected data during the handshake');
     if (held.length < PROOF_BYTES) return false;
     const expected = this.proof(this.dialler ? 'listener' : 'dialler', theirOpening);
     if (!timingSafeEqual(held.subarray(0, PROOF_BYTES), expected)) {
@@ -179,7 +183,8 @@ export class Handshake {
     const { held } = this;
     if (held.length < CONTROL_HEADER) return false;
     const length = held.readUInt32BE(1);
-    if (length > this.maxHelloBytes) return this.fail(`greeting of ${length} bytes`);
+    if (length > this.maxHelloBytes)
+      return this.fail(`the other side's handshake message is too long (${length} bytes)`);
     const end = CONTROL_HEADER + length;
     if (held.length < end) return false;
     this.held = held.subarray(end);

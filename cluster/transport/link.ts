@@ -230,10 +230,10 @@ export class Link implements HandshakeHost {
 
   private timeoutReason(): string {
     if (this.socket.connecting)
-      return 'no connection in time: nobody answers at its address, or its name is not found';
+      return 'connecting timed out: nothing answers at this address, or its host name does not resolve';
     // If a client port was dialled by mistake, it takes the opening for an incomplete command and never
     // answers.
-    return `no handshake in time${this.dialler ? ': is this its port for nodes, not that for clients?' : ''}`;
+    return `no handshake in time${this.dialler ? ': check that the address has the bus port, not the client port' : ''}`;
   }
 
   /**
@@ -244,8 +244,8 @@ export class Link implements HandshakeHost {
     if (!this.dialler || this.nodeId !== '') return 'closed by the other side';
     const tls =
       this.socket instanceof TLSSocket
-        ? 'Does it talk by TLS too, and believe the certificate of this node'
-        : 'Does it want TLS (tls-cluster)';
+        ? 'Does the other node use TLS too, and trust the certificate of this node'
+        : 'Does the other node require TLS (tls-cluster)';
     return `closed by the other side during the handshake: is the cluster secret the same? ${tls}?`;
   }
 

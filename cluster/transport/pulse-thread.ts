@@ -65,7 +65,7 @@ export class PulseThread implements Vitals {
     worker.on('error', (error) =>
       log.error(
         { err: error },
-        'the pulse thread has failed: peers may take this node for dead while it is busy',
+        'the heartbeat thread has failed, so other nodes may consider this node down while it is busy: restart this node',
       ),
     );
     worker.unref();

@@ -187,7 +187,10 @@ export class SocketListener {
       // underlying TCP socket still knows the remote address.
       const { authorizationError, _parent } = socket as TLSSocket & { _parent?: Socket };
       const { code, reason = error.message } = error as NodeJS.ErrnoException & { reason?: string };
-      const why = code === 'ECONNRESET' ? 'it left: does it believe the certificate of this node?' : reason;
+      const why =
+        code === 'ECONNRESET'
+          ? 'the other side closed during the TLS handshake: does it trust the certificate of this node?'
+          : reason;
       this.turnAway(_parent ?? socket, String(authorizationError ?? why));
     });
     return tls;
@@ -197,7 +200,7 @@ export class SocketListener {
     const name = nameOf(socket);
     if (this.waiting.size >= this.options.maxWaiting()) {
       const [oldest] = this.waiting.values();
-      this.turnAway(oldest, 'it took longer than all others, and they are many');
+      this.turnAway(oldest, 'too many TLS handshakes are pending, and this was the oldest');
     }
     this.waiting.set(name, socket);
     socket.on('error', () => {});
@@ -231,7 +234,7 @@ export class SocketListener {
     const silence = (): void => {
       if (heard || socket.destroyed) return;
       if (optional) plain();
-      else this.turnAway(socket, 'it says nothing');
+      else this.turnAway(socket, 'the other side did not start a TLS handshake in time');
     };
     const silent = setTimeout(() => setImmediate(silence), optional ? SILENT_MS : HANDSHAKE_MS);
     const hear = (first: Buffer): void => {

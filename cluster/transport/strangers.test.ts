@@ -90,7 +90,7 @@ describe('a stranger', () => {
     const stranger = new Stranger(node.port);
     stranger.socket.write(Buffer.from([0x16, 3, 1]));
     await until('it is cut off', () => stranger.closed);
-    expect(node.logged.at(-1)).toContain('it begins with TLS, and tls-cluster is no here');
+    expect(node.logged.at(-1)).toContain('the other side uses TLS, but this node has tls-cluster set to no');
   });
 
   it('that speaks a newer version and ours too is answered', async () => {

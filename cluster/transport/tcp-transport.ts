@@ -232,7 +232,7 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
     if (outcome.kind === 'duplicate') {
       this.log.error(
         { address, node: this.nodeId },
-        'another process has this node id: a copied data folder',
+        'another process has this node id, so one of them runs on a copied data folder: give the copy an empty folder',
       );
     } else if (outcome.kind !== 'up' && outcome.kind !== 'self' && outcome.reason !== DUPLICATE) {
       this.limitedLog.warn(
@@ -257,7 +257,10 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
     }
     const hello = this.handlers.hello();
     if (hello.length > this.limits.maxHelloBytes) {
-      this.log.error({ bytes: hello.length }, 'the greeting for other nodes is too long');
+      this.log.error(
+        { bytes: hello.length },
+        'cannot connect to other nodes: the handshake message of this node is too long',
+      );
       link.close('our greeting is too long');
       return false;
     }
@@ -306,7 +309,7 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
 
   private turnedAway(from: string, reason: string): void {
     this.counters.failedHandshakes++;
-    this.limitedLog.warn('stranger', { from, reason }, 'turned a connection to the bus port away');
+    this.limitedLog.warn('stranger', { from, reason }, 'rejected a connection to the bus port');
   }
 
   private take(socket: Socket): void {
@@ -314,7 +317,7 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
     if (this.strangers.size >= this.limits.maxHalfOpen) {
       const [oldest] = this.strangers;
       this.counters.pushedOut++;
-      oldest?.close('too many connections that say nothing');
+      oldest?.close('too many handshakes are pending, and this was the oldest');
     }
     this.strangers.add(this.adopt(socket, false, socket.remoteAddress ?? 'unknown'));
   }
@@ -379,12 +382,12 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
   }
 
   private refuse(link: Link, reason: string): void {
-    this.noteRefusal(link, 'unwanted', reason, 'refused a node');
+    this.noteRefusal(link, 'unwanted', reason, 'refused the connection from another node');
     link.closeWith(Control.Refuse, reason);
   }
 
   private refused(link: Link, reason: string): void {
-    this.noteRefusal(link, 'refused', reason, 'a node refused us');
+    this.noteRefusal(link, 'refused', reason, 'another node refused the connection from this node');
     link.close(`refused: ${reason}`);
   }
 
@@ -418,7 +421,11 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
     this.closePulses(link);
     this.byNode.delete(link.nodeId);
     this.byPeer[link.peer] = undefined;
-    this.limitedLog.warn('down', { node: link.nodeId, address: link.remote, reason }, 'lost a node');
+    this.limitedLog.warn(
+      'down',
+      { node: link.nodeId, address: link.remote, reason },
+      'lost the connection to a node',
+    );
     const stoodFor = this.clock.elapsed() - link.upSince;
     this.dialler.onNodeDown(link, stoodFor >= this.limits.backoffMaxMs);
     this.handlers.onDown(link.peer, reason);

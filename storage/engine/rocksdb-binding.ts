@@ -99,7 +99,7 @@ export function flagsForPrebuilt({ versions, env }: Pick<NodeJS.Process, 'versio
   const preload = env['LD_PRELOAD'] ?? '';
   if (/malloc/.test(preload))
     throw new Error(
-      `the binary of the package "rocksdb" does not go with LD_PRELOAD=${preload} on Node.js 22 and later: leave that out, or, ${COMPILE}`,
+      `the binary of the package "rocksdb" does not work with LD_PRELOAD=${preload} on Node.js 22 and later: unset LD_PRELOAD or, ${COMPILE}`,
     );
   return RTLD_LAZY | RTLD_DEEPBIND;
 }

@@ -214,7 +214,7 @@ async function firstIdentity(dir: string, options: DataFolderOptions): Promise<I
   const foreign = others.find((name) => !options.mayHold?.(name));
   if (foreign !== undefined && !files?.areHere)
     throw new Error(
-      `the folder ${dir} is not empty and not a RingKV data folder (it holds ${foreign}): give an empty one`,
+      `the folder ${dir} is not empty and not a RingKV data folder (it holds ${foreign}): set --dir to an empty folder`,
     );
   return { ...newIdentity(options.nodeId ?? options.randomId()), load: files?.areDue ? 'due' : undefined };
 }
