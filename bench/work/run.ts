@@ -7,6 +7,7 @@ import type { Load } from '../loads.js';
 import { type Figures, inTurn, median, medianFigures, pairedRatio } from '../measure.js';
 import { head, Report, whole } from '../report.js';
 import { others, type RingSystem, ringkv, type System, threeRedis } from '../systems.js';
+import { type Bar, ratioChart } from './chart.js';
 import { COUNTS, CountedBuild, type Counts } from './counted-build.js';
 import { WORK_LOADS } from './work-loads.js';
 
@@ -42,6 +43,8 @@ type Run = Figures & { readonly counts: readonly number[] };
 
 const folder = temporaryFolder();
 const systems: Measured[] = [];
+/** The chart compares with the last system. */
+const bars: Bar[] = [];
 try {
   for (const checkout of ['.', ...command.args]) await startBuild(checkout);
   if (options.peers) systems.push(...(options.nodes === 1 ? await others() : [await threeRedis()]));
@@ -52,7 +55,10 @@ try {
   );
   for (const load of WORK_LOADS)
     if (new RegExp(options.only).test(load.title)) report.row(load.title, ...(await compare(load)));
-  if (options.save !== undefined) report.save(options.save);
+  if (options.save !== undefined) {
+    if (bars.length > 0) report.say(`\n${ratioChart(systems.at(-1)!.name, bars)}`);
+    report.save(options.save);
+  }
 } finally {
   for (const system of systems) await system.stop();
   folder.remove();
@@ -90,6 +96,8 @@ async function compare(load: Load): Promise<string[]> {
   await inTurn(able, 1, play);
   const results = await inTurn(able, options.rounds, play);
   const [own, ...rest] = systems.map((system) => results[able.indexOf(system)] ?? []);
+  const peer = rest.at(-1) ?? [];
+  if (peer.length > 0) bars.push({ load: load.title, ratio: pairedRatio(own, peer, 'throughput') });
   const cell = (of: (run: Run) => number): string =>
     [own, ...rest.slice(0, command.args.length)]
       .map((runs) => median(runs.map(of)))
