@@ -59,7 +59,12 @@ describe('collections that no command can copy', { tags: ['redis'] }, () => {
   });
 
   it('have the pages of pipelined reads loaded together, in the order of the pipeline', async () => {
-    await expectAlike(['HGETALL hash', 'SMEMBERS set', 'LRANGE list 0 -1'], sorted);
+    // A restart empties the cache.
+    await ring.nodes[0].process.stop('SIGTERM');
+    await ring.nodes[0].start();
+    await ring.nodes[0].serves();
+    ours = await ring.nodes[0].connect();
+    await expectAlike(['ZCARD zset']);
     const before = await Promise.all(['page_reads', 'pages_read'].map((name) => ours.figure(name, 'memory')));
     const reads = Array.from({ length: 100 }, (_, i) => `ZSCORE zset #${i * 100}`);
     await expectAlike([...reads, 'ZADD zset 0.5 #0', 'ZSCORE zset #0', 'ZADD zset 0 #0']);
@@ -103,7 +108,7 @@ describe('collections that no command can copy', { tags: ['redis'] }, () => {
     ));
 
   it.each([
-    `EVAL return(redis.call('RENAME',KEYS[1],KEYS[2])) 2 hash other`,
+    `EVAL return(redis.call('COPY',KEYS[1],KEYS[2])) 2 hash other`,
     `EVAL return(redis.call('SUNIONSTORE',unpack(KEYS))) 3 other set few`,
     'ZUNION 1 zset',
     'SORT list ALPHA',

@@ -53,7 +53,7 @@ it('are not stored at once beyond max-stored-elements', async () => {
   await node.command('SADD', 'b', ...members(600));
   const refusal =
     /^-ERR this would write at least \d+ elements to 'to' at once, and max-stored-elements is 1000/;
-  expect(await node.command('RENAME', 'list', 'to')).toMatch(refusal);
+  expect(await node.command('COPY', 'list', 'to')).toMatch(refusal);
   expect(await node.command('SUNIONSTORE', 'to', 'a', 'b')).toMatch(refusal);
   expect(await node.command('ZUNIONSTORE', 'to', '2', 'a', 'b')).toMatch(refusal);
   const script = "redis.call('DEL', 'a') return redis.pcall('COPY', 'list', 'to')";
