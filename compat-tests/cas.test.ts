@@ -222,7 +222,7 @@ describe('while most home replicas of a key are away', () => {
       await Promise.all([away1, away2].map(({ process }) => process.stop('SIGKILL')));
       // A swap that is begun before anybody has noticed would be in doubt until they are back.
       for (const client of clients)
-        await until(() => client.command('KV.AT', 'SERIAL', 'GET', 'k'), /home replicas are reachable/);
+        await until(() => client.command('KV.AT', 'SERIAL', 'GET', 'k'), /needed replicas are reachable/);
       for (const client of clients) {
         await expectRefusals(client);
         await until(() => client.command('SET', 'k', 'v'), /^\+OK/);

@@ -201,7 +201,7 @@ describe('what a node keeps about itself, damaged', () => {
     const before = incarnationOf(node);
     await damageOwnRow(node.dir, 'clock');
     await node.start();
-    expect(node.process.output).toMatch(/its row of the clock .* under a new incarnation/);
+    expect(node.process.output).toMatch(/its row of the clock .* starting again, and treating recent writes/);
     expect(incarnationOf(node)).toBe(before + 1);
     expect(await (await node.connect()).command('GET', 'kept')).toBe(bulk('yes'));
     await stopped(node);

@@ -115,7 +115,7 @@ describe('a new node', () => {
     await node.process.stop('SIGKILL');
     writeFileSync(join(dir, 'dump.rdb'), readFileSync(join(dir, 'dump.rdb')));
     await node.start();
-    expect(node.process.output).toMatch(/dump.rdb is not loaded, .*ringkv restore brings it back/);
+    expect(node.process.output).toMatch(/dump.rdb is not loaded, .*use ringkv restore to load it/);
   });
 
   it('loads a backup, and not the older AOF beside it, and answers as its cluster did', async () => {
@@ -252,7 +252,7 @@ it('a new cluster serves nobody until one founder has loaded its file, and count
   await third.process.stop('SIGKILL');
   for (const i of [2, 3]) {
     const late = await started(await member(folderWith({ 'dump.rdb': DUMP }), i));
-    await late.process.says(/not loaded, since this node joins a cluster/);
+    await late.process.says(/not loaded, since this node is joining an existing cluster/);
     await expect.poll(() => late.command('CLUSTER', 'INFO')).toBe(clusterInfo);
   }
   expect(await other.command('EXISTS', 'from')).toBe(':0\r\n');

@@ -134,7 +134,7 @@ describe('ringkv import --follow', () => {
 
 describe('ringkv switch', () => {
   it('lifts the pause if the sides differ, and otherwise leaves it and lets keys expire', async () => {
-    expect(await move.ends(1, 'switch')).toContain('the target follows no Redis');
+    expect(await move.ends(1, 'switch')).toContain('no import with --follow is running');
     const importer = await move.follow();
     await node.command('SET', 'old', 'changed');
     expect(await move.ends(1, 'switch')).toMatch(

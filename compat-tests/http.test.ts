@@ -180,13 +180,13 @@ describe('the HTTP port', () => {
     ['PUT', '?db=5', {}, 'database 0'],
     ['PUT', '?if_version=x', {}, 'if_version in the JSON body'],
     ['PUT', '', { version: 'x' }, 'if_version'],
-    ['GET', '?r=2', undefined, 'is consistency'],
+    ['GET', '?r=2', undefined, 'with consistency'],
     ['GET', '?db=5', undefined, 'database 0'],
-    ['GET', '?consistancy=all', undefined, 'is consistency'],
+    ['GET', '?consistancy=all', undefined, 'with consistency'],
     ['GET', '?siblings=true', undefined, 'siblings=1'],
     ['GET', '?ttl_seconds=5', undefined, 'of a PUT'],
     ['DELETE', '', { if_version: 'x' }, 'If-Match'],
-    ['DELETE', '?dry_run=1', undefined, 'is carried out'],
+    ['DELETE', '?dry_run=1', undefined, 'no dry runs'],
   ])(
     'names the right option for %s %j with %j, and changes nothing',
     async (method, query, fields, advice) => {

@@ -52,7 +52,7 @@ describe("the operator's commands", () => {
     [
       'a node that does not exist',
       ['remove', '10.1.1.1:16379'],
-      /^ringkv: ERR no member of the ring is called so/,
+      /^ringkv: ERR no member of the ring has this id or address/,
     ],
     ['the last member', ['leave'], /^ringkv: ERR .* is the only member/],
     ['nothing to take back', ['rollback'], /^ringkv: ERR no change of the ring is under way/],

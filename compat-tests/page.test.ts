@@ -72,7 +72,7 @@ describe.skipIf(browser === undefined)('the page (skipped where there is no Chro
     await type('key', 'ключ');
     await page.press('Enter');
     await expect.poll(() => copies('ключ')).toContain('on 127.0.0.1:');
-    await click('As it is');
+    await click('Reset');
     for (const key of ['ключ', 'user:1', 'user:2']) {
       const [, replicas] = parseReply(
         await client.command('KV.WHERE', Buffer.from(key).toString('latin1')),

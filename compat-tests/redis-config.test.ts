@@ -134,7 +134,7 @@ describe('the flags of redis-server', () => {
     expect(values).toMatchObject({ host: '127.0.0.1 -::1', logLevel: 'warn' });
     expect(notes).toEqual([
       'settings of Redis without effect here: appendonly, save',
-      'save takes no snapshots here: backup-interval schedules backups',
+      'save takes no snapshots here: use backup-interval to schedule backups',
     ]);
     const own = { port: '0', 'tls-cert-file': 'a.crt', 'tls-key-file': 'a.key', 'tls-auth-clients': 'no' };
     expect(load('', { ...own, 'tls-port': '6380' }).values).toMatchObject({ port: 6380, tls: 'yes' });
@@ -142,7 +142,7 @@ describe('the flags of redis-server', () => {
 
   it('are all named where the data would fare otherwise', () => {
     expect(() => load('--replicaof primary 6379 --cluster-enabled yes')).toThrow(
-      /the flag --replicaof cannot be had.*\n.*the flag --cluster-enabled cannot be had/,
+      /the flag --replicaof cannot be used.*\n.*the flag --cluster-enabled cannot be used/,
     );
   });
 });

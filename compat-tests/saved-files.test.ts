@@ -256,7 +256,7 @@ describe('an AOF', () => {
     [SET.replace('$1', '$2'), 'does not end where its length says'],
     [SET.replace('$1', '$9999'), 'reaches past the end, over other commands'],
     [SET.replace('*3', '*4'), 'has no length'],
-    [SET.replace('*3', '*-3'), 'is no number'],
+    [SET.replace('*3', '*-3'), 'is not a number'],
   ])('with %j in its middle is damaged', async (bad, reason) => {
     const { items, error } = await collected(readAof(whole(bytesOf(SET + bad + SET))));
     expect(commandsIn(items)).toEqual(['SELECT 0', 'SET a 1']);
@@ -295,7 +295,7 @@ describe('a folder with an RDB file and an AOF', () => {
   const SAVED = 1_700_000_000;
   const savedAt = (seconds: number): Buffer =>
     rdbFile(9, `\xfa${string('ctime')}${string(`${SAVED + seconds}`)}`);
-  const AOF = /^the (2 files of the )?AOF .*dump.rdb is no younger$/;
+  const AOF = /^the (2 files of the )?AOF .*dump.rdb is not newer$/;
   const RDB = /^the RDB file .*saved after the last write to/;
   const REFUSED = /either .*(aof|manifest) or .*dump.rdb may be stale. Name one/;
 

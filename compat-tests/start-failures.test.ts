@@ -209,10 +209,10 @@ describe('a start that cannot be', () => {
     },
   );
 
-  it('says that an address is not one of this machine', async () => {
+  it('says that an address does not belong to this machine', async () => {
     const { code, said } = await startWith({ host: '192.0.2.1', requirepass: 'a' });
     expect(code).toBe(1);
-    expect(said).toContain('the address 192.0.2.1 is not one of this machine');
+    expect(said).toContain('the address 192.0.2.1 does not belong to this machine');
   });
 });
 

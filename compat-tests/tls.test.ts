@@ -89,7 +89,7 @@ describe('a node that speaks TLS only', () => {
   it('says who was not let in and why, and nothing of who only tries whether the port is open', async () => {
     const port = { host: HOST, port: node.port, rejectUnauthorized: false };
     const told = (): string[] =>
-      node.process.output.split('\n').filter((line) => line.includes('not let in'));
+      node.process.output.split('\n').filter((line) => line.includes('could not connect by TLS'));
     // Such lines are bounded to one a second.
     await pause(1100);
     const before = told().length;
@@ -111,7 +111,7 @@ describe('a node that speaks TLS only', () => {
       run(process.execPath, MAIN, 'status', '--port', String(node.port), ...flags);
     expect(await status()).toMatchObject({ code: 1, err: expect.stringMatching(/does the node want --tls/) });
     expect(await status('--tls', '--cacert', ours.ca)).toMatchObject({
-      ...{ code: 1, err: expect.stringMatching(/does the node believe the certificate of --cert/) },
+      ...{ code: 1, err: expect.stringMatching(/does the node trust the certificate of --cert/) },
     });
   });
 

@@ -213,7 +213,7 @@ export class ServerAssembly {
         // With a fixed `node-id`, only this tells an emptied member from a founder.
         if (folder.load === 'due') folder.markLoad(undefined).catch(() => {});
         restart(
-          'its data folder is older than what other nodes have seen of it: it goes on under a new incarnation',
+          'the data folder is older than what other nodes have seen from this node (was it restored from a copy?): the node catches up from them',
         );
       },
       firstRequest: 1 + Math.floor(systemRandom.next() * 0xfffffffe),
@@ -262,7 +262,8 @@ export class ServerAssembly {
     return {
       // After a restart all clients come at once, and each is to be let in.
       maxWaiting: () => Math.max(this.opened.settings.values.tcpBacklog, this.frontend.listener.room),
-      refused: (from, reason) => this.limitedLog.warn('tls', { from, reason }, 'a client was not let in'),
+      refused: (from, reason) =>
+        this.limitedLog.warn('tls', { from, reason }, 'a client could not connect by TLS'),
     };
   }
 
@@ -308,18 +309,18 @@ export class ServerAssembly {
         opened.log.error({ err: error }, 'could not record the data format in the data folder'),
       );
       health.check(engine.health());
-      compactor.look();
+      compactor.tick();
       rest.everySecond();
-      this.frontend.server.origin.look(opened.log);
+      this.frontend.server.origin.warnIfStuck(opened.log);
       if (node.ready && !this.frontend.server.origin.isLoading)
         void this.frontend.backups.schedule.look(folder.createdMs);
-      opened.policyWatch.look(gossip.views());
+      opened.policyWatch.warnOfMismatch(gossip.views());
       if (node.ready) ringMeter.sample(systemClock.elapsed(), node.topology, gossip.views());
     };
     this.timers.push(
       setInterval(everySecond, SYNC_EVERY_MS),
       setInterval(() => this.frontend.sample(), SAMPLE_EVERY_MS),
-      setInterval(() => opened.tls?.look(), LOOK_EVERY_MS),
+      setInterval(() => opened.tls?.reloadIfChanged(), LOOK_EVERY_MS),
     );
   }
 

@@ -102,8 +102,8 @@ export class Frontend {
     this.listener = this.makeListener();
     node.addPart({ formed: resume });
     cluster.eviction.isSuspended = () => this.server.origin.isLoading && !settings.values.loadPartial;
-    settings.onChange('maxmemory', () => cluster.eviction.look());
-    settings.onChange('maxmemory-policy', () => cluster.eviction.look());
+    settings.onChange('maxmemory', () => cluster.eviction.enforce());
+    settings.onChange('maxmemory-policy', () => cluster.eviction.enforce());
     node.addPart(this.makeUsers());
     for (const warning of openTwins(this.server.table, this.server.users.all.values()))
       host.log.warn({}, warning);

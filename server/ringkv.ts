@@ -72,7 +72,8 @@ export async function startServer(
     // Nothing was served, so the next start need not think that something was lost.
     if (!isLost) await folder.markClean();
     await folder.close();
-    if (isLost) log.error(`${error.message}; starting again under a new incarnation`);
+    if (isLost)
+      log.error(`${error.message}; starting again, and treating recent writes on this disk as possibly lost`);
     // The next time it is rebuilt, or goes by what is noted now.
     if (isLost || (isDamaged && values.rebuild)) return startServer(settings, log, exit, restart);
     throw isDamaged ? new Error(`${error.message}; ${wayOut(values.seeds.length === 0)}`) : error;

@@ -115,7 +115,7 @@ function startFailure(error: unknown, { values }: Settings): string {
   if (code === 'EADDRINUSE')
     return `port ${port} on ${address} is in use: stop the program that listens there, or give another ${flag}`;
   if (code === 'EADDRNOTAVAIL')
-    return `the address ${address} is not one of this machine: give another --host`;
+    return `the address ${address} does not belong to this machine: give another --host`;
   if (code === 'ENOTFOUND' || code === 'EAI_AGAIN')
     return `the host name ${values.host} cannot be resolved: give another --host`;
   if (code === 'EACCES' && port !== undefined)

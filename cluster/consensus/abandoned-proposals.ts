@@ -1,7 +1,7 @@
 import type { NodeContext } from '../node-part.js';
+import { isOf } from '../paxos/index.js';
 import type { Acceptor } from './acceptor/acceptor.js';
 import type { Pending } from './acceptor/pending.js';
-import { isOf } from './ballot.js';
 import { otherReplicas } from './leader/round-time.js';
 import { travelMs } from './proposal.js';
 

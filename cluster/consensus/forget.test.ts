@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { NO_BALLOT } from './ballot.js';
+import { NO_BALLOT } from '../paxos/ballot.js';
 import { AcceptorBench, ballot, SLOT } from './register.test-support.js';
 
 let bench: AcceptorBench;

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { proposerName } from '../paxos/ballot.js';
 import { Message } from '../rpc/messages.js';
-import { proposerName } from './ballot.js';
 import { encodeProposal } from './proposal.js';
 import { RegistersBench } from './registers.test-support.js';
 

@@ -1,6 +1,6 @@
 import { beforeEach, expect, it } from 'vitest';
+import { NO_BALLOT } from '../paxos/ballot.js';
 import { Message } from '../rpc/messages.js';
-import { NO_BALLOT } from './ballot.js';
 import { PutOperation, RegistersBench } from './registers.test-support.js';
 
 const KEY = '{t}k';

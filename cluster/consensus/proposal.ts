@@ -11,6 +11,7 @@ import {
   WRITER_BYTES,
   type WriterTable,
 } from '../../storage/values/index.js';
+import type { Ballot } from '../paxos/index.js';
 import {
   type CollectionChange,
   canBuildOn,
@@ -21,7 +22,6 @@ import {
   isNeverWhole,
 } from '../replication/index.js';
 import { mayBeIn, slotOf } from '../ring/index.js';
-import type { Ballot } from './ballot.js';
 
 export type KeyName = Pick<ProposalKey, 'db' | 'key'>;
 

@@ -1,12 +1,12 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { KeyRecord } from '../../storage/values/record.js';
 import { readerOf } from '../kit.test-support.js';
+import { NO_BALLOT } from '../paxos/ballot.js';
 import type { Request } from '../replication/operation.js';
 import { RequestKeys } from '../replication/request-keys.js';
 import { DEFAULT, type Level } from '../ring/levels.js';
 import type { Failure } from '../rpc/index.js';
 import { Message } from '../rpc/messages.js';
-import { NO_BALLOT } from './ballot.js';
 import { ballot, SLOT } from './register.test-support.js';
 import { PutOperation, RegistersBench } from './registers.test-support.js';
 

@@ -1,11 +1,11 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Frames, readerOf } from '../kit.test-support.js';
+import { NO_BALLOT, nextBallot } from '../paxos/ballot.js';
 import type { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
 import { hlcFromMs } from '../versions/hlc.js';
 import { digestA, digestB } from '../versions/version.js';
 import type { Vote } from './acceptor/acceptor.js';
-import { NO_BALLOT, nextBallot } from './ballot.js';
 import { encodeProposal, type Proposal } from './proposal.js';
 import { AcceptorBench, ballot, SLOT } from './register.test-support.js';
 import { RegisterWire } from './register-wire.js';

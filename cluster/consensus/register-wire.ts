@@ -9,12 +9,12 @@ import {
   payloadBytes,
   type WriterTable,
 } from '../../storage/values/index.js';
+import { type Ballot, readBallot, writeBallot } from '../paxos/index.js';
 import { ifReadable, isHuge } from '../replication/index.js';
 import { mayBeIn } from '../ring/index.js';
 import { type FrameReader, type FrameWriter, Message, type Transport } from '../rpc/index.js';
 import { digestA, digestB, type RecordDots, readDots, writeDots } from '../versions/index.js';
 import type { Vote } from './acceptor/acceptor.js';
-import { type Ballot, readBallot, writeBallot } from './ballot.js';
 import {
   changedKeys,
   decodeProposal,

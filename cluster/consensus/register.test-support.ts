@@ -2,6 +2,7 @@ import type { RecordEntry } from '../../storage/records/record-cache.js';
 import type { RecordStore } from '../../storage/records/record-store.js';
 import { type KeyRecord, STRING } from '../../storage/values/record.js';
 import { type WriterTable, writerId } from '../../storage/values/writers.js';
+import { type Ballot, proposerName } from '../paxos/ballot.js';
 import { slotOf } from '../ring/slot.js';
 import { ReplicaStoreBench } from '../versions/replica-store.test-support.js';
 import { serialNameOf } from '../versions/serial-writers.js';
@@ -9,7 +10,6 @@ import { supersede } from '../versions/version.js';
 import { Acceptor, type Vote } from './acceptor/acceptor.js';
 import { PendingProposals } from './acceptor/pending-proposals.js';
 import { readRegisters, type SavedRegisters } from './acceptor/register-rows.js';
-import { type Ballot, proposerName } from './ballot.js';
 import { encodeProposal, type Proposal, type ProposalKey } from './proposal.js';
 
 /** All keys of these tests are in it: they begin with `{t}`. */

@@ -9,6 +9,7 @@ import {
   testContext,
   testProgress,
 } from '../kit.test-support.js';
+import { proposerName } from '../paxos/ballot.js';
 import { Operation, type Request, type Route } from '../replication/operation.js';
 import { RequestKeys } from '../replication/request-keys.js';
 import { WritePause } from '../replication/write-pause.js';
@@ -17,7 +18,6 @@ import type { Failure } from '../rpc/index.js';
 import { Message } from '../rpc/messages.js';
 import { HybridClock } from '../versions/hlc.js';
 import { ReplicaStoreBench } from '../versions/replica-store.test-support.js';
-import { proposerName } from './ballot.js';
 import { AcceptorBench, SLOT } from './register.test-support.js';
 import { RegisterWire } from './register-wire.js';
 import { Registers } from './registers.js';

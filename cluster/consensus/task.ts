@@ -2,7 +2,7 @@ import { type RecordEntry, type RecordStore, whenLogged } from '../../storage/re
 import type { Operation } from '../replication/index.js';
 import { Effect, Failure, NOT_JOINT } from '../rpc/index.js';
 import { stateOf } from '../versions/index.js';
-import { NOT_KEPT } from './journal.js';
+import { NOT_KEPT } from './reply-log.js';
 
 /** An operation that is queued or running at a register's leader. */
 export class Task {

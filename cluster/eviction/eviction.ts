@@ -76,7 +76,7 @@ export class Eviction implements NodePart {
       wanted: () => this.wanted(),
       policy: () => this.policy,
       samples: () => settings.eviction.maxmemorySamples,
-      progressed: () => this.look(),
+      progressed: () => this.enforce(),
     });
   }
 
@@ -112,7 +112,7 @@ export class Eviction implements NodePart {
    * Applies the current settings, starts eviction if needed, and releases waiting writes. Call it at the end
    * of each turn, and after a setting has changed.
    */
-  look(): void {
+  enforce(): void {
     const { maxmemory, maxmemoryPolicy } = this.settings.eviction;
     if (!this.isRunning || (maxmemory === 0 && !this.uses.isOn && this.peers.policy === undefined)) return;
     const policy = policyNamed(maxmemoryPolicy);
@@ -138,7 +138,7 @@ export class Eviction implements NodePart {
 
   formed(): void {
     this.isRunning = true;
-    this.look();
+    this.enforce();
   }
 
   stop(): void {
@@ -157,7 +157,7 @@ export class Eviction implements NodePart {
   tick(_: number, elapsedMs: number): void {
     this.peers.tick(elapsedMs);
     this.uses.tellAll();
-    this.look();
+    this.enforce();
     // Drive the evictor even without a limit, because a batch may still be running after `maxmemory` was
     // turned off.
     this.evictor.goOn();
@@ -167,7 +167,7 @@ export class Eviction implements NodePart {
     if (type === Message.KeysUsed) return this.uses.onUsed(body);
     if (type === Message.KeyRestored) return this.uses.onRestored(body);
     const isSound = this.peers.onBound(peer, body);
-    this.look();
+    this.enforce();
     return isSound;
   }
 

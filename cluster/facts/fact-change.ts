@@ -1,6 +1,5 @@
-import { type Ballot, compareBallots } from '../consensus/index.js';
 import type { Clock, Random } from '../environment.js';
-import { isAbove } from '../paxos/index.js';
+import { type Ballot, compareBallots, isAbove } from '../paxos/index.js';
 import type { PeerId } from '../rpc/index.js';
 import type { FactVoter } from './fact-voter.js';
 import type { FactWorld } from './shared-fact.js';

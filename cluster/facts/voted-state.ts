@@ -1,6 +1,5 @@
 import { DamagedRow, metaKey, parseJsonRow } from '../../storage/records/index.js';
-import { type Ballot, NO_BALLOT } from '../consensus/index.js';
-import { higherBallot, higherProposal } from '../paxos/index.js';
+import { type Ballot, higherBallot, higherProposal, NO_BALLOT } from '../paxos/index.js';
 
 export const USERS_ROW = metaKey('users');
 /** This row exists while the disk is known to hold all of the node's votes on the users. */

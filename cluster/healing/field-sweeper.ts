@@ -18,7 +18,7 @@ import type { SweepWrites } from './sweep-writes.js';
  * Number of fields of a large hash that one write examines, in leaves that hold an expired field. The next
  * write follows at once.
  */
-export const FIELDS_PER_STEP = 4096;
+export const FIELDS_PER_SLICE = 4096;
 
 type Key = Pick<RecordEntry, 'db' | 'slot' | 'key'>;
 
@@ -77,7 +77,7 @@ export class FieldSweeper {
     // If a command has already computed the hash without its expired fields, remove them all at once. Each
     // partial write would make the next command compute that again.
     const isSliced = all !== undefined && (areTooMany || !isUnexpiredKnown(all));
-    const some = isSliced ? someExpired(all, now, FIELDS_PER_STEP) : undefined;
+    const some = isSliced ? someExpired(all, now, FIELDS_PER_SLICE) : undefined;
     if (some === undefined || (some.areAll && !areTooMany)) {
       coordinator.change(operation, 0, (record, dot) => edited(record, now, dot, HASH, [], writers));
       return isGone(operation.record(0)!) ? 'nothing' : 'live fields';

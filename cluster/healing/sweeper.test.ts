@@ -230,7 +230,7 @@ it('leaves on the disk of a record what was not flushed', () => {
   remains = bench.record('left');
   sweeper.flushed([0]);
   for (let i = 0; i < 3; i++) sweep();
-  expect(sweeper.calm).toBe(true);
+  expect(sweeper.isFlushDone).toBe(true);
   flushed = false;
   forget();
   expect(bench.read('k')).toBe('left');

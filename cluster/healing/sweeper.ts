@@ -136,13 +136,13 @@ export class Sweeper {
   }
 
   /** True if no deletion of flushed records is running or pending. */
-  get calm(): boolean {
+  get isFlushDone(): boolean {
     return !this.flushing && this.flushFrom === null;
   }
 
   /** The approximate number of flushed keys that are still on disk. It is 0 only if none is left. */
   get flushedLeft(): number {
-    return this.calm ? 0 : Math.max(1, this.unswept);
+    return this.isFlushDone ? 0 : Math.max(1, this.unswept);
   }
 
   /**

@@ -204,7 +204,7 @@ export class Members implements RingHost {
     for (const { name } of membership.members) this.numbers.of(name);
     const membersByName = new Map(membership.members.map((member) => [member.name, member]));
     const all = this.numbers.addresses.map(
-      (address, peer) => membersByName.get(address) ?? this.strangerAt(peer) ?? before!.members[peer],
+      (address, peer) => membersByName.get(address) ?? this.memberByGreeting(peer) ?? before!.members[peer],
     );
     const { replicas, vnodes, sloppy } = this.options;
     const topology = new Topology(all, SELF, replicas, vnodes, sloppy, membership.ring!, before);
@@ -216,7 +216,7 @@ export class Members implements RingHost {
    * Returns the member that the peer's greeting describes, whether or not it is in the ring. Returns
    * undefined if the peer was never met.
    */
-  strangerAt(peer: PeerId): Member | undefined {
+  memberByGreeting(peer: PeerId): Member | undefined {
     const greeting = this.greetings[peer];
     return greeting && memberOf(greeting);
   }

@@ -49,7 +49,7 @@ export interface SlowMembersOptions extends NodeContext {
   readonly node: {
     readonly coordinator: {
       readonly reads: Waiting & { peerSlow(peer: PeerId): void };
-      readonly groups: Waiting;
+      readonly shipments: Waiting;
     };
     readonly replica: { readonly bases: { readonly copies: { isBehind(): boolean } } };
     readonly calls: Pick<Calls, 'isServedBy' | 'peerSlow' | 'peerDown'>;
@@ -222,11 +222,11 @@ export class SlowMembers implements NodePart {
    */
   private waitOf(peer: PeerId, now: number): number {
     const { node, registers } = this.options;
-    const { reads, groups } = node.coordinator;
+    const { reads, shipments } = node.coordinator;
     return Math.max(
       this.signMs(peer, now),
       reads.waitsFor(peer),
-      groups.waitsFor(peer),
+      shipments.waitsFor(peer),
       registers().waitsFor(peer),
     );
   }

@@ -2,7 +2,7 @@ import type { Done } from '../../storage/engine/index.js';
 import { HintStore } from '../../storage/indexes/index.js';
 import type { RecordStore } from '../../storage/records/index.js';
 import { ChangeFeed } from '../change-feed/index.js';
-import { proposerName, Registers, SerialNames, VoteRecovery } from '../consensus/index.js';
+import { Registers, SerialNames, VoteRecovery } from '../consensus/index.js';
 import { EVICT_QUERY, Eviction } from '../eviction/index.js';
 import { USERS_QUERY, type VotedFact } from '../facts/index.js';
 import { FollowTraffic, HANDOVER_QUERY } from '../handover/index.js';
@@ -31,6 +31,7 @@ import {
   SlowMembers,
 } from '../membership/index.js';
 import type { NodeContext, NodePart } from '../node-part.js';
+import { proposerName } from '../paxos/index.js';
 import {
   type AutoSharding,
   type CrossSlotUses,
@@ -162,7 +163,7 @@ export class Assembly {
     this.tombstoneCollector = this.forgetting.collector;
     this.add(this.damaged);
     this.add({
-      tick: () => this.records.tick(clock.elapsed(), this.sweeper.calm, this.damaged.open === 0),
+      tick: () => this.records.tick(clock.elapsed(), this.sweeper.isFlushDone, this.damaged.open === 0),
     });
     this.pace = this.add(this.makePace());
     this.repair = this.add(this.makeRepair());
@@ -174,7 +175,7 @@ export class Assembly {
     this.keyspace = this.add(this.makeKeyspace());
     this.followTraffic = this.add(new FollowTraffic(this.context, this, settings));
     this.eviction = this.add(new Eviction(this.context, this.node, counts, settings));
-    turn.addStage('disk', () => this.eviction.look());
+    turn.addStage('disk', () => this.eviction.enforce());
     this.snapshots = this.add(new Snapshots(this.context, this, settings.streamShare));
     this.loads = new Loads(this.node, counts, engine);
   }
@@ -279,7 +280,7 @@ export class Assembly {
       ...this.context,
       isNew: !this.inputs.saved.registers.whole,
       isWhole: () => this.voteRecovery.complete,
-      idOf: (peer) => this.node.members.strangerAt(peer)?.nodeId,
+      idOf: (peer) => this.node.members.memberByGreeting(peer)?.nodeId,
       factsOf: (peer) => this.gossip.factsOf(peer),
     });
   }
@@ -307,7 +308,7 @@ export class Assembly {
       requestTimeout: settings.requestTimeout,
       saved: saved.registers,
       plan: turn.addOnDemand('commands', () => this.registers.flush()),
-      spread: (entry) => this.node.coordinator.groups.spread(entry),
+      spread: (entry) => this.node.coordinator.shipments.spread(entry),
       confirm: (operation, entries) => this.node.coordinator.confirm(operation, entries),
       repairWith: (peer, done) => {
         if (!this.repair.repairWith(peer, done)) done('too much is waiting');

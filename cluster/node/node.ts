@@ -128,19 +128,19 @@ export class Node {
     );
     this.replica = new Replica(context, hlc, hints, maxPendingWriteBytes);
     this.replica.answered = (peer, call, answer) => this.calls.answer(peer, call, answer);
-    const { groups, reads, flow } = this.coordinator;
+    const { shipments, reads, flow } = this.coordinator;
     flow.isDiskBehind = () => this.replica.backlog.isFull;
     this.addPart(flow);
     reads.fetchMissing = (peer, entry, done) => this.replica.bases.ask(peer, entry, done);
     this.readAnswers = new AnswerDispatch(reads, store.writers, hlc, clock, log);
     store.attach({
-      commitBegins: (seq) => groups.commitBegins(seq),
+      commitBegins: (seq) => shipments.commitBegins(seq),
       commitRecord: (entry, bytes, base) => {
         if (!this.ready) return;
         if (base !== null && !this.topology.alone) this.replica.recent.keep(entry, base);
-        groups.commitRecord(entry, bytes, base);
+        shipments.commitRecord(entry, bytes, base);
       },
-      commitSent: (seq) => groups.commitSent(seq),
+      commitSent: (seq) => shipments.commitSent(seq),
       commitEnds: (seq, error) => {
         this.coordinator.commitEnds(seq, error);
         this.replica.commitEnds(seq, error);
@@ -359,14 +359,14 @@ export class Node {
    * they do replicate writes to it and wait for a reply, so those are declined explicitly.
    */
   private decline(peer: PeerId, type: number, body: FrameReader): boolean {
-    return type === Message.WriteEnd ? this.replica.declineGroup(peer, body) : true;
+    return type === Message.WriteEnd ? this.replica.declineShipment(peer, body) : true;
   }
 
   private onWriteAck(peer: PeerId, body: FrameReader): boolean {
-    const group = body.u32();
+    const shipmentId = body.u32();
     const answer = body.u8();
     if (!body.finished) return false;
-    this.coordinator.acknowledged(peer, group, answer > 0, answer - 1);
+    this.coordinator.acknowledged(peer, shipmentId, answer > 0, answer - 1);
     return true;
   }
 
@@ -443,7 +443,7 @@ export class Node {
     if (!this.stopped) this.lookTimer = this.context.clock.setTimer(LOOK_MS, this.look);
   };
 
-  private readonly look = (): void => this.coordinator.reads.look();
+  private readonly look = (): void => this.coordinator.reads.checkLate();
 
   private readonly tick = (): void => {
     const now = this.context.clock.now();
@@ -454,7 +454,7 @@ export class Node {
     if (this.ready) {
       this.absences.tick(elapsed);
       this.coordinator.tick();
-      this.coordinator.groups.sendAhead();
+      this.coordinator.shipments.sendAhead();
       this.forwarder.tick(elapsed);
       this.replica.recent.tick();
       this.replica.expire(this.progress.cutoff() - 2 * this.options.requestTimeout());

@@ -1,7 +1,7 @@
-import { proposerName } from '../consensus/index.js';
 import { VotedFact } from '../facts/index.js';
 import { type FolderMarks, type GossipPart, Membership } from '../membership/index.js';
 import type { NodeContext } from '../node-part.js';
+import { proposerName } from '../paxos/index.js';
 import {
   AutoSharding,
   CrossSlotUses,
@@ -119,7 +119,7 @@ export class RingParts {
       replaces,
       discord: () => membership.discord,
       hosts: () => members.hosts,
-      memberAt: (peer) => members.strangerAt(peer),
+      memberAt: (peer) => members.memberByGreeting(peer),
       tell: (peer) => this.register.sawEpoch(peer, 0),
     });
     // Include the first request number to make the proposer unique, because a restored folder repeats start

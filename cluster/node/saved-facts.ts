@@ -6,7 +6,7 @@ import {
   jsonRow,
   metaKey,
   parseJsonRow,
-  uncheckedBody,
+  verifiedContent,
 } from '../../storage/records/index.js';
 import { proposalRow, readRegisters, type SavedRegisters } from '../consensus/index.js';
 import { CAUGHT_UP_ROW, readVoted, type SavedVoted, USERS_ROW } from '../facts/index.js';
@@ -212,7 +212,7 @@ function sumOf({ counts, trees }: SavedSummaries): Buffer {
  * trees.
  */
 function keysOf(summaries: SavedSummaries, row: Buffer): Buffer | undefined {
-  const body = uncheckedBody(row);
+  const body = verifiedContent(row);
   const sum = sumOf(summaries);
   return body?.subarray(0, sum.length).equals(sum) === true ? body.subarray(sum.length) : undefined;
 }
@@ -222,7 +222,7 @@ function keysOf(summaries: SavedSummaries, row: Buffer): Buffer | undefined {
  * checksum.
  */
 function readClock(row: Buffer): number | undefined {
-  const reading = row.length === CLOCK_BYTES ? row : uncheckedBody(row);
+  const reading = row.length === CLOCK_BYTES ? row : verifiedContent(row);
   return reading?.length === CLOCK_BYTES ? reading.readDoubleBE(0) : undefined;
 }
 
@@ -234,7 +234,7 @@ function readMarks(row: Buffer, latest: number): readonly number[] {
   const marks = parseJsonRow(row);
   if (!Array.isArray(marks) || !marks.every((mark) => Number.isSafeInteger(mark) && mark >= 0))
     throw new DamagedRow('the flush marks');
-  if (uncheckedBody(row) === undefined && Math.max(...marks) > latest)
+  if (verifiedContent(row) === undefined && Math.max(...marks) > latest)
     throw new Error(
       "the data folder records a FLUSHALL or FLUSHDB in the future: correct this machine's clock; if the clock is right, the folder is damaged: start with an empty data folder, or from a backup",
     );

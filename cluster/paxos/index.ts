@@ -1,3 +1,23 @@
-// The rules of Paxos that are the same whatever is voted on.
+// The rules of Paxos that are the same for keys, the ring and the users.
 
-export { higherBallot, higherProposal, isAbove, recoveryQuorum } from './votes.js';
+export {
+  type Ballot,
+  compareBallots,
+  isOf,
+  NO_BALLOT,
+  nextBallot,
+  proposerName,
+  readBallot,
+  writeBallot,
+} from './ballot.js';
+export { Backoff, Resending } from './retry.js';
+export {
+  higherBallot,
+  higherProposal,
+  isAbove,
+  joinsAs,
+  NO_VOTE,
+  recoveryQuorum,
+  refusal,
+  roundsOverMs,
+} from './votes.js';

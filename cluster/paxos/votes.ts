@@ -1,5 +1,45 @@
-import { type Ballot, compareBallots } from '../consensus/index.js';
-import { majority } from '../ring/index.js';
+import { majority, type RingState } from '../ring/index.js';
+import { type Ballot, compareBallots, NO_BALLOT } from './ballot.js';
+
+/**
+ * The furthest that a ballot's round can be ahead of the last promise. Rounds rise in small increments, so a
+ * larger jump is a fault, and accepting it could exhaust the round numbers.
+ */
+const MAX_LEAP = 2 ** 32;
+
+interface Refusal {
+  readonly vote: 'no' | 'none';
+  readonly promised: Ballot;
+}
+
+/** An abstention. The proposer treats it as if the acceptor had not replied. */
+export const NO_VOTE: Refusal = { vote: 'none', promised: NO_BALLOT };
+
+/**
+ * Applies the Paxos acceptor's rule to a prepare or an accept. Returns the refusal to send, or undefined if
+ * the acceptor can vote for the ballot.
+ */
+export function refusal(ballot: Ballot, promised: Ballot): Refusal | undefined {
+  if (compareBallots(ballot, promised) < 0) return { vote: 'no', promised };
+  return ballot.round - promised.round > MAX_LEAP ? NO_VOTE : undefined;
+}
+
+/**
+ * Given how long a vote stays valid, returns how long to wait until every round that could count it has
+ * ended, in ms. The margin allows for clocks that run at different speeds.
+ */
+export function roundsOverMs(voteMs: number): number {
+  return 1.25 * voteMs;
+}
+
+/**
+ * Returns true if the node is joining the ring under its current node id. If such a node has no votes on
+ * disk, it has never voted: a node that loses its disk gets a new id.
+ */
+export function joinsAs({ phase, current, other }: RingState, name: string, nodeId: string): boolean {
+  if (phase === 'clearing' || current.some((member) => member.name === name)) return false;
+  return other?.some((member) => member.name === name && member.nodeId === nodeId) === true;
+}
 
 export function isAbove(one: Ballot, other: Ballot): boolean {
   return compareBallots(one, other) > 0;

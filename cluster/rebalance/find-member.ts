@@ -22,5 +22,5 @@ export function findMember(
     return isPrefix || [node.busAddress, node.clientAddress, facts?.address].includes(text);
   });
   if (found.length <= 1) return found[0];
-  return `more than one member is called so: ${found.map(({ busAddress }) => busAddress).join(', ')}`;
+  return `more than one member matches: ${found.map(({ busAddress }) => busAddress).join(', ')}`;
 }

@@ -1,5 +1,5 @@
-import { checked, metaKey, type RecordStore, uncheckedBody } from '../../storage/records/index.js';
-import { type Ballot, NO_BALLOT, NO_VOTE, refusal } from '../consensus/index.js';
+import { checked, metaKey, type RecordStore, verifiedContent } from '../../storage/records/index.js';
+import { type Ballot, NO_BALLOT, NO_VOTE, refusal } from '../paxos/index.js';
 import { type RingState, ringOf } from '../ring/index.js';
 
 /** The key of the row that stores this node's votes on the next ring: `Votes` as JSON, with a checksum. */
@@ -119,7 +119,7 @@ function encode(votes: Votes): Buffer {
 /** Parses the stored votes. Returns undefined if the row is missing. A corrupt row reads as lost votes. */
 export function readVotes(row: Buffer | undefined): Votes | undefined {
   if (row === undefined) return undefined;
-  const body = uncheckedBody(row);
+  const body = verifiedContent(row);
   if (body === undefined) return FORGOTTEN;
   const { epoch, promised, accepted, whole } = JSON.parse(body.toString()) as Votes;
   const ring = accepted === null ? undefined : ringOf(accepted.ring);

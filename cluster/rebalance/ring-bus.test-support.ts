@@ -1,7 +1,7 @@
 import { metaKey } from '../../storage/records/key-layout.js';
 import type { StoreBench } from '../../storage/records/record-store.test-support.js';
-import { proposerName } from '../consensus/ballot.js';
 import { Frames, handClock, testContext } from '../kit.test-support.js';
+import { proposerName } from '../paxos/ballot.js';
 import { parseRing, ringText } from '../ring/ring-json.js';
 import { changed, firstRing, type RingState } from '../ring/ring-state.js';
 import type { Member } from '../ring/topology.js';

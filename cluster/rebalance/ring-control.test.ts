@@ -78,7 +78,7 @@ describe('commands that change the ring', () => {
     bench.control.replace('q', 'x', bench.done);
     bench.applicants = [memberNamed('x')];
     bench.control.replace('q', 'x', bench.done);
-    const nobody = 'no member of the ring is called so: see KV.RING for their ids and addresses';
+    const nobody = 'no member of the ring has this id or address: see KV.RING for their ids and addresses';
     expect(bench.ends.map(([failure]) => failure)).toEqual([
       nobody,
       nobody,
@@ -222,7 +222,7 @@ describe('a node that takes the place of another', () => {
     expect(bench.end()).toEqual([null, null]);
     bench.facts.set('a', { id: 'b1b1feed', address: 'a:9' });
     bench.control.join(memberNamed('y'), 'b1b1', bench.done);
-    expect(bench.end()[0]).toBe('more than one member is called so: a, b');
+    expect(bench.end()[0]).toBe('more than one member matches: a, b');
   });
 
   it.each([

@@ -21,7 +21,7 @@ import type { RingRegister } from './ring-register.js';
  */
 export type RingControlDone = (failure: string | null, note: string | null) => void;
 
-const NOBODY = 'no member of the ring is called so: see KV.RING for their ids and addresses';
+const NOBODY = 'no member of the ring has this id or address: see KV.RING for their ids and addresses';
 
 export const QUORUMS_UNTOLD = 'a member did not report its quorum settings in time: try again';
 
@@ -154,7 +154,7 @@ export class RingControl {
   private absentMemberError(what: string): string | null {
     const { members, peers, alive } = this.world.topology();
     const away = peers.find((peer) => alive[peer] === 0);
-    return away === undefined ? null : `${members[away].name} is not up: ${what} takes all members`;
+    return away === undefined ? null : `${members[away].name} is not up: ${what} needs all members`;
   }
 
   private quorumSettingsError(

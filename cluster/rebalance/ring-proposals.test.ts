@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { NO_BALLOT } from '../consensus/ballot.js';
 import { ballot } from '../consensus/register.test-support.js';
+import { NO_BALLOT } from '../paxos/ballot.js';
 import { changed, type RingState } from '../ring/ring-state.js';
 import type { RingVote } from './ring-acceptor.js';
 import { joining, memberNamed, ringOfNames } from './ring-bus.test-support.js';

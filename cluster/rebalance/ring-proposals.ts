@@ -1,5 +1,4 @@
-import { Backoff, type Ballot, Resending } from '../consensus/index.js';
-import { higherProposal } from '../paxos/index.js';
+import { Backoff, type Ballot, higherProposal, Resending } from '../paxos/index.js';
 import { majority, parseRing, type RingState, ringText, sameRing } from '../ring/index.js';
 import type { AcceptedRing, RingVote } from './ring-acceptor.js';
 import { VOTE_LIFE_MS } from './ring-vote-recovery.js';

@@ -1,5 +1,5 @@
-import { type Ballot, NO_BALLOT, readBallot, writeBallot } from '../consensus/index.js';
 import type { NodeContext } from '../node-part.js';
+import { type Ballot, NO_BALLOT, readBallot, writeBallot } from '../paxos/index.js';
 import { namesOf, parseRing, type RingHost, type RingState, ringText } from '../ring/index.js';
 import { type FrameReader, Message } from '../rpc/index.js';
 import { type AcceptedRing, RingAcceptor, type RingVote, type Votes } from './ring-acceptor.js';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { StoreBench } from '../../storage/records/record-store.test-support.js';
-import { NO_BALLOT } from '../consensus/ballot.js';
 import { ballot } from '../consensus/register.test-support.js';
+import { NO_BALLOT } from '../paxos/ballot.js';
 import { advanced, changed, type RingState } from '../ring/ring-state.js';
 import { ReplicaStoreBench } from '../versions/replica-store.test-support.js';
 import { forgetMemory } from './forget-votes.js';

@@ -1,5 +1,12 @@
-import { type Ballot, joinsAs, NO_BALLOT, roundsOverMs } from '../consensus/index.js';
-import { higherBallot, higherProposal, recoveryQuorum } from '../paxos/index.js';
+import {
+  type Ballot,
+  higherBallot,
+  higherProposal,
+  joinsAs,
+  NO_BALLOT,
+  recoveryQuorum,
+  roundsOverMs,
+} from '../paxos/index.js';
 import type { RingState } from '../ring/index.js';
 import type { AcceptedRing, RingAcceptor } from './ring-acceptor.js';
 

@@ -32,16 +32,16 @@ describe('a write that a replica has forwarded', () => {
   it('is answered there when that has it in its log', () => {
     const sent = forwarded();
     const answers = sent.filter(({ type }) => type === Message.WriteAnswer);
-    const [{ id: group }] = sent.filter(({ type }) => type === Message.WriteEnd);
-    expect(answers).toMatchObject([{ peer: 1, id: group }]);
+    const [{ id: shipment }] = sent.filter(({ type }) => type === Message.WriteEnd);
+    expect(answers).toMatchObject([{ peer: 1, id: shipment }]);
     expect(write.ends).toEqual([]);
-    bench.coordinator.acknowledged(1, group, true, 1);
+    bench.coordinator.acknowledged(1, shipment, true, 1);
     expect([write.ends, call.isAnswered]).toEqual([[null], true]);
   });
 
   it('is answered from here when another replica is sooner, or the answer came too late there', () => {
-    const [{ id: group }] = forwarded().filter(({ type }) => type === Message.WriteEnd);
-    bench.coordinator.acknowledged(1, group, true, 0);
+    const [{ id: shipment }] = forwarded().filter(({ type }) => type === Message.WriteEnd);
+    bench.coordinator.acknowledged(1, shipment, true, 0);
     expect([write.ends, call.isAnswered]).toEqual([[null], false]);
   });
 });
@@ -56,9 +56,9 @@ describe('a replica that has forwarded a write', () => {
     bench.inCache('k', bench.record('a', 1));
   });
 
-  function answer(group: number): void {
+  function answer(shipment: number): void {
     const body = bodyOf((message) => {
-      message.u32(group);
+      message.u32(shipment);
       message.u32(CALL);
       message.latin1('+OK');
     });

@@ -30,7 +30,7 @@ const CARRY_EPOCH: ReadonlySet<number> = new Set([Message.Write, Message.WriteHi
 export interface Sent {
   readonly peer: number;
   readonly type: number;
-  /** The request's or the group's number. */
+  /** The request's or the shipment's number. */
   readonly id: number;
   /** Read: 1 for the full record; WriteEnd: records; WriteAck: 1 for yes. */
   readonly value: number;
@@ -97,8 +97,8 @@ class HintsInMemory implements Hints {
 }
 
 /**
- * Node 0 of a cluster whose other members are the test: its disk, its turns and what the peers say move only when told. All
- * of it in slot `slot`, of which node 0 is the first replica.
+ * Node 0 of a cluster whose other members are the test: its disk, its turns and what the peers say move only
+ * when told. All of it in slot `slot`, of which node 0 is the first replica.
  */
 export class CoreBench {
   readonly disk = new ReplicaStoreBench();
@@ -163,11 +163,11 @@ export class CoreBench {
     );
     new Unwritten(store, own, () => this.topology.alone, lostSome);
     this.damaged.formed();
-    const { groups } = this.coordinator;
+    const { shipments } = this.coordinator;
     store.attach({
-      commitBegins: (seq) => groups.commitBegins(seq),
-      commitRecord: (entry, bytes, base) => groups.commitRecord(entry, bytes, base),
-      commitSent: (seq) => groups.commitSent(seq),
+      commitBegins: (seq) => shipments.commitBegins(seq),
+      commitRecord: (entry, bytes, base) => shipments.commitRecord(entry, bytes, base),
+      commitSent: (seq) => shipments.commitSent(seq),
       commitEnds: (seq, error) => {
         this.coordinator.commitEnds(seq, error);
         this.replica.commitEnds(seq, error);
@@ -253,24 +253,27 @@ export class CoreBench {
     }
   }
 
-  /** All that was asked about damaged records is answered with what the others know together; undefined: not all have told. */
+  /**
+   * All that was asked about damaged records is answered with what the others know together; undefined: not
+   * all have told.
+   */
   tellOfDamaged(found: Parameters<Parameters<AskOthers>[1]>[0]): void {
     for (const { done } of this.asked.splice(0)) done(found);
     this.disk.settle();
   }
 
-  /** Every group of writes sent since is confirmed, or not, by its peer. Returns how many. */
+  /** Every shipment sent since is confirmed, or not, by its peer. Returns how many. */
   confirmAll(ok = true): number {
     const ends = this.sent().filter(({ type }) => type === Message.WriteEnd);
     for (const { peer, id } of ends) this.coordinator.acknowledged(peer, id, ok);
     return ends.length;
   }
 
-  /** A peer sends one record of a group, or its end. */
-  write(peer: number, group: number, key: string, record: KeyRecord, epoch = this.topology.epoch): void {
+  /** A peer sends one record of a shipment, or its end. */
+  write(peer: number, shipment: number, key: string, record: KeyRecord, epoch = this.topology.epoch): void {
     const encoded = this.scratch.encode(record, fnv1a(key));
     const body = bodyOf((message) => {
-      message.u32(group);
+      message.u32(shipment);
       message.u32(epoch);
       message.u8(0);
       message.u16(this.slot);
@@ -280,8 +283,8 @@ export class CoreBench {
     this.replica.onWrite(peer, body);
   }
 
-  writeEnd(peer: number, group: number, records: number): void {
-    const body = bodyOf((out) => [out.u32(group), out.u32(records)]);
+  writeEnd(peer: number, shipment: number, records: number): void {
+    const body = bodyOf((out) => [out.u32(shipment), out.u32(records)]);
     this.replica.onWriteEnd(peer, body);
   }
 

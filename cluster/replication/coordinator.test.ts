@@ -113,7 +113,7 @@ describe('a write of what is further ahead than max-clock-drift', () => {
 });
 
 describe('a replica whose commit failed', () => {
-  it('does not acknowledge a group of which a part was lost', () => {
+  it('does not acknowledge a shipment of which a part was lost', () => {
     bench.onDisk('slow', bench.record('s', 1));
     bench.inCache('quick', bench.record('q', 1));
     bench.disk.endTurn();
@@ -128,7 +128,7 @@ describe('a replica whose commit failed', () => {
     expect(bench.sent()).toEqual([{ peer: 1, type: Message.WriteAck, id: 7, value: 0 }]);
   });
 
-  it('does not acknowledge a group whose end comes after the failure', () => {
+  it('does not acknowledge a shipment whose end comes after the failure', () => {
     bench.inCache('k', bench.record('a', 1));
     bench.write(1, 7, 'k', bench.record('b', 2));
     bench.disk.writeFailure = new Error('the disk is full');
@@ -159,9 +159,9 @@ describe('a replica for whose disk too much waits', () => {
   it('counts what waits for its old version to be read', () => {
     bench.onDisk('k', bench.record('a', 1));
     bench.maxPendingBytes = 100 - 64 * 1024 * 1024;
-    for (let group = 1; group <= 9; group++) {
-      bench.write(1, group, 'k', bench.record('b', 1 + group));
-      bench.writeEnd(1, group, 1);
+    for (let shipment = 1; shipment <= 9; shipment++) {
+      bench.write(1, shipment, 'k', bench.record('b', 1 + shipment));
+      bench.writeEnd(1, shipment, 1);
     }
     const refused = bench.sent().length;
     expect([refused > 0, refused < 9]).toEqual([true, true]);

@@ -17,10 +17,10 @@ import { clockRefusal, othersSuffice, QuorumPrecheck } from './quorum-precheck.j
 import { reachKey } from './reach-key.js';
 import { QuorumReads } from './reads/quorum-reads.js';
 import { Sequencer } from './sequencer.js';
+import { Shipments } from './shipments.js';
 import { recallUnwritten } from './unwritten.js';
 import { Versioning } from './versioning.js';
 import { WriteFlow } from './write-flow.js';
-import { WriteGroups } from './write-groups.js';
 import { WritePause } from './write-pause.js';
 
 const PAUSED =
@@ -55,7 +55,7 @@ export class Coordinator extends Versioning {
   writing = 0;
   /** The total number of keys in all requests since the process started. */
   begun = 0;
-  readonly groups: WriteGroups;
+  readonly shipments: Shipments;
   readonly reads: QuorumReads;
   readonly flow: WriteFlow;
   readonly holds: Holds;
@@ -75,8 +75,8 @@ export class Coordinator extends Versioning {
     own: OwnWriters,
     hints: Hints,
     options: CoordinatorOptions,
-    /** Sets a timer that calls `reads.look` after `LOOK_MS`. */
-    planLook: () => void,
+    /** Sets a timer that calls `reads.checkLate` after `LOOK_MS`. */
+    scheduleCheck: () => void,
     /**
      * Checks whether this process has just been paused. If so, its keys must be verified again (see
      * `FreshnessGates`).
@@ -89,10 +89,17 @@ export class Coordinator extends Versioning {
     const room = new PeerRoom(context);
     this.precheck = new QuorumPrecheck(topology, room, hints);
     const elapsedMs = () => this.elapsedMs();
-    this.groups = new WriteGroups(context, hints, room, elapsedMs, (operation) => this.neededBy(operation));
-    this.reads = new QuorumReads(context, room, this.counters, elapsedMs, options.requestTimeout, planLook);
-    const { precheck, groups, reads } = this;
-    this.flow = new WriteFlow(context, { room, precheck, groups, reads }, (operation) =>
+    this.shipments = new Shipments(context, hints, room, elapsedMs, (operation) => this.neededBy(operation));
+    this.reads = new QuorumReads(
+      context,
+      room,
+      this.counters,
+      elapsedMs,
+      options.requestTimeout,
+      scheduleCheck,
+    );
+    const { precheck, shipments, reads } = this;
+    this.flow = new WriteFlow(context, { room, precheck, shipments, reads }, (operation) =>
       this.fetched(operation),
     );
     this.holds = new Holds(
@@ -123,7 +130,7 @@ export class Coordinator extends Versioning {
    * reply.
    */
   get inFlight(): number {
-    return this.reads.underWay + this.freshnessGates.size + this.groups.underWay + this.commitWaiters.size;
+    return this.reads.underWay + this.freshnessGates.size + this.shipments.underWay + this.commitWaiters.size;
   }
 
   /**
@@ -175,10 +182,10 @@ export class Coordinator extends Versioning {
     for (const entry of entries) {
       if (entry.record == null) continue;
       this.store.put(entry, entry.record);
-      this.groups.carry(operation, entry);
+      this.shipments.carry(operation, entry);
     }
-    if (operation.group === null) operation.end(null);
-    else operation.group.add(operation);
+    if (operation.shipment === null) operation.end(null);
+    else operation.shipment.add(operation);
   }
 
   /**
@@ -266,7 +273,7 @@ export class Coordinator extends Versioning {
       // not count.
       if (operation.deadline !== 0 && this.topology().n === 1 && request.incoming === undefined)
         operation.deadline = 0;
-      operation.group!.add(operation);
+      operation.shipment!.add(operation);
     } else if (operation.isWrite && !this.topology().sloppy) return this.confirmSeen(operation);
     else this.finishRead(operation);
     this.release(operation);
@@ -310,7 +317,7 @@ export class Coordinator extends Versioning {
     // Call `put` before `carry`: the entry's previous record may still have to be sent with an earlier
     // shipment.
     this.store.put(entry, next);
-    this.groups.carry(operation, entry);
+    this.shipments.carry(operation, entry);
   }
 
   /** Keeps the pages of the record's collections readable until the returned function is called. */
@@ -322,32 +329,32 @@ export class Coordinator extends Versioning {
 
   /** Handles a replica's acknowledgement of a shipment, or of a record that a read has written back. */
   acknowledged(peer: number, id: number, ok: boolean, told?: number): void {
-    if (!this.groups.acknowledged(peer, id, ok, told))
+    if (!this.shipments.acknowledged(peer, id, ok, told))
       this.reads.answered(peer, id, (read) => read.confirmed(peer, ok));
-    this.flow.look();
+    this.flow.checkRoom();
   }
 
   /** Stops waiting for answers from a member that is down. */
   peerDown(peer: number): void {
     this.reads.peerDown(peer);
-    this.groups.peerDown(peer);
+    this.shipments.peerDown(peer);
   }
 
   /** Expires overdue operations and resumes waiting writes. Call this several times a second. */
   tick(): void {
     const now = this.elapsedMs();
     const cutoff = this.progress.cutoff();
-    this.counters.timeouts += this.groups.expire(now, cutoff, this.options.requestTimeout());
+    this.counters.timeouts += this.shipments.expire(now, cutoff, this.options.requestTimeout());
     this.reads.expire(now, cutoff);
     this.freshnessGates.expire(cutoff);
     this.counters.timeouts += this.commitWaiters.expire(cutoff) + this.flow.waiters.expire(cutoff);
-    this.flow.look();
+    this.flow.checkRoom();
     this.flow.waiters.wake();
   }
 
   /** Called when group commit `seq` has been logged (`error` is null) or has failed. */
   commitEnds(seq: number, error: Error | null): void {
-    this.groups.commitEnds(seq, error);
+    this.shipments.commitEnds(seq, error);
     this.commitWaiters.commitEnds(seq, error);
   }
 

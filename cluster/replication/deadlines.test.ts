@@ -3,7 +3,7 @@ import { Message } from '../rpc/messages.js';
 import { CoreBench, TestOperation } from './coordinator.test-support.js';
 
 const TIMEOUT_MS = 1000;
-/** Groups that one peer may have yet to answer. */
+/** Shipments that one peer may have yet to answer. */
 const MAX_OPEN = 2048;
 
 let bench: CoreBench;
@@ -26,14 +26,14 @@ function urgent(key: string, ms: number): TestOperation {
 }
 
 /** Writes and has both replicas hear of it; nobody has confirmed yet. */
-function write(key: string): { operation: TestOperation; group: number } {
+function write(key: string): { operation: TestOperation; shipment: number } {
   const record = bench.record('a', 1);
   bench.inCache(key, record);
   const operation = bench.begin(key, 'x');
   bench.answerReads({ 1: record, 2: record });
   bench.disk.endTurn();
   const end = bench.sent().find(({ type }) => type === Message.WriteEnd);
-  return { operation, group: end?.id ?? 0 };
+  return { operation, shipment: end?.id ?? 0 };
 }
 
 describe('a write that waits for its key to be verified', () => {
@@ -63,8 +63,8 @@ describe('a write that waits for its key to be verified', () => {
 
 describe('what waits for a slow replica', () => {
   it('a write waits for no more of them than it needs', () => {
-    const { operation, group } = write('k');
-    bench.coordinator.groups.acknowledged(2, group, true);
+    const { operation, shipment } = write('k');
+    bench.coordinator.shipments.acknowledged(2, shipment, true);
     expect(operation.ends).toEqual([]);
     bench.disk.settle();
     expect(operation.ends).toEqual([null]);
@@ -76,7 +76,7 @@ describe('what waits for a slow replica', () => {
     expect([...bench.hints.kept]).toEqual(['1 k']);
   });
 
-  it('a peer that does not answer is sent no more than so many groups, and has hints kept for the rest', () => {
+  it('a peer that does not answer is sent no more than so many shipments, and has hints kept for the rest', () => {
     bench.inCache('k', bench.record('a', 1));
     let sentTo1 = 0;
     for (let i = 0; i < MAX_OPEN + 10; i++) {
@@ -86,7 +86,7 @@ describe('what waits for a slow replica', () => {
       for (const { type, peer, id } of bench.sent()) {
         if (type !== Message.WriteEnd) continue;
         if (peer === 1) sentTo1++;
-        else bench.coordinator.groups.acknowledged(peer, id, true);
+        else bench.coordinator.shipments.acknowledged(peer, id, true);
       }
       bench.disk.settle();
       expect(operation.ends).toEqual([null]);
@@ -133,8 +133,8 @@ describe('what waits for a disk that does not answer', () => {
 describe('peers that are up but have too much to take', () => {
   /** The key is verified, so that the next write of it could run at once. */
   function verify(): void {
-    const { group } = write('k');
-    for (const peer of [1, 2]) bench.coordinator.acknowledged(peer, group, true);
+    const { shipment } = write('k');
+    for (const peer of [1, 2]) bench.coordinator.acknowledged(peer, shipment, true);
     bench.disk.settle();
   }
 
@@ -206,7 +206,7 @@ describe('peers that are up but have too much to take', () => {
     bench.answerReads({ 2: bench.record('a', 1) });
     bench.disk.endTurn();
     for (const { peer, type, id } of bench.sent())
-      if (type === Message.WriteEnd) bench.coordinator.groups.acknowledged(peer, id, true);
+      if (type === Message.WriteEnd) bench.coordinator.shipments.acknowledged(peer, id, true);
     bench.disk.settle();
     expect(operation.ends).toEqual([null]);
     expect([...bench.hints.kept]).toEqual(['1 k']);

@@ -31,14 +31,14 @@ export class DiskBacklog {
    * Asks the coordinator to send the shipment again later. Returns false if the message cannot be sent, or
    * the cluster level does not allow it.
    */
-  defer(peer: number, groupId: number): boolean {
+  defer(peer: number, shipmentId: number): boolean {
     if (this.context.topology().clusterLevel < ClusterLevel.DeferredWrites) return false;
     const out = this.context.transport.writer(peer, true);
     if (out === undefined) return false;
     this.waiting.add(peer);
     out.begin();
     out.u8(Message.WriteLater);
-    out.u32(groupId);
+    out.u32(shipmentId);
     return out.end();
   }
 

@@ -3,7 +3,7 @@ import type { Carrier, Operation } from './operation.js';
 
 interface JointWrite {
   /** The shipments that have yet to confirm their share of the operation's writes. */
-  readonly groups: Set<Carrier>;
+  readonly shipments: Set<Carrier>;
   failure: Failure | null;
 }
 
@@ -23,33 +23,33 @@ export class JointWrites {
    * caller must add the operation to it, and false if that is done already or will be done after the
    * operation has run.
    */
-  join(operation: Operation, group: Carrier): boolean {
+  join(operation: Operation, shipment: Carrier): boolean {
     let joint = this.open.get(operation);
     if (joint === undefined) {
-      if (group === operation.group) return false;
-      joint = { groups: new Set([operation.group!]), failure: null };
+      if (shipment === operation.shipment) return false;
+      joint = { shipments: new Set([operation.shipment!]), failure: null };
       this.open.set(operation, joint);
     }
-    if (joint.groups.has(group)) return false;
-    joint.groups.add(group);
+    if (joint.shipments.has(shipment)) return false;
+    joint.shipments.add(shipment);
     return true;
   }
 
   /** Removes a shipment that has passed the operation's writes on to other shipments. */
-  leave(operation: Operation, group: Carrier): void {
-    this.open.get(operation)!.groups.delete(group);
+  leave(operation: Operation, shipment: Carrier): void {
+    this.open.get(operation)!.shipments.delete(shipment);
   }
 
   /**
    * Reports one shipment's outcome for the operation. The operation ends once all its shipments have
    * reported.
    */
-  end(operation: Operation, group: Carrier, failure: Failure | null): void {
+  end(operation: Operation, shipment: Carrier, failure: Failure | null): void {
     const joint = this.open.size > 0 ? this.open.get(operation) : undefined;
     if (joint === undefined) return operation.end(failure);
     joint.failure ??= failure;
-    joint.groups.delete(group);
-    if (joint.groups.size > 0) return;
+    joint.shipments.delete(shipment);
+    if (joint.shipments.size > 0) return;
     this.open.delete(operation);
     operation.end(joint.failure);
   }

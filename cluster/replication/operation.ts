@@ -201,7 +201,7 @@ export class Drafts {
 }
 
 /**
- * The interface of a `WriteGroup` that operations see. It sends their writes to the replicas, and ends them
+ * The interface of a `Shipment` that operations use. It sends their writes to the replicas, and ends them
  * once the outcome is known.
  */
 export interface Carrier {
@@ -250,7 +250,7 @@ export class Operation implements LoadWaiter, ReadOwner {
    */
   isAhead = false;
   /** The shipment that takes the operation's writes to the replicas, or null if it has written nothing. */
-  group: Carrier | null = null;
+  shipment: Carrier | null = null;
   /**
    * The request's write order, until the operation runs. `place` is its position there, if it has had to
    * wait.

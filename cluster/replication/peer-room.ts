@@ -1,7 +1,7 @@
 import type { CoordinatorContext } from './coordinator-options.js';
 
 /** The most unacknowledged shipments that one peer may have. */
-const MAX_OPEN_GROUPS = 2048;
+const MAX_OPEN_SHIPMENTS = 2048;
 /**
  * A peer whose disk was behind is tried again after this many ms, even if it has not reported that it has
  * caught up.
@@ -21,19 +21,21 @@ export class PeerRoom {
 
   has(peer: number): boolean {
     return (
-      this.openGroups(peer) < MAX_OPEN_GROUPS && !this.context.transport.isFull(peer) && !this.isBehind(peer)
+      this.openShipments(peer) < MAX_OPEN_SHIPMENTS &&
+      !this.context.transport.isFull(peer) &&
+      !this.isBehind(peer)
     );
   }
 
-  openGroups(peer: number): number {
+  openShipments(peer: number): number {
     return this.open[peer] ?? 0;
   }
 
-  groupSent(peer: number): void {
-    this.open[peer] = this.openGroups(peer) + 1;
+  shipmentSent(peer: number): void {
+    this.open[peer] = this.openShipments(peer) + 1;
   }
 
-  groupEnded(peer: number): void {
+  shipmentEnded(peer: number): void {
     this.open[peer]--;
   }
 

@@ -23,7 +23,7 @@ export class QuorumPrecheck {
   ) {}
 
   /** Updates the list of peers that have no room. Returns true if one of them has room again or is down. */
-  look(): boolean {
+  checkRoom(): boolean {
     const { peers, alive } = this.topology();
     const before = this.crowded;
     let crowded = NOBODY_CROWDED;

@@ -100,7 +100,7 @@ describe('a record handed over', () => {
     expect([acks(), bench.load('k')]).toEqual([['7 failed'], null]);
   });
 
-  it('is not mixed up with a group of writes of the same number', () => {
+  it('is not mixed up with a shipment of the same number', () => {
     bench.write(1, 7, 'written', bench.record('one', 1));
     hint(7, 'missed', bench.record('two', 2));
     bench.disk.settle();

@@ -6,7 +6,7 @@ import { type HybridClock, highestOf } from '../versions/index.js';
 import { applyRecord } from './apply.js';
 import { DiskBacklog } from './disk-backlog.js';
 import { HintAnswer, type Hints } from './hints.js';
-import { IncomingGroup } from './incoming-group.js';
+import { IncomingShipment } from './incoming-shipment.js';
 import { type CollectionChange, coversChange, decodeChange, isOffer } from './large/collection-change.js';
 import { MissingBases } from './large/missing-bases.js';
 import { RecentBases } from './large/recent-bases.js';
@@ -20,7 +20,7 @@ const NEVER_PAST = Number.POSITIVE_INFINITY;
  * The most unfinished shipments per peer. A peer waits for at most half as many, so beyond this the oldest is
  * dropped.
  */
-const MAX_OPEN_GROUPS = 4096;
+const MAX_OPEN_SHIPMENTS = 4096;
 /**
  * The most client replies that one acknowledgement can report. It has one byte, whose values 0 and 1 mean
  * refused and confirmed.
@@ -47,8 +47,8 @@ export class Replica {
    * Delivers the reply to a command that this node forwarded to `peer`, once this node has logged its write.
    */
   answered: (peer: number, call: number, answer: string) => void = () => {};
-  private readonly incoming = new Map<number, Map<number, IncomingGroup>>();
-  private acksDue: { peer: number; groupId: number; group: IncomingGroup }[] = [];
+  private readonly incoming = new Map<number, Map<number, IncomingShipment>>();
+  private acksDue: { peer: number; shipmentId: number; shipment: IncomingShipment }[] = [];
   readonly backlog: DiskBacklog;
   private readonly store: RecordStore;
 
@@ -72,11 +72,11 @@ export class Replica {
 
   /** Handles one record of a shipment. Returns false if the message is malformed or names an invalid slot. */
   onWrite(peer: number, body: FrameReader): boolean {
-    const groupId = body.u32();
+    const shipmentId = body.u32();
     const epoch = body.u32();
-    const group = this.groupOf(peer, groupId, epoch);
-    if (this.context.topology().isPast(epoch)) return group.refuse();
-    return this.takeRecord(body, peer, groupId, group, null);
+    const shipment = this.shipmentOf(peer, shipmentId, epoch);
+    if (this.context.topology().isPast(epoch)) return shipment.refuse();
+    return this.takeRecord(body, peer, shipmentId, shipment, null);
   }
 
   /**
@@ -84,14 +84,14 @@ export class Replica {
    * replica.
    */
   onWriteHinted(peer: number, body: FrameReader): boolean {
-    const groupId = body.u32();
+    const shipmentId = body.u32();
     const epoch = body.u32();
     const replica = this.context.topology().numberOf(body.latin1());
-    const group = this.groupOf(peer, groupId, epoch);
+    const shipment = this.shipmentOf(peer, shipmentId, epoch);
     if (!body.ok) return false;
     // The replica's name is unknown here if that node has only just joined.
-    if (this.context.topology().isPast(epoch) || replica === undefined) return group.refuse();
-    return this.takeRecord(body, peer, groupId, group, replica);
+    if (this.context.topology().isPast(epoch) || replica === undefined) return shipment.refuse();
+    return this.takeRecord(body, peer, shipmentId, shipment, replica);
   }
 
   /**
@@ -100,27 +100,27 @@ export class Replica {
    */
   onHint(peer: number, body: FrameReader): boolean {
     const id = FIRST_HINT + body.u32();
-    const group = this.groupOf(peer, id);
-    if (!this.takeRecord(body, peer, id, group, null)) return false;
-    group.expected = 1;
-    this.settle(peer, id, group);
+    const shipment = this.shipmentOf(peer, id);
+    if (!this.takeRecord(body, peer, id, shipment, null)) return false;
+    shipment.expected = 1;
+    this.settle(peer, id, shipment);
     return true;
   }
 
   /** Handles a change of a large collection, sent as a record of a shipment. */
   onWriteChange(peer: number, body: FrameReader): boolean {
-    const groupId = body.u32();
+    const shipmentId = body.u32();
     const epoch = body.u32();
     const replica = body.latin1();
     const db = body.u8();
     const slot = body.u16();
     const key = body.latin1();
     const change = body.ok ? decodeChange(body.bytes(body.left), fnv1a(key), this.store.writers) : undefined;
-    const group = this.groupOf(peer, groupId, epoch);
+    const shipment = this.shipmentOf(peer, shipmentId, epoch);
     if (change === undefined || slot >= SLOTS) return false;
     const hintFor = replica === '' ? NO_HINT : this.context.topology().numberOf(replica);
-    if (this.context.topology().isPast(epoch) || hintFor === undefined) return group.refuse();
-    this.loadFor(change, this.store.pin(db, slot, key), peer, groupId, group, hintFor);
+    if (this.context.topology().isPast(epoch) || hintFor === undefined) return shipment.refuse();
+    this.loadFor(change, this.store.pin(db, slot, key), peer, shipmentId, shipment, hintFor);
     return true;
   }
 
@@ -134,12 +134,12 @@ export class Replica {
     const slot = body.u16();
     const key = body.latin1();
     const change = body.ok ? decodeChange(body.bytes(body.left), fnv1a(key), this.store.writers) : undefined;
-    const group = this.groupOf(peer, id);
+    const shipment = this.shipmentOf(peer, id);
     if (change === undefined || slot >= SLOTS) return false;
-    group.expected = 1;
-    if (this.context.topology().isReplica[slot] === 0) group.refuse();
-    else this.loadFor(change, this.store.pin(db, slot, key), peer, id, group, NO_HINT);
-    this.settle(peer, id, group);
+    shipment.expected = 1;
+    if (this.context.topology().isReplica[slot] === 0) shipment.refuse();
+    else this.loadFor(change, this.store.pin(db, slot, key), peer, id, shipment, NO_HINT);
+    this.settle(peer, id, shipment);
     return true;
   }
 
@@ -147,17 +147,17 @@ export class Replica {
     change: CollectionChange,
     entry: RecordEntry,
     peer: number,
-    groupId: number,
-    group: IncomingGroup,
+    shipmentId: number,
+    shipment: IncomingShipment,
     hintFor: number,
   ): void {
-    group.received++;
-    if (this.turnsAway(group) || !this.admitClock(change)) {
-      group.ok = false;
+    shipment.received++;
+    if (this.turnsAway(shipment) || !this.admitClock(change)) {
+      shipment.ok = false;
       return this.store.unpin(entry);
     }
-    group.loading++;
-    const loaded = (): void => this.takeChange(peer, groupId, group, entry, change, hintFor);
+    shipment.loading++;
+    const loaded = (): void => this.takeChange(peer, shipmentId, shipment, entry, change, hintFor);
     if (entry.record !== undefined) loaded();
     else this.store.loadWhole(entry, { loaded });
   }
@@ -168,42 +168,42 @@ export class Replica {
    */
   private takeChange(
     peer: number,
-    groupId: number,
-    group: IncomingGroup,
+    shipmentId: number,
+    shipment: IncomingShipment,
     entry: RecordEntry,
     change: CollectionChange,
     hintFor: number,
     isLast = false,
   ): void {
     const { record } = entry;
-    const isPast = this.context.topology().isPast(group.epoch);
+    const isPast = this.context.topology().isPast(shipment.epoch);
     if (record !== undefined && !isPast) {
       const next = coversChange(record, change) ? record : this.recent.changed(entry, change);
       if (next === undefined && !isLast) {
-        const again = () => this.takeChange(peer, groupId, group, entry, change, hintFor, true);
+        const again = () => this.takeChange(peer, shipmentId, shipment, entry, change, hintFor, true);
         return this.bases.wait(peer, entry, { resume: again, follows: !isOffer(change) });
       }
-      if (next !== undefined) this.takeIn(entry, next!, group, hintFor);
+      if (next !== undefined) this.takeIn(entry, next!, shipment, hintFor);
       else {
-        group.ok = false;
+        shipment.ok = false;
         this.store.unpin(entry);
       }
     } else {
-      group.ok = false;
-      group.isDamaged ||= entry.corrupt;
+      shipment.ok = false;
+      shipment.isDamaged ||= entry.corrupt;
       this.store.unpin(entry);
     }
-    group.loading--;
-    this.settle(peer, groupId, group);
+    shipment.loading--;
+    this.settle(peer, shipmentId, shipment);
   }
 
   onWriteEnd(peer: number, body: FrameReader): boolean {
-    const groupId = body.u32();
+    const shipmentId = body.u32();
     const records = body.u32();
-    const group = this.groupOf(peer, groupId);
+    const shipment = this.shipmentOf(peer, shipmentId);
     if (!body.finished) return false;
-    group.expected = records;
-    this.settle(peer, groupId, group);
+    shipment.expected = records;
+    this.settle(peer, shipmentId, shipment);
     return true;
   }
 
@@ -212,26 +212,26 @@ export class Replica {
    * confirmation, so the client gets the reply once the shipment is logged here.
    */
   onWriteAnswer(peer: number, body: FrameReader): boolean {
-    const groupId = body.u32();
+    const shipmentId = body.u32();
     const answer = { call: body.u32(), text: body.latin1() };
     if (!body.finished) return false;
-    const group =
-      this.incoming.get(peer)?.get(groupId) ??
-      this.acksDue.find((due) => due.groupId === groupId && due.peer === peer)?.group;
+    const shipment =
+      this.incoming.get(peer)?.get(shipmentId) ??
+      this.acksDue.find((due) => due.shipmentId === shipmentId && due.peer === peer)?.shipment;
     // The shipment is already acknowledged. The coordinator will send the reply when the acknowledgement
     // arrives.
-    if (group === undefined) return true;
-    group.answers ??= [];
-    group.answers.push(answer);
+    if (shipment === undefined) return true;
+    shipment.answers ??= [];
+    shipment.answers.push(answer);
     return true;
   }
 
   /** Refuses a shipment, because this node does not know yet which slots it holds. */
-  declineGroup(peer: number, body: FrameReader): boolean {
-    const groupId = body.u32();
+  declineShipment(peer: number, body: FrameReader): boolean {
+    const shipmentId = body.u32();
     body.u32();
     if (!body.finished) return false;
-    this.acknowledge(peer, groupId, HintAnswer.No);
+    this.acknowledge(peer, shipmentId, HintAnswer.No);
     return true;
   }
 
@@ -249,8 +249,8 @@ export class Replica {
     this.bases.expire(limitMs);
     this.reads.sendWaiting(limitMs);
     for (const [peer, open] of this.incoming) {
-      for (const [id, group] of open) {
-        if (group.startedMs > limitMs) break;
+      for (const [id, shipment] of open) {
+        if (shipment.startedMs > limitMs) break;
         open.delete(id);
       }
       this.incoming.set(peer, renewed(open));
@@ -258,7 +258,7 @@ export class Replica {
   }
 
   /** The number of incoming shipments that are not acknowledged yet. */
-  get openGroups(): number {
+  get openShipments(): number {
     let count = this.acksDue.length;
     for (const open of this.incoming.values()) count += open.size;
     return count;
@@ -273,13 +273,13 @@ export class Replica {
   }
 
   commitEnds(seq: number, error: Error | null): void {
-    if (error !== null) this.doubt();
+    if (error !== null) this.failAppliedShipments();
     if (this.acksDue.length === 0) return;
     const due = this.acksDue;
     this.acksDue = [];
     for (const ack of due) {
-      if (ack.group.seq > seq) this.acksDue.push(ack);
-      else this.confirm(ack.peer, ack.groupId, ack.group);
+      if (ack.shipment.seq > seq) this.acksDue.push(ack);
+      else this.confirm(ack.peer, ack.shipmentId, ack.shipment);
     }
   }
 
@@ -287,26 +287,26 @@ export class Replica {
    * Called after a failed commit. Fails every shipment with an applied record, including incomplete ones,
    * since that record may be lost.
    */
-  private doubt(): void {
-    for (const open of this.incoming.values()) for (const group of open.values()) group.mistrust();
-    for (const { group } of this.acksDue) group.mistrust();
+  private failAppliedShipments(): void {
+    for (const open of this.incoming.values()) for (const shipment of open.values()) shipment.failIfApplied();
+    for (const { shipment } of this.acksDue) shipment.failIfApplied();
   }
 
   /**
    * Whether to refuse a record because the local disk is behind. The first record decides for its whole
    * shipment. A refused shipment is sent again later, or arrives as hints.
    */
-  private turnsAway(group: IncomingGroup | undefined): boolean {
-    if (group === undefined) return this.backlog.isFull;
-    if (group.received === 1) group.isTurnedAway = this.backlog.isFull;
-    return group.isTurnedAway;
+  private turnsAway(shipment: IncomingShipment | undefined): boolean {
+    if (shipment === undefined) return this.backlog.isFull;
+    if (shipment.received === 1) shipment.isTurnedAway = this.backlog.isFull;
+    return shipment.isTurnedAway;
   }
 
   private takeRecord(
     body: FrameReader,
     peer: number,
-    groupId: number,
-    group: IncomingGroup | undefined,
+    shipmentId: number,
+    shipment: IncomingShipment | undefined,
     fallbackFor: number | null,
   ): boolean {
     const db = body.u8();
@@ -316,25 +316,25 @@ export class Replica {
     if (!body.ok || slot >= SLOTS) return false;
     const record = decodeRecord(fnv1a(key), this.store.writers, bytes, 0, bytes.length);
     if (record === CORRUPT) return false;
-    if (group !== undefined) group.received++;
-    if (this.turnsAway(group) || !this.admitClock(record)) {
-      if (group !== undefined) group.ok = false;
+    if (shipment !== undefined) shipment.received++;
+    if (this.turnsAway(shipment) || !this.admitClock(record)) {
+      if (shipment !== undefined) shipment.ok = false;
       return true;
     }
     const topology = this.context.topology();
     // Refuse repairs and hints for a slot of which this node is no longer a replica. Nothing would ever move
     // the record on from here.
-    if (topology.isReplica[slot] === 0 && (group === undefined || group.isHint)) {
-      if (group !== undefined) group.ok = false;
+    if (topology.isReplica[slot] === 0 && (shipment === undefined || shipment.isHint)) {
+      if (shipment !== undefined) shipment.ok = false;
       return true;
     }
     const entry = this.store.pin(db, slot, key);
     const replica = fallbackFor ?? NO_HINT;
     if (entry.record !== undefined) {
-      this.takeIn(entry, record, group, replica, bytes);
+      this.takeIn(entry, record, shipment, replica, bytes);
       return true;
     }
-    if (group !== undefined) group.loading++;
+    if (shipment !== undefined) shipment.loading++;
     const { length } = bytes;
     this.backlog.loadingBytes += length;
     const waiter: LoadWaiter = {
@@ -343,15 +343,15 @@ export class Replica {
         // Do not overwrite a local record that could not be read: it may hold newer versions.
         const isRead = entry.record !== undefined;
         const isDamaged = !isRead && entry.corrupt;
-        if (isRead) this.takeIn(entry, record, group, replica);
+        if (isRead) this.takeIn(entry, record, shipment, replica);
         else this.store.unpin(entry);
-        if (group === undefined) return;
+        if (shipment === undefined) return;
         // The ring may have advanced during the load. The slot's new owners may then have done their final
         // check without this record, so do not confirm it.
-        if (!isRead || this.context.topology().isPast(group.epoch)) group.ok = false;
-        if (isDamaged) group.isDamaged = true;
-        group.loading--;
-        this.settle(peer, groupId, group);
+        if (!isRead || this.context.topology().isPast(shipment.epoch)) shipment.ok = false;
+        if (isDamaged) shipment.isDamaged = true;
+        shipment.loading--;
+        this.settle(peer, shipmentId, shipment);
       },
     };
     this.store.loadWhole(entry, waiter);
@@ -365,26 +365,26 @@ export class Replica {
   private takeIn(
     entry: RecordEntry,
     incoming: KeyRecord,
-    group: IncomingGroup | undefined,
+    shipment: IncomingShipment | undefined,
     hintFor: number,
     encoded?: Buffer,
   ): void {
-    if (hintFor === NO_HINT || this.keepHint(hintFor, entry, group!))
-      this.apply(entry, incoming, group, encoded);
+    if (hintFor === NO_HINT || this.keepHint(hintFor, entry, shipment!))
+      this.apply(entry, incoming, shipment, encoded);
     else this.store.unpin(entry);
   }
 
   private apply(
     entry: RecordEntry,
     incoming: KeyRecord,
-    group: IncomingGroup | undefined,
+    shipment: IncomingShipment | undefined,
     encoded: Buffer | undefined,
   ): void {
     if (applyRecord(this.store, entry, incoming, encoded)) this.counters.applied++;
-    if (group?.isHint === false) this.written++;
+    if (shipment?.isHint === false) this.written++;
     // Wait for the log even if nothing changed: the same version may have arrived a moment ago and not be
     // logged yet.
-    if (group !== undefined && entry.dirtySeq > group.seq) group.seq = entry.dirtySeq;
+    if (shipment !== undefined && entry.dirtySeq > shipment.seq) shipment.seq = entry.dirtySeq;
     this.store.unpin(entry);
   }
 
@@ -392,10 +392,10 @@ export class Replica {
    * Stores a hint, and makes the acknowledgement wait until it is logged. If hints are refused, fails the
    * shipment and returns false.
    */
-  private keepHint(replica: number, entry: RecordEntry, group: IncomingGroup): boolean {
+  private keepHint(replica: number, entry: RecordEntry, shipment: IncomingShipment): boolean {
     const kept = this.hints.keep(replica, entry);
-    if (kept) group.seq = Math.max(group.seq, this.store.currentSeq);
-    else group.ok = false;
+    if (kept) shipment.seq = Math.max(shipment.seq, this.store.currentSeq);
+    else shipment.ok = false;
     return kept;
   }
 
@@ -409,16 +409,16 @@ export class Replica {
     return false;
   }
 
-  private settle(peer: number, groupId: number, group: IncomingGroup): void {
-    if (group.expected < 0 || group.loading > 0) return;
+  private settle(peer: number, shipmentId: number, shipment: IncomingShipment): void {
+    if (shipment.expected < 0 || shipment.loading > 0) return;
     const open = this.incoming.get(peer);
     // The connection over which the shipment came may have closed meanwhile.
-    if (open?.get(groupId) !== group) return;
-    open.delete(groupId);
-    if (group.isTurnedAway && !group.isHint && this.backlog.defer(peer, groupId)) return;
-    if (group.received !== group.expected) group.ok = false;
-    if (group.seq <= this.store.committedSeq) return this.confirm(peer, groupId, group);
-    this.acksDue.push({ peer, groupId, group });
+    if (open?.get(shipmentId) !== shipment) return;
+    open.delete(shipmentId);
+    if (shipment.isTurnedAway && !shipment.isHint && this.backlog.defer(peer, shipmentId)) return;
+    if (shipment.received !== shipment.expected) shipment.ok = false;
+    if (shipment.seq <= this.store.committedSeq) return this.confirm(peer, shipmentId, shipment);
+    this.acksDue.push({ peer, shipmentId, shipment });
     this.store.hurry();
   }
 
@@ -426,34 +426,34 @@ export class Replica {
    * Acknowledges the shipment. First delivers the client replies that came with it, as many as the
    * acknowledgement can report.
    */
-  private confirm(peer: number, groupId: number, group: IncomingGroup): void {
-    const answers = group.ok ? (group.answers ?? []).slice(0, MOST_TOLD) : [];
+  private confirm(peer: number, shipmentId: number, shipment: IncomingShipment): void {
+    const answers = shipment.ok ? (shipment.answers ?? []).slice(0, MOST_TOLD) : [];
     for (const { call, text } of answers) this.answered(peer, call, text);
-    this.acknowledge(peer, groupId, group.answer + answers.length);
+    this.acknowledge(peer, shipmentId, shipment.answer + answers.length);
   }
 
-  private acknowledge(peer: number, groupId: number, answer: number): void {
+  private acknowledge(peer: number, shipmentId: number, answer: number): void {
     const out = this.context.transport.writer(peer, true);
     if (out === undefined) return;
     out.begin();
-    out.u8(groupId < FIRST_HINT ? Message.WriteAck : Message.HintAck);
-    out.u32(groupId % FIRST_HINT);
+    out.u8(shipmentId < FIRST_HINT ? Message.WriteAck : Message.HintAck);
+    out.u32(shipmentId % FIRST_HINT);
     out.u8(answer);
     out.end();
   }
 
-  private groupOf(peer: number, groupId: number, epoch = NEVER_PAST): IncomingGroup {
+  private shipmentOf(peer: number, shipmentId: number, epoch = NEVER_PAST): IncomingShipment {
     let open = this.incoming.get(peer);
     if (open === undefined) {
       open = new Map();
       this.incoming.set(peer, open);
     }
-    let group = open.get(groupId);
-    if (group === undefined) {
-      if (open.size >= MAX_OPEN_GROUPS) open.delete(open.keys().next().value!);
-      group = new IncomingGroup(groupId >= FIRST_HINT, epoch, this.context.clock.elapsed());
-      open.set(groupId, group);
+    let shipment = open.get(shipmentId);
+    if (shipment === undefined) {
+      if (open.size >= MAX_OPEN_SHIPMENTS) open.delete(open.keys().next().value!);
+      shipment = new IncomingShipment(shipmentId >= FIRST_HINT, epoch, this.context.clock.elapsed());
+      open.set(shipmentId, shipment);
     }
-    return group;
+    return shipment;
   }
 }

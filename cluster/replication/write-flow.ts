@@ -6,12 +6,12 @@ import type { PeerRoom } from './peer-room.js';
 import type { QuorumPrecheck } from './quorum-precheck.js';
 import type { QuorumReads } from './reads/quorum-reads.js';
 import { RoomWaiters } from './room-waiters.js';
-import type { WriteGroups } from './write-groups.js';
+import type { Shipments } from './shipments.js';
 
 interface Parts {
   readonly room: PeerRoom;
   readonly precheck: QuorumPrecheck;
-  readonly groups: WriteGroups;
+  readonly shipments: Shipments;
   readonly reads: QuorumReads;
 }
 
@@ -43,21 +43,21 @@ export class WriteFlow implements NodePart {
    * Checks again which peers have room. Deferred shipments are sent first, and then waiting writes are
    * resumed.
    */
-  look(): void {
-    this.parts.groups.sendDeferred();
-    if (this.parts.precheck.look()) this.waiters.wake();
+  checkRoom(): void {
+    this.parts.shipments.sendDeferred();
+    if (this.parts.precheck.checkRoom()) this.waiters.wake();
   }
 
   onMessage(type: number, peer: number, body: FrameReader): boolean {
-    const { room, groups, reads } = this.parts;
-    const groupId = type === Message.WriteLater ? body.u32() : undefined;
+    const { room, shipments, reads } = this.parts;
+    const shipmentId = type === Message.WriteLater ? body.u32() : undefined;
     if (!body.finished) return false;
-    if (groupId === undefined) room.caughtUp(peer);
+    if (shipmentId === undefined) room.caughtUp(peer);
     else {
       room.fellBehind(peer);
-      if (!groups.turnedAway(peer, groupId)) reads.turnedAway(peer, groupId);
+      if (!shipments.turnedAway(peer, shipmentId)) reads.turnedAway(peer, shipmentId);
     }
-    this.look();
+    this.checkRoom();
     return true;
   }
 }

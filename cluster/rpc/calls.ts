@@ -145,7 +145,7 @@ export class Calls {
     out.u32(Math.ceil(budgetMs));
     out.latin1(payload);
     if (step !== undefined) {
-      out.f64(step.journal);
+      out.f64(step.replyLog);
       out.u32(step.number);
       out.u32(step.after);
       out.u32(step.floor);
@@ -343,8 +343,8 @@ export class Calls {
 }
 
 function readStep(body: FrameReader): StepId {
-  const [journal, number, after, floor] = [body.f64(), body.u32(), body.u32(), body.u32()];
+  const [replyLog, number, after, floor] = [body.f64(), body.u32(), body.u32(), body.u32()];
   const isRetry = body.u8() === 1;
   const kind = body.left > 0 ? body.u8() : 0;
-  return { journal, number, after, floor, isRetry, isOfSlot: kind > 0, isLone: kind === 2 };
+  return { replyLog, number, after, floor, isRetry, isOfSlot: kind > 0, isLone: kind === 2 };
 }

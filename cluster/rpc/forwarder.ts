@@ -239,7 +239,7 @@ export class Forwarder {
   private attempt(request: ForwardedRequest): void {
     if (request.fallsApart(this.topology())) return;
     const owner = this.ownerOf(request);
-    if (request.isStep && this.needsJournal(request, owner)) return this.attemptStep(request, owner);
+    if (request.isStep && this.needsReplyLog(request, owner)) return this.attemptStep(request, owner);
     const { laneEntry } = request;
     if (laneEntry?.lane.isOvertaken(laneEntry, request.doubtful)) return this.fail(request, OVERTAKEN);
     if (laneEntry?.lane.admits(laneEntry, owner) === false) return this.waitInLane(request);
@@ -263,7 +263,7 @@ export class Forwarder {
    * Whether the step needs an entry in the reply log. A lone step that this node leads needs none: the node
    * learns the outcome of its own proposal, as long as it stays a replica.
    */
-  private needsJournal(
+  private needsReplyLog(
     { isOfSlot, laneEntry, window, awaitsOutcome }: ForwardedRequest,
     owner: PeerId,
   ): boolean {
@@ -285,7 +285,9 @@ export class Forwarder {
     const window = hasSteps ? this.windowOf(request) : null;
     // Reads that bypass the register are not ordered by a reply log, so they must be sent one at a time.
     const goesAlone = window === null || (request.repeatable === 'reads' && lacksWriters(this.topology()));
-    if (laneEntry?.lane.admits(laneEntry, owner, goesAlone ? -1 - laneEntry.place : window.journal) === false)
+    if (
+      laneEntry?.lane.admits(laneEntry, owner, goesAlone ? -1 - laneEntry.place : window.replyLog) === false
+    )
       return this.waitInLane(request);
     if (window === null) {
       request.isStep = false;
@@ -308,13 +310,13 @@ export class Forwarder {
     const { laneEntry, number, doubtful, isOfSlot } = request;
     const after = laneEntry?.lane.lastStep ?? 0;
     if (laneEntry !== null) laneEntry.step = number;
-    const { journal, floor } = window;
+    const { replyLog, floor } = window;
     const isLone = isOfSlot && laneEntry === null;
     // A lost read also counts as a retry if its connection has written: its original reply may be in the
     // reply log.
     const isRetry =
       doubtful || (request.wasLost && laneEntry?.lane.hasWrites === true && lacksWriters(this.topology()));
-    return { journal, number, after, floor, isRetry, isOfSlot, isLone };
+    return { replyLog, number, after, floor, isRetry, isOfSlot, isLone };
   }
 
   private sendTo(owner: PeerId, request: ForwardedRequest, id?: StepId): void {
@@ -323,7 +325,7 @@ export class Forwarder {
     if (payload === undefined) return this.fail(request, CALL_FAILURES['too-long']);
     const isLarge = payload.length > LARGE_STEP;
     this.underWay++;
-    laneEntry?.lane.sent(owner, id?.journal);
+    laneEntry?.lane.sent(owner, id?.replyLog);
     const done: CallDone = (answer, failure) => {
       this.underWay--;
       laneEntry?.lane.returned(answer !== null && !isBounce(answer));
@@ -373,7 +375,7 @@ export class Forwarder {
     if (live < needed)
       return this.fail(
         request,
-        Failure.of(`NOQUORUM ${live} of ${needed} needed home replicas are reachable`, Effect.NotApplied),
+        Failure.of(`NOQUORUM ${live} of ${needed} needed replicas are reachable`, Effect.NotApplied),
       );
     request.leaderlessMs ||= now;
     if (now - request.leaderlessMs >= LEADERLESS_MS) this.fail(request, LEADERLESS);

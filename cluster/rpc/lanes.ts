@@ -30,7 +30,7 @@ export class Lane {
    */
   private underWay = 0;
   private peer: PeerId = 0;
-  private journal = 0;
+  private replyLog = 0;
   /**
    * The number of requests that have left the lane and are still running in another way. Nothing is sent
    * until it is 0.
@@ -74,8 +74,8 @@ export class Lane {
   }
 
   /** Whether the request may be sent to `peer` at once without breaking the order of the lane. */
-  admits(laneEntry: LaneEntry, peer: PeerId, journal = 0): boolean {
-    if (this.underWay > 0 && (peer !== this.peer || journal !== this.journal)) this.isBroken = true;
+  admits(laneEntry: LaneEntry, peer: PeerId, replyLog = 0): boolean {
+    if (this.underWay > 0 && (peer !== this.peer || replyLog !== this.replyLog)) this.isBroken = true;
     return !this.isBroken && this.holds === 0 && this.laneEntries[this.underWay] === laneEntry;
   }
 
@@ -95,9 +95,9 @@ export class Lane {
     };
   }
 
-  sent(peer: PeerId, journal = 0): void {
+  sent(peer: PeerId, replyLog = 0): void {
     this.underWay++;
-    this.journal = journal;
+    this.replyLog = replyLog;
     this.peer = peer;
   }
 

@@ -6,11 +6,16 @@
  * Reserved, because released versions have used them: 55, 56, 58, 65, 67, 68 and 70.
  */
 export const Message = {
-  /** group:u32 epoch:u32 db:u8 slot:u16 key record -- Sends a replica one record of a batch of writes. */
+  /**
+   * shipment:u32 epoch:u32 db:u8 slot:u16 key record -- Sends a replica one record of a shipment (a batch of
+   * writes).
+   */
   Write: 1,
-  /** group:u32 records:u32 -- Ends a batch of writes. The receiver commits the batch and acknowledges it. */
+  /**
+   * shipment:u32 records:u32 -- Ends a batch of writes. The receiver commits the batch and acknowledges it.
+   */
   WriteEnd: 2,
-  /** group:u32 ok:u8 -- Acknowledges or refuses a batch of writes. For `ok` above 1 see `WriteAnswer`. */
+  /** shipment:u32 ok:u8 -- Acknowledges or refuses a batch of writes. For `ok` above 1 see `WriteAnswer`. */
   WriteAck: 3,
   /**
    * request:u32 epoch:u32 want:u8 db:u8 slot:u16 key -- Reads a key from a replica. `want` selects the form
@@ -32,7 +37,7 @@ export const Message = {
   Repair: 8,
   /**
    * request:u32 sent:u32 budget:u32 payload -- Forwards a command to its coordinator (`calls.ts`). The server
-   * layer encodes the payload. A step (`steps.ts`) adds journal:f64 number:u32 after:u32 floor:u32
+   * layer encodes the payload. A step (`steps.ts`) adds replyLog:f64 number:u32 after:u32 floor:u32
    * isRetry:u8, and in a sharded cluster kind:u8 (1: in order, 2: lone).
    */
   Forward: 9,
@@ -72,8 +77,8 @@ export const Message = {
    */
   ProbeAnswer: 19,
   /**
-   * group:u32 epoch:u32 replica db:u8 slot:u16 key record -- Like `Write`, but the receiver keeps the record
-   * for the named replica, which is down.
+   * shipment:u32 epoch:u32 replica db:u8 slot:u16 key record -- Like `Write`, but the receiver keeps the
+   * record for the named replica, which is down.
    */
   WriteHinted: 20,
   /**
@@ -215,8 +220,9 @@ export const Message = {
    */
   FeedPulse: 53,
   /**
-   * group:u32 epoch:u32 replica db:u8 slot:u16 key change (`replication/large/collection-change.ts`) -- Sends
-   * only the changed part of a large collection. It replaces `Write`, or `WriteHinted` if a replica is named.
+   * shipment:u32 epoch:u32 replica db:u8 slot:u16 key change (`replication/large/collection-change.ts`) --
+   * Sends only the changed part of a large collection. It replaces `Write`, or `WriteHinted` if a replica is
+   * named.
    */
   WriteChange: 54,
   /**
@@ -252,9 +258,9 @@ export const Message = {
    */
   RepairOffer: 66,
   /**
-   * group:u32 request:u32 payload -- An early reply to the receiver's `Forward`. The write is in this batch
-   * and in the sender's log, and needs only the receiver's copy. So the receiver answers its client when it
-   * commits the batch. Its `WriteAck` then carries 1 plus the number of replies delivered.
+   * shipment:u32 request:u32 payload -- An early reply to the receiver's `Forward`. The write is in this
+   * batch and in the sender's log, and needs only the receiver's copy. So the receiver answers its client
+   * when it commits the batch. Its `WriteAck` then carries 1 plus the number of replies delivered.
    */
   WriteAnswer: 69,
   /**
@@ -288,7 +294,7 @@ export const Message = {
   /** isBusy:u8 -- Reports that the sender has made progress on a backlog (`progress.ts`). */
   Progress: 84,
   /**
-   * group:u32 -- Sent instead of `WriteAck` if the replica's disk is behind and it took none of the batch.
+   * shipment:u32 -- Sent instead of `WriteAck` if the replica's disk is behind and it took none of the batch.
    * The coordinator waits for `WriteRoom`.
    */
   WriteLater: 90,

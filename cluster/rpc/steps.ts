@@ -7,7 +7,7 @@ import { ONLY_GROUP, type Topology } from '../ring/index.js';
  */
 export interface StepId {
   /** The id of the sender's reply log, a random number. */
-  readonly journal: number;
+  readonly replyLog: number;
   /** The step's number in its reply log, starting at 1. */
   readonly number: number;
   /** The number of the step from the same connection that must run before this one, or 0 if there is none. */
@@ -84,12 +84,12 @@ export function isBounce(answer: string): answer is Bounce {
  * A reply log accepts new steps for this many ms. After that it can expire, together with the names of its
  * writers.
  */
-const JOURNAL_OPEN_MS = 300_000;
+const REPLY_LOG_OPEN_MS = 300_000;
 /**
  * How long the reply log of a single slot accepts new steps, in ms. It is longer because each slot may have a
  * log, and each expired log leaves a tombstone.
  */
-const SLOT_JOURNAL_OPEN_MS = 24 * 3_600_000;
+const SLOT_REPLY_LOG_OPEN_MS = 24 * 3_600_000;
 /**
  * A sender starts a new reply log once this many steps have ended after one that is still open, because their
  * stored replies would be part of every proposal.
@@ -103,7 +103,7 @@ export class StepWindow {
   private readonly endedAbove = new Set<number>();
 
   constructor(
-    readonly journal: number,
+    readonly replyLog: number,
     /** When the log stops accepting new steps, on the `Clock.elapsed` clock. */
     private readonly untilMs: number,
   ) {}
@@ -139,7 +139,7 @@ export class StepWindows {
   open(slot: number | null, now: number): StepWindow {
     let window = this.windows.get(slot);
     if (!window?.isOpen(now)) {
-      const untilMs = now + (slot === null ? JOURNAL_OPEN_MS : SLOT_JOURNAL_OPEN_MS);
+      const untilMs = now + (slot === null ? REPLY_LOG_OPEN_MS : SLOT_REPLY_LOG_OPEN_MS);
       window = new StepWindow(1 + Math.floor(this.chance() * 2 ** 52), untilMs);
       this.windows.set(slot, window);
     }

@@ -127,7 +127,7 @@ export class MemberView {
     return isBusy ? BUSY_PATIENCE_MS : this.pauseMs;
   }
 
-  private get isCalm(): boolean {
+  private get areProposalsDecided(): boolean {
     return this.isMinority || !this.world.registers.held.isAnyOpen;
   }
 
@@ -138,7 +138,7 @@ export class MemberView {
   private whenDecided(reply: Reply, run: () => void, since = this.context.clock.elapsed()): void {
     const { clock } = this.context;
     if (!this.isCutting) reply(NO_VIEW);
-    else if (this.isCalm) run();
+    else if (this.areProposalsDecided) run();
     else if (clock.elapsed() - since > this.patienceMs) reply(UNSETTLED);
     else clock.setTimer(LOOK_MS, () => this.whenDecided(reply, run, since));
   }

@@ -12,7 +12,7 @@ import { encodedBytes, type KeyRecord, makeRecord, STRING, TOMBSTONE } from '../
 import { type CollectionType, HASH, isCollection, SORTED_SET } from '../../storage/values/version-type.js';
 import { presence, standing, visible, visibleCollection } from '../../storage/values/visible.js';
 import { writerId } from '../../storage/values/writers.js';
-import { sidesOf } from '../replication/large/sides.js';
+import { splitSiblings } from '../replication/large/split-siblings.js';
 import { type Edit, edited, inherited, removed } from './collection-edit.js';
 import { FlushMarks } from './flush-marks.js';
 import { merge, sameRecord, succeeded } from './version.js';
@@ -179,7 +179,7 @@ describe('with tiny pages', () => {
           const { type, expireAt } = standing(expected, writers) ?? {};
           expect(standing(bench.heads(), writers)).toMatchObject({ type, expireAt });
           if (!all.siblings.some((version) => version instanceof LargeVersion)) continue;
-          const sides = sidesOf(all);
+          const sides = splitSiblings(all);
           expect(
             sameRecord(
               sides.reduceRight((a, b) => merge(a, b, writers)),
@@ -275,7 +275,7 @@ describe('of a hash of many pages', () => {
     bench.write(KEY, merge(theirs, bench.edit(hash, 2, fields(FIELDS, 1)), bench.writers));
     expect(encodedBytes(bench.heads())).toBeLessThan(1000);
     const both = bench.stored(KEY)!;
-    expect(sidesOf(both)).toHaveLength(2);
+    expect(splitSiblings(both)).toHaveLength(2);
     const united = bench.edit(both, 0, []);
     bench.write(KEY, united);
     expect(collectionOf(bench.stored(KEY)!.siblings[0], bench.writers).elements.size).toBe(size);

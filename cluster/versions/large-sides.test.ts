@@ -7,7 +7,7 @@ import { type KeyRecord, makeRecord } from '../../storage/values/record.js';
 import { HASH } from '../../storage/values/version-type.js';
 import { visibleCollection } from '../../storage/values/visible.js';
 import { WriterTable, writerId } from '../../storage/values/writers.js';
-import { sidesOf } from '../replication/large/sides.js';
+import { splitSiblings } from '../replication/large/split-siblings.js';
 import { type Edit, edited } from './collection-edit.js';
 import { merge, supersedeWith } from './version.js';
 
@@ -65,7 +65,7 @@ it('what both sides of a partition have made of a large hash is the same as if i
 it('a side that comes alone takes nothing away that only the other side has replaced', () => {
   const third = changed(before, sides[2], [{ name: 'of the third', to: '1' }]);
   const both = merge(changed(before, sides[0], []), changed(third, sides[1], []), writers);
-  const kept = sidesOf(both).map((side) =>
+  const kept = splitSiblings(both).map((side) =>
     visibleCollection(merge(third, side, writers), NOW, writers)!.collection.elements.has('of the third'),
   );
   expect(kept).toEqual([true, true]);

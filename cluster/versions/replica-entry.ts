@@ -14,7 +14,7 @@ export class ReplicaEntry extends RecordEntry {
   verifiedEpoch = 0;
   /** The number of the leader's lease under which this key was last read from a majority, or 0. */
   lease = 0;
-  /** The `WriteGroup` that will send the record to the other replicas with the next group commit, if any. */
+  /** The `Shipment` that will send the record to the other replicas with the next group commit, if any. */
   replicate: object | null = null;
   /**
    * Versions that this node has sent to other replicas but could not write to its own disk (see `Unwritten`).

@@ -30,7 +30,7 @@ describe('a node whose data folder was set back to an old backup', () => {
     rmSync(first.dir, { recursive: true });
     cpSync(backup, first.dir, { recursive: true });
     await Promise.all([first.start(), third.start()]);
-    await first.process.says(/goes on under a new incarnation/);
+    await first.process.says(/the data folder is older than what other nodes have seen/);
     await first.process.says(/listening on[\s\S]*listening on/);
     await Promise.all([first.serves(), second.serves(), third.serves()]);
     const appender = await first.connect();

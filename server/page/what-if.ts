@@ -80,7 +80,7 @@ export function whatIf(view: ClusterView, draw: () => void): JSX.Element {
         ),
         h('p', { class: 'buttons' }, [
           h('button', { type: 'button', onClick: add, disabled: members.length >= MOST }, 'Add a node'),
-          tried && h('button', { type: 'button', onClick: () => put(undefined) }, 'As it is'),
+          tried && h('button', { type: 'button', onClick: () => put(undefined) }, 'Reset'),
         ]),
         followedKeys(change, badge, (name) => calledIn(view, name), draw),
       ]),

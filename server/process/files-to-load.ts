@@ -69,6 +69,6 @@ export async function unloadedNote(
   const isBackup = await isOwnBackup(path).catch(() => false);
   // RingKV 0.11 has not noted the file that it loaded.
   if (wasLoaded && knownDump === undefined && !isBackup) return undefined;
-  const wayIn = isBackup ? 'ringkv restore brings it back' : 'ringkv import can add it';
+  const wayIn = isBackup ? 'use ringkv restore to load it' : 'ringkv import can add it';
   return `${path} is not loaded, since this node has run before; ${wayIn}`;
 }

@@ -97,8 +97,7 @@ export class FirstLoad {
     const { server, node } = this.host;
     const { origin } = server;
     // `Origin.formed` has put every founder with files among them.
-    if (!origin.fact.value.loaders.includes(node.id))
-      return 'this node joins a cluster that was there before it';
+    if (!origin.fact.value.loaders.includes(node.id)) return 'this node is joining an existing cluster';
     // Then no member serves, and all founders with files are known.
     for (const peer of node.topology.peers)
       await this.until(

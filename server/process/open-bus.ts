@@ -56,7 +56,7 @@ export async function openBus(
   const ownName = ring?.members.find((member) => member.nodeId === nodeId)?.name;
   if (!alone && ownName !== undefined && (await hasDuplicateNode(ownName, options)))
     throw new Error(
-      `this node runs already, at ${ownName}: the data folder ${values.dir} is a copy of its own`,
+      `this node is already running at ${ownName}, and ${values.dir} is a copy of its data folder: to add a node, use an empty folder`,
     );
   const pulses = new PulseThread(options, transport.boot, values.hangTimeout);
   onWork(pulses.countWork);

@@ -23,9 +23,9 @@ it.each([
     live: () => ({ keys: 1000, bytes }),
     removed: () => removed,
   });
-  compactor.look();
+  compactor.tick();
   await new Promise(setImmediate);
-  compactor.look();
+  compactor.tick();
   expect(merges).toBe(times);
 });
 

@@ -34,7 +34,7 @@ export class Compactor {
   constructor(private readonly world: CompactorWorld) {}
 
   /** Starts a compaction if dead rows take too much space. Must be called about once a second. */
-  look(): void {
+  tick(): void {
     const { tableBytes, compact, live, removed } = this.world;
     const now = live();
     if (this.isBusy || now === undefined || removed() - this.removedBefore <= REMOVED_SHARE * now.keys)

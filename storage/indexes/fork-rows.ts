@@ -10,7 +10,7 @@ import {
   type RecordEntry,
   type RecordStore,
   rowOfPage,
-  uncheckedBody,
+  verifiedContent,
 } from '../records/index.js';
 
 /** Fork marks left by earlier runs are first searched for after this many ticks, when startup is over. */
@@ -50,7 +50,7 @@ export class ForkRows {
     const mark = marks.pop();
     this.isBusy = mark !== undefined;
     if (mark === undefined) return;
-    const named = uncheckedBody(mark.value);
+    const named = verifiedContent(mark.value);
     if (named === undefined) {
       store.putFirst(mark.key, null);
       return this.visit(marks);
@@ -82,11 +82,11 @@ export class ForkRows {
     const paged = bodiesOf(entry.body).find(({ id }) => id === body)?.paged;
     const end = lastRow === undefined ? 0 : rowOfPage(lastRow) + 1;
     // A fork from the current run is freed or adopted by the key's next commit.
-    if (paged?.fork !== undefined) return store.upkeep.rest(entry);
+    if (paged?.fork !== undefined) return store.upkeep.requestCheckpoint(entry);
     if (paged === undefined || end <= paged.pages.next) return store.putFirst(mark, null);
     if (paged.isCheckpointing) return;
     store.bodies.reserve(paged.file, Math.max(end, paged.reserved));
-    store.upkeep.rest(entry);
+    store.upkeep.requestCheckpoint(entry);
   }
 
   /** Reads up to `most` rows from the start of the range. `done` gets undefined if the read fails. */

@@ -125,7 +125,7 @@ export class BodyUpkeep implements BodyHost {
   checkpointAll(): void {
     for (const entry of this.unsaved) {
       for (const { paged } of bodiesOf(entry.body)) if (paged !== undefined) paged.isClosing = true;
-      this.rest(entry);
+      this.requestCheckpoint(entry);
     }
   }
 
@@ -144,14 +144,14 @@ export class BodyUpkeep implements BodyHost {
       const patience = bytes >= UNSAVED.restingBytes ? IDLE_TICKS : LONG_IDLE_TICKS;
       const isIdle = paged === undefined || ++paged.idleTicks >= patience;
       if (room <= 0 || !(isIdle || excess > 0 || isCheckpointing(entry))) continue;
-      this.rest(entry);
+      this.requestCheckpoint(entry);
       excess -= unsavedBytesOf(entry);
       room -= bytes;
     }
   }
 
   /** Makes the entry's body write a checkpoint. */
-  rest(entry: RecordEntry): void {
+  requestCheckpoint(entry: RecordEntry): void {
     if (entry.record == null || entry.body === null || this.store.writeError !== null) {
       this.unsaved.delete(entry);
       return;

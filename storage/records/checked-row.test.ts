@@ -1,12 +1,12 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { checked, jsonRow, parseJsonRow, uncheckedBody } from './checked-row.js';
+import { checked, jsonRow, parseJsonRow, verifiedContent } from './checked-row.js';
 
 describe('a checked row', () => {
   it('is read as it was written', () => {
     fc.assert(
       fc.property(fc.uint8Array(), (bytes) => {
-        expect(uncheckedBody(checked(Buffer.from(bytes)))).toEqual(Buffer.from(bytes));
+        expect(verifiedContent(checked(Buffer.from(bytes)))).toEqual(Buffer.from(bytes));
       }),
     );
   });
@@ -14,12 +14,12 @@ describe('a checked row', () => {
   it('is damaged when it was cut off, even of an empty body', () => {
     const row = checked(Buffer.from('body'));
     for (let length = 0; length < row.length; length++)
-      expect(uncheckedBody(row.subarray(0, length))).toBeUndefined();
-    expect(uncheckedBody(checked(Buffer.alloc(0)).subarray(0, 3))).toBeUndefined();
+      expect(verifiedContent(row.subarray(0, length))).toBeUndefined();
+    expect(verifiedContent(checked(Buffer.alloc(0)).subarray(0, 3))).toBeUndefined();
   });
 
   it('is damaged when something follows', () => {
-    expect(uncheckedBody(Buffer.concat([checked(Buffer.from('body')), Buffer.from([1])]))).toBeUndefined();
+    expect(verifiedContent(Buffer.concat([checked(Buffer.from('body')), Buffer.from([1])]))).toBeUndefined();
   });
 
   it('is damaged when any of its bytes is another', () => {
@@ -27,14 +27,14 @@ describe('a checked row', () => {
       fc.property(fc.uint8Array(), fc.nat(), fc.integer({ min: 1, max: 255 }), (bytes, at, flip) => {
         const row = checked(Buffer.from(bytes));
         row[at % row.length] ^= flip;
-        expect(uncheckedBody(row)).toBeUndefined();
+        expect(verifiedContent(row)).toBeUndefined();
       }),
     );
   });
 
   it('is none of what stands where nothing was written', () => {
-    expect(uncheckedBody(Buffer.alloc(0))).toBeUndefined();
-    expect(uncheckedBody(Buffer.from('rubbish'))).toBeUndefined();
+    expect(verifiedContent(Buffer.alloc(0))).toBeUndefined();
+    expect(verifiedContent(Buffer.from('rubbish'))).toBeUndefined();
   });
 });
 

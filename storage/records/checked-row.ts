@@ -10,7 +10,7 @@ export function checked(body: Buffer): Buffer {
 }
 
 /** Verifies a value made by `checked` and returns its content. Returns undefined if the value is damaged. */
-export function uncheckedBody(value: Buffer): Buffer | undefined {
+export function verifiedContent(value: Buffer): Buffer | undefined {
   if (value.length < CRC_BYTES) return undefined;
   const body = value.subarray(CRC_BYTES);
   return zlib.crc32(body) === value.readUInt32BE(0) ? body : undefined;
@@ -33,7 +33,7 @@ export function jsonRow(value: unknown): Buffer {
  * damaged.
  */
 export function parseJsonRow(row: Buffer): unknown {
-  const body = uncheckedBody(row);
+  const body = verifiedContent(row);
   try {
     return JSON.parse((body ?? row).toString());
   } catch {

@@ -67,7 +67,7 @@ describe.each([SET, SORTED_SET] as const)('a collection of type %i that is chang
 
   it('keeps what changes during a checkpoint when the pages before it are deleted', () => {
     for (let i = 0; i < 20; i++) change(50);
-    bench.store.upkeep.rest(entry());
+    bench.store.upkeep.requestCheckpoint(entry());
     bench.settle();
     expect(paged().isCheckpointing).toBe(true);
     while (paged().isCheckpointing) {
@@ -82,7 +82,7 @@ describe.each([SET, SORTED_SET] as const)('a collection of type %i that is chang
   it('keeps a change that was made before a checkpoint and is committed after it', () => {
     change(20);
     const later = edited(record, 300);
-    bench.store.upkeep.rest(entry());
+    bench.store.upkeep.requestCheckpoint(entry());
     bench.settle();
     expect(bench.pages.checkpoints).toBe(2);
     record = later;

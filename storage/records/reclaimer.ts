@@ -1,5 +1,5 @@
 import type { Done, EngineIterator, Range, StorageEngine } from '../engine/index.js';
-import { checked, uncheckedBody } from './checked-row.js';
+import { checked, verifiedContent } from './checked-row.js';
 import { droppedRange, elementRange, pageKey, parseDroppedKey } from './key-layout.js';
 
 /** The grace period before freed rows are deleted. Tests shorten it. */
@@ -189,7 +189,7 @@ export class Reclaimer {
       // key.
       if (value.length === 0 && mark.key.length === prefix.length + 1)
         return this.clearAll(mark, prefix, goOn(i + 1, 0));
-      const list = uncheckedBody(value) ?? EMPTY;
+      const list = verifiedContent(value) ?? EMPTY;
       for (; done < list.length; done += ROW_BYTES) {
         if (room-- === 0) return this.host.whenSettled(goOn(i, done));
         this.host.putRow(pageKey(prefix, list.readUIntBE(done, ROW_BYTES)), null);

@@ -147,7 +147,7 @@ export class StagedBody {
     if (fork === undefined) return store.bodies.abandon(this.paged);
     if (fork.state === 'open') fork.state = 'ended';
     const entry = store.peek(key.db, key.key);
-    if (entry?.body?.paged?.fork === fork) store.upkeep.rest(entry);
+    if (entry?.body?.paged?.fork === fork) store.upkeep.requestCheckpoint(entry);
   }
 }
 

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { compareBallots, NO_BALLOT, nextBallot } from '../ballot.js';
+import { compareBallots, NO_BALLOT, nextBallot } from '../../paxos/ballot.js';
 import type { Proposal } from '../proposal.js';
 import { AcceptorBench, ballot, SLOT } from '../register.test-support.js';
 import { promiseRow, proposalRow } from './register-rows.js';

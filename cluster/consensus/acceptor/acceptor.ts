@@ -1,7 +1,6 @@
 import { checked, type RecordStore } from '../../../storage/records/index.js';
+import { type Ballot, compareBallots, NO_BALLOT, NO_VOTE, nextBallot, refusal } from '../../paxos/index.js';
 import { ifReadable } from '../../replication/index.js';
-import { type Ballot, compareBallots, NO_BALLOT, nextBallot } from '../ballot.js';
-import { NO_VOTE, refusal } from '../paxos.js';
 import { changedKeys, decodeProposal, type Proposal, pinKeys, rebased } from '../proposal.js';
 import type { PendingProposals } from './pending-proposals.js';
 import { type FetchFrom, ProposalBases } from './proposal-bases.js';

@@ -8,10 +8,10 @@ import {
   whenLogged,
 } from '../../../storage/records/index.js';
 import { hasOneWriter, type KeyRecord, SingleRecord, seenOf } from '../../../storage/values/index.js';
+import { compareBallots } from '../../paxos/index.js';
 import { applyRecord, ifReadable } from '../../replication/index.js';
 import { slotOf } from '../../ring/index.js';
 import { contextDominates, hlcIn, sameRecord, stateOf } from '../../versions/index.js';
-import { compareBallots } from '../ballot.js';
 import {
   changedKeys,
   eachEncoded,

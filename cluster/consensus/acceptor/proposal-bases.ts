@@ -1,9 +1,9 @@
 import { loadAll, type RecordEntry, type RecordStore, whenLogged } from '../../../storage/records/index.js';
 import { type KeyRecord, UNKNOWN, type WriterTable } from '../../../storage/values/index.js';
+import type { Ballot } from '../../paxos/index.js';
 import { ColdChanges, type CollectionChange, isHuge, withChange } from '../../replication/index.js';
 import { slotOf } from '../../ring/index.js';
 import { contextDominates, hlcIn, sameRecord } from '../../versions/index.js';
-import type { Ballot } from '../ballot.js';
 import {
   changedKeys,
   decodeProposal,

@@ -1,7 +1,7 @@
 import { type Done, SHORT_LIVED, type StorageEngine } from '../../../storage/engine/index.js';
-import { checked, metaKey, uncheckedBody } from '../../../storage/records/index.js';
+import { checked, metaKey, verifiedContent } from '../../../storage/records/index.js';
 import { SLOTS } from '../../../storage/values/index.js';
-import type { Ballot } from '../ballot.js';
+import type { Ballot } from '../../paxos/index.js';
 import type { EncodedProposal, Proposal } from '../proposal.js';
 
 /**
@@ -105,7 +105,7 @@ function walk(engine: StorageEngine, prefix: number, visit: Visitor, done: Done)
     rows.next(ROWS_PER_SLICE, (error, entries, finished) => {
       for (const { key, value } of entries)
         if (key.length >= 3 && key.readUInt16BE(1) < SLOTS)
-          visit(key.readUInt16BE(1), key, uncheckedBody(value));
+          visit(key.readUInt16BE(1), key, verifiedContent(value));
       if (error === null && !finished) step();
       else rows.close(() => done(error));
     });

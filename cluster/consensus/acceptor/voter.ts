@@ -1,10 +1,9 @@
 import { loadAll, type RecordEntry, whenLogged } from '../../../storage/records/index.js';
 import { SLOTS } from '../../../storage/values/index.js';
 import type { NodeContext } from '../../node-part.js';
+import { NO_BALLOT, NO_VOTE } from '../../paxos/index.js';
 import { LONG_COPY_MS } from '../../replication/index.js';
 import { type FrameReader, Message } from '../../rpc/index.js';
-import { NO_BALLOT } from '../ballot.js';
-import { NO_VOTE } from '../paxos.js';
 import { type Proposal, pinKeys } from '../proposal.js';
 import type { AcceptMessage, PrepareMessage, RegisterWire } from '../register-wire.js';
 import type { Acceptor, Vote } from './acceptor.js';

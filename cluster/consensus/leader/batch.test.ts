@@ -110,8 +110,8 @@ const found = ({ operation }: Task) => (operation.request as Step).found.at(-1);
 
 function run(tasks: readonly Task[], unstable: readonly string[] = []): void {
   batch = new SlotBatch(world, tasks, {
-    journals: new Map(),
-    journalEntries: new Map(),
+    replyLogs: new Map(),
+    replyLogEntries: new Map(),
     knows: ({ record }) => record !== undefined,
     lacks: () => {},
   });

@@ -13,10 +13,10 @@ import { canBuildOn, isHuge, type Operation } from '../../replication/index.js';
 import { ClusterLevel } from '../../ring/index.js';
 import { Effect, Failure, MAX_WAIT_MS, type StepId } from '../../rpc/index.js';
 import { highestHlc, supersede, witnessed } from '../../versions/index.js';
-import { Journal, NOT_KEPT } from '../journal.js';
 import { bytesToSend, type ProposalKey } from '../proposal.js';
+import { NOT_KEPT, ReplyLog } from '../reply-log.js';
 import { isInOrder, pinAdded, type Task } from '../task.js';
-import { answerKey, type JournalEntries } from './internal-keys.js';
+import { answerKey, type ReplyLogEntries } from './internal-keys.js';
 import type { LeaderWorld } from './leader-world.js';
 import { familyOf, Moves } from './moves.js';
 
@@ -31,9 +31,9 @@ export interface BatchState {
    * The reply logs in memory, by id. Unlike their stored keys, they also hold the replies of steps that
    * changed nothing.
    */
-  readonly journals: Map<number, Journal>;
+  readonly replyLogs: Map<number, ReplyLog>;
   /** The pinned, up-to-date cache entries of the reply logs that the batch's steps use. */
-  readonly journalEntries: JournalEntries;
+  readonly replyLogEntries: ReplyLogEntries;
   /** Whether the entry is known to hold the key's latest record under the current lease. */
   knows(entry: RecordEntry): boolean;
   /**
@@ -66,7 +66,7 @@ export const BATCH_MS = 20;
  */
 export const MAX_PROPOSAL_BYTES = 516 * (1 << 20);
 /** Bytes of a proposal that long replies must leave free for the reply logs and the chain key. */
-const JOURNALS_BYTES = 3 << 20;
+const REPLY_LOGS_BYTES = 3 << 20;
 /**
  * Keys whose context has this many numbers are refused. It is half of what the format allows, and far more
  * than normal use produces.
@@ -129,18 +129,18 @@ export abstract class Batch {
   }
 
   /** Adds the reply logs that have changed to the proposal. */
-  writeJournals(): void {
-    for (const [name, journal] of this.state.journals) {
-      const entry = this.state.journalEntries.get(name);
-      if (entry === undefined || !journal.isChanged) continue;
-      this.writeLongAnswers(journal, entry);
-      for (const number of journal.obsolete.splice(0)) {
+  writeReplyLogs(): void {
+    for (const [name, replyLog] of this.state.replyLogs) {
+      const entry = this.state.replyLogEntries.get(name);
+      if (entry === undefined || !replyLog.isChanged) continue;
+      this.writeLongAnswers(replyLog, entry);
+      for (const number of replyLog.obsolete.splice(0)) {
         // Delete an obsolete reply only if it is cached. Otherwise it is not worth a disk read, and is left
         // to expire.
         const answer = this.world.store.peek(entry.db, answerKey(entry, number));
         if (answer?.record != null) this.put(answer, null);
       }
-      this.put(entry, journal.save(), this.journalExpiry);
+      this.put(entry, replyLog.save(), this.replyLogExpiry);
     }
   }
 
@@ -148,7 +148,7 @@ export abstract class Batch {
    * When a reply log written in this batch expires, in Unix ms. A step may be retried for `MAX_WAIT_MS`, and
    * its last attempt may wait as long again.
    */
-  private get journalExpiry(): number {
+  private get replyLogExpiry(): number {
     return this.world.now() + 2 * (MAX_WAIT_MS + this.world.requestTimeout());
   }
 
@@ -156,25 +156,26 @@ export abstract class Batch {
    * Adds the reply of a step that has run to its reply log. A long reply counts towards the size of the batch
    * at once.
    */
-  protected noteAnswer({ request, isWrite }: Operation, journal: Journal, wrote: boolean): void {
+  protected noteAnswer({ request, isWrite }: Operation, replyLog: ReplyLog, wrote: boolean): void {
     const { id } = request.step!;
     const answer = request.wholeAnswer!();
     if (answer === null) return;
-    journal.note(id, answer, wrote, isWrite);
-    if (journal.hasLongAnswers) this.writeLongAnswers(journal, this.state.journalEntries.get(id.journal)!);
+    replyLog.note(id, answer, wrote, isWrite);
+    if (replyLog.hasLongAnswers)
+      this.writeLongAnswers(replyLog, this.state.replyLogEntries.get(id.replyLog)!);
   }
 
   /**
    * Moves long replies to separate keys. These keys need not be read from other replicas first: had a
    * proposal with one of them been chosen, the reply log would show it.
    */
-  private writeLongAnswers(journal: Journal, journalEntry: RecordEntry): void {
-    journal.moveLongAnswers((number, answer) => {
+  private writeLongAnswers(replyLog: ReplyLog, replyLogEntry: RecordEntry): void {
+    replyLog.moveLongAnswers((number, answer) => {
       const { store, topology } = this.world;
       if (topology().clusterLevel < ClusterLevel.LongAnswers) return false;
-      if (this.bytes + answer.length + JOURNALS_BYTES > MAX_PROPOSAL_BYTES) return false;
-      const entry = store.pin(journalEntry.db, journalEntry.slot, answerKey(journalEntry, number));
-      this.put(entry, answer, this.journalExpiry);
+      if (this.bytes + answer.length + REPLY_LOGS_BYTES > MAX_PROPOSAL_BYTES) return false;
+      const entry = store.pin(replyLogEntry.db, replyLogEntry.slot, answerKey(replyLogEntry, number));
+      this.put(entry, answer, this.replyLogExpiry);
       store.unpin(entry);
       return true;
     });
@@ -184,9 +185,9 @@ export abstract class Batch {
    * Returns a step's reply from its separate key, or undefined if the leader has not fetched that key for
    * this batch.
    */
-  protected longAnswerOf({ journal, number }: StepId): string | undefined {
-    const { journalEntries } = this.state;
-    const entry = journalEntries.get(answerKey(journalEntries.get(journal)!, number));
+  protected longAnswerOf({ replyLog, number }: StepId): string | undefined {
+    const { replyLogEntries } = this.state;
+    const entry = replyLogEntries.get(answerKey(replyLogEntries.get(replyLog)!, number));
     return entry && (visible(this.view(entry), 0, this.world.store.writers)?.payload ?? NOT_KEPT);
   }
 
@@ -241,16 +242,16 @@ export abstract class Batch {
     this.bytes = bytes;
   }
 
-  protected journalOf({ journal: name }: StepId): Journal {
-    const { journals, journalEntries } = this.state;
-    let journal = journals.get(name);
-    if (journal === undefined) {
-      const { record } = journalEntries.get(name)!;
-      journal = new Journal(visible(record ?? null, 0, this.world.store.writers)?.payload);
-      journals.set(name, journal);
+  protected replyLogOf({ replyLog: name }: StepId): ReplyLog {
+    const { replyLogs, replyLogEntries } = this.state;
+    let replyLog = replyLogs.get(name);
+    if (replyLog === undefined) {
+      const { record } = replyLogEntries.get(name)!;
+      replyLog = new ReplyLog(visible(record ?? null, 0, this.world.store.writers)?.payload);
+      replyLogs.set(name, replyLog);
     }
-    journal.usedMs = this.begunMs;
-    return journal;
+    replyLog.usedMs = this.begunMs;
+    return replyLog;
   }
 
   protected runOne(task: Task): boolean {

@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { makeRecord, STRING } from '../../../storage/values/record.js';
 import { membersOf } from '../../kit.test-support.js';
+import { NO_BALLOT } from '../../paxos/ballot.js';
 import { Topology } from '../../ring/topology.js';
 import type { Vote } from '../acceptor/acceptor.js';
-import { NO_BALLOT } from '../ballot.js';
 import type { Proposal, ProposalKey } from '../proposal.js';
 import { CommitNotifier } from './commit-notifier.js';
 import type { LeaderWorld } from './leader-world.js';

@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { RecordEntry } from '../../../storage/records/record-cache.js';
 import { readerOf } from '../../kit.test-support.js';
+import { NO_BALLOT } from '../../paxos/ballot.js';
 import { Message } from '../../rpc/messages.js';
-import { NO_BALLOT } from '../ballot.js';
 import { encodeProposal } from '../proposal.js';
 import { ballot, SLOT } from '../register.test-support.js';
 import { PutOperation, RegistersBench } from '../registers.test-support.js';

@@ -17,7 +17,7 @@ export class ReadBatch extends GroupBatch {
     if (!this.mayRunEarly(task)) return void this.again.push(task);
     super.runTask(task);
     const id = task.operation.request.step?.id;
-    const note = id && this.journalOf(id).noteOf(id.number);
+    const note = id && this.replyLogOf(id).noteOf(id.number);
     if (note !== undefined) note.isEarly = true;
   }
 
@@ -28,18 +28,18 @@ export class ReadBatch extends GroupBatch {
    * Trims only if no task was skipped, because a skipped step still needs its predecessor's entry in the
    * reply log.
    */
-  protected override trimJournals(): void {
-    if (this.again.length === 0) super.trimJournals();
+  protected override trimReplyLogs(): void {
+    if (this.again.length === 0) super.trimReplyLogs();
   }
 
   private mayRunEarly({ operation, entries }: Task): boolean {
-    const { knows, journals, journalEntries } = this.state;
+    const { knows, replyLogs, replyLogEntries } = this.state;
     if (!isRead(operation) || !entries.every(knows)) return false;
     const id = operation.request.step?.id;
     if (id === undefined) return true;
-    if (id.isRetry || !(journals.has(id.journal) || knows(journalEntries.get(id.journal)!))) return false;
-    const journal = this.journalOf(id);
-    return !journal.hasRun(id.number) && (id.after === 0 || journal.noteOf(id.after)?.isEarly === true);
+    if (id.isRetry || !(replyLogs.has(id.replyLog) || knows(replyLogEntries.get(id.replyLog)!))) return false;
+    const replyLog = this.replyLogOf(id);
+    return !replyLog.hasRun(id.number) && (id.after === 0 || replyLog.noteOf(id.after)?.isEarly === true);
   }
 }
 

@@ -1,7 +1,7 @@
 import { ONLY_GROUP } from '../../ring/index.js';
 import { type Failure, OUT_OF_TURN, type StepId } from '../../rpc/index.js';
-import { IN_OWN_KEY, type Journal } from '../journal.js';
 import { bytesToSend } from '../proposal.js';
+import { IN_OWN_KEY, type ReplyLog } from '../reply-log.js';
 import { notApplied, pinAdded, type Task } from '../task.js';
 import { BATCH_MS, Batch, GIVEN_UP, MAX_PROPOSAL_BYTES, PROPOSAL_BYTES } from './batch.js';
 
@@ -40,12 +40,12 @@ export class GroupBatch extends Batch {
       this.runTask(tasks[next++]);
     while (next < tasks.length) this.again.push(tasks[next++]);
     if (this.lacksKeys) this.dryRun(this.again, this.world.elapsedMs() + BATCH_MS);
-    this.trimJournals();
+    this.trimReplyLogs();
   }
 
-  protected trimJournals(): void {
-    for (const [name, journal] of this.state.journals)
-      if (this.state.journalEntries.has(name)) journal.trim();
+  protected trimReplyLogs(): void {
+    for (const [name, replyLog] of this.state.replyLogs)
+      if (this.state.replyLogEntries.has(name)) replyLog.trim();
   }
 
   /** Whether the task writes a single key whose long value the batch already proposes. */
@@ -57,11 +57,11 @@ export class GroupBatch extends Batch {
   protected runTask(task: Task): void {
     const { operation } = task;
     const id = operation.request.step?.id;
-    if (task.isHeld || (id !== undefined && this.held?.get(id.journal)?.has(id.after)))
+    if (task.isHeld || (id !== undefined && this.held?.get(id.replyLog)?.has(id.after)))
       return this.hold(task, id);
     task.replay = undefined;
-    const journal = id && this.journalOf(id);
-    if (id !== undefined && this.isDecided(task, id, journal!)) return;
+    const replyLog = id && this.replyLogOf(id);
+    if (id !== undefined && this.isDecided(task, id, replyLog!)) return;
     const refusal = this.refusal(task) ?? this.unreachable(task);
     if (refusal !== null) return this.world.end(task, refusal);
     // Refresh the time. The operation may have waited, and must not find a key alive that an earlier
@@ -76,19 +76,19 @@ export class GroupBatch extends Batch {
       return this.hold(task, id);
     }
     this.waiting.push(task);
-    if (journal !== undefined) this.noteAnswer(operation, journal, wrote);
+    if (replyLog !== undefined) this.noteAnswer(operation, replyLog, wrote);
   }
 
   /**
    * Consults the reply log. Returns true if the step must not run now, because it was given up, has already
    * run, or is out of order.
    */
-  private isDecided(task: Task, id: StepId, journal: Journal): boolean {
-    if (!journal.admits(id)) {
+  private isDecided(task: Task, id: StepId, replyLog: ReplyLog): boolean {
+    if (!replyLog.admits(id)) {
       this.world.end(task, GIVEN_UP);
       return true;
     }
-    const answer = journal.answerOf(id.number);
+    const answer = replyLog.answerOf(id.number);
     task.replay = answer === IN_OWN_KEY ? this.longAnswerOf(id) : answer;
     if (answer === IN_OWN_KEY && task.replay === undefined) {
       task.needsAnswer = true;
@@ -98,12 +98,12 @@ export class GroupBatch extends Batch {
       return true;
     }
     if (task.replay !== undefined) {
-      if (id.isRetry) journal.keep(id.number);
+      if (id.isRetry) replyLog.keep(id.number);
       this.waiting.push(task);
       return true;
     }
-    const isTooEarly = task.operation.isWrite && journal.isDropped(id.after);
-    if (id.after === 0 || (journal.hasRun(id.after) && !isTooEarly)) return false;
+    const isTooEarly = task.operation.isWrite && replyLog.isDropped(id.after);
+    if (id.after === 0 || (replyLog.hasRun(id.after) && !isTooEarly)) return false;
     this.world.move(task, GIVEN_UP, OUT_OF_TURN);
     return true;
   }
@@ -122,7 +122,7 @@ export class GroupBatch extends Batch {
     this.again.push(task);
     if (id === undefined) return;
     this.held ??= new Map();
-    const numbers = this.held.get(id.journal) ?? new Set();
-    this.held.set(id.journal, numbers.add(id.number));
+    const numbers = this.held.get(id.replyLog) ?? new Set();
+    this.held.set(id.replyLog, numbers.add(id.number));
   }
 }

@@ -1,17 +1,17 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
+import { NO_BALLOT } from '../../paxos/index.js';
 import { ONLY_GROUP } from '../../ring/index.js';
 import { lacksWriters, OUT_OF_TURN } from '../../rpc/index.js';
 import { highestHlc, stateOf } from '../../versions/index.js';
-import { NO_BALLOT } from '../ballot.js';
-import type { Journal } from '../journal.js';
 import { NO_VOTES, TOO_LARGE } from '../refusals.js';
+import type { ReplyLog } from '../reply-log.js';
 import { entriesOf, isRead, isStep, type Task, tooLate } from '../task.js';
 import { TOO_FAR_AHEAD } from './batch.js';
 import { CatchUp } from './catch-up.js';
 import { Chain } from './chain.js';
 import { LeaseCheck, ReadBatch } from './early-reads.js';
 import { GroupBatch } from './group-batch.js';
-import { pinJournals } from './internal-keys.js';
+import { pinReplyLogs } from './internal-keys.js';
 import { LaggingKeys } from './lagging-keys.js';
 import { Leader, type LeaderHost } from './leader.js';
 import type { Question } from './prepare-phase.js';
@@ -34,7 +34,7 @@ export class GroupLeader extends Leader {
   isRunning = false;
   private readonly catchUp: CatchUp;
   private readonly lagging: LaggingKeys;
-  private readonly journals = new Map<number, Journal>();
+  private readonly replyLogs = new Map<number, ReplyLog>();
   /** The replicas that have promised since this node became leader. */
   private readonly promised = new Set<number>();
   /**
@@ -83,7 +83,7 @@ export class GroupLeader extends Leader {
   }
 
   override get idle(): boolean {
-    return super.idle && this.journals.size === 0 && this.leaseCheck.id === undefined;
+    return super.idle && this.replyLogs.size === 0 && this.leaseCheck.id === undefined;
   }
 
   get isCaughtUp(): boolean {
@@ -121,15 +121,20 @@ export class GroupLeader extends Leader {
   }
 
   private readEarly(): void {
-    const { world, journals, lacks } = this;
+    const { world, replyLogs, lacks } = this;
     this.hasNewReads = false;
     const isSteady = this.isLinked && !this.inherited.any && world.leaseVersion() === this.membershipVersion;
     if (!isSteady || this.senders.isAsking || world.store.writeError !== null || world.isPaused(this)) return;
     const tasks = this.queue.first();
-    const journalEntries = pinJournals(world.store, tasks);
-    const batch = new ReadBatch(world, tasks, { journals, journalEntries, knows: this.knowsSettled, lacks });
+    const replyLogEntries = pinReplyLogs(world.store, tasks);
+    const batch = new ReadBatch(world, tasks, {
+      replyLogs,
+      replyLogEntries,
+      knows: this.knowsSettled,
+      lacks,
+    });
     this.run(batch, tasks);
-    for (const entry of journalEntries.values()) world.store.unpin(entry);
+    for (const entry of replyLogEntries.values()) world.store.unpin(entry);
     this.confirm(batch.waiting);
   }
 
@@ -191,7 +196,8 @@ export class GroupLeader extends Leader {
   }
 
   override tick(now: number): void {
-    for (const [name, { usedMs }] of this.journals) if (now - usedMs > FORGET_MS) this.journals.delete(name);
+    for (const [name, { usedMs }] of this.replyLogs)
+      if (now - usedMs > FORGET_MS) this.replyLogs.delete(name);
     if (this.isLinked) this.catchUp.goOn(this.lease, this.promised);
     this.parkLongCopies();
     this.leaseCheck.tick(now);
@@ -217,7 +223,7 @@ export class GroupLeader extends Leader {
   protected override leaseEnded(): void {
     this.leaseCheck.drop();
     this.queue.putFirst(this.takeConfirming(this.confirming.length));
-    this.journals.clear();
+    this.replyLogs.clear();
     this.promised.clear();
     this.linkRound = Number.POSITIVE_INFINITY;
   }
@@ -229,31 +235,31 @@ export class GroupLeader extends Leader {
     // With a failing disk this node cannot vote, and the round would end in doubt. Let another replica lead.
     if (world.store.writeError !== null) return this.handOn(NO_VOTES);
     const chain = new Chain(world.store);
-    const journalEntries = pinJournals(world.store, first);
-    const own = [...chain.entries, ...journalEntries.values()];
+    const replyLogEntries = pinReplyLogs(world.store, first);
+    const own = [...chain.entries, ...replyLogEntries.values()];
     this.keep(own);
     const tasks = this.readyTasks(first, own);
     if (tasks.length === 0 || this.mustWait(tasks)) return;
     this.hasFetched = false;
     if (!world.hlc.observe(highestHlc(chain.entries[1].record ?? null), world.now()))
       return this.handOn(`NOQUORUM ${TOO_FAR_AHEAD}`);
-    const { journals, lacks, lagging } = this;
+    const { replyLogs, lacks, lagging } = this;
     const knows = lagging.arePossible
       ? (entry: RecordEntry) => this.knows(entry) && !lagging.delays(entry)
       : this.knows;
     // Until its first proposal is chosen, a leader may adopt another leader's proposal, which would make the
     // cached reply logs stale.
-    if (!this.isLinked) journals.clear();
-    const batch = new GroupBatch(world, tasks, { journals, journalEntries, knows, lacks });
+    if (!this.isLinked) replyLogs.clear();
+    const batch = new GroupBatch(world, tasks, { replyLogs, replyLogEntries, knows, lacks });
     this.run(batch, tasks);
     if (batch.waiting.length > 0) this.conclude(batch, chain);
     else if (batch.again.length < tasks.length) world.plan(this);
   }
 
   private conclude(batch: GroupBatch, chain: Chain): void {
-    batch.writeJournals();
+    batch.writeReplyLogs();
     if (batch.isTooLarge) {
-      this.journals.clear();
+      this.replyLogs.clear();
       // The last operation made the batch too large. Fail it, and run the others again.
       this.world.end(batch.waiting.pop()!, TOO_LARGE);
       this.queue.putFirst(batch.waiting);

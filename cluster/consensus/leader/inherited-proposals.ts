@@ -1,6 +1,6 @@
 import type { RecordEntry, RecordStore } from '../../../storage/records/index.js';
+import { compareBallots } from '../../paxos/index.js';
 import { hlcIn } from '../../versions/index.js';
-import { compareBallots } from '../ballot.js';
 import { type Proposal, type ProposalKey, sameProposal } from '../proposal.js';
 import { knowsMoreSerial } from '../serial-names.js';
 

@@ -14,35 +14,35 @@ export function pinInternal(store: RecordStore, name: string): RecordEntry {
 }
 
 /** The cache entries of reply logs, by log id, and of long replies, by key. */
-export type JournalEntries = Map<number | string, RecordEntry>;
+export type ReplyLogEntries = Map<number | string, RecordEntry>;
 
 /**
  * The key that stores a step's long reply. It has the hash tag of the reply log's key, and so lies in the
  * same slot.
  */
-export function answerKey(journal: RecordEntry, step: number): string {
-  return `${journal.key} answer ${step}`;
+export function answerKey(replyLog: RecordEntry, step: number): string {
+  return `${replyLog.key} answer ${step}`;
 }
 
 /**
  * Pins the reply logs that the tasks use, and the long replies that they need. `slot` is given only in a
  * sharded cluster.
  */
-export function pinJournals(store: RecordStore, tasks: readonly Task[], slot?: number): JournalEntries {
-  const entries: JournalEntries = new Map();
+export function pinReplyLogs(store: RecordStore, tasks: readonly Task[], slot?: number): ReplyLogEntries {
+  const entries: ReplyLogEntries = new Map();
   for (const { operation, needsAnswer } of tasks) {
     const id = operation.request.step?.id;
     if (id === undefined) continue;
-    let journal = entries.get(id.journal);
-    if (journal === undefined) {
-      const key = `journal ${id.journal}`;
-      journal =
+    let replyLog = entries.get(id.replyLog);
+    if (replyLog === undefined) {
+      const key = `journal ${id.replyLog}`;
+      replyLog =
         slot === undefined ? pinInternal(store, key) : store.pin(INTERNAL_DB, slot, tagOf(slot) + key);
-      entries.set(id.journal, journal);
+      entries.set(id.replyLog, replyLog);
     }
     if (!needsAnswer) continue;
-    const key = answerKey(journal, id.number);
-    if (!entries.has(key)) entries.set(key, store.pin(INTERNAL_DB, journal.slot, key));
+    const key = answerKey(replyLog, id.number);
+    if (!entries.has(key)) entries.set(key, store.pin(INTERNAL_DB, replyLog.slot, key));
   }
   return entries;
 }

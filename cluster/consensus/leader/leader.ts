@@ -1,10 +1,9 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
+import { Backoff, type Ballot, compareBallots, NO_BALLOT, NO_VOTE, nextBallot } from '../../paxos/index.js';
 import { stateOf } from '../../versions/index.js';
 import type { Vote } from '../acceptor/acceptor.js';
 import { isOpen } from '../acceptor/pending.js';
-import { type Ballot, compareBallots, NO_BALLOT, nextBallot } from '../ballot.js';
 import { loadLogged } from '../load-logged.js';
-import { Backoff, NO_VOTE } from '../paxos.js';
 import { type Proposal, pinKeys, sameProposal } from '../proposal.js';
 import { DAMAGED, NO_VOTES, NOT_REPLICA, NOT_VOTING } from '../refusals.js';
 import { blockedByUnloaded, entriesOf, needing, notApplied, type Task } from '../task.js';
@@ -90,7 +89,7 @@ export abstract class Leader {
       ended: (ask) => this.askEnds(ask),
       lost: (promised) => this.lose(promised),
       hopeless: (answers, needed) =>
-        this.backOff(`NOQUORUM ${answers} of ${needed} needed home replicas answered`),
+        this.backOff(`NOQUORUM ${answers} of ${needed} needed replicas answered`),
     });
   }
 
@@ -139,7 +138,7 @@ export abstract class Leader {
     if (this.backoff.untilMs > this.world.elapsedMs() || this.duel.yields) return;
     const needed = topology.majorityOf(this.slot);
     const live = topology.liveReplicas(this.slot);
-    if (live < needed) return this.handOn(`NOQUORUM ${live} of ${needed} needed home replicas are reachable`);
+    if (live < needed) return this.handOn(`NOQUORUM ${live} of ${needed} needed replicas are reachable`);
     // If this node may not vote yet, wait for that only right after a start. A new disk may take hours to
     // fill.
     const isNew = this.world.elapsedMs() - this.world.formedMs() < PATIENCE_MS;

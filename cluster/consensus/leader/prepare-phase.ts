@@ -1,7 +1,7 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
+import { type Ballot, NO_BALLOT } from '../../paxos/index.js';
 import { LONG_COPY_MS } from '../../replication/index.js';
 import { hasAllOf, NO_DOTS } from '../../versions/index.js';
-import { type Ballot, NO_BALLOT } from '../ballot.js';
 import type { EncodedProposal, Rebuild } from '../proposal.js';
 import type { AskAnswer } from '../register-wire.js';
 import type { Task } from '../task.js';

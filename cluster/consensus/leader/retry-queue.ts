@@ -53,10 +53,10 @@ export class RetryQueue {
     this.tasks = this.tasks.filter((task) => {
       const id = task.operation.request.step?.id;
       const isBehind =
-        id !== undefined && parkedSteps.size > 0 && parkedSteps.has(`${id.journal} ${id.after}`);
+        id !== undefined && parkedSteps.size > 0 && parkedSteps.has(`${id.replyLog} ${id.after}`);
       if (!isBehind && !mustWait(task)) return true;
       parked.push(task);
-      if (id !== undefined) parkedSteps.add(`${id.journal} ${id.number}`);
+      if (id !== undefined) parkedSteps.add(`${id.replyLog} ${id.number}`);
       return false;
     });
   }

@@ -1,6 +1,6 @@
 import { TICK_MS } from '../../node-part.js';
+import { Resending } from '../../paxos/index.js';
 import type { Topology } from '../../ring/index.js';
-import { Resending } from '../paxos.js';
 import type { LeaderWorld } from './leader-world.js';
 
 /** Returns the slot's other replicas that are up. */

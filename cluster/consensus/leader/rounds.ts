@@ -1,10 +1,10 @@
 import { isLarge, type RecordEntry } from '../../../storage/records/index.js';
 import { CORRUPT, type KeyRecord } from '../../../storage/values/index.js';
+import type { Ballot } from '../../paxos/index.js';
 import { applyRecord, isHuge } from '../../replication/index.js';
 import type { Topology } from '../../ring/index.js';
 import { Effect, Failure } from '../../rpc/index.js';
 import { hasAllOf, type RecordDots, sameRecord, stateOf } from '../../versions/index.js';
-import type { Ballot } from '../ballot.js';
 import { type Proposal, travelMs } from '../proposal.js';
 import type { AskAnswer } from '../register-wire.js';
 import { isStep, type Task, takeFrom } from '../task.js';
@@ -174,7 +174,7 @@ export function endIfUnknowable(round: Round, world: Pick<LeaderWorld, 'topology
   const needed = topology.majorityOf(slot);
   if (!round.failed.has(topology.self) && topology.liveReplicas(slot) >= needed) return;
   const failure = Failure.of(
-    `NOQUORUM ${round.yes.size} of ${needed} needed home replicas confirmed the write`,
+    `NOQUORUM ${round.yes.size} of ${needed} needed replicas confirmed the write`,
     Effect.ItInDoubt,
   );
   for (const task of takeFrom(round.tasks, (one) => !isStep(one))) world.end(task, failure);

@@ -36,7 +36,7 @@ export class SlotBatch extends Batch {
       if (refusal !== null) this.world.end(task, refusal);
       else if (!this.writes(task)) (task.operation.obtain === null ? idle : this.lacking).push(task);
     }
-    this.writeJournals();
+    this.writeReplyLogs();
     this.findKeys();
     const later = new Set(idle.filter((task) => this.isBeaten(task)).slice(TOLD_AT_ONCE));
     this.beaten.push(...later);
@@ -58,8 +58,8 @@ export class SlotBatch extends Batch {
   private isOutdated({ operation }: Task): boolean {
     const id = operation.request.step?.id;
     if (id === undefined) return false;
-    const journal = this.journalOf(id);
-    return !journal.admits(id) || journal.hasRun(id.number);
+    const replyLog = this.replyLogOf(id);
+    return !replyLog.admits(id) || replyLog.hasRun(id.number);
   }
 
   /** Runs the task, and returns whether it wrote anything. */
@@ -81,9 +81,9 @@ export class SlotBatch extends Batch {
     }
     this.waiting.push(task);
     if (request.step === undefined) return true;
-    const journal = this.journalOf(request.step.id);
-    journal.trim();
-    this.noteAnswer(operation, journal, true);
+    const replyLog = this.replyLogOf(request.step.id);
+    replyLog.trim();
+    this.noteAnswer(operation, replyLog, true);
     return true;
   }
 

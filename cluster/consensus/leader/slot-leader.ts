@@ -1,7 +1,7 @@
 import { NO_VOTES, TOO_LARGE } from '../refusals.js';
 import { entriesOf, isInOrder, type Task } from '../task.js';
 import type { Batch } from './batch.js';
-import { type JournalEntries, pinJournals } from './internal-keys.js';
+import { pinReplyLogs, type ReplyLogEntries } from './internal-keys.js';
 import { Leader } from './leader.js';
 import { SlotBatch } from './slot-batch.js';
 import { SlotStepBatch } from './slot-step-batch.js';
@@ -40,13 +40,13 @@ export class SlotLeader extends Leader {
   private runSteps(tasks: readonly Task[], othersWait: boolean): void {
     const { world, isKnown: knows, stepLacks: lacks } = this;
     if (world.store.writeError !== null) return this.handOn(NO_VOTES);
-    const journalEntries = this.keepJournals(tasks);
-    const unknown = [...journalEntries.values(), ...entriesOf(tasks)].filter((entry) => !knows(entry));
+    const replyLogEntries = this.keepReplyLogs(tasks);
+    const unknown = [...replyLogEntries.values(), ...entriesOf(tasks)].filter((entry) => !knows(entry));
     if (unknown.length > 0) return this.askFor(unknown);
     if (this.mustWait(tasks)) return;
     this.isTurnOfSteps = false;
     this.queue.takeOut(tasks);
-    const batch = new SlotStepBatch(world, tasks, { journals: new Map(), journalEntries, knows, lacks });
+    const batch = new SlotStepBatch(world, tasks, { replyLogs: new Map(), replyLogEntries, knows, lacks });
     batch.run();
     this.queue.putFirst(batch.again);
     if (batch.isTooLarge) {
@@ -58,8 +58,8 @@ export class SlotLeader extends Leader {
       world.plan(this);
   }
 
-  private keepJournals(tasks: readonly Task[]): JournalEntries {
-    const entries = pinJournals(this.world.store, tasks, this.slot);
+  private keepReplyLogs(tasks: readonly Task[]): ReplyLogEntries {
+    const entries = pinReplyLogs(this.world.store, tasks, this.slot);
     this.keep([...entries.values()]);
     return entries;
   }
@@ -80,8 +80,8 @@ export class SlotLeader extends Leader {
     // With a failing disk this node cannot vote, and the round would end in doubt. Let another replica lead.
     if (world.store.writeError !== null && tasks.some((task) => !task.readsOnly))
       return this.handOn(NO_VOTES);
-    const journalEntries = this.keepJournals(tasks);
-    const unknown = new Set([...entriesOf(tasks), ...journalEntries.values()].filter((one) => !knows(one)));
+    const replyLogEntries = this.keepReplyLogs(tasks);
+    const unknown = new Set([...entriesOf(tasks), ...replyLogEntries.values()].filter((one) => !knows(one)));
     // A read is answered only after a majority has confirmed the lease since the read arrived.
     const open = tasks.filter((task) => task.readsOnly && !task.confirmed);
     const stale = open.length === tasks.length || open.some((task) => task.passedOver);
@@ -90,7 +90,7 @@ export class SlotLeader extends Leader {
     if (this.mustWait(tasks)) return;
     this.isTurnOfSteps = true;
     this.queue.takeOut(tasks);
-    const batch = new SlotBatch(world, tasks, { journals: new Map(), journalEntries, knows, lacks });
+    const batch = new SlotBatch(world, tasks, { replyLogs: new Map(), replyLogEntries, knows, lacks });
     batch.run();
     this.queue.putFirst(batch.again);
     this.queue.putAside(batch.beaten);

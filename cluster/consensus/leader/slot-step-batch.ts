@@ -12,14 +12,14 @@ export class SlotStepBatch extends GroupBatch {
   override run(): void {
     super.run();
     for (const task of this.waiting) {
-      const { journal: name, number } = task.operation.request.step!.id;
-      const journal = this.state.journals.get(name)!;
-      journal.keep(number);
-      journal.isChanged = true;
+      const { replyLog: name, number } = task.operation.request.step!.id;
+      const replyLog = this.state.replyLogs.get(name)!;
+      replyLog.keep(number);
+      replyLog.isChanged = true;
       task.decided = true;
       if (task.replay === undefined)
         for (const entry of task.entries) if (!this.written.has(entry)) this.touch(entry);
     }
-    this.writeJournals();
+    this.writeReplyLogs();
   }
 }

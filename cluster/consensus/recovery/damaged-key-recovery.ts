@@ -1,11 +1,11 @@
 import { loadAll, type RecordEntry } from '../../../storage/records/index.js';
 import { CORRUPT, type KeyRecord } from '../../../storage/values/index.js';
 import { type AskOthers, LOST } from '../../healing/index.js';
+import { NO_BALLOT } from '../../paxos/index.js';
 import { type CopyOrder, ifReadable } from '../../replication/index.js';
 import { type PeerCall, PeerCalls, type RequestNumbers } from '../../rpc/index.js';
 import { hasAllOf, merge, NO_DOTS } from '../../versions/index.js';
 import { rebuilt } from '../acceptor/proposal-bases.js';
-import { NO_BALLOT } from '../ballot.js';
 import { InheritedProposals } from '../leader/inherited-proposals.js';
 import type { LeaderWorld } from '../leader/leader-world.js';
 import type { Question } from '../leader/prepare-phase.js';

@@ -1,4 +1,4 @@
-import { largeOf, largeSiblings, uncheckedBody } from '../../../storage/records/index.js';
+import { largeOf, largeSiblings, verifiedContent } from '../../../storage/records/index.js';
 import { UnreadablePage } from '../../../storage/values/index.js';
 import type { NodeContext } from '../../node-part.js';
 import { isHuge } from '../../replication/index.js';
@@ -83,7 +83,7 @@ export class UnreadableProposals {
     const { bodies } = this.world.store;
     const { proposal } = held;
     bodies.engine.getMany([proposalRow(proposal)], (_, [row]) => {
-      const bytes = row && uncheckedBody(row);
+      const bytes = row && verifiedContent(row);
       if (bytes === undefined) return;
       this.acceptor.bases.complete(bytes, proposal.slot, proposal.ballot, (rebuilt) => {
         if (rebuilt === undefined || !held.open || held.proposal !== proposal) return;

@@ -1,6 +1,6 @@
 import { SLOTS, type WriterTable } from '../../../storage/values/index.js';
+import { type Ballot, readBallot, writeBallot } from '../../paxos/index.js';
 import { type FrameReader, Message, type Transport } from '../../rpc/index.js';
-import { type Ballot, readBallot, writeBallot } from '../ballot.js';
 import type { EncodedProposal, Proposal } from '../proposal.js';
 import { readProposals, writeProposals } from '../register-wire.js';
 

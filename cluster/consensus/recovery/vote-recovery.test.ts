@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { checked } from '../../../storage/records/checked-row.js';
+import { NO_BALLOT } from '../../paxos/ballot.js';
 import { MEMORY_ROW, promiseRow, proposalRow } from '../acceptor/register-rows.js';
-import { NO_BALLOT } from '../ballot.js';
 import { AcceptorBench, ballot, SLOT } from '../register.test-support.js';
 import { type Flying, type MemoryNode, MemoryRing } from './vote-recovery.test-support.js';
 

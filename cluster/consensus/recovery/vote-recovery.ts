@@ -1,10 +1,9 @@
 import { SLOTS } from '../../../storage/values/index.js';
+import { joinsAs, NO_BALLOT, roundsOverMs } from '../../paxos/index.js';
 import { ifReadable } from '../../replication/index.js';
 import { type FrameReader, Message } from '../../rpc/index.js';
 import { MEMORY_ROW, type SavedRegisters, WHOLE } from '../acceptor/register-rows.js';
-import { NO_BALLOT } from '../ballot.js';
 import { ROUND_LIFE_MS } from '../leader/round-time.js';
-import { joinsAs, roundsOverMs } from '../paxos.js';
 import { rebased } from '../proposal.js';
 import { TakeOver, type TakeOverWorld } from './take-over.js';
 import { type Remembered, readAsk, readTold, sendTold } from './vote-recovery-wire.js';

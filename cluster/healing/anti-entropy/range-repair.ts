@@ -1,7 +1,7 @@
 import { type HashRange, LEAVES, listRange, type RangeList } from '../../../storage/indexes/index.js';
 import { isLarge, loadAll, type RecordEntry } from '../../../storage/records/index.js';
 import { fnv1a, headOf, UNKNOWN } from '../../../storage/values/index.js';
-import { mayHaveSides, sidesOf } from '../../replication/index.js';
+import { mayNeedSplit, splitSiblings } from '../../replication/index.js';
 import { EmptyLeaf } from './empty-leaf.js';
 import { type Found, type Hashes, walkHashes } from './hash-walk.js';
 import type { Taken } from './intake.js';
@@ -231,7 +231,7 @@ export class RangeRepair {
         // A damaged record cannot be sent.
         if (one.record === UNKNOWN) continue;
         const isHead = headOf(one.record) !== undefined;
-        if (!mayHaveSides(one.record)) send(one, isHead);
+        if (!mayNeedSplit(one.record)) send(one, isHead);
         else large.push(ground.store.pin(db, slot, one.key));
       }
       if (bytes < RECORD_BYTES && records < RECORDS_AT_ONCE && large.length === 0) return true;
@@ -244,7 +244,7 @@ export class RangeRepair {
           const { key, record } = entry;
           ground.store.unpin(entry);
           if (record == null || this.session.closed) continue;
-          const offered = sidesOf(record);
+          const offered = splitSiblings(record);
           for (const one of offered) send({ key, record: one }, isLarge(one));
           if (offered.length === 0) send({ key, record });
         }

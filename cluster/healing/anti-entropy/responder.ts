@@ -7,7 +7,7 @@ import {
   type RecordStore,
 } from '../../../storage/records/index.js';
 import { headOf, type KeyRecord, SLOTS, UNKNOWN } from '../../../storage/values/index.js';
-import { mayHaveSides, sidesOf } from '../../replication/index.js';
+import { mayNeedSplit, splitSiblings } from '../../replication/index.js';
 import type { FrameReader, PeerId, PeerTime } from '../../rpc/index.js';
 import { type AskedRange, AskedRanges } from './asked-ranges.js';
 import { around, type Found, walkHashes } from './hash-walk.js';
@@ -381,7 +381,7 @@ export class Responder {
       const { db, slot } = asked[at].range;
       for (const { key, record } of found) {
         const isHead = record !== UNKNOWN && headOf(record) !== undefined;
-        if (record === UNKNOWN || mayHaveSides(record))
+        if (record === UNKNOWN || mayNeedSplit(record))
           unloaded.push({ at, entry: store.pin(db, slot, key) });
         else send(at, key, record, isHead);
       }
@@ -395,7 +395,7 @@ export class Responder {
       const finish = (): void => {
         for (const { at, entry } of unloaded) {
           const { key, record } = entry;
-          const offered = record != null ? sidesOf(record) : [];
+          const offered = record != null ? splitSiblings(record) : [];
           for (const one of offered) send(at, key, one, isLarge(one));
           if (record != null && offered.length === 0) send(at, key, record);
           // Count the unreadable record without sending it, so that the peer knows that the answer is

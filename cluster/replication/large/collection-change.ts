@@ -142,18 +142,18 @@ export function lastSent({ body, record }: RecordEntry): KeyRecord | null {
 }
 
 /**
- * Encodes the change for one sibling of a split record (`sides.ts`). Its base is the earlier sibling by the
- * same writer, or else the first one.
+ * Encodes the change for one sibling of a split record (`split-siblings.ts`). Its base is the earlier sibling
+ * by the same writer, or else the first one.
  */
-export function encodeSide(
+export function encodeSibling(
   before: readonly KeyRecord[],
-  side: KeyRecord,
+  sibling: KeyRecord,
   keyHash: number,
   writers: WriterTable,
 ): Buffer | undefined {
-  const [{ writer }] = side.siblings;
+  const [{ writer }] = sibling.siblings;
   const base = before.find((one) => largeOf(one)?.writer === writer) ?? before.at(0);
-  return encodeChange(base ?? null, side, keyHash, writers);
+  return encodeChange(base ?? null, sibling, keyHash, writers);
 }
 
 /**

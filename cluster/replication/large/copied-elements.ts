@@ -8,9 +8,9 @@ import {
   SORTED_SET,
   unsavedBytesIn,
 } from '../../../storage/values/index.js';
+import { lazyDifferences, nextPiece } from './lazy-differences.js';
 import { bytesOnWire } from './ranges.js';
 import { ifReadable } from './readable.js';
-import { nextPiece, stepwiseDifferences } from './stepwise-differences.js';
 
 /** A completion callback. `isDone` is false if a page could not be read or written. */
 type Done = (isDone: boolean) => void;
@@ -79,9 +79,9 @@ export class CopiedElements {
       const fork = isWanted ? StagedBody.forkOf(store, key, elements) : undefined;
       this.staged?.end();
       this.staged = new StagedBody(store, key, type, fork);
-      const steps = stepwiseDifferences(this.staged.elements, elements);
+      const iterator = lazyDifferences(this.staged.elements, elements);
       const goOn = (): void => {
-        const piece = ifReadable(() => nextPiece(steps));
+        const piece = ifReadable(() => nextPiece(iterator));
         if (piece === undefined) return done(false);
         this.write(piece.differences, (isDone) => (isDone && !piece.isLast ? goOn() : done(isDone)));
       };

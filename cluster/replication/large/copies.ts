@@ -16,7 +16,7 @@ import type { FrameReader } from '../../rpc/index.js';
 import { contextDominates } from '../../versions/index.js';
 import { type CollectionChange, decodeChange } from './collection-change.js';
 import { CopiedElements } from './copied-elements.js';
-import { type CopyTold, Form, readCopyTold, Step, type ToldVersion, writeCopyAsk } from './copy-wire.js';
+import { AskKind, type CopyTold, Form, readCopyTold, type ToldVersion, writeCopyAsk } from './copy-wire.js';
 import { largestOf } from './huge.js';
 import { OpenRanges, type Range } from './ranges.js';
 import { ifReadable } from './readable.js';
@@ -160,7 +160,7 @@ export class Copies {
     };
     this.running.set(copy.number, copy);
     const ranges = ifReadable(() => copy.ranges.next()) ?? this.withoutBase(copy, false).next();
-    this.ask(copy, Step.Begin, ranges);
+    this.ask(copy, AskKind.Begin, ranges);
     return copy;
   }
 
@@ -266,10 +266,10 @@ export class Copies {
 
   private goOn(copy: Running): void {
     if (!this.running.has(copy.number)) return;
-    if (copy.passes > 0) return this.ask(copy, Step.More);
+    if (copy.passes > 0) return this.ask(copy, AskKind.More);
     const ranges = ifReadable(() => copy.ranges.next());
     if (ranges === undefined) this.end(copy, undefined);
-    else this.ask(copy, Step.Ranges, ranges);
+    else this.ask(copy, AskKind.Ranges, ranges);
   }
 
   private passEnds(copy: Running, change: CollectionChange, versions: readonly ToldVersion[]): void {
@@ -278,7 +278,7 @@ export class Copies {
     if (copied.isStaged && isBehind && copy.passes < MOST_PASSES) {
       copy.passes++;
       copy.differences = 0;
-      return this.ask(copy, Step.Newer);
+      return this.ask(copy, AskKind.Newer);
     }
     const record = ifReadable(() => this.recordOf(copy, change, versions));
     if (!copied.isForked || !keepsOwn(record, copy.order.base!)) return this.end(copy, record);
@@ -341,10 +341,10 @@ export class Copies {
   private keepAlive(copy: Running): void {
     if (this.context.clock.elapsed() - copy.askedMs < ALIVE_MS) return;
     copy.idle++;
-    this.ask(copy, Step.Ranges);
+    this.ask(copy, AskKind.Ranges);
   }
 
-  private ask(copy: Running, step: number, ranges: readonly Range[] = []): void {
+  private ask(copy: Running, kind: number, ranges: readonly Range[] = []): void {
     const { order, number } = copy;
     copy.askedMs = this.context.clock.elapsed();
     copy.open++;
@@ -353,7 +353,7 @@ export class Copies {
     if (out === undefined) return;
     const before = out.length;
     const isLast = ranges.length > 0 && copy.ranges.areAllAsked;
-    writeCopyAsk(out, { number, turn, step, key: order.key, isLast, ranges });
+    writeCopyAsk(out, { number, turn, kind, key: order.key, isLast, ranges });
     copy.bytes += out.length - before;
   }
 
@@ -369,7 +369,7 @@ export class Copies {
    */
   private close(copy: Running): boolean {
     if (!this.running.delete(copy.number)) return false;
-    this.ask(copy, Step.End);
+    this.ask(copy, AskKind.End);
     copy.copied?.end();
     copy.release();
     return true;

@@ -11,18 +11,18 @@ import type { NodeContext, NodePart } from '../../node-part.js';
 import { type FrameReader, Message } from '../../rpc/index.js';
 import { encodeDifferences, lastSent, NO_BASE } from './collection-change.js';
 import {
+  AskKind,
   type CopyAsk,
   type CopyTold,
   Form,
   readCopyAsk,
-  Step,
   type ToldVersion,
   writeCopyTold,
 } from './copy-wire.js';
 import { areNear, largestOf } from './huge.js';
+import { type DifferenceIterator, lazyDifferences, nextPiece } from './lazy-differences.js';
 import { judge, Verdict } from './ranges.js';
 import { ifReadable } from './readable.js';
-import { nextPiece, type Steps, stepwiseDifferences } from './stepwise-differences.js';
 
 /**
  * The most copies that this node serves at once, for all peers. A further copy fails, and its peer retries
@@ -41,7 +41,7 @@ type Answer = Omit<CopyTold, 'number' | 'turn' | 'loan'>;
  * The snapshot of a record that a peer is copying. It is taken when the copy begins, and renewed for each
  * catch-up pass.
  */
-interface Lent {
+interface Snapshot {
   readonly peer: number;
   readonly loan: number;
   /** The sequence number that the peer's next request must have. */
@@ -59,7 +59,7 @@ interface Lent {
    * it.
    */
   readonly releases: (() => void)[];
-  changes: Steps | undefined;
+  changes: DifferenceIterator | undefined;
   /** When the peer's last request arrived, by `Clock.elapsed`. */
   askedMs: number;
 }
@@ -67,7 +67,7 @@ interface Lent {
 /** Answers peers that copy a record from this node: see `copies.ts`. */
 export class CopySource implements NodePart {
   readonly messages = [Message.CopyAsk];
-  private readonly lent = new Map<string, Lent>();
+  private readonly lent = new Map<string, Snapshot>();
   /** Maps each copy whose record is still being loaded to the peer that asked for it. */
   private readonly loading = new Map<string, number>();
   private loans = 0;
@@ -79,9 +79,9 @@ export class CopySource implements NodePart {
     if (ask === undefined) return false;
     const name = `${peer} ${ask.number}`;
     const isRepeated = this.loading.has(name) || ask.turn < (this.lent.get(name)?.turn ?? 0);
-    if (ask.step === Step.End) this.drop(name);
+    if (ask.kind === AskKind.End) this.drop(name);
     else if (isRepeated) return true;
-    else if (ask.step === Step.Begin) this.begin(peer, name, ask);
+    else if (ask.kind === AskKind.Begin) this.begin(peer, name, ask);
     else this.answer(peer, name, ask);
     return true;
   }
@@ -128,13 +128,13 @@ export class CopySource implements NodePart {
     if (lent?.turn !== ask.turn) return this.send(peer, ask, FAILED);
     lent.turn++;
     lent.askedMs = this.context.clock.elapsed();
-    if (ask.step === Step.Newer) this.renew(lent);
-    const answer = ifReadable(() => (ask.step < Step.Newer ? this.judged(lent, ask) : this.changed(lent)));
+    if (ask.kind === AskKind.Newer) this.renew(lent);
+    const answer = ifReadable(() => (ask.kind < AskKind.Newer ? this.judged(lent, ask) : this.changed(lent)));
     if (answer === undefined) this.drop(name);
     this.send(peer, ask, answer ?? FAILED, lent.loan);
   }
 
-  private judged(lent: Lent, { ranges, isLast }: CopyAsk): Answer {
+  private judged(lent: Snapshot, { ranges, isLast }: CopyAsk): Answer {
     const { elements: own } = largestOf(lent.record)!.collection;
     const { verdicts, elements, next } = judge(own, ranges, this.context.store.writers);
     const isAll = verdicts.length === ranges.length && next === undefined;
@@ -147,7 +147,7 @@ export class CopySource implements NodePart {
    * Moves the snapshot to the key's current record, for a catch-up pass. If the key now holds an unrelated
    * collection, the snapshot stays and the peer gets no changes.
    */
-  private renew(lent: Lent): void {
+  private renew(lent: Snapshot): void {
     const present = lent.present();
     const [before, later] = [largestOf(lent.record)!, largestOf(present)];
     lent.changes = undefined;
@@ -155,15 +155,15 @@ export class CopySource implements NodePart {
     lent.record = present!;
     lent.releases.push(this.context.store.bodies.hold(present));
     if (lent.releases.length > 2) lent.releases.shift()!();
-    lent.changes = stepwiseDifferences(before.collection.elements, later.collection.elements);
+    lent.changes = lazyDifferences(before.collection.elements, later.collection.elements);
   }
 
-  private changed(lent: Lent): Answer {
+  private changed(lent: Snapshot): Answer {
     const { differences, isLast } = nextPiece(lent.changes);
     return this.carrying(lent, differences, isLast);
   }
 
-  private carrying({ record, hash }: Lent, differences: readonly Difference[], isEnd: boolean): Answer {
+  private carrying({ record, hash }: Snapshot, differences: readonly Difference[], isEnd: boolean): Answer {
     const largest = largestOf(record)!;
     const encode = (version: LargeVersion, some: readonly Difference[]): Buffer =>
       encodeDifferences(NO_BASE, makeRecord(record.context, [version]), some, hash, version.writers);

@@ -4,7 +4,7 @@ import { type FrameReader, type FrameWriter, Message } from '../../rpc/index.js'
 import type { Range } from './ranges.js';
 
 /** The kinds of `CopyAsk` request. The numbers are sent on the wire and must not change. */
-export const Step = {
+export const AskKind = {
   /** Asks the peer to take a snapshot of its record, and to compare the first ranges. */
   Begin: 0,
   Ranges: 1,
@@ -33,7 +33,7 @@ export interface CopyAsk {
    * repeated or skipped.
    */
   readonly turn: number;
-  readonly step: number;
+  readonly kind: number;
   readonly key: DataKey;
   /** True if the requesting node has no ranges left to compare besides those in this request. */
   readonly isLast: boolean;
@@ -77,12 +77,12 @@ const FOLLOWS = 2;
 const HAS_TO = 4;
 const IS_FINE = 8;
 
-export function writeCopyAsk(out: FrameWriter, { number, turn, step, key, isLast, ranges }: CopyAsk): void {
+export function writeCopyAsk(out: FrameWriter, { number, turn, kind, key, isLast, ranges }: CopyAsk): void {
   out.begin();
   out.u8(Message.CopyAsk);
   out.u32(number);
   out.u32(turn);
-  out.u8(step);
+  out.u8(kind);
   out.u8(key.db);
   out.u16(key.slot);
   out.latin1(key.key);
@@ -102,7 +102,7 @@ export function writeCopyAsk(out: FrameWriter, { number, turn, step, key, isLast
 /** Decodes a copy request. Returns undefined if the message is malformed. */
 export function readCopyAsk(body: FrameReader): CopyAsk | undefined {
   const [number, turn] = [body.u32(), body.u32()];
-  const [step, db, slot, key] = [body.u8(), body.u8(), body.u16(), body.latin1()];
+  const [kind, db, slot, key] = [body.u8(), body.u8(), body.u16(), body.latin1()];
   const isLast = body.u8() === 1;
   const ranges: Range[] = [];
   for (let left = body.u16(); left > 0 && body.ok; left--) {
@@ -111,8 +111,8 @@ export function readCopyAsk(body: FrameReader): CopyAsk | undefined {
     const to = flags & HAS_TO ? body.latin1() : undefined;
     ranges.push({ from, to, a: body.u32(), b: body.u32(), isFine: (flags & IS_FINE) !== 0 });
   }
-  if (!body.finished || slot >= SLOTS || step > Step.End) return undefined;
-  return { number, turn, step, key: { db, slot, key, hash: fnv1a(key) }, isLast, ranges };
+  if (!body.finished || slot >= SLOTS || kind > AskKind.End) return undefined;
+  return { number, turn, kind, key: { db, slot, key, hash: fnv1a(key) }, isLast, ranges };
 }
 
 export function writeCopyTold(out: FrameWriter, told: CopyTold): void {

@@ -46,7 +46,7 @@ function answer(record: KeyRecord): string[] {
 
 function look(): void {
   bench.now += LOOK_MS;
-  bench.coordinator.reads.look();
+  bench.coordinator.reads.checkLate();
 }
 
 function members(read: TestOperation): number[] {

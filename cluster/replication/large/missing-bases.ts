@@ -164,8 +164,8 @@ export class MissingBases {
   expire(limitMs: number): void {
     this.copies.expire(limitMs);
     for (const one of [...this.missing.values()]) {
-      if (one.sinceMs <= limitMs) this.sendAway(one, ({ pace }) => pace !== undefined);
-      else if (this.isCrowded(one)) this.sendAway(one, ({ follows }) => follows !== true);
+      if (one.sinceMs <= limitMs) this.failWaiters(one, ({ pace }) => pace !== undefined);
+      else if (this.isCrowded(one)) this.failWaiters(one, ({ follows }) => follows !== true);
     }
   }
 
@@ -186,7 +186,7 @@ export class MissingBases {
    * Fails the waiters for which `isPatient` is false, while the fetch continues. This bounds what waits for a
    * long fetch.
    */
-  private sendAway(missing: Missing, isPatient: (waiter: Waiter) => boolean): void {
+  private failWaiters(missing: Missing, isPatient: (waiter: Waiter) => boolean): void {
     const all = [...missing.waiting, ...missing.later];
     missing.waiting = missing.waiting.filter(isPatient);
     missing.later = missing.later.filter(isPatient);

@@ -3,8 +3,8 @@ import type { Difference } from '../../../storage/values/collections/element.js'
 import { LargeElements } from '../../../storage/values/collections/large-elements.js';
 import { STRING } from '../../../storage/values/version-type.js';
 import { WriterTable, writerId } from '../../../storage/values/writers.js';
+import { lazyDifferences } from './lazy-differences.js';
 import { judge, OpenRanges } from './ranges.js';
-import { stepwiseDifferences } from './stepwise-differences.js';
 
 const writers = new WriterTable();
 const writer = writers.index(writerId('a'.repeat(32), 0));
@@ -48,7 +48,7 @@ it.each<[string, number, (one: LargeElements) => LargeElements]>([
   expect(textOf(differences) === due).toBe(true);
   expect(sent).toBeLessThanOrEqual(bound);
   expect(most).toBeLessThan(5000);
-  expect(textOf(stepwiseDifferences(ours, theirs)) === due).toBe(true);
+  expect(textOf(lazyDifferences(ours, theirs)) === due).toBe(true);
 });
 
 it('a node that has nothing is sent each element once, in pieces', () => {
@@ -58,5 +58,5 @@ it('a node that has nothing is sent each element once, in pieces', () => {
 });
 
 it('the differences of two versions are found without opening what they share', () => {
-  expect([...stepwiseDifferences(ours, ours.without('member 77'))].length).toBeLessThan(16);
+  expect([...lazyDifferences(ours, ours.without('member 77'))].length).toBeLessThan(16);
 });

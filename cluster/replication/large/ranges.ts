@@ -165,8 +165,8 @@ export class OpenRanges {
   }
 
   private split({ start, end }: Span): Span[] {
-    const parts = Math.max(1, Math.min(PIECES.splits, Math.ceil((end - start) / PIECES.fine)));
-    const cut = (part: number): number => start + Math.floor(((end - start) * part) / parts);
-    return Array.from({ length: parts }, (_, part) => ({ start: cut(part), end: cut(part + 1) }));
+    const count = Math.max(1, Math.min(PIECES.splits, Math.ceil((end - start) / PIECES.fine)));
+    const cut = (i: number): number => start + Math.floor(((end - start) * i) / count);
+    return Array.from({ length: count }, (_, i) => ({ start: cut(i), end: cut(i + 1) }));
   }
 }

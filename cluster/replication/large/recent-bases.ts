@@ -1,7 +1,7 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
 import type { KeyRecord, WriterTable } from '../../../storage/values/index.js';
 import { type CollectionChange, withChange } from './collection-change.js';
-import { sidesOf } from './sides.js';
+import { splitSiblings } from './split-siblings.js';
 
 /** A record is kept for one to two times this many ticks, which is longer than a change is in transit. */
 const KEPT_TICKS = 20;
@@ -50,8 +50,8 @@ export class RecentBases {
   private ofEarlier(entry: RecordEntry, change: CollectionChange): KeyRecord | undefined {
     const earlier = [...this.old, ...this.young].filter((one) => one.entry === entry);
     for (const held of [entry, entry.body, ...earlier.reverse()]) {
-      for (const side of sidesOf(held?.record ?? null)) {
-        const next = withChange(side, change, this.writers);
+      for (const sibling of splitSiblings(held?.record ?? null)) {
+        const next = withChange(sibling, change, this.writers);
         if (next !== undefined) return next;
       }
     }

@@ -4,10 +4,10 @@ import {
   SingleRecord,
   type WriterTable,
 } from '../../../storage/values/index.js';
-import { encodeOffer, encodeSide } from './collection-change.js';
+import { encodeOffer, encodeSibling } from './collection-change.js';
 import { isHuge, isNeverWhole, largestOf } from './huge.js';
 import { ifReadable } from './readable.js';
-import { comesInParts, sidesOf } from './sides.js';
+import { splitSiblings, travelsAsChanges } from './split-siblings.js';
 
 /** A record, encoded for sending to a peer. */
 export interface Travelling {
@@ -58,30 +58,31 @@ export class RecordSender {
    * otherwise whole.
    */
   hinted(record: KeyRecord, keyHash: number): Travelling {
-    const bytes = comesInParts(record) ? undefined : this.whole(record, keyHash);
+    const bytes = travelsAsChanges(record) ? undefined : this.whole(record, keyHash);
     return bytes ? { form: 'whole', bytes } : { form: 'offer', bytes: this.offer(record, keyHash) };
   }
 
   /**
    * Encodes a write of a large collection whose replicas were last sent `base`. The record is split by
-   * sibling (`sides.ts`), and `send` is called with the change of each. If no change can be encoded, `send`
-   * gets the whole sibling or an offer.
+   * sibling (`split-siblings.ts`), and `send` is called with the change of each. If no change can be encoded,
+   * `send` gets the whole sibling or an offer.
    */
   written(
     record: KeyRecord,
     base: KeyRecord | null,
     keyHash: number,
-    send: (side: Travelling) => void,
+    send: (sibling: Travelling) => void,
   ): void {
-    const [sides, before] = [sidesOf(record), sidesOf(base)];
-    for (const side of sides.length === 0 ? [record] : sides) {
-      const change = sides.length === 0 ? undefined : encodeSide(before, side, keyHash, this.writers);
-      const whole = change || !goesWhole(side) ? undefined : this.whole(side, keyHash);
+    const [siblings, before] = [splitSiblings(record), splitSiblings(base)];
+    for (const sibling of siblings.length === 0 ? [record] : siblings) {
+      const change =
+        siblings.length === 0 ? undefined : encodeSibling(before, sibling, keyHash, this.writers);
+      const whole = change || !goesWhole(sibling) ? undefined : this.whole(sibling, keyHash);
       // On the wire, an offer is a change without a base.
       send(
         whole
           ? { form: 'whole', bytes: whole }
-          : { form: 'change', bytes: change ?? this.offer(side, keyHash) },
+          : { form: 'change', bytes: change ?? this.offer(sibling, keyHash) },
       );
     }
   }
@@ -91,7 +92,7 @@ export class RecordSender {
  * Whether to send the record whole rather than as an offer. That includes a huge collection that a command
  * has just created: it is all in memory, its client is waiting, and a copy would take several times as long.
  */
-function goesWhole(side: KeyRecord): boolean {
-  if (!isHuge(side)) return true;
-  return largestOf(side)!.collection.elements.home?.saved === undefined && !isNeverWhole(side);
+function goesWhole(sibling: KeyRecord): boolean {
+  if (!isHuge(sibling)) return true;
+  return largestOf(sibling)!.collection.elements.home?.saved === undefined && !isNeverWhole(sibling);
 }

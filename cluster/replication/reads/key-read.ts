@@ -2,7 +2,7 @@ import { LOST_TEXT, type LoadWaiter, type RecordEntry } from '../../../storage/r
 import type { KeyRecord } from '../../../storage/values/index.js';
 import { DEFAULT, type Level } from '../../ring/index.js';
 import { type RecordDots, sameRecord } from '../../versions/index.js';
-import { comesInParts } from '../large/sides.js';
+import { travelsAsChanges } from '../large/split-siblings.js';
 import { join, ONLY_EMPTY, ReadAnswer, TOO_FAR, UNCONFIRMED, Want } from './read-answer.js';
 import type { ReadEffects } from './read-effects.js';
 import { WriteBack } from './write-back.js';
@@ -66,7 +66,7 @@ export class KeyRead implements LoadWaiter {
   /** The number of replicas at the start of `spare`. The remaining candidates are fallbacks. */
   private backups = 0;
   /** True once an extra replica has been asked because another was slow. */
-  private doubled = false;
+  private hasAskedExtra = false;
   private finished = false;
   /** The read's result, kept so that late answers can be compared with it for repair. */
   private told: KeyRecord | null = null;
@@ -204,8 +204,8 @@ export class KeyRead implements LoadWaiter {
   }
 
   /** Whether a spare may be asked in addition to this replica, which has not answered yet. */
-  mayDouble(replica: number): boolean {
-    if (this.finished || this.doubled || this.nextSpare >= this.backups) return false;
+  mayAskExtra(replica: number): boolean {
+    if (this.finished || this.hasAskedExtra || this.nextSpare >= this.backups) return false;
     if (replica === this.self && this.ownIsNeeded) return false;
     const late = this.find(replica);
     return late !== undefined && !late.answered;
@@ -215,8 +215,8 @@ export class KeyRead implements LoadWaiter {
    * Sends the next replica the same request as the slow replica `late`. Returns false if no replica can be
    * asked.
    */
-  double(late: number): boolean {
-    this.doubled = true;
+  askExtra(late: number): boolean {
+    this.hasAskedExtra = true;
     return this.askNext(this.find(late)!.full);
   }
 
@@ -284,7 +284,7 @@ export class KeyRead implements LoadWaiter {
     for (const answer of this.answers) {
       if (!answer.answered || answer.full || answer.isWithin(merged, this.effects.writers)) continue;
       differs = true;
-      if (comesInParts(merged) && answer.maySayMore) this.askDots(answer);
+      if (travelsAsChanges(merged) && answer.maySayMore) this.askDots(answer);
       else this.askFull(answer);
       if (this.finished) break;
     }
@@ -363,7 +363,7 @@ export class KeyRead implements LoadWaiter {
 
   private failUnconfirmed(): void {
     if (this.concluded) return;
-    if (this.effects.mayBegin(this)) return this.again();
+    if (this.effects.mayRestart(this)) return this.again();
     this.concluded = true;
     this.close();
     this.owner.readDone(this, null, UNCONFIRMED);
@@ -377,8 +377,8 @@ export class KeyRead implements LoadWaiter {
     const { told, effects } = this;
     const { writers } = effects;
     if (!answer.full) {
-      if (comesInParts(told) && !answer.hasAll(told!)) effects.offerLate(this, answer.replica, told!);
-      if (comesInParts(told) || answer.refused !== undefined || answer.isWithin(told, writers))
+      if (travelsAsChanges(told) && !answer.hasAll(told!)) effects.offerLate(this, answer.replica, told!);
+      if (travelsAsChanges(told) || answer.refused !== undefined || answer.isWithin(told, writers))
         this.closeIfComplete();
       else this.askFull(answer);
       return;
@@ -400,14 +400,14 @@ export class KeyRead implements LoadWaiter {
    * fails it.
    */
   private giveUp(): void {
-    return this.effects.mayBegin(this) ? this.again() : this.fail();
+    return this.effects.mayRestart(this) ? this.again() : this.fail();
   }
 
   private again(): void {
     this.finished = true;
     this.concluded = true;
     this.close();
-    this.effects.beginAgain(this);
+    this.effects.restart(this);
   }
 
   private fail(failure?: string): void {
@@ -461,7 +461,7 @@ export class KeyRead implements LoadWaiter {
   }
 
   private askNext(full: boolean): boolean {
-    const want = full ? Want.Record : comesInParts(this.entry?.record ?? null) ? Want.Dots : Want.Digest;
+    const want = full ? Want.Record : travelsAsChanges(this.entry?.record ?? null) ? Want.Dots : Want.Digest;
     while (this.nextSpare < this.spare.length) {
       const replica = this.spare[this.nextSpare++];
       this.answers.push(new ReadAnswer(replica, want));

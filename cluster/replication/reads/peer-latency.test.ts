@@ -49,12 +49,12 @@ describe('what a replica is given before it is late', () => {
 
   it('knows who is late until it answers or is gone', () => {
     const latency = new PeerLatency();
-    latency.accuse(PEER);
-    latency.accuse(1);
+    latency.markLate(PEER);
+    latency.markLate(1);
     expect([latency.anyLate, latency.isLate(PEER), latency.isLate(2)]).toEqual([true, true, false]);
     answers(latency, 1, 1);
     expect([latency.anyLate, latency.isLate(PEER)]).toEqual([true, false]);
-    latency.excuse(1);
+    latency.clearLate(1);
     expect(latency.anyLate).toBe(false);
   });
 });

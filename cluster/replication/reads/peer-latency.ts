@@ -68,7 +68,7 @@ export class PeerLatency {
       this.replicas[replica] = latency;
     }
     latency.add(ms);
-    if (this.anyLate) this.excuse(replica);
+    if (this.anyLate) this.clearLate(replica);
   }
 
   /** Returns how long to wait for the replica's answer before it counts as late, in ms. */
@@ -77,13 +77,13 @@ export class PeerLatency {
   }
 
   /** Marks a replica whose answer is overdue. Until it answers again, reads prefer other replicas. */
-  accuse(replica: number): void {
+  markLate(replica: number): void {
     this.late[replica] = true;
     this.anyLate = true;
   }
 
   /** Clears the replica's late mark, because it has answered, is down, or its requests have timed out. */
-  excuse(replica: number): void {
+  clearLate(replica: number): void {
     if (this.late[replica] !== true) return;
     this.late[replica] = false;
     this.anyLate = this.late.includes(true);

@@ -21,7 +21,7 @@ beforeEach(() => {
 function pass(ms: number): void {
   for (const end = bench.now + ms; bench.now < end; ) {
     bench.now += LOOK_MS;
-    bench.coordinator.reads.look();
+    bench.coordinator.reads.checkLate();
   }
 }
 
@@ -307,7 +307,7 @@ describe('nobody is asked in addition', () => {
     bench.begin('k', null);
     bench.sent();
     bench.now += 20 * PATIENCE_MS;
-    bench.coordinator.reads.look();
+    bench.coordinator.reads.checkLate();
     expect(bench.sent()).toEqual([]);
     pass(LOOK_MS);
     expect(readsIn(bench.sent())).toHaveLength(1);

@@ -7,7 +7,7 @@ import type { CoordinatorContext } from '../coordinator-options.js';
 import { DelayedRepair } from '../large/delayed-repair.js';
 import { isHuge } from '../large/huge.js';
 import { RecordSender } from '../large/record-sender.js';
-import { comesInParts } from '../large/sides.js';
+import { travelsAsChanges } from '../large/split-siblings.js';
 import type { PeerRoom } from '../peer-room.js';
 import { KeyRead, type ReadOwner } from './key-read.js';
 import { PeerLatency } from './peer-latency.js';
@@ -80,8 +80,8 @@ export class QuorumReads implements ReadEffects<KeyRead> {
    * whether that succeeded.
    */
   fetchMissing: (peer: number, entry: RecordEntry, done: (isThere: boolean) => void) => void = () => {};
-  private lookPlanned = false;
-  private lookedAt = 0;
+  private isCheckScheduled = false;
+  private checkedAt = 0;
 
   constructor(
     private readonly context: CoordinatorContext,
@@ -90,8 +90,8 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     private readonly elapsedMs: () => number,
     /** Returns the request timeout, in ms. */
     private readonly timeoutMs: () => number,
-    /** Sets a timer that calls `look` after `LOOK_MS`. */
-    private readonly planLook: () => void,
+    /** Sets a timer that calls `checkLate` after `LOOK_MS`. */
+    private readonly scheduleCheck: () => void,
   ) {
     this.asked = new PeerCalls(context.requests);
     this.sender = new RecordSender(context.store.writers);
@@ -170,7 +170,7 @@ export class QuorumReads implements ReadEffects<KeyRead> {
       if (member !== self && topology.alive[member] === 1) candidates.push(member);
     const replicas = candidates.length;
     const isFirstFull = replicas > 1 && this.context.transport.isFull(candidates[0]);
-    if (this.latency.anyLate || topology.anySlow || isFirstFull) this.lateLast(candidates, topology);
+    if (this.latency.anyLate || topology.anySlow || isFirstFull) this.sortLateLast(candidates, topology);
     if (topology.anyFilling) candidates.sort((a, b) => topology.filling[a] - topology.filling[b]);
     for (const { member } of fallbacks) if (member !== self) candidates.push(member);
     read.start(candidates, replicas);
@@ -188,7 +188,7 @@ export class QuorumReads implements ReadEffects<KeyRead> {
   ask(read: KeyRead, peer: number, want: Want): boolean {
     if (!this.isUsable(peer)) return false;
     const id = this.expect(read, peer);
-    return this.send(read, peer, id, want) || this.takeBack(peer, id);
+    return this.send(read, peer, id, want) || this.cancel(peer, id);
   }
 
   /**
@@ -206,7 +206,7 @@ export class QuorumReads implements ReadEffects<KeyRead> {
 
   askSoon(read: KeyRead, peer: number): void {
     this.soon.push({ read, peer });
-    if (!this.lookPlanned) this.planNextLook(this.elapsedMs());
+    if (!this.isCheckScheduled) this.scheduleNextCheck(this.elapsedMs());
   }
 
   complete(read: KeyRead, peer: number): boolean {
@@ -246,7 +246,7 @@ export class QuorumReads implements ReadEffects<KeyRead> {
       if (read.entry?.record !== undefined) applyRecord(this.context.store, read.entry, record);
       return;
     }
-    if (isHuge(record) && comesInParts(record)) return this.offerLate(read, replica, record);
+    if (isHuge(record) && travelsAsChanges(record)) return this.offerLate(read, replica, record);
     const { transport } = this.context;
     const out = transport.queuedBytes(replica) > REPAIR_BEHIND_BYTES ? undefined : transport.writer(replica);
     const bytes = out && this.sender.whole(record, fnv1a(read.key));
@@ -261,7 +261,7 @@ export class QuorumReads implements ReadEffects<KeyRead> {
   }
 
   offerLate(read: KeyRead, replica: number, record: KeyRecord): void {
-    if (!comesInParts(record)) return this.repair(read, replica, record);
+    if (!travelsAsChanges(record)) return this.repair(read, replica, record);
     const isReplica = this.context.topology().replicas(read.slot).includes(replica);
     // The replica will copy the missing elements from this node, so this node must have the record.
     if (read.entry !== undefined && isReplica) this.offers.add(read, replica, record, this.elapsedMs());
@@ -271,7 +271,7 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     if (!this.isUsable(replica)) return false;
     this.counters.repairs++;
     const id = this.expect(read, replica);
-    return this.send(read, replica, id, WRITE_BACK) || this.takeBack(replica, id);
+    return this.send(read, replica, id, WRITE_BACK) || this.cancel(replica, id);
   }
 
   /** Queues a write-back again, after the replica refused it because its disk was behind. */
@@ -279,12 +279,12 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     this.unsent.push({ id, peer, want: WRITE_BACK });
   }
 
-  mayBegin({ epoch, startedMs }: KeyRead): boolean {
+  mayRestart({ epoch, startedMs }: KeyRead): boolean {
     if (epoch === -1 || epoch === this.context.topology().membershipVersion) return false;
     return startedMs + this.timeoutMs() > this.context.progress.cutoff();
   }
 
-  beginAgain({ owner, index, db, slot, key, level, startedMs }: KeyRead): void {
+  restart({ owner, index, db, slot, key, level, startedMs }: KeyRead): void {
     const topology = this.context.topology();
     const needed = topology.needed(slot, level, level);
     this.start(owner, index, db, slot, key, needed, topology, false, level, startedMs);
@@ -305,12 +305,13 @@ export class QuorumReads implements ReadEffects<KeyRead> {
   /** Stops waiting for a member that is down. Its reads ask other replicas instead. */
   peerDown(peer: number): void {
     for (const { read } of this.asked.takeAll((one) => one.peer === peer)) read.lost(peer);
-    this.latency.excuse(peer);
+    this.latency.clearLate(peer);
   }
 
   /** Called when a member is found to be slow. Each read that waits for it asks one more replica. */
   peerSlow(peer: number): void {
-    for (const one of [...this.asked]) if (one.peer === peer && one.read.mayDouble(peer)) this.speculate(one);
+    for (const one of [...this.asked])
+      if (one.peer === peer && one.read.mayAskExtra(peer)) this.speculate(one);
   }
 
   /** The keys of the reads under way. */
@@ -328,15 +329,15 @@ export class QuorumReads implements ReadEffects<KeyRead> {
    * Sends the delayed requests, and asks extra replicas where answers are late. It runs every `LOOK_MS` while
    * requests are open.
    */
-  look(): void {
+  checkLate(): void {
     const now = this.elapsedMs();
     this.askAgain(now);
     if (this.unsent.length > 0) this.sendUnsent();
-    this.lookPlanned = false;
+    this.isCheckScheduled = false;
     if (this.asked.size === 0 && this.soon.length === 0) return;
-    const slept = now - this.lookedAt > SLEPT_MS;
-    if (!slept) this.doubleLate(now);
-    this.planNextLook(now);
+    const slept = now - this.checkedAt > SLEPT_MS;
+    if (!slept) this.speculateOnLate(now);
+    this.scheduleNextCheck(now);
   }
 
   private sendUnsent(): void {
@@ -345,7 +346,7 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     for (const { id, peer, want } of due) {
       const read = this.asked.get(peer, id)?.read;
       if (read === undefined || this.send(read, peer, id, want)) continue;
-      this.takeBack(peer, id);
+      this.cancel(peer, id);
       read.lost(peer);
     }
   }
@@ -369,7 +370,7 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     for (const { read, peer } of this.asked.takeAll(isLate)) {
       this.counters.timeouts++;
       // Clear the late mark. A late replica gets no requests, so it could never show that it is fast again.
-      this.latency.excuse(peer);
+      this.latency.clearLate(peer);
       read.expire();
     }
   }
@@ -384,12 +385,12 @@ export class QuorumReads implements ReadEffects<KeyRead> {
 
   /** Registers a request to the peer, and returns its id. */
   private expect(read: KeyRead, peer: number): number {
-    if (!this.lookPlanned) this.planNextLook(read.elapsedMs);
+    if (!this.isCheckScheduled) this.scheduleNextCheck(read.elapsedMs);
     return this.asked.add({ read, peer, at: read.elapsedMs });
   }
 
   /** Unregisters a request that could not be sent. */
-  private takeBack(peer: number, id: number): false {
+  private cancel(peer: number, id: number): false {
     this.asked.take(peer, id);
     return false;
   }
@@ -404,26 +405,26 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     return read;
   }
 
-  private planNextLook(now: number): void {
-    this.lookPlanned = true;
-    this.lookedAt = now;
-    this.planLook();
+  private scheduleNextCheck(now: number): void {
+    this.isCheckScheduled = true;
+    this.checkedAt = now;
+    this.scheduleCheck();
   }
 
-  private doubleLate(now: number): void {
+  private speculateOnLate(now: number): void {
     const most = this.timeoutMs() / 2;
     for (const one of this.asked) {
       const age = now - one.at;
       // Requests are in the order in which they were made, so all the remaining ones are younger.
       if (age < LOOK_MS) break;
       if (age <= Math.min(most, this.latency.patience(one.peer))) continue;
-      this.latency.accuse(one.peer);
-      this.double(one);
+      this.latency.markLate(one.peer);
+      this.speculateInBudget(one);
     }
   }
 
-  private double(one: Asked): void {
-    if (!one.read.mayDouble(one.peer)) return;
+  private speculateInBudget(one: Asked): void {
+    if (!one.read.mayAskExtra(one.peer)) return;
     if (this.budget.take()) this.speculate(one);
     else this.counters.speculationsHeldBack++;
   }
@@ -431,14 +432,14 @@ export class QuorumReads implements ReadEffects<KeyRead> {
   private speculate({ read, peer }: Asked): void {
     this.counters.speculativeReads++;
     read.elapsedMs = this.elapsedMs();
-    read.double(peer);
+    read.askExtra(peer);
   }
 
   /**
    * Sorts slow, late and congested replicas to the end, so that they are asked only if the others are too
    * few.
    */
-  private lateLast(replicas: number[], { slow }: Topology): void {
+  private sortLateLast(replicas: number[], { slow }: Topology): void {
     const lateness = (replica: number): number =>
       2 * slow[replica] + Number(this.latency.isLate(replica) || this.context.transport.isFull(replica));
     replicas.sort((a, b) => lateness(a) - lateness(b));

@@ -37,9 +37,9 @@ export interface ReadEffects<Read> {
    */
   confirm(read: Read, replica: number): boolean;
   /** Whether the read may restart: the live members have changed since it began, and it has time left. */
-  mayBegin(read: Read): boolean;
+  mayRestart(read: Read): boolean;
   /** Reads the key once more, for the same owner. */
-  beginAgain(read: Read): void;
+  restart(read: Read): void;
   /** Releases the read's resources. It expects no more answers, not even late ones. */
   done(read: Read): void;
 }

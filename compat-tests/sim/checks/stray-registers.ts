@@ -1,5 +1,5 @@
 import { promiseRow, proposalRow } from '../../../cluster/consensus/acceptor/register-rows.js';
-import { NO_BALLOT } from '../../../cluster/consensus/ballot.js';
+import { NO_BALLOT } from '../../../cluster/paxos/ballot.js';
 import type { SimNode } from '../world/sim-node.js';
 
 /** First bytes of rows that are about a slot, which follows. */

@@ -99,7 +99,7 @@ export class ClientLink {
       text: `${level} ${text.slice(0, SHOWN_LENGTH)}`,
       needsAll: level === 'ALL',
       isPlain:
-        text.includes('KV.AT ONE') || (isSharded && (level !== 'SERIAL' || commands.some(lacksJournal))),
+        text.includes('KV.AT ONE') || (isSharded && (level !== 'SERIAL' || commands.some(lacksReplyLog))),
       mayBlock: BLOCKING.test(text),
     });
   }
@@ -116,8 +116,8 @@ export class ClientLink {
   }
 }
 
-/** In a sharded cluster a command at a lower level has no journal, and neither has a script that names no key. */
-function lacksJournal([name, , keyCount]: Command): boolean {
+/** In a sharded cluster a command at a lower level has no reply log, and neither has a script that names no key. */
+function lacksReplyLog([name, , keyCount]: Command): boolean {
   return name === 'KV.AT' || (name === 'EVAL' && keyCount === '0');
 }
 

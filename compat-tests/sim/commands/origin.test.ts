@@ -69,7 +69,7 @@ it('each member warns once if the member that has to load is gone, or has lost i
   const warnings = (): number[] =>
     world.nodes.map((node) => {
       let count = 0;
-      originOf(node).look({ info: () => {}, error: () => {}, warn: () => void count++ });
+      originOf(node).warnIfStuck({ info: () => {}, error: () => {}, warn: () => void count++ });
       return count;
     });
   const [loader] = world.nodes;

@@ -85,7 +85,7 @@ describe('scripts that follow each other on one connection and slot', () => {
     expect(pipeline(world, others[1], [['MGET', KEY, `${KEY}50`, `${KEY}51`]])).toEqual([['50', '50', null]]);
   });
 
-  it('have a journal that repair brings to a replica that was away', () => {
+  it('have a reply log that repair brings to a replica that was away', () => {
     const [world, leader, , away] = cluster();
     away.crash();
     world.runFor(8000);

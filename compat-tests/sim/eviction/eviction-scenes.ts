@@ -104,7 +104,7 @@ export function deposedLeader(seed: number): readonly string[] {
   return cache.violations;
 }
 
-/** Every key of clients goes, and the journals of steps stay. */
+/** Every key of clients goes, and the reply logs of steps stay. */
 export function everythingEvicted(seed: number): readonly string[] {
   const cache = new Cache(seed);
   const { world, first, second } = cache;
@@ -126,7 +126,7 @@ export function loweredOnAll(seed: number): readonly string[] {
   cache.bound(world.nodes, NEVER_REACHED, 'allkeys-random');
   cache.fill(names('key', 300));
   cache.bound(world.nodes, 200 * KEY_BYTES, 'allkeys-random');
-  for (const { instance } of world.nodes) instance!.assembly.eviction.look();
+  for (const { instance } of world.nodes) instance!.assembly.eviction.enforce();
   world.runFor(NOTICED_MS);
   for (const node of world.nodes) cache.expectBytes(node, 180 * KEY_BYTES, 200 * KEY_BYTES);
   return cache.violations;

@@ -1,5 +1,5 @@
 import type { Acceptor, Vote } from '../../../cluster/consensus/acceptor/acceptor.js';
-import { type Ballot, compareBallots, NO_BALLOT, nextBallot } from '../../../cluster/consensus/ballot.js';
+import { type Ballot, compareBallots, NO_BALLOT, nextBallot } from '../../../cluster/paxos/ballot.js';
 import type { Checker } from '../checks/checker.js';
 
 /** What one acceptor has said yes to in one slot, over all its processes. */

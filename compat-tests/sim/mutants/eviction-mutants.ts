@@ -47,17 +47,21 @@ export const evictionMutants: readonly Mutant[] = [
         },
     ),
   ),
-  inScene('journal evicted', 'keys of the internal database are victims too', scenes.everythingEvicted, () =>
-    replace<Candidates, Judged, Candidate | undefined>(
-      Candidates.prototype,
-      'of',
-      (original) =>
-        function (policy, row, ...rest) {
-          const { db, slot, hash, key } = row;
-          const found = original.call(this, policy, { db: db % INTERNAL_DB, slot, hash, key }, ...rest);
-          return found && { ...found, db };
-        },
-    ),
+  inScene(
+    'reply log evicted',
+    'keys of the internal database are victims too',
+    scenes.everythingEvicted,
+    () =>
+      replace<Candidates, Judged, Candidate | undefined>(
+        Candidates.prototype,
+        'of',
+        (original) =>
+          function (policy, row, ...rest) {
+            const { db, slot, hash, key } = row;
+            const found = original.call(this, policy, { db: db % INTERNAL_DB, slot, hash, key }, ...rest);
+            return found && { ...found, db };
+          },
+      ),
   ),
   inScene(
     'evicted though written',

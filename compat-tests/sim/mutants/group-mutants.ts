@@ -1,5 +1,4 @@
 import { PendingProposals } from '../../../cluster/consensus/acceptor/pending-proposals.js';
-import { Journal } from '../../../cluster/consensus/journal.js';
 import type { Batch } from '../../../cluster/consensus/leader/batch.js';
 import { CatchUp } from '../../../cluster/consensus/leader/catch-up.js';
 import { Chain } from '../../../cluster/consensus/leader/chain.js';
@@ -9,6 +8,7 @@ import { Leader } from '../../../cluster/consensus/leader/leader.js';
 import { PreparePhase } from '../../../cluster/consensus/leader/prepare-phase.js';
 import { VoteRecovery } from '../../../cluster/consensus/recovery/vote-recovery.js';
 import { Registers } from '../../../cluster/consensus/registers.js';
+import { ReplyLog } from '../../../cluster/consensus/reply-log.js';
 import type { Task } from '../../../cluster/consensus/task.js';
 import { Regrouping } from '../../../cluster/rebalance/regrouping.js';
 import { Coordinator } from '../../../cluster/replication/coordinator.js';
@@ -74,16 +74,16 @@ export const groupMutants: readonly Mutant[] = [
         },
     ),
   ),
-  mutant('journal not consulted', 'a step that is sent again runs again', incrementAnswerLost, () =>
-    replace(Journal.prototype, 'answerOf', () => () => undefined),
+  mutant('reply log not consulted', 'a step that is sent again runs again', incrementAnswerLost, () =>
+    replace(ReplyLog.prototype, 'answerOf', () => () => undefined),
   ),
   mutant(
-    'read before a write not journaled',
+    'read before a write not in the reply log',
     'a step that only read runs again, behind the write that followed it',
     readAnswerLost,
     () =>
-      replace<Journal, [StepId, string, boolean], void>(
-        Journal.prototype,
+      replace<ReplyLog, [StepId, string, boolean], void>(
+        ReplyLog.prototype,
         'note',
         (note) =>
           function (id, answer, wrote) {
@@ -92,12 +92,12 @@ export const groupMutants: readonly Mutant[] = [
       ),
   ),
   mutant(
-    'retried read not journaled',
+    'retried read not in the reply log',
     'a second try changes nothing, and the first try runs later',
     firstTryOfReadLate,
     () =>
-      replace<Journal, [StepId, string, boolean], void>(
-        Journal.prototype,
+      replace<ReplyLog, [StepId, string, boolean], void>(
+        ReplyLog.prototype,
         'note',
         (note) =>
           function (id, answer, wrote) {
@@ -265,8 +265,8 @@ export const groupMutants: readonly Mutant[] = [
       ),
   ),
   mutant('long answer not kept', 'the answer of a write gets no key of its own', longPopAnswerLost, () =>
-    replace<Journal, [() => boolean], void>(
-      Journal.prototype,
+    replace<ReplyLog, [() => boolean], void>(
+      ReplyLog.prototype,
       'moveLongAnswers',
       (move) =>
         function () {
@@ -278,6 +278,6 @@ export const groupMutants: readonly Mutant[] = [
     'write behind a long read',
     'a write runs while the read before it may run again',
     longReadAnswerLost,
-    () => replace(Journal.prototype, 'isDropped', () => () => false),
+    () => replace(ReplyLog.prototype, 'isDropped', () => () => false),
   ),
 ];

@@ -1,7 +1,7 @@
 import { Flushing } from '../../../cluster/keyspace/flushing.js';
 import { DiskBacklog } from '../../../cluster/replication/disk-backlog.js';
 import { QuorumReads } from '../../../cluster/replication/reads/quorum-reads.js';
-import { WriteGroups } from '../../../cluster/replication/write-groups.js';
+import { Shipments } from '../../../cluster/replication/shipments.js';
 import { WritePause } from '../../../cluster/replication/write-pause.js';
 import { Progress } from '../../../cluster/rpc/progress.js';
 import { Admission } from '../../../server/connections/net/admission.js';
@@ -18,7 +18,7 @@ import {
 } from '../scenarios/requests/load-scenes.js';
 import { inScene, type Mutant, replace, replaceGetter, type Undo } from './mutant.js';
 
-function expireByTime(prototype: WriteGroups | QuorumReads): Undo {
+function expireByTime(prototype: Shipments | QuorumReads): Undo {
   return replace<unknown, number[], unknown>(
     prototype,
     'expire',
@@ -46,7 +46,7 @@ export const loadMutants: readonly Mutant[] = [
     'stop not charged',
     'a held write runs although its node was stopped meanwhile',
     stoppedWhileHeld,
-    () => replace(Session.prototype, 'beginsLater', () => () => {}),
+    () => replace(Session.prototype, 'noteUnreadTime', () => () => {}),
   ),
   inScene('everything admitted', 'sessions start commands beyond max-requests', tooManyRequests, () =>
     replace(Admission.prototype, 'admits', () => () => true),
@@ -56,20 +56,20 @@ export const loadMutants: readonly Mutant[] = [
   ),
   inScene(
     'deferred group sent empty',
-    'a replica confirms a deferred group without its records',
+    'a replica confirms a deferred shipment without its records',
     disksBehind,
     () =>
-      replace<WriteGroups, unknown[], void>(
-        WriteGroups.prototype,
+      replace<Shipments, unknown[], void>(
+        Shipments.prototype,
         'sendLate',
         (send) =>
-          function (group, peer) {
-            send.call(this, group, peer, []);
+          function (shipment, peer) {
+            send.call(this, shipment, peer, []);
           },
       ),
   ),
   inScene('writes expire by time', 'a write gives up on busy replicas', busyReplicas, () =>
-    expireByTime(WriteGroups.prototype),
+    expireByTime(Shipments.prototype),
   ),
   inScene('reads expire by time', 'a read gives up on busy replicas', busyReplicas, () =>
     expireByTime(QuorumReads.prototype),

@@ -3,8 +3,8 @@ import type { Operation } from '../../../cluster/replication/operation.js';
 import { KeyRead } from '../../../cluster/replication/reads/key-read.js';
 import { QuorumReads } from '../../../cluster/replication/reads/quorum-reads.js';
 import { Replica } from '../../../cluster/replication/replica.js';
-import { WriteGroup } from '../../../cluster/replication/write-group.js';
-import { WriteGroups } from '../../../cluster/replication/write-groups.js';
+import { Shipment } from '../../../cluster/replication/shipment.js';
+import { Shipments } from '../../../cluster/replication/shipments.js';
 import { ALL } from '../../../cluster/ring/levels.js';
 import { ReplicaSets } from '../../../cluster/ring/replica-sets.js';
 import type { FrameReader } from '../../../cluster/rpc/frame-reader.js';
@@ -98,15 +98,15 @@ export const quorumMutants: readonly Mutant[] = [
         Replica.prototype,
         'settle',
         (original) =>
-          function (peer, id, group) {
-            group.seq = 0;
-            original.call(this, peer, id, group);
+          function (peer, id, shipment) {
+            shipment.seq = 0;
+            original.call(this, peer, id, shipment);
           },
       ),
   },
   {
     name: 'half a group',
-    mistake: 'a replica confirms a group of writes although some of its records never came',
+    mistake: 'a replica confirms a shipment although some of its records never came',
     faults: ['lost, late and repeated messages', 'crash', 'partition'],
     plan: { settings: { sloppy: false } },
     make: () =>
@@ -114,9 +114,9 @@ export const quorumMutants: readonly Mutant[] = [
         Replica.prototype,
         'settle',
         (original) =>
-          function (peer, id, group) {
-            if (group.expected >= 0) group.expected = group.received;
-            original.call(this, peer, id, group);
+          function (peer, id, shipment) {
+            if (shipment.expected >= 0) shipment.expected = shipment.received;
+            original.call(this, peer, id, shipment);
           },
       ),
   },
@@ -125,8 +125,8 @@ export const quorumMutants: readonly Mutant[] = [
     mistake: 'a write that may have been applied is said not to have been',
     faults: ['crash', 'partition'],
     make: () =>
-      replace<WriteGroup, [Operation], void>(
-        WriteGroup.prototype,
+      replace<Shipment, [Operation], void>(
+        Shipment.prototype,
         'add',
         (original) =>
           function (operation) {
@@ -142,11 +142,11 @@ export const quorumMutants: readonly Mutant[] = [
   },
   {
     name: 'groups for ever',
-    mistake: 'a group of writes is kept after the last answer to it',
+    mistake: 'a shipment is kept after the last answer to it',
     faults: ['crash'],
     make: () => {
-      const drop = replace(WriteGroups.prototype, 'dropIfOver', () => () => {});
-      const expire = replace(WriteGroups.prototype, 'expire', () => () => 0);
+      const drop = replace(Shipments.prototype, 'dropIfOver', () => () => {});
+      const expire = replace(Shipments.prototype, 'expire', () => () => 0);
       return () => {
         drop();
         expire();

@@ -2,7 +2,6 @@ import { Acceptor, type Vote } from '../../../cluster/consensus/acceptor/accepto
 import { PendingProposals } from '../../../cluster/consensus/acceptor/pending-proposals.js';
 import type { SavedRegisters } from '../../../cluster/consensus/acceptor/register-rows.js';
 import { Voter } from '../../../cluster/consensus/acceptor/voter.js';
-import { type Ballot, compareBallots, NO_BALLOT } from '../../../cluster/consensus/ballot.js';
 import { Batch } from '../../../cluster/consensus/leader/batch.js';
 import { Leader } from '../../../cluster/consensus/leader/leader.js';
 import type { LeaderWorld } from '../../../cluster/consensus/leader/leader-world.js';
@@ -14,6 +13,7 @@ import { VoteRecovery } from '../../../cluster/consensus/recovery/vote-recovery.
 import type { AskAnswer } from '../../../cluster/consensus/register-wire.js';
 import { Registers } from '../../../cluster/consensus/registers.js';
 import type { Task } from '../../../cluster/consensus/task.js';
+import { type Ballot, compareBallots, NO_BALLOT } from '../../../cluster/paxos/ballot.js';
 import type { Topology } from '../../../cluster/ring/topology.js';
 import { Failure } from '../../../cluster/rpc/index.js';
 import {

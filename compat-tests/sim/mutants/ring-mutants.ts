@@ -1,6 +1,6 @@
-import { NO_BALLOT } from '../../../cluster/consensus/ballot.js';
 import { Registers } from '../../../cluster/consensus/registers.js';
 import { Members } from '../../../cluster/membership/members.js';
+import { NO_BALLOT } from '../../../cluster/paxos/ballot.js';
 import { RingAcceptor } from '../../../cluster/rebalance/ring-acceptor.js';
 import { RingDriver } from '../../../cluster/rebalance/ring-driver.js';
 import { RingProposals } from '../../../cluster/rebalance/ring-proposals.js';

@@ -1,6 +1,6 @@
-import { Journal } from '../../../cluster/consensus/journal.js';
 import { Duel } from '../../../cluster/consensus/leader/duel.js';
 import { SenderCheck } from '../../../cluster/consensus/leader/sender-check.js';
+import { ReplyLog } from '../../../cluster/consensus/reply-log.js';
 import { ProgressReports } from '../../../cluster/membership/progress-reports.js';
 import { Forwarder } from '../../../cluster/rpc/forwarder.js';
 import { Progress } from '../../../cluster/rpc/progress.js';
@@ -60,8 +60,8 @@ export const serviceMutants: readonly Mutant[] = [
     'a pop that is sent again takes another element',
     majorityLostDuring('BLPOP'),
     () =>
-      replace<Journal, [number], string | undefined>(
-        Journal.prototype,
+      replace<ReplyLog, [number], string | undefined>(
+        ReplyLog.prototype,
         'answerOf',
         (original) =>
           function (number) {

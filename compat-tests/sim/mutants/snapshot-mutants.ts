@@ -38,7 +38,7 @@ export const snapshotMutants: readonly Mutant[] = [
     () => summarizing((summary, _, slot) => summary.flag(slot, VOTES)),
   ),
   inScene('snapshot beside a proposal', 'open proposals are not waited for', scenes.chosenAndUntold, () =>
-    replaceGetter(MemberView.prototype, 'isCalm', () => true),
+    replaceGetter(MemberView.prototype, 'areProposalsDecided', () => true),
   ),
   inScene('snapshot trusts its pause', 'writes between the views go unnoticed', scenes.pauseTooShort, () =>
     replace(MemberView.prototype, 'changes', () => () => 0),

@@ -62,7 +62,7 @@ export function withBusyNodes(plan: Plan, random: SimRandom): Plan {
   if (plan.steps?.replyWithinMs !== undefined) return plan;
   const more = [...BUSY_FAULTS.keys()].filter(() => random.chance(FAULT_CHANCE));
   const troubles = { ...plan.troubles!, faults: [...plan.troubles!.faults, ...more] };
-  // A single replica has no register, and so no journal.
+  // A single replica has no register, and so no reply log.
   const hasRegisters = plan.nodes > 1 && plan.ringChanges?.replicaCounts === undefined;
   const hasPops = hasRegisters && plan.pipelines !== undefined && random.chance(0.5);
   return { ...plan, troubles, pops: hasPops ? popPlan(random, 500, ['SERIAL']) : undefined };

@@ -293,7 +293,7 @@ export class SimInstance {
     return {
       'requests under way': node.coordinator.inFlight,
       'commands forwarded': node.forwardsUnderWay,
-      'groups coming in': node.replica.openGroups,
+      'shipments coming in': node.replica.openShipments,
       // Those that wait for their next write, having failed to reach the disk, are not in use.
       'records in use': store.count((entry) => entry.pins > 0 && !isUnwritten(entry)),
       'bytes for the disk': store.gatheringBytes,

@@ -54,7 +54,7 @@ export class NodeLink {
     // A node that turns somebody away for TLS cannot say so.
     let hint =
       socket instanceof TLSSocket
-        ? ': does the node believe the certificate of --cert and --key?'
+        ? ': does the node trust the certificate of --cert and --key?'
         : ': does the node want --tls?';
     socket.on('data', (bytes) => {
       hint = '';

@@ -75,7 +75,7 @@ it('nor is anybody else asked again to take out who is gone', async () => {
   let removes = 0;
   const port = await node((command) => {
     if (command === 'KV.RING') return removes === 0 ? LEAVING : LEFT;
-    return ++removes === 1 ? BUSY : '-ERR no member of the ring is called so';
+    return ++removes === 1 ? BUSY : '-ERR no member of the ring has this id or address';
   });
   // As CLUSTER NODES writes the id.
   await remove(asking(port), 'AAAA0000');

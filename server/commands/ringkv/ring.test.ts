@@ -179,12 +179,12 @@ describe('changes of the ring', () => {
 
   it.each(['x:2', 'd:2', 'caf', ''])('%j is no member', (name) => {
     form(START);
-    expect(run('kv.leave', name)).toMatch(/^-ERR no member of the ring is called so/);
+    expect(run('kv.leave', name)).toMatch(/^-ERR no member of the ring has this id or address/);
   });
 
   it('does not guess between two', () => {
     form(START);
-    expect(run('kv.leave', 'cafe')).toBe('-ERR more than one member is called so: a:2, b:2, c:2\r\n');
+    expect(run('kv.leave', 'cafe')).toBe('-ERR more than one member matches: a:2, b:2, c:2\r\n');
   });
 
   it('KV.WEIGHT sets a weight, and so does KV.MOVE', () => {

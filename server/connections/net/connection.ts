@@ -92,7 +92,7 @@ export class Connection implements Uploader, Reader {
     const { uploads } = this.limits;
     uploads.note(this, this.session.unstartedBytes);
     if (buffered === 0 && !this.session.blocked) return;
-    this.session.beginsLater();
+    this.session.noteUnreadTime();
     if ((this.session.blocked && buffered > PAUSE_BYTES) || !uploads.mayRead(this)) this.pause();
   }
 

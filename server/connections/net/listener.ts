@@ -198,7 +198,7 @@ export class Listener implements SessionHost {
     // The process was suspended. Add that time to the age of the waiting commands. Ordinary waiting for
     // admission does not count.
     for (const [session, connection] of this.connections)
-      if (connection.waitsForNode && !session.isPaused) session.beginsLater();
+      if (connection.waitsForNode && !session.isPaused) session.noteUnreadTime();
   }
 
   /**

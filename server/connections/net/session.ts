@@ -175,7 +175,7 @@ export class Session implements CallOwner, Applicant {
    * Records that input received so far will start later. If it lay unread while the process was suspended,
    * that time is then added to the commands' age.
    */
-  beginsLater(): void {
+  noteUnreadTime(): void {
     const { node, server } = this.host.executor;
     const unreadMs = node.calls.unread.ofClient(server.preciseNow());
     if (unreadMs === 0) return;

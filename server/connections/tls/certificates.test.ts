@@ -45,15 +45,15 @@ function opened(flags: Record<string, string> = {}) {
 it('files that were renewed in their places are taken once they fit and are at rest', () => {
   const { tls, warnings, shown } = opened();
   const [old, renewed] = [before, after].map(({ cert }) => readFileSync(cert));
-  tls.look();
+  tls.reloadIfChanged();
   copyFileSync(after.cert, inUse.cert);
-  for (let looks = 0; looks < 4; looks++) tls.look();
+  for (let looks = 0; looks < 4; looks++) tls.reloadIfChanged();
   expect(shown()).toEqual(old);
   expect(warnings).toEqual([expect.stringMatching(/the previous ones stay in use: .*key values mismatch/)]);
   copyFileSync(after.key, inUse.key);
-  tls.look();
+  tls.reloadIfChanged();
   expect(shown()).toEqual(old);
-  tls.look();
+  tls.reloadIfChanged();
   expect(shown()).toEqual(renewed);
   expect(warnings).toHaveLength(1);
 });
@@ -63,7 +63,7 @@ it('one that has expired is not taken for a renewed one, unless somebody insists
   const short = await certificates(folder.path, 'short', 1);
   clock.now = Date.now() + 1.5 * DAY_MS;
   for (const kind of KINDS) copyFileSync(short[kind], inUse[kind]);
-  for (let looks = 0; looks < 2; looks++) tls.look();
+  for (let looks = 0; looks < 2; looks++) tls.reloadIfChanged();
   expect(warnings).toContainEqual(expect.stringMatching(/the previous ones stay in use: they expired on/));
   expect(shown()).toEqual(readFileSync(before.cert));
   expect(settings.set([['tls-cert-file', inUse.cert]])).toBeNull();
@@ -124,11 +124,11 @@ it('whether clients have to show a certificate changes for who comes next', () =
 it('an end that comes near is told once a day, and seen in the figures', () => {
   const { clock, tls, warnings } = opened();
   const end = clock.now + tls.figures()['tls_server_cert_expires_in_seconds'] * 1000;
-  tls.look();
+  tls.reloadIfChanged();
   expect(warnings).toEqual([]);
   for (const daysLeft of [13.5, 13.4, 12.5, -0.5]) {
     clock.now = end - daysLeft * DAY_MS;
-    tls.look();
+    tls.reloadIfChanged();
   }
   expect(warnings).toEqual([
     expect.stringMatching(/expires soon/),

@@ -60,7 +60,7 @@ class Certificates {
    * Takes files that were renewed. Not before two looks have found the same: certificate, key and authorities are seldom written in one step, and
    * half of a chain may pass for a whole one. An old certificate put back by mistake does not take the place of one that is good.
    */
-  look(): void {
+  reloadIfChanged(): void {
     const found = this.glance();
     const isSettled = found === this.seen;
     this.seen = found;

@@ -94,7 +94,7 @@ export class Origin {
    * Warns if the load is stuck: the member that has to load is down or gone, or is this node and has no
    * files. Call this periodically.
    */
-  look(log: Log): void {
+  warnIfStuck(log: Log): void {
     const { node } = this.world;
     const { loaders, isLoaded } = this.fact.value;
     const [loader] = loaders;

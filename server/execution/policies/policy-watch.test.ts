@@ -10,14 +10,14 @@ it('a member with other conflict policies is told of once, and again should it h
     ({ facts: { id: address, address, policies } }) as MemberView;
   const same = view('a:1', watch.name);
   const odd = view('b:1', other.name);
-  watch.look([same, view('old:1'), { facts: undefined } as MemberView]);
+  watch.warnOfMismatch([same, view('old:1'), { facts: undefined } as MemberView]);
   expect(said).toEqual([]);
-  watch.look([same, odd]);
-  watch.look([same, odd]);
+  watch.warnOfMismatch([same, odd]);
+  watch.warnOfMismatch([same, odd]);
   expect(said).toEqual([
     expect.stringMatching(/^conflict-policy, or a module in it, is not the same on b:1 as here/),
   ]);
-  watch.look([same, view('b:1', watch.name)]);
-  watch.look([same, odd]);
+  watch.warnOfMismatch([same, view('b:1', watch.name)]);
+  watch.warnOfMismatch([same, odd]);
   expect(said).toHaveLength(2);
 });

@@ -20,7 +20,7 @@ export class PolicyWatch {
   }
 
   /** To be called now and then. */
-  look(views: readonly MemberView[]): void {
+  warnOfMismatch(views: readonly MemberView[]): void {
     const odd = new Set<string>();
     for (const { facts } of views)
       if (facts?.policies !== undefined && facts.policies !== this.name) odd.add(facts.address);

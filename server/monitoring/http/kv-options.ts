@@ -21,11 +21,11 @@ const TAKEN: Readonly<Record<Method, Readonly<Record<Place, readonly string[]>>>
 const OPTIONS: readonly Option[] = [
   {
     like: /ttl|expir|second|maxage|lifetime|timetolive|^(p?ex|px)(at)?$/,
-    advice: 'an expiry is ttl_seconds, in the query or the JSON body of a PUT',
+    advice: 'set an expiry with ttl_seconds, in the query or the JSON body of a PUT',
   },
   {
     like: /^consi|quorum|serial|lineari[sz]|^(level|cl|r|w)$/,
-    advice: 'the level is consistency, in the query or in the JSON body of a PUT',
+    advice: 'set the level with consistency, in the query or in the JSON body of a PUT',
   },
   {
     like: /^(if|prev)|version|etag|^(cas|nx|xx)$/,
@@ -42,7 +42,10 @@ const OPTIONS: readonly Option[] = [
     like: /^(raw|format|encoding)$/,
     advice: 'for raw bytes, put application/octet-stream in Accept or Content-Type',
   },
-  { like: /^(dry(run)?|recurs(e|ive)|prefix)$/, advice: 'a request is carried out, and on one key' },
+  {
+    like: /^(dry(run)?|recurs(e|ive)|prefix)$/,
+    advice: 'there are no dry runs, and each request acts on exactly one key',
+  },
 ];
 
 /** Values with which such names ask for nothing else than is done. A long number in `r` is a random one, against caches. */
@@ -66,7 +69,7 @@ export function checkOptions(method: Method, place: Place, given: Readonly<Recor
     const plain = name.toLowerCase().replace(/[-_]/g, '');
     const meant = OPTIONS.find(({ like }) => like.test(plain));
     if (meant !== undefined)
-      bad(`${JSON.stringify(name)} is no option in the ${place} of a ${method}: ${meant.advice}`);
+      bad(`${JSON.stringify(name)} is not an option in the ${place} of a ${method}: ${meant.advice}`);
   }
 }
 

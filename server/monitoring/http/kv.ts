@@ -159,7 +159,11 @@ async function together(client: InnerClient, ...commands: readonly Command[]): P
 }
 
 function changed(): never {
-  return refuse(412, 'version_mismatch', 'the key is in another state than the request asks for');
+  return refuse(
+    412,
+    'version_mismatch',
+    'the current version of the key does not meet the condition of the request',
+  );
 }
 
 /** `version` as KV.GET tells it: of several concurrent ones the newest comes first. */

@@ -43,7 +43,7 @@ export class IdleValues {
       }
     }
     if (this.get('save') !== '')
-      notes.push('save takes no snapshots here: backup-interval schedules backups');
+      notes.push('save takes no snapshots here: use backup-interval to schedule backups');
     return notes;
   }
 }

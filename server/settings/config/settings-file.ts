@@ -54,7 +54,7 @@ export function readSettingsFile(path: string, flags: readonly GivenSetting[]): 
       const value = redis === undefined ? textOf(line) : redis.read(textOf(line), given);
       return value === undefined ? [] : [{ name: redis?.as ?? name, value, source }];
     } catch (error) {
-      wrong.push(`${name} in ${source} cannot be had: ${(error as Error).message}`);
+      wrong.push(`${name} in ${source} cannot be used: ${(error as Error).message}`);
       return [];
     }
   });

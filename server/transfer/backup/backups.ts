@@ -100,7 +100,7 @@ export class Backups implements BackupCalls {
 
   async next(client: ClientState): Promise<BackupPiece> {
     const run = this.readers.get(client);
-    if (run === undefined) throw new Error('none was begun on this connection');
+    if (run === undefined) throw new Error('no backup was started on this connection');
     const { backup } = run;
     const { clock } = this.host;
     run.piece ??= backup.nextPiece();

@@ -48,7 +48,7 @@ export function told(address: NodeAddress, command: string, error: Error): Error
   if (!(error instanceof Unreachable || isPassing(error)))
     return sourceError(address, command, error.message);
   const name = nameOf(address);
-  const why = error.message.replace(/: does the node (want --tls|believe .*)\?$/, (_, what: string) =>
+  const why = error.message.replace(/: does the node (want --tls|trust .*)\?$/, (_, what: string) =>
     what.startsWith('want') ? ': does it want rediss://?' : ': does it want --source-cert and --source-key?',
   );
   return new Unreachable(why.includes(String(address.port)) ? why : `${name}: ${why}`);

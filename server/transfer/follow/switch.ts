@@ -32,7 +32,9 @@ export async function switchOver(options: SwitchOptions): Promise<void> {
   const target = await Target.open(options.target);
   const status = await importStatus(target);
   if (status.source === null)
-    throw new Error('the target follows no Redis: start `ringkv import redis://host --follow` first');
+    throw new Error(
+      'no import with --follow is running on the target: start `ringkv import redis://host --follow` first',
+    );
   const marks = new Marks(await joinImport(options.target, status.run), () => {});
   const source = new Source(options.source);
   const shards = await source.shards();

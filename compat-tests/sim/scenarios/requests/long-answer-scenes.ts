@@ -6,7 +6,7 @@ import type { SimSettings } from '../../world/sim-instance.js';
 import type { SimNode } from '../../world/sim-node.js';
 import { SimWorld } from '../../world/sim-world.js';
 
-/** Longer than all answers that a journal holds. */
+/** Longer than all answers that a reply log holds. */
 export const LONG_VALUE = 'x'.repeat(2_200_000);
 export const KEY = 'jobs';
 

@@ -83,7 +83,7 @@ it("a script's walk finds what the steps before it in its batch have written", (
   expect(replies).toEqual(['OK', 2, 1, ['new'], 'OK', ['0', ['newer']]]);
 });
 
-it('a journal that expires is no keyspace event', () => {
+it('a reply log that expires is no keyspace event', () => {
   const world = cluster(1, 3, UNSHARDED);
   const node = follower(world);
   send(world, node, ['CONFIG', 'SET', 'notify-keyspace-events', 'Ex'], ['SET', 'key', '1', 'EX', '60']);
@@ -98,7 +98,7 @@ it('a journal that expires is no keyspace event', () => {
   expect(heard.match(/expired\r\n\$\d+\r\n[^\r]*/g)).toEqual(['expired\r\n$3\r\nkey']);
 });
 
-it('a leader that is never at rest forgets the journals that nobody uses', () => {
+it('a leader that is never at rest forgets the reply logs that nobody uses', () => {
   const world = cluster(1, 3, UNSHARDED);
   const leader = world.nodes.find(({ instance }) => instance!.node.topology.coordinates(0))!;
   for (const node of world.nodes) send(world, node, ['INCR', 'n']);
@@ -107,7 +107,7 @@ it('a leader that is never at rest forgets the journals that nobody uses', () =>
     send(world, leader, ['INCR', 'n']);
   }
   const { leaders } = leader.instance!.assembly.registers as unknown as { leaders: Map<number, object> };
-  expect(leaders.get(0)).toHaveProperty('journals.size', 1);
+  expect(leaders.get(0)).toHaveProperty('replyLogs.size', 1);
 });
 
 it('a write at ALL that is sent again is not acknowledged on the word of a majority', () => {

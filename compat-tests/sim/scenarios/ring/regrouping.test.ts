@@ -76,7 +76,7 @@ it.each(['joint', 'sealed'])(
     expect(world.runUntil(() => modes(world) === 'sharded', 5000)).toBe(true);
     const failures = regroup(first, true);
     world.runFor(3000);
-    expect(failures).toEqual([`${last.address} is not up: changing the sharding takes all members`]);
+    expect(failures).toEqual([`${last.address} is not up: changing the sharding needs all members`]);
   },
 );
 

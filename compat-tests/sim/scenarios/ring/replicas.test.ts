@@ -179,7 +179,7 @@ describe('a change of N is refused', () => {
     const scene = new Resizing(1, 3);
     scene.world.nodes[2].crash();
     scene.world.runFor(NOTICE_MS);
-    expect(scene.begin(2)).toBe('n3:1 is not up: changing the number of replicas takes all members');
+    expect(scene.begin(2)).toBe('n3:1 is not up: changing the number of replicas needs all members');
   });
 
   it('if quorums would stop overlapping, or exceed it', () => {

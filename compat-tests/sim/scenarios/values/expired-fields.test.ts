@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { FIELDS_PER_STEP } from '../../../../cluster/healing/field-sweeper.js';
+import { FIELDS_PER_SLICE } from '../../../../cluster/healing/field-sweeper.js';
 import { slotOf } from '../../../../cluster/ring/slot.js';
 import { edited } from '../../../../cluster/versions/collection-edit.js';
 import { hlcFromMs } from '../../../../cluster/versions/hlc.js';
@@ -13,7 +13,7 @@ import { differingSlots, formed, MANUAL } from '../healing/repair.test-support.j
 
 const KEY = 'hash';
 const LASTING = 1000;
-const FIELDS = 3 * FIELDS_PER_STEP;
+const FIELDS = 3 * FIELDS_PER_SLICE;
 
 // With no room at all, not even the last step may leave the expired fields out at once.
 it.each([Infinity, 0])('very many fields that expire at once are swept in steps, with %d bytes', (bytes) => {
@@ -39,7 +39,7 @@ it.each([Infinity, 0])('very many fields that expire at once are swept in steps,
   expect(world.runUntil(() => sizes.every((size) => size() === LASTING))).toBe(true);
   const written = put.mock.calls.flatMap(([, record]) => largeOf(record)?.collection.elements.size ?? []);
   const steps = written.map((size, i) => (written[i - 1] ?? FIELDS) - size);
-  expect(Math.max(...steps)).toBeLessThanOrEqual(FIELDS_PER_STEP);
+  expect(Math.max(...steps)).toBeLessThanOrEqual(FIELDS_PER_SLICE);
   expect(written.at(-1)).toBe(LASTING);
   world.runFor(1000);
   expect(differingSlots(world)).toEqual([]);

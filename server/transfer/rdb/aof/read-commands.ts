@@ -98,6 +98,6 @@ class CommandParser implements Parser<LoggedCommand> {
 
 /** Digits and a carriage return. */
 function lengthIn(line: string): number {
-  if (!/^\d+\r$/.test(line)) throw new Damage('a length in the command there is no number');
+  if (!/^\d+\r$/.test(line)) throw new Damage('a length in the command there is not a number');
   return Number.parseInt(line, 10);
 }

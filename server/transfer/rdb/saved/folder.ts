@@ -109,7 +109,7 @@ export async function younger(rdb: string, aof: string, wayOut: string): Promise
     return { path: rdb, why: `it was saved after the last write to ${aof}` };
   const isRewrittenSince = (await timeInside(parts[0])) >= saved - SAME_MOMENT_MS;
   if (isRewrittenSince || (await haveOwnTimes(rdb, aof, saved)))
-    return { path: aof, why: `${rdb} is no younger` };
+    return { path: aof, why: `${rdb} is not newer` };
   const reason = `copying may have changed the times of its files, so either ${aof} or ${rdb} may be stale. ${wayOut}`;
   throw new ReadError('foreign', undefined, reason, dirname(rdb));
 }

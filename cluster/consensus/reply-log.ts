@@ -53,7 +53,7 @@ class Note {
  *
  * Guarantees: no step is applied twice, and a retried step gets the reply of the attempt that took effect.
  */
-export class Journal {
+export class ReplyLog {
   /** Whether the log in memory has changes that are not yet written to its key. */
   isChanged = false;
   /** The time (`Clock.elapsed`) at which a step last used this log. */

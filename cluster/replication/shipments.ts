@@ -4,14 +4,14 @@ import type { Fallback } from '../ring/index.js';
 import { type IncomingCall, Message, renewed } from '../rpc/index.js';
 import { stateOf } from '../versions/index.js';
 import type { CoordinatorContext } from './coordinator-options.js';
-import { DeferredGroups, lossesOf } from './deferred-groups.js';
+import { DeferredShipments, lossesOf } from './deferred-shipments.js';
 import type { Hints } from './hints.js';
 import { JointWrites } from './joint-writes.js';
 import { RecordSender } from './large/record-sender.js';
-import { comesInParts } from './large/sides.js';
+import { travelsAsChanges } from './large/split-siblings.js';
 import type { Operation } from './operation.js';
 import type { PeerRoom } from './peer-room.js';
-import { WriteGroup } from './write-group.js';
+import { Shipment } from './shipment.js';
 
 /**
  * If a group commit takes longer than this many ms, later writes are sent to the peers without waiting for
@@ -37,14 +37,14 @@ const MAX_AHEAD_COLLECTION_BYTES = 64 * 1024;
  * Promise: if a replica has not confirmed a shipment when that ends, this node or the replica's fallback
  * stores hints for it, unless there is no room for more hints.
  */
-export class WriteGroups {
-  private gathering = new Map<object, WriteGroup>();
-  private sent = new Map<number, WriteGroup>();
-  private readonly deferred: DeferredGroups;
+export class Shipments {
+  private gathering = new Map<object, Shipment>();
+  private sent = new Map<number, Shipment>();
+  private readonly deferred: DeferredShipments;
   private readonly joint = new JointWrites();
-  private groupsOfSeq = new Map<number, WriteGroup[]>();
+  private shipmentsOfSeq = new Map<number, Shipment[]>();
   /** Shipments that were sent before their local group commit began. */
-  private ahead: WriteGroup[] = [];
+  private ahead: Shipment[] = [];
   /** When the running group commit began, or -1 if none is running. */
   private commitBeganMs = -1;
   private readonly sender: RecordSender;
@@ -58,9 +58,9 @@ export class WriteGroups {
     private readonly neededBy: (operation: Operation) => number,
   ) {
     this.sender = new RecordSender(context.store.writers);
-    this.deferred = new DeferredGroups(context, room, {
-      send: (group, peer, entries) => this.sendLate(group, peer, entries),
-      giveUp: (group, peer) => this.answer(group, peer, false),
+    this.deferred = new DeferredShipments(context, room, {
+      send: (shipment, peer, entries) => this.sendLate(shipment, peer, entries),
+      giveUp: (shipment, peer) => this.answer(shipment, peer, false),
     });
   }
 
@@ -73,49 +73,50 @@ export class WriteGroups {
    */
   spread(entry: RecordEntry): void {
     if (stateOf(entry).replicate !== null) return;
-    const group = this.groupFor(entry.slot);
-    stateOf(entry).replicate = group;
-    group.entries.push(entry);
+    const shipment = this.shipmentFor(entry.slot);
+    stateOf(entry).replicate = shipment;
+    shipment.entries.push(entry);
   }
 
   /** Adds an entry that the running operation has just written to that operation's shipment. */
   carry(operation: Operation, entry: RecordEntry): void {
-    const gathered = stateOf(entry).replicate as WriteGroup | null;
+    const gathered = stateOf(entry).replicate as Shipment | null;
     const topology = this.context.topology();
-    operation.group ??= gathered?.epoch === topology.epoch ? gathered : this.groupFor(entry.slot);
-    const group = operation.group as WriteGroup;
-    if (topology.setOf(entry.slot) !== topology.setOf(group.slot))
+    operation.shipment ??= gathered?.epoch === topology.epoch ? gathered : this.shipmentFor(entry.slot);
+    const shipment = operation.shipment as Shipment;
+    if (topology.setOf(entry.slot) !== topology.setOf(shipment.slot))
       return this.carryApart(operation, entry, gathered);
-    if (stateOf(entry).replicate === group) return;
+    if (stateOf(entry).replicate === shipment) return;
     if (stateOf(entry).replicate === null) {
-      stateOf(entry).replicate = group;
-      group.entries.push(entry);
+      stateOf(entry).replicate = shipment;
+      shipment.entries.push(entry);
       return;
     }
     // The entry is already in another shipment. If the ring has changed since, redistribute that shipment by
     // the new replicas.
-    const before = stateOf(entry).replicate as WriteGroup;
-    if (before.epoch !== group.epoch) this.handOn(before, (slot) => this.groupFor(slot));
+    const before = stateOf(entry).replicate as Shipment;
+    if (before.epoch !== shipment.epoch) this.redistribute(before, (slot) => this.shipmentFor(slot));
     // A member came or went during this turn. Merge the two shipments, so that their writes are confirmed
     // together.
-    const other = stateOf(entry).replicate as WriteGroup;
-    if (other !== group) this.handOn(other, () => group);
+    const other = stateOf(entry).replicate as Shipment;
+    if (other !== shipment) this.redistribute(other, () => shipment);
   }
 
   /**
    * Adds an entry whose replicas differ from those of the operation's earlier keys. The operation then waits
    * for several shipments.
    */
-  private carryApart(operation: Operation, entry: RecordEntry, gathered: WriteGroup | null): void {
+  private carryApart(operation: Operation, entry: RecordEntry, gathered: Shipment | null): void {
     if (gathered === null) this.spread(entry);
-    else if (gathered.epoch !== operation.group!.epoch) this.handOn(gathered, (slot) => this.groupFor(slot));
-    const group = stateOf(entry).replicate as WriteGroup;
-    if (this.joint.join(operation, group)) group.add(operation);
+    else if (gathered.epoch !== operation.shipment!.epoch)
+      this.redistribute(gathered, (slot) => this.shipmentFor(slot));
+    const shipment = stateOf(entry).replicate as Shipment;
+    if (this.joint.join(operation, shipment)) shipment.add(operation);
   }
 
-  private handOn(group: WriteGroup, groupOf: (slot: number) => WriteGroup): void {
-    this.gathering.delete(group.set);
-    group.handOn(groupOf, this.neededBy);
+  private redistribute(shipment: Shipment, shipmentOf: (slot: number) => Shipment): void {
+    this.gathering.delete(shipment.set);
+    shipment.redistribute(shipmentOf, this.neededBy);
   }
 
   /**
@@ -125,7 +126,7 @@ export class WriteGroups {
   commitBegins(seq: number): void {
     this.commitBeganMs = this.elapsedMs();
     if (this.gathering.size === 0 && this.ahead.length === 0) return;
-    this.groupsOfSeq.set(seq, [...this.ahead, ...this.gathering.values()]);
+    this.shipmentsOfSeq.set(seq, [...this.ahead, ...this.gathering.values()]);
     this.gathering.clear();
     this.ahead = [];
   }
@@ -137,18 +138,18 @@ export class WriteGroups {
    */
   sendAhead(): void {
     if (this.commitBeganMs === -1 || this.elapsedMs() - this.commitBeganMs < SLOW_COMMIT_MS) return;
-    for (const [set, group] of this.gathering) {
-      if (!maySendAhead(group)) continue;
+    for (const [set, shipment] of this.gathering) {
+      if (!maySendAhead(shipment)) continue;
       this.gathering.delete(set);
-      this.ahead.push(group);
-      for (const entry of group.entries) {
+      this.ahead.push(shipment);
+      for (const entry of shipment.entries) {
         // Later writes of this key go into a new shipment.
         stateOf(entry).replicate = null;
         const bytes = this.sender.whole(entry.record!, entry.hash);
-        if (bytes !== undefined) this.sendRecord(group, entry, bytes);
-        else for (const peer of participants(group)) group.cutOff.add(peer);
+        if (bytes !== undefined) this.sendRecord(shipment, entry, bytes);
+        else for (const peer of participants(shipment)) shipment.cutOff.add(peer);
       }
-      this.sendEnds(group);
+      this.sendEnds(shipment);
     }
   }
 
@@ -158,13 +159,13 @@ export class WriteGroups {
    */
   commitRecord(entry: RecordEntry, bytes: Buffer, base: KeyRecord | null): void {
     const topology = this.context.topology();
-    const group = stateOf(entry).replicate as WriteGroup | null;
-    if (group !== null) {
+    const shipment = stateOf(entry).replicate as Shipment | null;
+    if (shipment !== null) {
       stateOf(entry).replicate = null;
-      if (bytes.length > 0) this.sendRecord(group, entry, bytes);
-      else this.sendLarge(group, entry, base);
-      for (const replica of group.set.missing) this.hints.keep(replica, entry);
-      if (group.set.fallbackFor !== -1) this.hints.insist(group.set.fallbackFor, entry);
+      if (bytes.length > 0) this.sendRecord(shipment, entry, bytes);
+      else this.sendLarge(shipment, entry, base);
+      for (const replica of shipment.set.missing) this.hints.keep(replica, entry);
+      if (shipment.set.fallbackFor !== -1) this.hints.insist(shipment.set.fallbackFor, entry);
     }
     // A record on a node that is not its replica must have a hint, unless the slot is moving to this node.
     if (!topology.ownsRows(entry.slot) && !this.hints.secure(entry))
@@ -176,39 +177,39 @@ export class WriteGroups {
    * shipment.
    */
   commitSent(seq: number): void {
-    const groups = this.groupsOfSeq.get(seq);
-    if (groups === undefined) return;
-    for (const group of groups) {
-      if (group.isSent) continue;
-      for (const entry of group.entries)
-        if (stateOf(entry).replicate === group) stateOf(entry).replicate = null;
-      this.sendEnds(group);
+    const shipments = this.shipmentsOfSeq.get(seq);
+    if (shipments === undefined) return;
+    for (const shipment of shipments) {
+      if (shipment.isSent) continue;
+      for (const entry of shipment.entries)
+        if (stateOf(entry).replicate === shipment) stateOf(entry).replicate = null;
+      this.sendEnds(shipment);
     }
   }
 
   commitEnds(seq: number, error: Error | null): void {
     this.commitBeganMs = -1;
-    const groups = this.groupsOfSeq.get(seq);
-    if (groups === undefined) return;
+    const shipments = this.shipmentsOfSeq.get(seq);
+    if (shipments === undefined) return;
     const { self } = this.context.topology();
-    for (const group of groups) {
-      if (group.countsSelf) group.answer(self, error === null, error);
-      if (error === null && group.isSent)
-        group.answerAhead((call, answer) => this.sendAnswer(group, call, answer));
-      this.dropIfOver(group);
+    for (const shipment of shipments) {
+      if (shipment.countsSelf) shipment.answer(self, error === null, error);
+      if (error === null && shipment.isSent)
+        shipment.answerAhead((call, answer) => this.sendAnswer(shipment, call, answer));
+      this.dropIfOver(shipment);
     }
-    this.groupsOfSeq.delete(seq);
+    this.shipmentsOfSeq.delete(seq);
   }
 
   /**
    * Handles a peer's acknowledgement. Returns false if no such shipment is under way. `told` is the number of
    * client replies that the peer has delivered itself.
    */
-  acknowledged(peer: number, groupId: number, ok: boolean, told = 0): boolean {
-    const group = this.sent.get(groupId);
-    if (group === undefined) return false;
-    if (told > 0) group.told(peer, told);
-    this.answer(group, peer, ok);
+  acknowledged(peer: number, shipmentId: number, ok: boolean, told = 0): boolean {
+    const shipment = this.sent.get(shipmentId);
+    if (shipment === undefined) return false;
+    if (told > 0) shipment.told(peer, told);
+    this.answer(shipment, peer, ok);
     return true;
   }
 
@@ -216,35 +217,37 @@ export class WriteGroups {
    * Defers a shipment that the peer refused because its disk is behind. Returns false if no such shipment is
    * under way.
    */
-  turnedAway(peer: number, groupId: number): boolean {
-    const group = this.sent.get(groupId);
-    if (group === undefined) return false;
-    if (group.acks.hasAnswered(peer) || group.deferred.includes(peer)) return true;
-    this.room.groupEnded(peer);
-    group.defer(peer);
-    this.deferred.add(group);
-    this.dropIfOver(group);
+  turnedAway(peer: number, shipmentId: number): boolean {
+    const shipment = this.sent.get(shipmentId);
+    if (shipment === undefined) return false;
+    if (shipment.acks.hasAnswered(peer) || shipment.deferred.includes(peer)) return true;
+    this.room.shipmentEnded(peer);
+    shipment.defer(peer);
+    this.deferred.add(shipment);
+    this.dropIfOver(shipment);
     return true;
   }
 
   /** Sends deferred shipments to the peers that have room again. */
   sendDeferred(): void {
-    this.deferred.look();
+    this.deferred.sendWhereRoom();
   }
 
   /**
    * Returns how long the oldest shipment has waited for the peer's answer, in ms, or 0 if none is waiting.
    */
   waitsFor(peer: number): number {
-    if (this.room.openGroups(peer) === 0) return 0;
-    for (const group of this.sent.values())
-      if (takesPart(group, peer) && !group.acks.hasAnswered(peer)) return this.elapsedMs() - group.sentMs;
+    if (this.room.openShipments(peer) === 0) return 0;
+    for (const shipment of this.sent.values())
+      if (takesPart(shipment, peer) && !shipment.acks.hasAnswered(peer))
+        return this.elapsedMs() - shipment.sentMs;
     return 0;
   }
 
   /** Counts a member that is down as having refused all shipments that it has not answered. */
   peerDown(peer: number): void {
-    for (const group of [...this.sent.values()]) if (takesPart(group, peer)) this.answer(group, peer, false);
+    for (const shipment of [...this.sent.values()])
+      if (takesPart(shipment, peer)) this.answer(shipment, peer, false);
   }
 
   /**
@@ -254,34 +257,34 @@ export class WriteGroups {
   expire(now: number, cutoff: number, timeoutMs: number): number {
     this.gathering = renewed(this.gathering);
     this.sent = renewed(this.sent);
-    this.groupsOfSeq = renewed(this.groupsOfSeq);
+    this.shipmentsOfSeq = renewed(this.shipmentsOfSeq);
     let late = 0;
     // These writes wait behind a group commit that is stuck. They have run and will still be sent, so they
     // time out in doubt.
-    for (const group of this.gathering.values()) late += group.giveUp(cutoff, now + timeoutMs);
-    for (const group of this.sent.values()) {
-      late += group.giveUp(cutoff, now + timeoutMs);
+    for (const shipment of this.gathering.values()) late += shipment.giveUp(cutoff, now + timeoutMs);
+    for (const shipment of this.sent.values()) {
+      late += shipment.giveUp(cutoff, now + timeoutMs);
       // Progress in the cluster extends the timeout only while a client waits. Otherwise shipments would pile
       // up behind a lagging replica.
-      if (group.sentMs + timeoutMs > (group.waiting > 0 ? cutoff : now)) continue;
-      this.sent.delete(group.id);
-      late += group.waiting;
-      group.expire();
-      for (const peer of participants(group)) {
-        if (group.acks.hasAnswered(peer)) continue;
-        if (!group.endDeferral(peer)) this.room.groupEnded(peer);
-        this.missed(group, peer);
+      if (shipment.sentMs + timeoutMs > (shipment.waiting > 0 ? cutoff : now)) continue;
+      this.sent.delete(shipment.id);
+      late += shipment.waiting;
+      shipment.expire();
+      for (const peer of participants(shipment)) {
+        if (shipment.acks.hasAnswered(peer)) continue;
+        if (!shipment.endDeferral(peer)) this.room.shipmentEnded(peer);
+        this.missed(shipment, peer);
       }
     }
     return late;
   }
 
-  private groupFor(slot: number): WriteGroup {
+  private shipmentFor(slot: number): Shipment {
     const { epoch } = this.context.topology();
     const set = this.context.topology().setOf(slot);
-    let group = this.gathering.get(set);
-    if (group === undefined) {
-      group = new WriteGroup(
+    let shipment = this.gathering.get(set);
+    if (shipment === undefined) {
+      shipment = new Shipment(
         this.context.requests.next(),
         set,
         epoch,
@@ -289,31 +292,31 @@ export class WriteGroups {
         this.joint,
         lossesOf(this.context.store),
       );
-      this.gathering.set(set, group);
+      this.gathering.set(set, shipment);
     }
-    return group;
+    return shipment;
   }
 
-  private sendRecord(group: WriteGroup, entry: RecordEntry, bytes: Buffer): void {
+  private sendRecord(shipment: Shipment, entry: RecordEntry, bytes: Buffer): void {
     const { self } = this.context.topology();
-    this.countRecord(group);
-    for (const peer of group.set.peers) this.send(peer, null, group, entry, bytes);
-    for (const place of group.set.fallbacks)
-      if (place.member !== self) this.send(place.member, place, group, entry, bytes);
+    this.countRecord(shipment);
+    for (const peer of shipment.set.peers) this.send(peer, null, shipment, entry, bytes);
+    for (const place of shipment.set.fallbacks)
+      if (place.member !== self) this.send(place.member, place, shipment, entry, bytes);
   }
 
   /** Sends a write of a large collection, as one change per sibling. */
-  private sendLarge(group: WriteGroup, entry: RecordEntry, base: KeyRecord | null): void {
-    const { peers, fallbacks } = group.set;
+  private sendLarge(shipment: Shipment, entry: RecordEntry, base: KeyRecord | null): void {
+    const { peers, fallbacks } = shipment.set;
     // Do not compute the changes if there is no peer to send them to.
     if (peers.length + fallbacks.length === 0) return;
     const { self } = this.context.topology();
     this.sender.written(entry.record!, base, entry.hash, ({ form, bytes }) => {
-      this.countRecord(group);
+      this.countRecord(shipment);
       const isChange = form === 'change';
-      for (const peer of peers) this.send(peer, null, group, entry, bytes, isChange);
+      for (const peer of peers) this.send(peer, null, shipment, entry, bytes, isChange);
       for (const place of fallbacks)
-        if (place.member !== self) this.send(place.member, place, group, entry, bytes, isChange);
+        if (place.member !== self) this.send(place.member, place, shipment, entry, bytes, isChange);
     });
   }
 
@@ -321,39 +324,39 @@ export class WriteGroups {
    * Counts a record of the shipment. Room is checked only for the first record, so a peer is sent all records
    * or none.
    */
-  private countRecord(group: WriteGroup): void {
-    if (group.records++ > 0) return;
+  private countRecord(shipment: Shipment): void {
+    if (shipment.records++ > 0) return;
     const { self } = this.context.topology();
-    for (const peer of group.set.peers) if (this.isCrowded(peer)) group.defer(peer);
-    for (const { member } of group.set.fallbacks)
-      if (member !== self && this.isCrowded(member)) group.defer(member);
+    for (const peer of shipment.set.peers) if (this.isCrowded(peer)) shipment.defer(peer);
+    for (const { member } of shipment.set.fallbacks)
+      if (member !== self && this.isCrowded(member)) shipment.defer(member);
   }
 
-  private sendLate(group: WriteGroup, peer: number, entries: readonly RecordEntry[]): void {
-    const place = group.set.fallbacks.find(({ member }) => member === peer) ?? null;
-    group.endDeferral(peer);
+  private sendLate(shipment: Shipment, peer: number, entries: readonly RecordEntry[]): void {
+    const place = shipment.set.fallbacks.find(({ member }) => member === peer) ?? null;
+    shipment.endDeferral(peer);
     for (const entry of entries) {
       const { form, bytes } = this.sender.hinted(entry.record!, entry.hash);
-      this.send(peer, place, group, entry, bytes, form !== 'whole');
+      this.send(peer, place, shipment, entry, bytes, form !== 'whole');
     }
-    this.sendEnd(group, peer, entries.length);
+    this.sendEnd(shipment, peer, entries.length);
   }
 
-  private sendEnds(group: WriteGroup): void {
+  private sendEnds(shipment: Shipment): void {
     const { self } = this.context.topology();
-    group.isSent = true;
-    group.sentMs = this.elapsedMs();
-    this.sent.set(group.id, group);
-    if (group.deferred.length > 0) this.deferred.add(group);
-    for (const peer of group.set.peers) this.sendEnd(group, peer);
-    for (const { member } of group.set.fallbacks) if (member !== self) this.sendEnd(group, member);
-    this.dropIfOver(group);
+    shipment.isSent = true;
+    shipment.sentMs = this.elapsedMs();
+    this.sent.set(shipment.id, shipment);
+    if (shipment.deferred.length > 0) this.deferred.add(shipment);
+    for (const peer of shipment.set.peers) this.sendEnd(shipment, peer);
+    for (const { member } of shipment.set.fallbacks) if (member !== self) this.sendEnd(shipment, member);
+    this.dropIfOver(shipment);
   }
 
   private send(
     peer: number,
     place: Fallback | null,
-    { id, epoch, cutOff, deferred }: WriteGroup,
+    { id, epoch, cutOff, deferred }: Shipment,
     entry: RecordEntry,
     bytes: Buffer,
     isChange = false,
@@ -374,32 +377,32 @@ export class WriteGroups {
     if (!out.end()) cutOff.add(peer);
   }
 
-  private sendAnswer(group: WriteGroup, { from, id }: IncomingCall, answer: string): boolean {
+  private sendAnswer(shipment: Shipment, { from, id }: IncomingCall, answer: string): boolean {
     const { transport } = this.context;
-    if (!this.isOpen(from) || group.cutOff.has(from) || group.deferred.includes(from)) return false;
+    if (!this.isOpen(from) || shipment.cutOff.has(from) || shipment.deferred.includes(from)) return false;
     const out = transport.writer(from, true);
     if (out === undefined) return false;
     out.begin();
     out.u8(Message.WriteAnswer);
-    out.u32(group.id);
+    out.u32(shipment.id);
     out.u32(id);
     out.latin1(answer);
     return out.end();
   }
 
-  private sendEnd(group: WriteGroup, peer: number, records = group.records): void {
-    if (group.deferred.includes(peer) || group.acks.hasAnswered(peer)) return;
+  private sendEnd(shipment: Shipment, peer: number, records = shipment.records): void {
+    if (shipment.deferred.includes(peer) || shipment.acks.hasAnswered(peer)) return;
     const out =
-      this.isOpen(peer) && !group.cutOff.has(peer) ? this.context.transport.writer(peer, true) : undefined;
-    this.room.groupSent(peer);
+      this.isOpen(peer) && !shipment.cutOff.has(peer) ? this.context.transport.writer(peer, true) : undefined;
+    this.room.shipmentSent(peer);
     if (out !== undefined) {
       out.begin();
       out.u8(Message.WriteEnd);
-      out.u32(group.id);
+      out.u32(shipment.id);
       out.u32(records);
       if (out.end()) return;
     }
-    this.answer(group, peer, false);
+    this.answer(shipment, peer, false);
   }
 
   /**
@@ -414,47 +417,47 @@ export class WriteGroups {
     return this.isOpen(peer) && !this.room.has(peer);
   }
 
-  private answer(group: WriteGroup, peer: number, ok: boolean): void {
-    if (group.answer(peer, ok)) {
-      if (!group.endDeferral(peer)) this.room.groupEnded(peer);
-      if (!ok) this.missed(group, peer);
+  private answer(shipment: Shipment, peer: number, ok: boolean): void {
+    if (shipment.answer(peer, ok)) {
+      if (!shipment.endDeferral(peer)) this.room.shipmentEnded(peer);
+      if (!ok) this.missed(shipment, peer);
     }
-    this.dropIfOver(group);
+    this.dropIfOver(shipment);
   }
 
-  private missed(group: WriteGroup, peer: number): void {
-    const replica = group.replicaBehind(peer);
-    for (const entry of group.entries) this.hints.keep(replica, entry);
+  private missed(shipment: Shipment, peer: number): void {
+    const replica = shipment.replicaBehind(peer);
+    for (const entry of shipment.entries) this.hints.keep(replica, entry);
   }
 
-  private dropIfOver(group: WriteGroup): void {
+  private dropIfOver(shipment: Shipment): void {
     // If no client waits any more, the deferred peers get hints instead of the shipment.
-    if (group.waiting === 0) for (const peer of group.deferred) this.answer(group, peer, false);
-    if (!group.acks.complete) return;
-    this.sent.delete(group.id);
-    group.expire();
+    if (shipment.waiting === 0) for (const peer of shipment.deferred) this.answer(shipment, peer, false);
+    if (!shipment.acks.complete) return;
+    this.sent.delete(shipment.id);
+    shipment.expire();
   }
 }
 
-function participants({ set }: WriteGroup): number[] {
+function participants({ set }: Shipment): number[] {
   return [...set.peers, ...set.fallbacks.map(({ member }) => member)];
 }
 
-function takesPart(group: WriteGroup, peer: number): boolean {
-  return group.set.peers.includes(peer) || group.set.fallbacks.some(({ member }) => member === peer);
+function takesPart(shipment: Shipment, peer: number): boolean {
+  return shipment.set.peers.includes(peer) || shipment.set.fallbacks.some(({ member }) => member === peer);
 }
 
 /**
  * Whether the shipment may be sent before its local commit. It must be small, and need no local hint: a hint
  * must be logged with its records, so that a crash cannot lose it.
  */
-function maySendAhead({ set, entries }: WriteGroup): boolean {
+function maySendAhead({ set, entries }: Shipment): boolean {
   if (set.missing.length > 0 || set.fallbackFor !== -1) return false;
   let bytes = 0;
   for (const { record } of entries) {
     if (record == null) return false;
     const length = payloadBytes(record);
-    if (length > MAX_AHEAD_COLLECTION_BYTES && comesInParts(record)) return false;
+    if (length > MAX_AHEAD_COLLECTION_BYTES && travelsAsChanges(record)) return false;
     bytes += length;
   }
   return bytes <= MAX_AHEAD_BYTES;

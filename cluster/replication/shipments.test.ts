@@ -6,7 +6,10 @@ import { CoreBench, TestOperation } from './coordinator.test-support.js';
 
 let bench: CoreBench;
 
-/** Node 0 is the first replica of the slot; these are the others, and those behind them, in the order of the list. */
+/**
+ * Node 0 is the first replica of the slot; these are the others, and those behind them, in the order of the
+ * list.
+ */
 function others(): number[] {
   const { topology, slot } = bench;
   const replicas = [...topology.replicas(slot)];
@@ -15,13 +18,13 @@ function others(): number[] {
 }
 
 /** The write is verified by a read that finds nothing, and sent. Returns what peers were sent with it. */
-function send(key: string): { write: ReturnType<CoreBench['begin']>; group: number } {
+function send(key: string): { write: ReturnType<CoreBench['begin']>; shipment: number } {
   const write = bench.begin(key, 'v');
   bench.disk.settle();
   for (let i = 0; i < 2; i++) bench.answerReads({ 1: null, 2: null, 3: null, 4: null });
   bench.disk.endTurn();
   const ends = bench.sent().filter(({ type }) => type === Message.WriteEnd);
-  return { write, group: ends[0]?.id ?? -1 };
+  return { write, shipment: ends[0]?.id ?? -1 };
 }
 
 describe('a write of which a replica is down', () => {
@@ -34,12 +37,12 @@ describe('a write of which a replica is down', () => {
     bench.topology.setAlive(second, false);
     const [fallback] = bench.topology.setOf(bench.slot).fallbacks;
     expect(fallback).toMatchObject({ replica: second });
-    const { write, group } = send('k');
+    const { write, shipment } = send('k');
     bench.disk.settle();
     expect(write.ends).toEqual([]);
-    bench.coordinator.groups.acknowledged(fallback.member, group, true);
+    bench.coordinator.shipments.acknowledged(fallback.member, shipment, true);
     expect(write.ends).toEqual([null]);
-    bench.coordinator.groups.acknowledged(third, group, true);
+    bench.coordinator.shipments.acknowledged(third, shipment, true);
     expect([...bench.hints.kept]).toEqual([]);
     expect(bench.coordinator.inFlight).toBe(0);
   });
@@ -48,16 +51,16 @@ describe('a write of which a replica is down', () => {
     const [second, third] = others();
     bench.topology.setAlive(second, false);
     const [fallback] = bench.topology.setOf(bench.slot).fallbacks;
-    const { group } = send('k');
-    bench.coordinator.groups.acknowledged(fallback.member, group, false);
-    bench.coordinator.groups.acknowledged(third, group, true);
+    const { shipment } = send('k');
+    bench.coordinator.shipments.acknowledged(fallback.member, shipment, false);
+    bench.coordinator.shipments.acknowledged(third, shipment, true);
     expect([...bench.hints.kept]).toEqual([`${second} k`]);
   });
 
   it('is not sent to a replica that has fallen silent since it was made, although that is connected', () => {
     const [second, third] = others();
     const first = send('k');
-    for (const peer of [second, third]) bench.coordinator.groups.acknowledged(peer, first.group, true);
+    for (const peer of [second, third]) bench.coordinator.shipments.acknowledged(peer, first.shipment, true);
     bench.disk.settle();
     const write = bench.begin('k', 'w');
     bench.topology.setAlive(third, false);
@@ -66,7 +69,7 @@ describe('a write of which a replica is down', () => {
     const sent = bench.sent();
     expect(sent.map(({ peer }) => peer)).toEqual([second, second]);
     expect([...bench.hints.kept]).toEqual([`${third} k`]);
-    bench.coordinator.groups.acknowledged(second, sent[1].id, true);
+    bench.coordinator.shipments.acknowledged(second, sent[1].id, true);
     bench.disk.settle();
     expect(write.ends).toEqual([null]);
     expect(bench.coordinator.inFlight).toBe(0);
@@ -75,7 +78,7 @@ describe('a write of which a replica is down', () => {
   it('leaves a hint here for a replica that dies before it confirms, or never answers', () => {
     const [second, third] = others();
     send('k');
-    bench.coordinator.groups.peerDown(second);
+    bench.coordinator.shipments.peerDown(second);
     expect([...bench.hints.kept]).toEqual([`${second} k`]);
     bench.now += 5000;
     bench.coordinator.tick();
@@ -87,8 +90,8 @@ describe('a write of which a replica is down', () => {
   it('joins what earlier ones of its keys travel in, also when these would not have gone together', () => {
     const [second, third] = others();
     for (const key of ['k', 'm']) {
-      const { group } = send(key);
-      bench.coordinator.groups.acknowledged(second, group, true);
+      const { shipment } = send(key);
+      bench.coordinator.shipments.acknowledged(second, shipment, true);
       bench.disk.settle();
     }
     const first = bench.begin('k', 'a');
@@ -101,15 +104,15 @@ describe('a write of which a replica is down', () => {
     bench.disk.endTurn();
     const ends = bench.sent().filter(({ type, peer }) => type === Message.WriteEnd && peer === second);
     expect(ends).toEqual([{ peer: second, type: Message.WriteEnd, id: expect.any(Number), value: 2 }]);
-    bench.coordinator.groups.acknowledged(second, ends[0].id, true);
+    bench.coordinator.shipments.acknowledged(second, ends[0].id, true);
     bench.disk.settle();
     expect([first, next, both].map((write) => write.ends)).toEqual([[null], [null], [null]]);
   });
 
   it('travels with an earlier one of the same key although somebody went in between', () => {
     const [second, third] = others();
-    const { group } = send('k');
-    bench.coordinator.groups.acknowledged(second, group, true);
+    const { shipment } = send('k');
+    bench.coordinator.shipments.acknowledged(second, shipment, true);
     bench.disk.settle();
     const first = bench.begin('k', 'a');
     bench.topology.setAlive(third, false);
@@ -119,7 +122,7 @@ describe('a write of which a replica is down', () => {
     bench.disk.settle();
     expect([first, next, both].map(({ ends }) => ends.length)).toEqual([0, 0, 0]);
     for (const { peer, type, id } of bench.sent())
-      if (type === Message.WriteEnd) bench.coordinator.groups.acknowledged(peer, id, true);
+      if (type === Message.WriteEnd) bench.coordinator.shipments.acknowledged(peer, id, true);
     expect([first, next, both].map(({ ends }) => ends)).toEqual([[null], [null], [null]]);
   });
 });
@@ -173,25 +176,25 @@ describe('a record that fills the queue of its peers', () => {
     bench.frames.maxQueuedBytes = 50;
   });
 
-  it('is followed by the end of its group all the same, and confirmed', () => {
-    const { write, group } = send('a key so long that its record alone is more than may be queued');
-    bench.coordinator.groups.acknowledged(1, group, true);
+  it('is followed by the end of its shipment all the same, and confirmed', () => {
+    const { write, shipment } = send('a key so long that its record alone is more than may be queued');
+    bench.coordinator.shipments.acknowledged(1, shipment, true);
     bench.disk.settle();
     expect(write.ends).toEqual([null]);
   });
 
-  it('is followed by the others of its group', () => {
+  it('is followed by the others of its shipment', () => {
     const keys = ['a key so long that its record alone is more than may be queued', 'k'];
     const writes = keys.map((key) => bench.begin(key, 'v'));
     bench.disk.settle();
     // Questions wait for room too.
     for (let i = 0; i < 2; i++) {
       bench.answerReads({ 1: null, 2: null });
-      bench.coordinator.reads.look();
+      bench.coordinator.reads.checkLate();
     }
     bench.disk.settle();
     for (const { peer, id } of bench.sent().filter(({ type }) => type === Message.WriteEnd))
-      bench.coordinator.groups.acknowledged(peer, id, true);
+      bench.coordinator.shipments.acknowledged(peer, id, true);
     bench.disk.settle();
     expect(writes.map(({ ends }) => ends)).toEqual([[null], [null]]);
   });
@@ -205,12 +208,15 @@ describe('a write behind a group commit that does not end', () => {
       .map(({ peer }) => peer)
       .sort();
 
-  /** A write is on its way to the disk since `ms`, and another, of a key that is known here, gathers behind it. */
+  /**
+   * A write is on its way to the disk since `ms`, and another, of a key that is known here, gathers behind
+   * it.
+   */
   function gatherBehind(ms: number): ReturnType<CoreBench['begin']> {
     const { peers } = bench.topology.setOf(bench.slot);
     for (const key of ['k', 'm']) {
-      const { group } = send(key);
-      for (const peer of peers) bench.coordinator.groups.acknowledged(peer, group, true);
+      const { shipment } = send(key);
+      for (const peer of peers) bench.coordinator.shipments.acknowledged(peer, shipment, true);
       bench.disk.settle();
     }
     bench.begin('k', 'w');
@@ -223,7 +229,7 @@ describe('a write behind a group commit that does not end', () => {
     return write;
   }
 
-  const sendAhead = (): void => bench.coordinator.groups.sendAhead();
+  const sendAhead = (): void => bench.coordinator.shipments.sendAhead();
 
   beforeEach(() => {
     bench = new CoreBench(5, true);
@@ -241,9 +247,9 @@ describe('a write behind a group commit that does not end', () => {
         [third, 1],
       ].sort(),
     );
-    bench.coordinator.groups.acknowledged(second, ends[0].id, true);
+    bench.coordinator.shipments.acknowledged(second, ends[0].id, true);
     expect(write.ends).toEqual([]);
-    bench.coordinator.groups.acknowledged(third, ends[0].id, true);
+    bench.coordinator.shipments.acknowledged(third, ends[0].id, true);
     expect(write.ends).toEqual([null]);
     sendAhead();
     bench.disk.settle();
@@ -255,7 +261,7 @@ describe('a write behind a group commit that does not end', () => {
     const write = gatherBehind(50);
     sendAhead();
     const [end] = bench.sent().filter(({ type, peer }) => type === Message.WriteEnd && peer === second);
-    bench.coordinator.groups.acknowledged(second, end.id, true);
+    bench.coordinator.shipments.acknowledged(second, end.id, true);
     expect(write.ends).toEqual([]);
     bench.disk.settle();
     expect(write.ends).toEqual([null]);
@@ -285,7 +291,7 @@ describe('a write behind a group commit that does not end', () => {
     expect(peersTold()).toEqual([]);
     bench.disk.settle();
     const [end] = bench.sent().filter(({ type }) => type === Message.WriteEnd);
-    bench.coordinator.groups.acknowledged(1, end.id, true);
+    bench.coordinator.shipments.acknowledged(1, end.id, true);
     expect(write.ends).toEqual([null]);
   });
 });
@@ -303,9 +309,9 @@ describe('where only replicas count', () => {
     bench = new CoreBench(5, false);
     const [second, third] = others();
     bench.topology.setAlive(second, false);
-    const { write, group } = send('k');
+    const { write, shipment } = send('k');
     expect([...bench.hints.kept]).toEqual([`${second} k`]);
-    bench.coordinator.groups.acknowledged(third, group, true);
+    bench.coordinator.shipments.acknowledged(third, shipment, true);
     expect(write.ends).toEqual([]);
     bench.disk.settle();
     expect(write.ends).toEqual([null]);
@@ -375,12 +381,12 @@ describe('a write of keys that have different replicas', () => {
     const sent = bench.sent();
     const ends = sent.filter(({ type }) => type === Message.WriteEnd);
     const sentTo = (id: number) => ends.filter((end) => end.id === id).map(({ peer }) => peer);
-    const groups = [...new Set(ends.map(({ id }) => id))];
-    expect(groups.map(sentTo)).toEqual(peers);
+    const shipments = [...new Set(ends.map(({ id }) => id))];
+    expect(shipments.map(sentTo)).toEqual(peers);
     expect(ends.every(({ value }) => value === 2)).toBe(true);
-    bench.coordinator.acknowledged(peers[0][0], groups[0], true);
+    bench.coordinator.acknowledged(peers[0][0], shipments[0], true);
     expect(write.ends).toEqual([]);
-    bench.coordinator.acknowledged(peers[1][0], groups[1], true);
+    bench.coordinator.acknowledged(peers[1][0], shipments[1], true);
     expect(write.ends).toEqual([null]);
   });
 
@@ -388,10 +394,10 @@ describe('a write of keys that have different replicas', () => {
     const { write, peers } = spreadWrite();
     bench.disk.settle();
     const ends = bench.sent().filter(({ type }) => type === Message.WriteEnd);
-    const groups = [...new Set(ends.map(({ id }) => id))];
-    for (const peer of peers[0]) bench.coordinator.acknowledged(peer, groups[0], false);
+    const shipments = [...new Set(ends.map(({ id }) => id))];
+    for (const peer of peers[0]) bench.coordinator.acknowledged(peer, shipments[0], false);
     expect(write.ends).toEqual([]);
-    bench.coordinator.acknowledged(peers[1][0], groups[1], true);
+    bench.coordinator.acknowledged(peers[1][0], shipments[1], true);
     expect(write.ends).toEqual([expect.stringMatching(/1 of 2 needed replicas confirmed/)]);
   });
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Backoff, Resending } from './paxos.js';
+import { Backoff, Resending } from './retry.js';
 
 describe('sending again', () => {
   it('happens at longer and longer intervals', () => {

@@ -23,27 +23,27 @@ const NONE: readonly KeyRecord[] = [];
  * list if the record has no large collection, or has two versions by one writer, which separate contexts
  * cannot express. Such a record is sent whole.
  */
-export function sidesOf(record: KeyRecord | null): readonly KeyRecord[] {
+export function splitSiblings(record: KeyRecord | null): readonly KeyRecord[] {
   const large = largeSiblings(record);
   if (large === undefined) return NONE;
   const { context, siblings } = record!;
   if (siblings.length === 1) return [record!];
   const { writers } = large[0];
   const small = siblings.filter((version) => !(version instanceof LargeVersion));
-  const groups = small.length === 0 ? large.map((one) => [one]) : [...large.map((one) => [one]), small];
+  const versionLists = small.length === 0 ? large.map((one) => [one]) : [...large.map((one) => [one]), small];
   // Each sibling's context covers only what its writer had seen. A replica that receives this sibling alone
   // must keep the versions that only another sibling has replaced.
-  const claims = groups.map((_, i) => (i < large.length ? seenBy(large[i], context) : []));
+  const claims = versionLists.map((_, i) => (i < large.length ? seenBy(large[i], context) : []));
   for (let i = 0; i < context.length; i += 2) {
     const [writer, hlc] = [context[i], context[i + 1]];
     if (claims.some((claim) => hlcIn(claim, writer) === hlc)) continue;
     // If no sibling is by this writer, `owner` is -1, which selects the last record.
-    const owner = groups.findIndex((group) => group.some((version) => version.writer === writer));
+    const owner = versionLists.findIndex((versions) => versions.some((version) => version.writer === writer));
     claims.splice(owner, 1, joinContexts(claims.at(owner)!, [writer, hlc], writers));
   }
-  const sides = groups.map((group, i) => makeRecord(claims[i], group));
-  const whole = sides.reduce((all, side) => merge(all, side, writers));
-  return sameRecord(whole, record) ? sides : NONE;
+  const records = versionLists.map((versions, i) => makeRecord(claims[i], versions));
+  const whole = records.reduce((all, one) => merge(all, one, writers));
+  return sameRecord(whole, record) ? records : NONE;
 }
 
 /** Returns the record's context, limited to the writes that the version's writer had seen. */
@@ -59,7 +59,7 @@ function seenBy({ collection }: LargeVersion, context: Context): Context {
 /**
  * Whether a record as stored on the disk may split into several siblings. It must then be loaded to find out.
  */
-export function mayHaveSides(record: KeyRecord): boolean {
+export function mayNeedSplit(record: KeyRecord): boolean {
   if (record instanceof SingleRecord || record.siblings.length < 2) return false;
   return record.siblings.some((version) => isHead(version) || isLongCollection(version));
 }
@@ -68,6 +68,6 @@ export function mayHaveSides(record: KeyRecord): boolean {
  * Whether the record is a large collection that is replicated by changes, offers and copies instead of being
  * sent whole.
  */
-export function comesInParts(record: KeyRecord | null): boolean {
-  return sidesOf(record).length > 0;
+export function travelsAsChanges(record: KeyRecord | null): boolean {
+  return splitSiblings(record).length > 0;
 }

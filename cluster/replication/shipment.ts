@@ -14,7 +14,7 @@ const NOBODY: readonly number[] = [];
  * commits and acknowledges them together. Each operation compares the shared count of acknowledgements with
  * its own quorum.
  */
-export class WriteGroup implements Carrier {
+export class Shipment implements Carrier {
   readonly acks: AckCount;
   /** The entries of the keys that were written. */
   readonly entries: RecordEntry[] = [];
@@ -25,7 +25,7 @@ export class WriteGroup implements Carrier {
   sentMs = 0;
   /** Peers to which some record could not be sent, so that they cannot confirm the shipment. */
   readonly cutOff = new Set<number>();
-  /** Live peers that had no room for the shipment, and may be sent it later (see `DeferredGroups`). */
+  /** Live peers that had no room for the shipment, and may be sent it later (see `DeferredShipments`). */
   deferred = NOBODY;
   /**
    * The number of records sent to each peer. A peer confirms the shipment only if it has received them all.
@@ -71,27 +71,27 @@ export class WriteGroup implements Carrier {
   }
 
   /**
-   * Empties this unsent shipment, and moves each write to the shipment that `groupOf` returns for its slot.
-   * `neededBy` recomputes each operation's quorum.
+   * Empties this unsent shipment, and moves each write to the shipment that `shipmentOf` returns for its
+   * slot. `neededBy` recomputes each operation's quorum.
    */
-  handOn(groupOf: (slot: number) => WriteGroup, neededBy: (operation: Operation) => number): void {
+  redistribute(shipmentOf: (slot: number) => Shipment, neededBy: (operation: Operation) => number): void {
     for (const entry of this.entries) {
-      const group = groupOf(entry.slot);
-      stateOf(entry).replicate = group;
-      group.entries.push(entry);
+      const shipment = shipmentOf(entry.slot);
+      stateOf(entry).replicate = shipment;
+      shipment.entries.push(entry);
     }
-    const others = new Set(this.entries.map(({ slot }) => groupOf(slot)));
+    const others = new Set(this.entries.map(({ slot }) => shipmentOf(slot)));
     for (const operation of this.operations) {
       operation.needed = neededBy(operation);
       // Slots that had the same replicas may have different ones after a ring change.
       if (this.joint.has(operation) || (others.size > 1 && !operation.request.keys.inOneSlot)) {
-        for (const group of others) if (this.joint.join(operation, group)) group.add(operation);
+        for (const shipment of others) if (this.joint.join(operation, shipment)) shipment.add(operation);
         this.joint.leave(operation, this);
         continue;
       }
       // If there is only one target, use it. The operation's first key may not be among those that it wrote.
-      operation.group = others.size === 1 ? [...others][0] : groupOf(operation.places[0].slot);
-      operation.group.add(operation);
+      operation.shipment = others.size === 1 ? [...others][0] : shipmentOf(operation.places[0].slot);
+      operation.shipment.add(operation);
     }
     this.entries.length = 0;
     this.operations = [];

@@ -1,13 +1,13 @@
 import type { RecordEntry } from '../../storage/records/index.js';
 import type { CoordinatorContext } from './coordinator-options.js';
 import type { PeerRoom } from './peer-room.js';
-import type { WriteGroup } from './write-group.js';
+import type { Shipment } from './shipment.js';
 
 interface Sender {
   /** Sends the shipment to the peer, with the current records of these loaded entries. */
-  send(group: WriteGroup, peer: number, entries: readonly RecordEntry[]): void;
+  send(shipment: Shipment, peer: number, entries: readonly RecordEntry[]): void;
   /** Counts the peer as having refused the shipment, and stores hints for the peer. */
-  giveUp(group: WriteGroup, peer: number): void;
+  giveUp(shipment: Shipment, peer: number): void;
 }
 
 /**
@@ -17,9 +17,9 @@ interface Sender {
  * Like a hint, the late shipment carries the keys' current records, which include or replace its writes. So
  * no old version stays in memory, or arrives after the tombstone that deleted it was purged.
  */
-export class DeferredGroups {
+export class DeferredShipments {
   /** The deferred shipments, oldest first. */
-  private readonly groups = new Set<WriteGroup>();
+  private readonly shipments = new Set<Shipment>();
   /** Peers for which the records of a deferred shipment are being read from the disk. */
   private readonly loading = new Set<number>();
 
@@ -29,40 +29,40 @@ export class DeferredGroups {
     private readonly sender: Sender,
   ) {}
 
-  add(group: WriteGroup): void {
-    this.groups.add(group);
+  add(shipment: Shipment): void {
+    this.shipments.add(shipment);
   }
 
   /** Sends each deferred shipment to those of its peers that have room again. */
-  look(): void {
-    if (this.groups.size === 0) return;
-    for (const group of this.groups) {
-      for (const peer of group.deferred)
-        if (!this.loading.has(peer) && this.room.has(peer)) this.load(group, peer);
-      if (group.deferred.length === 0) this.groups.delete(group);
+  sendWhereRoom(): void {
+    if (this.shipments.size === 0) return;
+    for (const shipment of this.shipments) {
+      for (const peer of shipment.deferred)
+        if (!this.loading.has(peer) && this.room.has(peer)) this.load(shipment, peer);
+      if (shipment.deferred.length === 0) this.shipments.delete(shipment);
     }
   }
 
-  private load(group: WriteGroup, peer: number): void {
+  private load(shipment: Shipment, peer: number): void {
     const { store } = this.context;
-    const entries = group.entries.map(({ db, slot, key }) => store.pin(db, slot, key));
+    const entries = shipment.entries.map(({ db, slot, key }) => store.pin(db, slot, key));
     const missing = entries.filter(({ record }) => record === undefined);
-    if (missing.length === 0) return this.send(group, peer, entries);
+    if (missing.length === 0) return this.send(shipment, peer, entries);
     let left = missing.length;
     const loaded = (): void => {
       if (--left > 0) return;
       this.loading.delete(peer);
-      this.send(group, peer, entries);
-      this.context.clock.defer(() => this.look());
+      this.send(shipment, peer, entries);
+      this.context.clock.defer(() => this.sendWhereRoom());
     };
     this.loading.add(peer);
     for (const entry of missing) store.load(entry, { loaded });
   }
 
-  private send(group: WriteGroup, peer: number, entries: readonly RecordEntry[]): void {
-    if (group.deferred.includes(peer)) {
-      if (this.haveSeenWrites(group, entries)) this.sender.send(group, peer, entries);
-      else this.sender.giveUp(group, peer);
+  private send(shipment: Shipment, peer: number, entries: readonly RecordEntry[]): void {
+    if (shipment.deferred.includes(peer)) {
+      if (this.haveSeenWrites(shipment, entries)) this.sender.send(shipment, peer, entries);
+      else this.sender.giveUp(shipment, peer);
     }
     for (const entry of entries) this.context.store.unpin(entry);
   }
@@ -71,10 +71,10 @@ export class DeferredGroups {
    * Whether the local records certainly still include the shipment's writes. A failed commit, disk damage or
    * handing the record to another node can remove a write.
    */
-  private haveSeenWrites(group: WriteGroup, entries: readonly RecordEntry[]): boolean {
+  private haveSeenWrites(shipment: Shipment, entries: readonly RecordEntry[]): boolean {
     const { store, topology } = this.context;
-    if (!group.set.includesSelf || topology().isPast(group.epoch)) return false;
-    return group.losses === lossesOf(store) && entries.every(({ record }) => record != null);
+    if (!shipment.set.includesSelf || topology().isPast(shipment.epoch)) return false;
+    return shipment.losses === lossesOf(store) && entries.every(({ record }) => record != null);
   }
 }
 

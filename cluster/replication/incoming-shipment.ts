@@ -12,7 +12,7 @@ interface DueAnswer {
  * A replica's state for a shipment that it is receiving from a coordinator. A hint is a shipment of one
  * record.
  */
-export class IncomingGroup {
+export class IncomingShipment {
   received = 0;
   /** The number of records that the `WriteEnd` message announced, or -1 until that message arrives. */
   expected = -1;
@@ -56,7 +56,7 @@ export class IncomingGroup {
    * Called after a failed commit. The shipment fails if any of its records was applied, since that may be
    * lost.
    */
-  mistrust(): void {
+  failIfApplied(): void {
     if (this.seq > 0) this.ok = false;
   }
 }

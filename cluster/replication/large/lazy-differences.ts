@@ -13,20 +13,20 @@ import {
 } from '../../../storage/values/index.js';
 import { bytesOnWire } from './ranges.js';
 
-export type Steps = Iterator<Difference | undefined, void>;
-type Part = Node<Place, Element> | Element;
+export type DifferenceIterator = Iterator<Difference | undefined, void>;
+type TreeItem = Node<Place, Element> | Element;
 
 /**
  * Yields the differences between two versions of a collection, in order. It also yields undefined for each
  * tree node that it opens, so that the caller can pause. Nodes that both versions share are skipped.
  */
-export function* stepwiseDifferences(
+export function* lazyDifferences(
   before: LargeElements,
   later: LargeElements,
 ): Generator<Difference | undefined, void> {
   // Two stacks of unvisited tree nodes and elements, each with the next one on top.
-  const old: Part[] = before.size === 0 ? [] : [before.tree.root];
-  const young: Part[] = later.size === 0 ? [] : [later.tree.root];
+  const old: TreeItem[] = before.size === 0 ? [] : [before.tree.root];
+  const young: TreeItem[] = later.size === 0 ? [] : [later.tree.root];
   while (old.length + young.length > 0) {
     const [a, b] = [old.at(-1), young.at(-1)];
     const order = a === undefined ? 1 : b === undefined ? -1 : byPlace(firstIn(a), firstIn(b));
@@ -52,35 +52,38 @@ export function* stepwiseDifferences(
  * Takes the next differences from the iterator, until they fill a piece or a bounded number of pages has been
  * opened.
  */
-export function nextPiece(steps: Steps | undefined): { differences: Difference[]; isLast: boolean } {
+export function nextPiece(iterator: DifferenceIterator | undefined): {
+  differences: Difference[];
+  isLast: boolean;
+} {
   const differences: Difference[] = [];
   for (let room = PIECES.bytes, pages = 2 * PIECES.ranges; room > 0 && pages > 0; ) {
-    const step = steps?.next();
-    if (step === undefined || step.done === true) return { differences, isLast: true };
-    if (step.value === undefined) pages--;
+    const next = iterator?.next();
+    if (next === undefined || next.done === true) return { differences, isLast: true };
+    if (next.value === undefined) pages--;
     else {
-      differences.push(step.value);
-      room -= bytesOnWire(step.value);
+      differences.push(next.value);
+      room -= bytesOnWire(next.value);
     }
   }
   return { differences, isLast: false };
 }
 
-function firstIn(part: Part): Place {
-  return part instanceof Element ? part : part.first;
+function firstIn(item: TreeItem): Place {
+  return item instanceof Element ? item : item.first;
 }
 
-function heightOf(part: Part): number {
-  return part instanceof Element ? -1 : part.height;
+function heightOf(item: TreeItem): number {
+  return item instanceof Element ? -1 : item.height;
 }
 
-function areEqual(a: Part, b: Part): boolean {
+function areEqual(a: TreeItem, b: TreeItem): boolean {
   if (a instanceof Element) return b instanceof Element && isSame(a, b);
   return !(b instanceof Element) && isShared(a, b);
 }
 
-function open(parts: Part[]): void {
-  const node = parts.pop() as Node<Place, Element>;
-  const inside: readonly Part[] = node.height === 0 ? itemsOf(node) : childrenOf(node);
-  for (let i = inside.length; i-- > 0; ) parts.push(inside[i]);
+function open(stack: TreeItem[]): void {
+  const node = stack.pop() as Node<Place, Element>;
+  const inside: readonly TreeItem[] = node.height === 0 ? itemsOf(node) : childrenOf(node);
+  for (let i = inside.length; i-- > 0; ) stack.push(inside[i]);
 }
