@@ -7,12 +7,18 @@ import { sourceFiles } from './compat-tests/tidy/sources.js';
 /** The simulator's part of `npm test`. */
 const SEEDS = ['compat-tests/sim/simulation.test.ts'];
 
-/** The real servers' part of `npm test`: Redis's replies, compare-and-swap, siblings, counters and locks, with nodes killed and cut off. */
+/**
+ * The real servers' part of `npm test`: Redis's replies, compare-and-swap, siblings, counters and locks, with
+ * nodes killed and cut off.
+ */
 const MAIN_JOB = ['cases', 'cas', 'siblings', 'counters', 'script-locks'].map(
   (name) => `compat-tests/${name}.test.ts`,
 );
 
-/** Signs that a unit test patches or measures its process, or opens sockets, files or threads. It then gets a process of its own. */
+/**
+ * Signs that a unit test patches or measures its process, or opens sockets, files or threads. It then gets a
+ * process of its own.
+ */
 const NEEDS_A_PROCESS =
   /\bvi\.|\bprocess\.|\bperformance\.|\.prototype\b|setSlotPrefixes|RedisOracle|'node:(child_process|fs|net|tls|v8|worker_threads)/;
 
@@ -22,8 +28,9 @@ const unitTests = sourceFiles().filter(({ path }) =>
 const ISOLATED = unitTests.filter(({ text }) => NEEDS_A_PROCESS.test(text)).map(({ path }) => path);
 
 /**
- * Vitest makes each use of an import a call of a getter, which V8 cannot optimize. No module of ours changes what it exports. So once one is loaded,
- * its exports become plain values; and since V8 keeps prototypes in its fast form, they serve as one for a moment.
+ * Vitest makes each use of an import a call of a getter, which V8 cannot optimize. No module of ours changes
+ * what it exports. So once one is loaded, its exports become plain values; and since V8 keeps prototypes in
+ * its fast form, they serve as one for a moment.
  */
 const PLAIN_EXPORTS = `
 if (typeof __vite_ssr_exports__ === 'object') {
@@ -81,7 +88,10 @@ function split<Project extends { name: string; exclude: string[] }>(
   ];
 }
 
-/** With `isolate: false` files share a process, which saves most of the time that goes into loading and compiling. */
+/**
+ * With `isolate: false` files share a process, which saves most of the time that goes into loading and
+ * compiling.
+ */
 const inProcess = [
   {
     ...units,
@@ -110,7 +120,10 @@ const sideBySide = [
   ),
 ];
 
-/** Real servers under load, killed or cut off in the middle: one file at a time, so that they have the machine. */
+/**
+ * Real servers under load, killed or cut off in the middle: one file at a time, so that they have the
+ * machine.
+ */
 const faults = {
   name: 'faults',
   include: ['compat-tests/faults/*.test.ts'],

@@ -46,7 +46,10 @@ export async function fill(
   socket.destroy();
 }
 
-/** Writes for some seconds, and then all keys: code is compiled, and the coordinators of a cluster have followed the clients. */
+/**
+ * Writes for some seconds, and then all keys: code is compiled, and the coordinators of a cluster have
+ * followed the clients.
+ */
 export async function warmUp(system: System): Promise<void> {
   const until = performance.now() + WARM_UP_MS;
   while (performance.now() < until) await measure(system, { test: 'set', requests: 5000 });

@@ -37,7 +37,10 @@ export const CLIENTS = 50;
 /** `sysconf(_SC_CLK_TCK)` on every Linux. */
 const TICKS_PER_SECOND = 100;
 
-/** One run of redis-benchmark, with 50 clients and all keys unless told otherwise. Rejects when it reports an error. */
+/**
+ * One run of redis-benchmark, with 50 clients and all keys unless told otherwise. Rejects when it reports an
+ * error.
+ */
 export async function measure(
   system: System,
   {
@@ -95,7 +98,9 @@ export function residentMB(pid: number, when: 'VmRSS' | 'VmHWM' = 'VmRSS'): numb
   return Number(kb ?? 0) / 1024;
 }
 
-/** The runs of each system. They take turns, forwards and backwards, so that a noisy minute hurts all of them. */
+/**
+ * The runs of each system. They take turns, forwards and backwards, so that a noisy minute hurts all of them.
+ */
 export async function inTurn<S, Result>(
   systems: readonly S[],
   rounds: number,

@@ -14,7 +14,10 @@ const BATCH: readonly { readonly words: readonly string[]; readonly reply: strin
 ];
 const REPLY_BYTES = BATCH.reduce((sum, { reply }) => sum + reply.length, 0);
 
-/** Clients that each send 16 commands of several kinds at once, and wait for all replies. Times are those of a batch. */
+/**
+ * Clients that each send 16 commands of several kinds at once, and wait for all replies. Times are those of a
+ * batch.
+ */
 export async function measureMixed({ host, ports, pids }: System, commands: number): Promise<Figures> {
   const times: number[] = [];
   let batches = Math.ceil(commands / BATCH.length);

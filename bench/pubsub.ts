@@ -13,7 +13,10 @@ const SUBSCRIBE = '*2\r\n$9\r\nSUBSCRIBE\r\n$4\r\nnews\r\n';
 const SUBSCRIBED_BYTES = '*3\r\n$9\r\nsubscribe\r\n$4\r\nnews\r\n:1\r\n'.length;
 const MESSAGE_BYTES = '*3\r\n$7\r\nmessage\r\n$4\r\nnews\r\n$100\r\n\r\n'.length + TEXT_BYTES;
 
-/** One publisher, and subscribers spread over the nodes. Times are from sending a message to its arrival at one subscriber of the last node. */
+/**
+ * One publisher, and subscribers spread over the nodes. Times are from sending a message to its arrival at
+ * one subscriber of the last node.
+ */
 export async function measurePubSub({ host, ports, pids }: System, messages: number): Promise<Figures> {
   const sentAt: number[] = [];
   const times: number[] = [];

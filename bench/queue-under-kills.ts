@@ -10,7 +10,10 @@ const WORKERS = 48;
 const PRODUCERS = 6;
 /** Pushes of one producer that wait for their answers. */
 const AT_ONCE = 16;
-/** Beyond so many waiting jobs producers slow down: jobs are to be taken while nodes are killed, and not afterwards. */
+/**
+ * Beyond so many waiting jobs producers slow down: jobs are to be taken while nodes are killed, and not
+ * afterwards.
+ */
 const BACKLOG = 5000;
 const PEACE_MS = [1000, 3000] as const;
 const DOWN_MS = [200, 2000] as const;
@@ -34,8 +37,9 @@ export interface Told {
 }
 
 /**
- * Jobs go through queues on three nodes, while one or all of these are killed at random. A worker takes a job with BLMOVE to a list of its own, and
- * removes it there when it is done. Where an answer is missing, it looks at that list.
+ * Jobs go through queues on three nodes, while one or all of these are killed at random. A worker takes a job
+ * with BLMOVE to a list of its own, and removes it there when it is done. Where an answer is missing, it
+ * looks at that list.
  */
 class Fight {
   private readonly acknowledged = new Set<string>();
@@ -85,7 +89,9 @@ class Fight {
     );
   }
 
-  /** A job whose answer is missing may be in the queue or not: it does not count, and nobody adds it again. */
+  /**
+   * A job whose answer is missing may be in the queue or not: it does not count, and nobody adds it again.
+   */
   private async produce(producer: number): Promise<void> {
     const caller = this.caller();
     for (let next = 0; this.acknowledged.size < this.jobs; ) {

@@ -40,7 +40,9 @@ export class RespClient {
     });
   }
 
-  /** Resolves with the reply, also when it is an error; rejects with `ConnectionLost` when there will be none. */
+  /**
+   * Resolves with the reply, also when it is an error; rejects with `ConnectionLost` when there will be none.
+   */
   command(...argv: string[]): Promise<Reply> {
     if (this.closed) return Promise.reject(new ConnectionLost('the connection was closed'));
     return new Promise((resolve, reject) => {

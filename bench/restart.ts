@@ -2,7 +2,9 @@ import { RespConnection } from '../compat-tests/harness/connection.js';
 import { RingCluster } from '../compat-tests/harness/servers.js';
 import { fill } from './fill.js';
 
-/** Seconds from the start of a node whose process was killed to its first reply, with so many keys on disk. */
+/**
+ * Seconds from the start of a node whose process was killed to its first reply, with so many keys on disk.
+ */
 export async function restartSeconds(keys: number): Promise<number> {
   const cluster = await RingCluster.start(1);
   try {

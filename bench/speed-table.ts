@@ -2,7 +2,9 @@ import type { Load } from './loads.js';
 import type { Figures } from './measure.js';
 import { table, whole } from './report.js';
 
-/** What a load came to on each system: first Redis, then others, then RingKV. undefined: a peer cannot do it. */
+/**
+ * What a load came to on each system: first Redis, then others, then RingKV. undefined: a peer cannot do it.
+ */
 export interface LoadResult {
   readonly load: Pick<Load, 'title'>;
   readonly figures: readonly (Figures | undefined)[];
@@ -11,7 +13,10 @@ export interface LoadResult {
 /** One node, and three that are unsharded and sharded. */
 export const RING_SYSTEMS = 3;
 
-/** Requests a second and processor time of all systems; the latency of the first and of RingKV. `more`: further rows. */
+/**
+ * Requests a second and processor time of all systems; the latency of the first and of RingKV. `more`:
+ * further rows.
+ */
 export function speedTable(
   systems: readonly string[],
   results: readonly LoadResult[],

@@ -1,4 +1,5 @@
-// What queues cost on one node and on three, also with many jobs waiting. Each measurement has a time limit; one that fails is NaN.
+// What queues cost on one node and on three, also with many jobs waiting. Each measurement has a time limit;
+// one that fails is NaN.
 import { LIMITER } from './loads.js';
 import { inTurn, median, within } from './measure.js';
 import { addJobs, doJobs } from './queue-rate.js';
@@ -87,7 +88,9 @@ async function queueFigures(system: RingSystem, name: string, jobs: number): Pro
   return figures;
 }
 
-/** The most that it takes through any node. A round is a question or a proposal to each of the other replicas. */
+/**
+ * The most that it takes through any node. A round is a question or a proposal to each of the other replicas.
+ */
 async function pipelinedRounds(cluster: RingSystem): Promise<number> {
   const messages = async (): Promise<number> =>
     (await sumOfNodes(cluster, 'registers_asks')) + (await sumOfNodes(cluster, 'registers_proposals'));

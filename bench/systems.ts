@@ -20,7 +20,9 @@ export interface RingSystem extends System {
   readonly nodes: readonly RingNode[];
 }
 
-/** As it would have to be run to lose at most a second. The peer of every ratio, unless `program` is another. */
+/**
+ * As it would have to be run to lose at most a second. The peer of every ratio, unless `program` is another.
+ */
 export async function redis(program = 'redis-server'): Promise<System> {
   const server = await Redis.of(program, ['--appendonly', 'yes', '--appendfsync', 'everysec']);
   return {
@@ -31,7 +33,10 @@ export async function redis(program = 'redis-server'): Promise<System> {
   };
 }
 
-/** The peer with the nearest promise: a primary and two replicas that sync every write. It does not wait for its replicas. */
+/**
+ * The peer with the nearest promise: a primary and two replicas that sync every write. It does not wait for
+ * its replicas.
+ */
 export async function threeRedis(): Promise<System> {
   const flags = ['--appendonly', 'yes', '--appendfsync', 'always', '--repl-diskless-sync-delay', '0'];
   const servers = [await Redis.startNewest(...flags)];
@@ -48,7 +53,10 @@ export async function threeRedis(): Promise<System> {
   };
 }
 
-/** Further ones to compare with: the newest Redis by `NEWEST_REDIS`, Valkey if it is installed, Kvrocks by `KVROCKS`, and a server that runs at `PEER`. */
+/**
+ * Further ones to compare with: the newest Redis by `NEWEST_REDIS`, Valkey if it is installed, Kvrocks by
+ * `KVROCKS`, and a server that runs at `PEER`.
+ */
 export async function others(): Promise<System[]> {
   const { NEWEST_REDIS: newest, KVROCKS: kvrocks, PEER: peer } = process.env;
   const systems: System[] = [];
@@ -70,7 +78,10 @@ export async function others(): Promise<System[]> {
   return systems;
 }
 
-/** RingKV nodes with their defaults: `appendfsync everysec`, N=3 R=2 W=2 as soon as there are three, sharded with more. `build`: a built checkout of 0.14.0 or later. */
+/**
+ * RingKV nodes with their defaults: `appendfsync everysec`, N=3 R=2 W=2 as soon as there are three, sharded
+ * with more. `build`: a built checkout of 0.14.0 or later.
+ */
 export async function ringkv(
   count: number,
   settings: Record<string, string> = {},

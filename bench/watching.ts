@@ -11,7 +11,10 @@ import { type RingSystem, ringkv } from './systems.js';
 
 const LEAST_SHARE = 0.97;
 const NODES = 3;
-/** Long enough for a look to be over, and two of them for `/cluster` to be worked out anew. No part of a second, so that timers hit all alike. */
+/**
+ * Long enough for a look to be over, and two of them for `/cluster` to be worked out anew. No part of a
+ * second, so that timers hit all alike.
+ */
 const SLICE_MS = 270;
 
 /** What a cluster has done in a short while. */
@@ -57,7 +60,10 @@ class Load {
   }
 }
 
-/** What Prometheus and an open page ask for in a second. Not by `fetch`, which would take more of the machine than the nodes need to answer. */
+/**
+ * What Prometheus and an open page ask for in a second. Not by `fetch`, which would take more of the machine
+ * than the nodes need to answer.
+ */
 function look(urls: readonly string[]): Promise<unknown> {
   const ask = (url: string): Promise<void> =>
     new Promise((resolve, reject) => {
@@ -69,7 +75,10 @@ function look(urls: readonly string[]): Promise<unknown> {
   return Promise.all([...urls.map((url) => `${url}/metrics`), `${urls[0]}/cluster`].map(ask));
 }
 
-/** Lets two kinds of slices take turns. `lost`: of the second kind's time, what its fewer requests are worth, ms a slice. */
+/**
+ * Lets two kinds of slices take turns. `lost`: of the second kind's time, what its fewer requests are worth,
+ * ms a slice.
+ */
 async function alternate(seconds: number, first: () => Promise<Slice>, second: () => Promise<Slice>) {
   const pairs: (readonly [Slice, Slice])[] = [];
   const until = performance.now() + seconds * 1000;

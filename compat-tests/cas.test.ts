@@ -4,7 +4,10 @@ import type { RespConnection } from './harness/connection.js';
 import { RingCluster } from './harness/servers.js';
 import { settles } from './harness/waiting.js';
 
-/** What is compared and set, on a node alone and on a cluster, whichever of its nodes is asked: of five, two hold nothing of a key. */
+/**
+ * What is compared and set, on a node alone and on a cluster, whichever of its nodes is asked: of five, two
+ * hold nothing of a key.
+ */
 describe.each([1, 3, 5])('on %i nodes', (count) => {
   let ring: RingCluster;
   let clients: RespConnection[];
@@ -166,7 +169,10 @@ describe.each([1, 3, 5])('on %i nodes', (count) => {
   });
 });
 
-/** Nothing linearizable is done while a majority of the replicas is away; a read has nothing to say about what was applied. */
+/**
+ * Nothing linearizable is done while a majority of the replicas is away; a read has nothing to say about what
+ * was applied.
+ */
 async function expectRefusals(client: RespConnection): Promise<void> {
   const writes = [
     'SET k w NX',

@@ -8,7 +8,9 @@ beforeAll(async () => {
 });
 afterAll(() => cluster?.stop());
 
-/** More clients than the start of the cluster can have made the counts of its nodes differ by, with their ids. */
+/**
+ * More clients than the start of the cluster can have made the counts of its nodes differ by, with their ids.
+ */
 async function many(node: RingNode): Promise<{ clients: RespConnection[]; ids: string[] }> {
   const clients = await Promise.all(Array.from({ length: 200 }, () => node.connect()));
   const replies = await Promise.all(clients.map((client) => client.command('CLIENT', 'ID')));

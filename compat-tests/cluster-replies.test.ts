@@ -47,7 +47,9 @@ async function sideOf(server: { port: number; connect(): Promise<RespConnection>
   return { port: server.port, masters, open: () => server.connect() };
 }
 
-/** Keys of as many slots as there are keys: `own` or another's, and where the second is theirs, of its master. */
+/**
+ * Keys of as many slots as there are keys: `own` or another's, and where the second is theirs, of its master.
+ */
 function keysOf({ masters, port }: Side, own: boolean, master = port): string[] {
   const found: string[] = [];
   for (let i = 0; found.length < 3; i++)
@@ -164,7 +166,8 @@ describe('as redis-server with cluster-enabled yes, with cluster-redirects yes',
   it.each(Object.entries(SCRIPTS))('%s', async (_, script) => {
     const [expected, found] = await Promise.all(
       [redis, ring].map((side) => {
-        // Each node of the ring is a replica of the others' slots: what it says of those after READONLY is the next test's.
+        // Each node of the ring is a replica of the others' slots: what it says of those after READONLY is
+        // the next test's.
         const reads = script.replace(/(READONLY\s+)GET THERE0/, '$1PING');
         return replies(side, reads, { HERE: keysOf(side, true), THERE: keysOf(side, false) });
       }),

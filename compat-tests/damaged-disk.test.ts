@@ -13,7 +13,9 @@ const KEYS = Array.from({ length: 400 }, (_, i) => `key ${i}`);
 let cluster: RingCluster;
 afterEach(() => cluster.stop());
 
-/** All have their memory: who starts again without is not asked at ONE before it was compared with the others. */
+/**
+ * All have their memory: who starts again without is not asked at ONE before it was compared with the others.
+ */
 async function allAreFull(connection: RespConnection): Promise<void> {
   await until(async () => !(await connection.command('KV.NODES')).includes('filling\r\n:1'));
 }

@@ -13,7 +13,10 @@ beforeAll(async () => {
 });
 afterAll(() => Promise.all([ring.stop(), redis.stop()]));
 
-/** Sends bytes, closes the sending side at once, as `nc` does at the end of its input; all that comes until the server closes. */
+/**
+ * Sends bytes, closes the sending side at once, as `nc` does at the end of its input; all that comes until
+ * the server closes.
+ */
 function sendAndEnd(port: number, bytes: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const chunks: string[] = [];

@@ -11,7 +11,10 @@ import { succeeded } from './importing/ringkv.js';
 
 const { NEWEST_REDIS, VALKEY } = process.env;
 
-/** The last digits of a stored distance depend on the C library. Valkey counts what a group has read otherwise than Redis. */
+/**
+ * The last digits of a stored distance depend on the C library. Valkey counts what a group has read otherwise
+ * than Redis.
+ */
 async function roundedContents(server: Readable, isOfValkey: boolean) {
   const contents = await contentsOf([server], { isRecent: true, fieldsExpire: true, databases: 3 });
   const rounded = (text: string) => text.replace(/\d+\.\d{6,}/g, (number) => Number(number).toPrecision(6));

@@ -165,7 +165,10 @@ describe('encodings', () => {
     return (await one.pipeline(looks)).map((reply) => reply.replace(/^:41024448\d{5}/, 'then'));
   }
 
-  /** Stands for a Redis of the future: the server at this port, but its dumps begin with a byte that nobody knows. */
+  /**
+   * Stands for a Redis of the future: the server at this port, but its dumps begin with a byte that nobody
+   * knows.
+   */
   async function withUnknownDumps(server: number, connection: RespConnection): Promise<number> {
     const keys = parseReply(await connection.command('KEYS', '*')).elements.map(({ text }) => text);
     const starts = (await connection.pipeline(keys.map((key) => ['DUMP', key]))).map((dump) =>

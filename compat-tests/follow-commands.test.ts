@@ -30,7 +30,10 @@ const RARE = `XADD s 1-1 a b; XADD s 2-1 a b; XADD s * a b; XADD s MAXLEN ~ 100 
   .split(/\s*[;\n]\s*/)
   .map((line) => line.split(' '));
 
-/** The keys in which the node differs from the source. In a few facts of streams a replica of Redis differs too, and either may be followed. */
+/**
+ * The keys in which the node differs from the source. In a few facts of streams a replica of Redis differs
+ * too, and either may be followed.
+ */
 async function differences(servers: readonly Readable[], abilities: Abilities): Promise<readonly object[]> {
   const [source, replica, node] = await Promise.all(servers.map((one) => contentsOf([one], abilities)));
   return Object.keys({ ...source, ...node })

@@ -25,7 +25,10 @@ async function pipeline(port: number, commands: readonly string[][]): Promise<st
   return connection.pipeline(commands).finally(() => connection.close());
 }
 
-/** `carryOut` resolves with the port on which RingKV has the data. `config`: lines for the config file of Redis. */
+/**
+ * `carryOut` resolves with the port on which RingKV has the data. `config`: lines for the config file of
+ * Redis.
+ */
 function way(title: string, carryOut: (machine: RedisMachine) => Promise<number>, ...config: string[]): void {
   carriedOut.push(title);
   it(title, async () => {

@@ -1,5 +1,6 @@
 // @module-tag redis
-// `ringkv import` and `ringkv restore` of files, and the loader behind them. round-trips.test.ts has the data of all types.
+// `ringkv import` and `ringkv restore` of files, and the loader behind them. round-trips.test.ts has the data
+// of all types.
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
@@ -273,7 +274,8 @@ describe('an AOF ends as in Redis', () => {
     expect(await contentsOf(port)).toEqual(expected);
   });
 
-  // Redis 8.8 loses such fields when it loads the file. So the judge is the server that wrote it, before their time had come.
+  // Redis 8.8 loses such fields when it loads the file. So the judge is the server that wrote it, before
+  // their time had come.
   it.skipIf(!process.env['NEWEST_REDIS'])('with such expiries of fields', async () => {
     const log = (time: string): string[][] =>
       commands(`HSET h a 1 b 1 c 1\nHPEXPIREAT h ${time} FIELDS 3 a b c\nHINCRBY h a 1\nHINCRBY h b 1
@@ -352,7 +354,10 @@ describe('an AOF ends as in Redis', () => {
 });
 
 describe('a write that fails once', () => {
-  /** Connections to the node. The first bytes that match get `answer` in place of the node's; without it they run, and the connection breaks. */
+  /**
+   * Connections to the node. The first bytes that match get `answer` in place of the node's; without it they
+   * run, and the connection breaks.
+   */
   function failingAt(pattern: RegExp, answer?: string): () => Duplex {
     let isArmed = true;
     onTestFinished(() => expect(isArmed).toBe(false));

@@ -13,7 +13,10 @@ const LONG = 'local begun = os.clock() while os.clock() < begun + 0.1 do end ';
 /** As long or longer, for Redis 7.0 too, which has no `os`. */
 const COUNTING = 'for i = 1, 1.5e7 do end ';
 
-/** Scripts that change the collections `set`, `hash`, `list`, `zset` and `copy`, mostly without a look at the replies. */
+/**
+ * Scripts that change the collections `set`, `hash`, `list`, `zset` and `copy`, mostly without a look at the
+ * replies.
+ */
 const BULK: Readonly<Record<string, string>> = {
   'all types in turn': `for i = 1, 400 do
       redis.call('sadd', set, i % 70) redis.call('hset', hash, i % 50, i) redis.call('zadd', zset, i, i % 7)
@@ -29,7 +32,10 @@ const BULK: Readonly<Record<string, string>> = {
   'an error before an endless loop': "redis.call('sadd', set, 1) redis.call('incr', set) while true do end",
 };
 
-/** The calls of scripts that all nodes together have run since the last look. A script runs on the node that leads, which is chosen by chance. */
+/**
+ * The calls of scripts that all nodes together have run since the last look. A script runs on the node that
+ * leads, which is chosen by chance.
+ */
 async function takeCalls({ nodes }: RingCluster): Promise<number> {
   let calls = 0;
   for (const node of nodes) {

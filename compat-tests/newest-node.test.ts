@@ -5,7 +5,10 @@ import { freePorts } from './harness/ports.js';
 import { TestProcess } from './harness/process.js';
 import { temporaryFolder } from './harness/servers.js';
 
-/** The Node.js of these tests, which other servers may not run on, and the newest one where `.ci/run` could get it: native code may work with the one and not with the other. */
+/**
+ * The Node.js of these tests, which other servers may not run on, and the newest one where `.ci/run` could
+ * get it: native code may work with the one and not with the other.
+ */
 const programs = [process.argv[0], process.env['NEWEST_NODE'] ?? ''].filter((path) => path !== '');
 
 const STEPS = [

@@ -2,7 +2,10 @@ import { expect, it } from 'vitest';
 import { installed, NODE_PROGRAMS } from './programs/list.js';
 import { trial } from './programs/trial.js';
 
-/** `npm run programs` has all of them, three nodes and a restart: more than a machine can do that runs other tests as well. */
+/**
+ * `npm run programs` has all of them, three nodes and a restart: more than a machine can do that runs other
+ * tests as well.
+ */
 const QUICK = ['bullmq', 'connect-redis', 'rate-limiter-flexible', 'redlock'];
 
 it('programs with well-known libraries see no error', { timeout: 300_000 }, async (context) => {

@@ -1,4 +1,5 @@
-// Programs parse settings, INFO, KV. replies and the command line's output. Their forms stay as the last release has them.
+// Programs parse settings, INFO, KV. replies and the command line's output. Their forms stay as the last
+// release has them.
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { TestProcess } from './harness/process.js';
@@ -55,7 +56,10 @@ describe.runIf(OLDER).each([1, 3])('with %i nodes, the last release and this one
   });
   afterAll(() => Promise.all(clusters.map((cluster) => cluster.stop())));
 
-  /** Each form that a node of the older build gives, one of ours gives too. A passing state, such as "slow", is waited out. */
+  /**
+   * Each form that a node of the older build gives, one of ours gives too. A passing state, such as "slow",
+   * is waited out.
+   */
   async function expectKept(formsOf: (node: RingNode) => Promise<string[]>, nodes = count): Promise<void> {
     const lost = async (): Promise<string[]> => {
       const [older, ours] = await Promise.all(

@@ -1,5 +1,6 @@
 // @module-tag redis
-// Random data goes from Redis and Valkey through files into each kind of cluster, and through its backup back again.
+// Random data goes from Redis and Valkey through files into each kind of cluster, and through its backup back
+// again.
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';

@@ -32,8 +32,9 @@ const folder = temporaryFolder();
 afterAll(folder.remove);
 
 /**
- * Files that servers wrote of `commonData(8)`, `NEWER_DATA` and `LIBRARY` (`saved/data.ts`). They are kept, since no two runs write the same bytes.
- * Except for Redis 6.2 they had `rdbcompression no`, so that a changed byte lies in an encoding, and `aof-timestamp-enabled yes`.
+ * Files that servers wrote of `commonData(8)`, `NEWER_DATA` and `LIBRARY` (`saved/data.ts`). They are kept,
+ * since no two runs write the same bytes. Except for Redis 6.2 they had `rdbcompression no`, so that a
+ * changed byte lies in an encoding, and `aof-timestamp-enabled yes`.
  */
 const saved = (name: string): Buffer => readFileSync(`compat-tests/saved/${name}`);
 const SERVERS = ['redis-7.0', 'redis-8.8', 'valkey-9.1'];
@@ -111,7 +112,10 @@ it('no changed bit of an RDB file goes unnoticed, and no cut', async () => {
   }
 });
 
-/** Reads each file that it is given, and tells the number of items or the error; then its largest resident size, in MB. */
+/**
+ * Reads each file that it is given, and tells the number of items or the error; then its largest resident
+ * size, in MB.
+ */
 const READER = `
 const { openSaved } = await import(${JSON.stringify(resolve('dist/server/transfer/rdb/saved/open-saved.js'))});
 for (const path of process.argv.slice(1)) {

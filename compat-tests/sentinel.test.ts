@@ -4,7 +4,9 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { SentinelGroup } from './harness/sentinel-group.js';
 import { RingCluster } from './harness/servers.js';
 
-/** Redis Sentinels that watch a node: https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/ */
+/**
+ * Redis Sentinels that watch a node: https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/
+ */
 const HOST = '127.0.0.1';
 let ring: RingCluster;
 let group: SentinelGroup;

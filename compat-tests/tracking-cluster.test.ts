@@ -114,7 +114,8 @@ describe.each([
       cluster = await WiredCluster.start(3, { replicas });
       const client = await caching(cluster.nodes[0], 'BCAST', 'PREFIX', 'key:1', 'PREFIX', 'other');
       const writer = await plain(cluster.nodes[1]);
-      // Who has read a key is told of every write after that. Other nodes may hear later than this client that it listens.
+      // Who has read a key is told of every write after that. Other nodes may hear later than this client
+      // that it listens.
       for (const key of KEYS) await client.get(key);
       for (const key of [...KEYS, 'nothing']) await writer.command('SET', key, 'value');
       const wanted = KEYS.filter((key) => key.startsWith('key:1'));
@@ -138,7 +139,8 @@ describe.each([
       const writer = await plain(other);
       await client.command('KV.CONSISTENCY', 'READ', 'ONE');
       for (const key of KEYS) await writer.command('SET', key, 'before');
-      // Those that may have been written meanwhile on the other side: with one replica the keys of node 0 are not among them.
+      // Those that may have been written meanwhile on the other side: with one replica the keys of node 0 are
+      // not among them.
       const shared: string[] = [];
       for (const key of KEYS) {
         const replicas = (await writer.command('KV.WHERE', key)).match(/127\.0\.0\.1:\d+/g)!;

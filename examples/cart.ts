@@ -17,7 +17,10 @@ const POLICY = { 'conflict-policy': 'cart:* union list:* siblings' };
 
 type Items = readonly string[];
 
-/** Adds to a cart that the cluster itself merges: reads it, and writes what takes the place of just what was read. */
+/**
+ * Adds to a cart that the cluster itself merges: reads it, and writes what takes the place of just what was
+ * read.
+ */
 export async function add(redis: Redis, cart: string, item: string): Promise<void> {
   const [value, context] = (await redis.call('KV.GET', cart)) as [string | null, string];
   const items = value === null ? [] : (JSON.parse(value) as string[]);
@@ -105,7 +108,10 @@ export async function until<T>(read: () => Promise<T>, isWanted: (value: T) => b
   }
 }
 
-/** Until the node does not count on so many others: it needs about a second of silence to stop, and a little to begin again. */
+/**
+ * Until the node does not count on so many others: it needs about a second of silence to stop, and a little
+ * to begin again.
+ */
 export async function misses(redis: Redis, count: number): Promise<void> {
   await until(
     async () => JSON.stringify(await redis.call('KV.NODES')).match(/"(suspect|down)"/g)?.length ?? 0,

@@ -17,8 +17,9 @@ const REMEMBERED_S = 3600;
 const AGAIN_MS = 50;
 
 /**
- * Adds `amount`, once for each `request`, however often it is asked for. That the request was counted and the sum itself are written by one
- * transaction, which is atomic since both are in one slot (`{...}`); its WATCH makes it a compare-and-swap.
+ * Adds `amount`, once for each `request`, however often it is asked for. That the request was counted and the
+ * sum itself are written by one transaction, which is atomic since both are in one slot (`{...}`); its WATCH
+ * makes it a compare-and-swap.
  */
 export async function addOnce(redis: Redis, counter: string, request: string, amount: number): Promise<void> {
   const counted = `{${counter}}:counted:${request}`;
@@ -37,7 +38,10 @@ export async function read(redis: Redis, counter: string): Promise<number> {
   return Number(await redis.call('KV.AT', 'SERIAL', 'GET', counter));
 }
 
-/** One client: a connection of its own, since a WATCH belongs to a connection, to another node whenever one fails. */
+/**
+ * One client: a connection of its own, since a WATCH belongs to a connection, to another node whenever one
+ * fails.
+ */
 async function count(ports: readonly number[], first: number): Promise<number> {
   let at = first;
   let tries = 0;

@@ -20,7 +20,10 @@ export async function best(redis: Redis, count: number): Promise<Places> {
   return found.flatMap((name, i) => (i % 2 === 0 ? [`${name} ${found[i + 1]}`] : []));
 }
 
-/** Players score, come and leave in the east and in the west; what each half sees, and what both see afterwards. */
+/**
+ * Players score, come and leave in the east and in the west; what each half sees, and what both see
+ * afterwards.
+ */
 export async function story(
   say: (line: string) => void = () => {},
 ): Promise<{ readonly east: Places; readonly west: Places; readonly together: Places }> {

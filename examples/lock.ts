@@ -10,7 +10,10 @@ import { pathToFileURL } from 'node:url';
 import { Redis } from 'ioredis';
 import { WiredCluster } from '../compat-tests/harness/wired-cluster.js';
 
-/** `max-clock-drift` of the cluster, its default: the clock by which the next leader judges that a lock's time is over may be so much ahead. */
+/**
+ * `max-clock-drift` of the cluster, its default: the clock by which the next leader judges that a lock's time
+ * is over may be so much ahead.
+ */
 const MAX_CLOCK_DRIFT_MS = 500;
 
 /** What its holder has in hand. */
@@ -40,7 +43,9 @@ export async function giveBack(redis: Redis, lock: Lock): Promise<boolean> {
   return (await redis.call('DELIFEQ', lock.name, lock.id)) === 1;
 }
 
-/** Something outside the cluster that only the holder may write to. It lets nobody go behind a later holder. */
+/**
+ * Something outside the cluster that only the holder may write to. It lets nobody go behind a later holder.
+ */
 export class Printer {
   private highest = 0;
 
@@ -52,7 +57,10 @@ export class Printer {
   }
 }
 
-/** Alice takes the lock and is held up; Bob takes it when its time is over; then Alice goes on as if nothing had happened. */
+/**
+ * Alice takes the lock and is held up; Bob takes it when its time is over; then Alice goes on as if nothing
+ * had happened.
+ */
 export async function story(url: string): Promise<{ bobPrinted: boolean; alicePrinted: boolean }> {
   const [alice, bob] = [new Redis(url), new Redis(url)];
   const printer = new Printer();

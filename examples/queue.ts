@@ -13,7 +13,9 @@ import { pathToFileURL } from 'node:url';
 import { Redis } from 'ioredis';
 import { WiredCluster } from '../compat-tests/harness/wired-cluster.js';
 
-/** What stands between braces decides where a key lives: all of a queue's are together, as BLMOVE wants them. */
+/**
+ * What stands between braces decides where a key lives: all of a queue's are together, as BLMOVE wants them.
+ */
 const JOBS = '{jobs}';
 const WORKERS = '{jobs}:workers';
 const RESULTS = '{jobs}:results';
@@ -70,7 +72,9 @@ export class Worker {
   }
 }
 
-/** Gives the jobs of dead workers back to the queue. Any number of programs may do so, any number of times. */
+/**
+ * Gives the jobs of dead workers back to the queue. Any number of programs may do so, any number of times.
+ */
 export async function rescue(redis: Redis): Promise<number> {
   let rescued = 0;
   for (const name of await redis.smembers(WORKERS)) {

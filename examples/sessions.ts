@@ -22,14 +22,20 @@ export class Sessions {
     return id;
   }
 
-  /** What is known of who sends the request; null: nobody is signed in. A session ends when it is not used for half an hour. */
+  /**
+   * What is known of who sends the request; null: nobody is signed in. A session ends when it is not used for
+   * half an hour.
+   */
   async request(id: string): Promise<Readonly<Record<string, string>> | null> {
     if ((await this.redis.expire(key(id), IDLE_SECONDS)) === 0) return null;
     await this.redis.hincrby(key(id), 'requests', 1);
     return this.redis.hgetall(key(id));
   }
 
-  /** A code to be typed in again, as one gets it by mail. It is gone after a minute, whatever becomes of the session. */
+  /**
+   * A code to be typed in again, as one gets it by mail. It is gone after a minute, whatever becomes of the
+   * session.
+   */
   async sendCode(id: string): Promise<string> {
     const code = String(randomInt(100_000, 1_000_000));
     await this.redis.call('HSETEX', key(id), 'EX', CODE_SECONDS, 'FIELDS', 1, 'code', code);

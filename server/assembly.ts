@@ -93,7 +93,8 @@ export class ServerAssembly {
     const { values } = this.opened.settings;
     const { remote, server } = this.frontend;
     const load = await this.prepareLoad();
-    // Before the node talks to others: from then on nothing may fail, or dots would have been issued by a start that failed.
+    // Before the node talks to others: from then on nothing may fail, or dots would have been issued by a
+    // start that failed.
     await this.sentinel?.listen();
     this.clientPort = await this.ports.listen();
     this.cluster.start(
@@ -333,7 +334,9 @@ export class ServerAssembly {
   }
 }
 
-/** Each is as large as the database was: who lets broken ones be rebuilt would have a full disk after a few. */
+/**
+ * Each is as large as the database was: who lets broken ones be rebuilt would have a full disk after a few.
+ */
 function dropOldBroken(folder: OpenDatabase['folder'], log: Log): void {
   folder.dropOldBroken().then(
     (count) => count > 0 && log.info({ count }, 'deleted older broken databases: the last one is kept'),

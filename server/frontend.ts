@@ -41,7 +41,9 @@ import { Backups } from './transfer/backup/index.js';
 /** Nobody could be asked for a script. */
 const LATER_MS = 50;
 
-/** What a frontend stands on: real in `assembly.ts`, simulated in `compat-tests/sim/commands/sim-server.ts`. */
+/**
+ * What a frontend stands on: real in `assembly.ts`, simulated in `compat-tests/sim/commands/sim-server.ts`.
+ */
 export interface FrontendHost
   extends Pick<ServerContext, 'settings' | 'runId' | 'infoSections' | 'links' | 'shutdown'>,
     Pick<ListenerHost, 'firstClientId' | 'collectGarbage'> {
@@ -59,7 +61,10 @@ export interface FrontendHost
   readonly backPressure: Pick<BackPressure, 'holds' | 'pace'>;
 }
 
-/** The Redis side of a node, made and joined: all between a client's socket and the cluster. The simulator runs it too. */
+/**
+ * The Redis side of a node, made and joined: all between a client's socket and the cluster. The simulator
+ * runs it too.
+ */
 export class Frontend {
   readonly keyspace: Databases;
   private readonly tracking: Tracking;
@@ -240,7 +245,8 @@ export class Frontend {
           ? 'an import with --follow is copying writes from a Redis'
           : 'the import with --follow has ended',
       );
-      // What an earlier importer has sent, and this node has yet to run, must not land among the writes of the next.
+      // What an earlier importer has sent, and this node has yet to run, must not land among the writes of
+      // the next.
       for (const client of this.listener.clients.values()) if (client.followRun !== 0) client.kill();
     };
     return followed;

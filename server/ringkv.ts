@@ -37,8 +37,9 @@ export interface RunningServer {
 }
 
 /**
- * The composition root: builds a node out of its parts and starts it. `exit` is called when a client asks for SHUTDOWN, when
- * the node is no member of its cluster any more, or when it cannot go on, `restart` when it can only go on after a stop and another start.
+ * The composition root: builds a node out of its parts and starts it. `exit` is called when a client asks for
+ * SHUTDOWN, when the node is no member of its cluster any more, or when it cannot go on, `restart` when it
+ * can only go on after a stop and another start.
  */
 export async function startServer(
   settings: Settings,

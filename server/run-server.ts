@@ -15,7 +15,10 @@ import {
 } from './settings/config/index.js';
 import { VERSION } from './version.js';
 
-/** `ringkv server`: runs a node until it is told to stop (SIGTERM, SIGINT, SHUTDOWN). `started` is told its port for clients. */
+/**
+ * `ringkv server`: runs a node until it is told to stop (SIGTERM, SIGINT, SHUTDOWN). `started` is told its
+ * port for clients.
+ */
 export async function runServer(
   flags: Record<string, string>,
   started: (port: number) => void = () => {},
@@ -61,7 +64,8 @@ export async function runServer(
   };
   process.on('SIGTERM', () => stop('SIGTERM', 0));
   process.on('SIGINT', () => stop('SIGINT', 0));
-  // As with Redis: it says that a terminal was closed, or comes from who rotates logs or renews certificates, and would end the process at once.
+  // As with Redis: it says that a terminal was closed, or comes from who rotates logs or renews certificates,
+  // and would end the process at once.
   process.on('SIGHUP', () => {});
   const restart = (reason: string): void => {
     const old = running;

@@ -6,7 +6,10 @@ export interface NodeOptions {
   readonly port?: number;
   /** Its data folder. Default: a temporary one, which is deleted when the node ends. */
   readonly dir?: string;
-  /** Other settings, by their names in docs/settings.md: `{ requirepass: 'secret', 'cache-size': '64mb', sloppy: false }`. */
+  /**
+   * Other settings, by their names in docs/settings.md: `{ requirepass: 'secret', 'cache-size': '64mb',
+   * sloppy: false }`.
+   */
   readonly settings?: Readonly<Record<string, string | number | boolean>>;
   /** Gets each line of the node's log: warnings and errors, unless the setting `log-level` says otherwise. */
   readonly onLog?: (line: string) => void;
@@ -25,8 +28,9 @@ export interface RunningNode {
 }
 
 /**
- * Starts a node for a test or an application; rejects with the reason when it cannot start. The node is a process of its own: it neither holds up the caller's
- * event loop nor touches its signals, any number of them may run, and each ends with the program that has started it.
+ * Starts a node for a test or an application; rejects with the reason when it cannot start. The node is a
+ * process of its own: it neither holds up the caller's event loop nor touches its signals, any number of them
+ * may run, and each ends with the program that has started it.
  */
 export async function startNode(options: NodeOptions = {}): Promise<RunningNode> {
   const { port = 0, dir, settings = {}, onLog } = options;

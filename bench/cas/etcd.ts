@@ -18,7 +18,10 @@ const Put = { key: 1, value: 2 } as const;
 const Range = { key: 1, kvs: 2 } as const;
 const KEY_VALUE_VALUE = 5;
 
-/** An etcd cluster on this machine with its defaults: every write is in the synced log of a majority before it is answered. */
+/**
+ * An etcd cluster on this machine with its defaults: every write is in the synced log of a majority before it
+ * is answered.
+ */
 export async function startEtcd(count: number): Promise<Store> {
   const ports = await freePorts(count * 2);
   const folder = temporaryFolder();

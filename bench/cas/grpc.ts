@@ -5,7 +5,10 @@ const PREFIX_BYTES = 5;
 const LENGTH_AT = 1;
 const OK = '0';
 
-/** Unary gRPC calls over one HTTP/2 connection: a message each way, length-prefixed, and the status in the trailers. */
+/**
+ * Unary gRPC calls over one HTTP/2 connection: a message each way, length-prefixed, and the status in the
+ * trailers.
+ */
 export class GrpcConnection {
   private constructor(private readonly session: ClientHttp2Session) {}
 

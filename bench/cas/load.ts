@@ -22,8 +22,8 @@ export interface CasFigures {
 }
 
 /**
- * `first`: every key once, so that whatever has to be learned about a key is; then the same again. `by one client`: with nobody beside it, what
- * one swap takes.
+ * `first`: every key once, so that whatever has to be learned about a key is; then the same again.
+ * `by one client`: with nobody beside it, what one swap takes.
  */
 export type Work =
   | 'first swaps of own keys'
@@ -35,7 +35,10 @@ export type Work =
 /** What one client does again and again; resolves with whether it had an effect. */
 type Step = () => Promise<boolean>;
 
-/** Runs of closed loops of clients over `keys` keys, which exist: for each of the works its figures, in that order. */
+/**
+ * Runs of closed loops of clients over `keys` keys, which exist: for each of the works its figures, in that
+ * order.
+ */
 export async function measureCas(
   store: Store,
   works: readonly Work[],
@@ -112,7 +115,9 @@ async function putAtLast(client: StoreClient, key: string, value: string): Promi
   }
 }
 
-/** All fight for one key: each expects the value it saw last, and a failure tells it the one that is there. */
+/**
+ * All fight for one key: each expects the value it saw last, and a failure tells it the one that is there.
+ */
 async function contended(clients: readonly StoreClient[]): Promise<Step[]> {
   const start = numbered(0, -1);
   await putAtLast(clients[0], 'cas:contended', start);

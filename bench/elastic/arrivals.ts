@@ -1,7 +1,8 @@
 /**
- * Requests that come whether or not earlier ones are answered, as those of many independent users do: so many a second on average, at chance
- * intervals. Each is told when it was due, and what it waits counts from then. (Clients that wait for their answers ask less of a
- * server that stalls, and so leave out of the figures what they would have waited for: "coordinated omission".)
+ * Requests that come whether or not earlier ones are answered, as those of many independent users do: so many
+ * a second on average, at chance intervals. Each is told when it was due, and what it waits counts from then.
+ * (Clients that wait for their answers ask less of a server that stalls, and so leave out of the figures what
+ * they would have waited for: "coordinated omission".)
  */
 export class Arrivals {
   private timer: NodeJS.Timeout;

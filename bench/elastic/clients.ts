@@ -8,7 +8,10 @@ interface Commands {
   incr(key: string): Promise<unknown>;
 }
 
-/** What an application has in its hands: a client library with its defaults, which reconnects and sends again as it sees fit. */
+/**
+ * What an application has in its hands: a client library with its defaults, which reconnects and sends again
+ * as it sees fit.
+ */
 export interface Client extends Commands {
   readonly library: string;
   close(): void;

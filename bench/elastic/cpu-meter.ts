@@ -2,7 +2,10 @@ import { cpuSeconds } from '../measure.js';
 
 const LOOK_EVERY_MS = 250;
 
-/** CPU time of processes that come and go, and of this one: what all of it together costs, also on a machine that does other things. */
+/**
+ * CPU time of processes that come and go, and of this one: what all of it together costs, also on a machine
+ * that does other things.
+ */
 export class CpuMeter {
   private readonly seen = new Map<number, number>();
   private seconds = 0;

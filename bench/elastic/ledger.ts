@@ -1,8 +1,9 @@
 const VALUE_BYTES = 100;
 
 /**
- * What clients know of the keys they wrote: values carry the number of the write, and a key has one write under way at a time. So a read
- * may see the last acknowledged number or a later one that was sent, and nothing else.
+ * What clients know of the keys they wrote: values carry the number of the write, and a key has one write
+ * under way at a time. So a read may see the last acknowledged number or a later one that was sent, and
+ * nothing else.
  */
 export class Ledger {
   private readonly sent: Int32Array;
@@ -46,7 +47,10 @@ export class Ledger {
     return this.acknowledged.reduce((all, one) => all + one, 0);
   }
 
-  /** What is wrong with a value that was read, when at least the `known`-th write was to be seen; null: nothing. */
+  /**
+   * What is wrong with a value that was read, when at least the `known`-th write was to be seen; null:
+   * nothing.
+   */
   objection(n: number, known: number, value: string | null): string | null {
     if (value === null)
       return known === 0 ? null : `${this.keyOf(n)}: #${known} was acknowledged, nothing is there`;

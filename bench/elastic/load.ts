@@ -17,7 +17,9 @@ const BATCH = 250;
 const GUEST_PAUSE_MS = 50;
 /** Connections to each port. */
 const PIPELINES = 1;
-/** With so many under way a request that is due is not sent, and counts as failed: nobody will wait for it. */
+/**
+ * With so many under way a request that is due is not sent, and counts as failed: nobody will wait for it.
+ */
 const MOST_UNDER_WAY = 50_000;
 
 /** What was measured over some time. */
@@ -42,8 +44,9 @@ export function perSecond({ requests, seconds }: Span): number {
 }
 
 /**
- * Clients that set, get and increment keys by chance, each client its own ones: in closed loops, each with the next request as soon as one is answered, so
- * that the cluster gives all it can; or so many requests a second, come what may (`Arrivals`).
+ * Clients that set, get and increment keys by chance, each client its own ones: in closed loops, each with
+ * the next request as soon as one is answered, so that the cluster gives all it can; or so many requests a
+ * second, come what may (`Arrivals`).
  */
 export class Load {
   readonly ledger: Ledger;
@@ -128,7 +131,10 @@ export class Load {
     this.start();
   }
 
-  /** One more client, with a command now and then: what it does is held to the same, and is no part of the throughput. */
+  /**
+   * One more client, with a command now and then: what it does is held to the same, and is no part of the
+   * throughput.
+   */
   invite(guest: Client): void {
     this.guests.push(guest);
     this.runGuest(guest);
@@ -179,7 +185,9 @@ export class Load {
     return this.during(() => pause(ms));
   }
 
-  /** Reads all keys and counters by way of these ports; what is wrong with them. While nothing is under way. */
+  /**
+   * Reads all keys and counters by way of these ports; what is wrong with them. While nothing is under way.
+   */
   async verify(ports: readonly number[]): Promise<string[]> {
     const { ledger } = this;
     const wrong: string[] = [];

@@ -105,7 +105,10 @@ export class ChangingRing {
     return ringView(await this.ask(node, 'KV.RING'));
   }
 
-  /** Resolves when these nodes, and no others, are the ring, and all of them see that and each other. `saw` is shown what the first sees. */
+  /**
+   * Resolves when these nodes, and no others, are the ring, and all of them see that and each other. `saw` is
+   * shown what the first sees.
+   */
   async becomes(nodes: readonly number[], saw: (view: RingView) => void = () => {}): Promise<void> {
     const wanted = nodes.map((node) => this.busOf(node)).sort();
     const holds = ({ phase, members }: RingView): boolean =>

@@ -107,7 +107,10 @@ async function underLoad(ring: ChangingRing): Promise<number> {
   return told.length === 0 ? 0 : 1;
 }
 
-/** What the cluster gives when nothing moves, with three nodes or six, whichever is less: who asks for more asks too much of one of them. */
+/**
+ * What the cluster gives when nothing moves, with three nodes or six, whichever is less: who asks for more
+ * asks too much of one of them.
+ */
 function leastAtRest(steps: readonly Step[]): number {
   if (steps.length === 0)
     throw new Error(
@@ -203,8 +206,8 @@ async function restartAll(ring: ChangingRing, load: Load): Promise<Step> {
 }
 
 /**
- * A machine has died with its disk; a new one takes its place. What the death itself costs is measured by `npm run bench -- faults`; the dead
- * node's own clients have nobody to talk to.
+ * A machine has died with its disk; a new one takes its place. What the death itself costs is measured by
+ * `npm run bench -- faults`; the dead node's own clients have nobody to talk to.
  */
 async function replaceDead(ring: ChangingRing, load: Load): Promise<Step> {
   const others = range(FOUNDERS).filter((node) => node !== VICTIM);

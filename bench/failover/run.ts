@@ -1,5 +1,5 @@
-// `npm run bench -- failover [RingKV|Redis] [FAULT ...]`: applications with their usual Sentinel config, while the
-// primary's machine fails. Each fault gets new servers and programs.
+// `npm run bench -- failover [RingKV|Redis] [FAULT ...]`: applications with their usual Sentinel config,
+// while the primary's machine fails. Each fault gets new servers and programs.
 import { setTimeout as pause } from 'node:timers/promises';
 import { TestProcess } from '../../compat-tests/harness/process.js';
 import { temporaryFolder } from '../../compat-tests/harness/servers.js';

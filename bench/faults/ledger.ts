@@ -5,8 +5,9 @@ const NOT_APPLIED = /not applied|nothing was/;
 export type Verdict = 'right' | 'lost' | 'refused';
 
 /**
- * What one client knows of one key, which nobody else writes: its writes carry increasing numbers, one under way at a time.
- * So a read may see the last acknowledged number or a later one that was attempted, and nothing else.
+ * What one client knows of one key, which nobody else writes: its writes carry increasing numbers, one under
+ * way at a time. So a read may see the last acknowledged number or a later one that was attempted, and
+ * nothing else.
  */
 export class KeyLedger {
   attempted = 0;

@@ -14,8 +14,9 @@ interface Request {
 }
 
 /**
- * A client of one node, on one connection, with keys of its own. It sends at its own pace, however slowly replies come (an
- * open loop: a stall does not hide the requests it delays), alternately SET and GET, one under way per key.
+ * A client of one node, on one connection, with keys of its own. It sends at its own pace, however slowly
+ * replies come (an open loop: a stall does not hide the requests it delays), alternately SET and GET, one
+ * under way per key.
  */
 export class LoadClient {
   group = EVERYBODY;
@@ -80,7 +81,10 @@ export class LoadClient {
       });
   }
 
-  /** Counts for this group from now on. So do requests under way: the fault that begins now is what happens to them. */
+  /**
+   * Counts for this group from now on. So do requests under way: the fault that begins now is what happens to
+   * them.
+   */
   join(group: Group): void {
     this.closeGap();
     for (const request of this.underWay)

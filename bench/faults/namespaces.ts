@@ -17,11 +17,11 @@ export interface Drop {
 const NOTHING: Drop = { from: [], probability: 1 };
 
 /**
- * A network of its own for a cluster: a namespace per node, and a hub with the bridge, in which clients run. Nothing of it
- * is visible in the host's own network, so runs do not meet, whatever addresses they use.
+ * A network of its own for a cluster: a namespace per node, and a hub with the bridge, in which clients run.
+ * Nothing of it is visible in the host's own network, so runs do not meet, whatever addresses they use.
  *
- * Packets between nodes are dropped where they arrive: a packet dropped where it leaves would be reported to its sender.
- * The hub's address is in no filter, so clients reach every node always.
+ * Packets between nodes are dropped where they arrive: a packet dropped where it leaves would be reported to
+ * its sender. The hub's address is in no filter, so clients reach every node always.
  */
 export class Network {
   constructor(

@@ -14,7 +14,10 @@ const ASK_EVERY_MS = 100;
 const ANSWER_PATIENCE_MS = 5000;
 const LOG_TAIL_BYTES = 2000;
 
-/** One node as a process in its namespace; it can be killed, stopped and started again on its folder and address. */
+/**
+ * One node as a process in its namespace; it can be killed, stopped and started again on its folder and
+ * address.
+ */
 class RingNode {
   private process: ChildProcess | null = null;
   private readonly log: string;
@@ -87,7 +90,10 @@ export class Ring {
     await Promise.all(this.nodes.map((node) => node.kill()));
   }
 
-  /** Resolves when every node serves and sees all others up; rejects with what is wrong when that takes too long. */
+  /**
+   * Resolves when every node serves and sees all others up; rejects with what is wrong when that takes too
+   * long.
+   */
   async calm(): Promise<void> {
     for (const node of this.nodes) {
       await this.until(`node ${node.number + 1} sees all others up`, async () => {

@@ -35,8 +35,8 @@ const prefix = process.env[INSIDE];
 process.exitCode = prefix === undefined ? await supervise() : await runInside(new Network(prefix, NODES));
 
 /**
- * Makes the network and runs this program once more inside its hub; whatever ends that, removes all that was made: here is
- * nothing that can go wrong on the way.
+ * Makes the network and runs this program once more inside its hub; whatever ends that, removes all that was
+ * made: here is nothing that can go wrong on the way.
  */
 async function supervise(): Promise<number> {
   const lacking = await missing();

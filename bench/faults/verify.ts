@@ -10,7 +10,10 @@ const REPAIR_PATIENCE_MS = 60_000;
 
 /** What is in the cluster after a fault, held against what clients were told. */
 export interface Verdict {
-  /** Keys of which some node reads neither the last acknowledged value nor a later attempted one: what it read. */
+  /**
+   * Keys of which some node reads neither the last acknowledged value nor a later attempted one: what it
+   * read.
+   */
   readonly lost: readonly string[];
   /** Keys of which some node reads a value whose write was said not to be applied. */
   readonly untrue: readonly string[];
@@ -21,7 +24,10 @@ export interface Verdict {
   readonly repairedBy: string;
 }
 
-/** Reads every key through every node, repairs, compares the replicas one by one, and reads again what was made of it. */
+/**
+ * Reads every key through every node, repairs, compares the replicas one by one, and reads again what was
+ * made of it.
+ */
 export async function verify(ring: Ring, ledgers: readonly KeyLedger[]): Promise<Verdict> {
   const clients = await Promise.all(ring.nodes.map((node) => RespClient.open(...node.address)));
   try {
@@ -86,7 +92,9 @@ async function waitUntilEqual(
   }
 }
 
-/** Keys whose replicas do not hold the same versions. A read at ONE by a replica answers from its own disk. */
+/**
+ * Keys whose replicas do not hold the same versions. A read at ONE by a replica answers from its own disk.
+ */
 async function differing(
   ring: Ring,
   clients: readonly RespClient[],

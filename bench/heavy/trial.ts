@@ -5,7 +5,9 @@ import { Queue, type QueueOutcome } from './queue.js';
 
 export type Command = readonly string[];
 
-/** Replicas work on after the reply. So the queue runs on for twice the time of the commands, up to this, ms. */
+/**
+ * Replicas work on after the reply. So the queue runs on for twice the time of the commands, up to this, ms.
+ */
 const AFTERMATH_MS = 5000;
 const END = 'end-of-the-trial';
 
@@ -34,7 +36,9 @@ export async function besideQueue(
   return { ...outcome, tookMs, errors: [...errors, ...outcome.errors] };
 }
 
-/** Skims RESP2 replies up to `END`, and collects the errors at any depth. A full parser would delay the queue. */
+/**
+ * Skims RESP2 replies up to `END`, and collects the errors at any depth. A full parser would delay the queue.
+ */
 export function untilEnd(errors: string[]): ReplyCheck {
   let [rest, tail, at] = ['', '', 0];
   return (chunk) => {

@@ -1,7 +1,8 @@
 /**
  * The commands of the walk, in a notation that `walk-notation.ts` expands:
  *
- * - `<a b#>` repeats the words for each element, and `#` is its number. `;` separates the commands of a pipeline.
+ * - `<a b#>` repeats the words for each element, and `#` is its number. `;` separates the commands of a
+ *   pipeline.
  * - `$NAME` is a size, a large value or a script.
  * - `@key` needs the fixture of that name. `!key` needs it and uses it up. `=key` makes it.
  * - `~key` is deleted before the command.

@@ -18,7 +18,10 @@ const met = { slowest: 0, errors: 0, lastError: '' };
 /** When each of the SETs under way was sent: one that has no answer yet is slow already. */
 const sentAt: number[] = [];
 
-/** An application beside the one that works on all keys: a SET at each node, some ms after the last was answered. */
+/**
+ * An application beside the one that works on all keys: a SET at each node, some ms after the last was
+ * answered.
+ */
 async function setAgainAndAgain(port: number, index: number): Promise<void> {
   const connection = await RespConnection.open(port);
   await connection.command('SELECT', DATABASE);

@@ -7,7 +7,9 @@ const SHOWN_BYTES = 200;
 /** Tells from what has come so far whether the reply is whole. Throws when it is wrong. */
 export type ReplyCheck = (chunk: Buffer) => boolean;
 
-/** A client that costs next to nothing itself: what it sends is ready, and what comes is compared as bytes. */
+/**
+ * A client that costs next to nothing itself: what it sends is ready, and what comes is compared as bytes.
+ */
 export class RawClient {
   private constructor(private readonly socket: Socket) {}
 

@@ -1,6 +1,7 @@
 /**
- * What decoding costs: `node dist/bench/micro/decoder.js`. Pipelines of 16 SETs or GETs with 100-byte values and 16-byte
- * keys, as redis-benchmark sends them, through our decoder and through `redis-parser`, whole and cut into pieces.
+ * What decoding costs: `node dist/bench/micro/decoder.js`. Pipelines of 16 SETs or GETs with 100-byte values
+ * and 16-byte keys, as redis-benchmark sends them, through our decoder and through `redis-parser`, whole and
+ * cut into pieces.
  */
 import RedisParser from 'redis-parser';
 import { RequestDecoder } from '../../server/connections/resp/decoder.js';

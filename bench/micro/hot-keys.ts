@@ -1,6 +1,6 @@
 /**
- * What noticing hot keys costs a read: `node dist/bench/micro/hot-keys.js`. All keys alike (each sample takes another's place: the dearest
- * case), a few hot ones among them, and one key only; 100,000 keys.
+ * What noticing hot keys costs a read: `node dist/bench/micro/hot-keys.js`. All keys alike (each sample takes
+ * another's place: the dearest case), a few hot ones among them, and one key only; 100,000 keys.
  */
 import { COUNTERS, ReadCounts, SAMPLE_EVERY } from '../../server/execution/hot-keys/read-counts.js';
 

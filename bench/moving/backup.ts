@@ -61,7 +61,10 @@ async function main(keys: number): Promise<void> {
   }
 }
 
-/** By MSET, which three nodes take much faster than single SETs. The values are random, so nothing compresses them. */
+/**
+ * By MSET, which three nodes take much faster than single SETs. The values are random, so nothing compresses
+ * them.
+ */
 async function fill(port: number, keys: number): Promise<void> {
   let next = 0;
   const work = async (): Promise<void> => {

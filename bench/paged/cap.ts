@@ -6,8 +6,9 @@ import { temporaryFolder } from '../../compat-tests/harness/servers.js';
 export const UNCAPPED_NODE = process.execPath;
 
 /**
- * Each node that is started gets a control group of its own below `parent`, in which the kernel ends it beyond so many bytes. Its share of the page
- * cache counts too. The returned function removes the groups, once the nodes have stopped.
+ * Each node that is started gets a control group of its own below `parent`, in which the kernel ends it
+ * beyond so many bytes. Its share of the page cache counts too. The returned function removes the groups,
+ * once the nodes have stopped.
  */
 export function capNodes(parent: string, bytes: number): () => void {
   const groups = join(parent, `ringkv-bench-${process.pid}`);

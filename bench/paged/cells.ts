@@ -12,7 +12,10 @@ const SHOWN_ERROR = 120;
 /** Written to `clear_refs`, it resets the peak resident size (proc(5)). */
 const RESET_PEAK = '5';
 
-/** Measures the cells of the table, and prints each. A cell that fails says why, and the next one gets running servers. */
+/**
+ * Measures the cells of the table, and prints each. A cell that fails says why, and the next one gets running
+ * servers.
+ */
 export class Cells {
   /** By the names of rows, then of columns. */
   private readonly texts = new Map<string, Record<string, string>>();

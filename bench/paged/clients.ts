@@ -12,7 +12,10 @@ export function below(limit: number): number {
   return Math.floor(Math.random() * limit);
 }
 
-/** Sends the commands for the numbers below `count`, a thousand numbers at a time, until `limitMs` are over. Resolves with how many are done. */
+/**
+ * Sends the commands for the numbers below `count`, a thousand numbers at a time, until `limitMs` are over.
+ * Resolves with how many are done.
+ */
 export async function inBatches(
   port: number,
   count: number,
@@ -35,7 +38,10 @@ export async function inBatches(
   }
 }
 
-/** Each client waits for a reply before it sends the next command. Resolves with the commands that were answered, and their time. */
+/**
+ * Each client waits for a reply before it sends the next command. Resolves with the commands that were
+ * answered, and their time.
+ */
 export async function repeat(
   port: number,
   clients: number,

@@ -6,7 +6,10 @@ export type Kind = 'strings' | 'hashes' | 'sorted set';
 /** `name` is a key of the strings, and an element of the others. */
 export type Element = readonly [key: string, name: string];
 
-/** Of each kind. With these lengths each kind has about 140 MB of rows, and a node of 512 MB has a cache of 42 MB. */
+/**
+ * Of each kind. With these lengths each kind has about 140 MB of rows, and a node of 512 MB has a cache of 42
+ * MB.
+ */
 const ELEMENTS = 1_000_000;
 const VALUE_CHARS = 100;
 const MEMBER_CHARS = 48;
@@ -45,7 +48,9 @@ export class DataSets {
     this.size = Math.ceil(ELEMENTS * scale);
   }
 
-  /** Collections are filled in the order of their pages, as an import writes. A random order would take hours. */
+  /**
+   * Collections are filled in the order of their pages, as an import writes. A random order would take hours.
+   */
   async fill(kind: Kind): Promise<number> {
     const at = this.orderOf(kind);
     const commandsFor = (some: readonly number[]): Command[] => {

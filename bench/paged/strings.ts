@@ -14,7 +14,10 @@ const SHORT_BYTES = 1000;
 const SHARE_OF_LOAD = 0.1;
 const PIECE = 'ten bytes.';
 
-/** The words behind the key, for a random offset in the string. `APPEND` comes last, because it lengthens the strings. */
+/**
+ * The words behind the key, for a random offset in the string. `APPEND` comes last, because it lengthens the
+ * strings.
+ */
 const TOUCHES: Record<string, (at: number) => Command> = {
   SETBIT: (at) => [String(at * 8), String(below(2))],
   GETBIT: (at) => [String(at * 8)],

@@ -8,8 +8,9 @@ const START = 100;
 const MOST = 40;
 
 /**
- * Accounts of one slot, between which money goes by `WATCH`, `MULTI` and `EXEC`: together they always hold the same (Jepsen's bank).
- * Whether the connections are at SERIAL must not matter to that: a read of what is watched, and an `EXEC` that watches, are linearizable.
+ * Accounts of one slot, between which money goes by `WATCH`, `MULTI` and `EXEC`: together they always hold
+ * the same (Jepsen's bank). Whether the connections are at SERIAL must not matter to that: a read of what is
+ * watched, and an `EXEC` that watches, are linearizable.
  */
 export class SharedBank implements SharedObject {
   readonly history: History;

@@ -3,7 +3,9 @@ import type { Seeded } from '../../compat-tests/harness/seeded.js';
 import { ConnectionLost, type Reply, RespClient } from '../resp-client.js';
 
 const HOST = '127.0.0.1';
-/** Above every timeout of the server; a stopped node may need longer, and then nobody knows what came of it. */
+/**
+ * Above every timeout of the server; a stopped node may need longer, and then nobody knows what came of it.
+ */
 const PATIENCE_MS = 4000;
 const AGAIN_MS = 20;
 /** So many requests at most on one connection: clients meet all nodes, also those that were just away. */
@@ -40,7 +42,10 @@ export class Caller {
     }
   }
 
-  /** Sends all at once; resolves with the replies. Rejects with `ConnectionLost` when one will not come: there is no telling. */
+  /**
+   * Sends all at once; resolves with the replies. Rejects with `ConnectionLost` when one will not come: there
+   * is no telling.
+   */
   async send(...commands: readonly string[][]): Promise<readonly Reply[]> {
     const { client } = this;
     if (client === null) throw new ConnectionLost('there is no connection');

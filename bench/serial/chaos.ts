@@ -11,7 +11,10 @@ const LONGEST_PHASE_MS = 8000;
 /** On a machine that has much else to do a process may take its time. */
 const START_TRIES = 4;
 
-/** What may go wrong in a phase: often one thing alone, since nobody can go on after two where there are three nodes. */
+/**
+ * What may go wrong in a phase: often one thing alone, since nobody can go on after two where there are three
+ * nodes.
+ */
 const PHASES = ['wires', 'wires', 'wires', 'nodes', 'nodes', 'both'] as const;
 
 /** Kills, stops and cuts off nodes at random and mends all of it. */

@@ -8,13 +8,16 @@ export interface Hold {
   readonly client: string;
   readonly from: number;
   readonly until: number;
-  /** The reading of the cluster's clock in its version, where it could be read: what is shown to whom the lock protects. */
+  /**
+   * The reading of the cluster's clock in its version, where it could be read: what is shown to whom the lock
+   * protects.
+   */
   readonly fence?: number;
 }
 
 /**
- * Clients that fight for one lock: `SET lock id NX PX ttl`. One that has it counts from when it asked, as a careful client does, until its time is
- * over or it asks to be rid of it (`DELIFEQ`).
+ * Clients that fight for one lock: `SET lock id NX PX ttl`. One that has it counts from when it asked, as a
+ * careful client does, until its time is over or it asks to be rid of it (`DELIFEQ`).
  */
 export class LockFight {
   readonly holds: Hold[] = [];

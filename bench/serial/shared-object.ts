@@ -15,7 +15,9 @@ export interface Actor {
   unique(): string;
 }
 
-/** Some keys that several clients change at the same time, by operations that are promised to be linearizable. */
+/**
+ * Some keys that several clients change at the same time, by operations that are promised to be linearizable.
+ */
 export interface SharedObject {
   readonly history: History;
   /** One thing or another, noted in the history. */

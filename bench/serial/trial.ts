@@ -22,7 +22,10 @@ export interface Trial extends Conditions, Judgement {
   readonly cuts: number;
 }
 
-/** A cluster of real processes of which anything may break, under clients whose operations are promised to be linearizable. */
+/**
+ * A cluster of real processes of which anything may break, under clients whose operations are promised to be
+ * linearizable.
+ */
 export async function trial(conditions: Conditions): Promise<Trial> {
   const random = seeded(conditions.seed);
   const cluster = await WiredCluster.start(conditions.nodes, SETTINGS);

@@ -15,7 +15,10 @@ const COUNTED = {
 export type Counts = Record<keyof typeof COUNTED | 'allocated', number>;
 export const COUNTS = ['allocated', ...Object.keys(COUNTED)] as readonly (keyof Counts)[];
 
-/** Runs in each node. On a signal it appends the counts to a file. Allocated bytes are the live and the collected ones. */
+/**
+ * Runs in each node. On a signal it appends the counts to a file. Allocated bytes are the live and the
+ * collected ones.
+ */
 const PROBE = `import { appendFileSync } from 'node:fs';
 import { GCProfiler, getHeapStatistics } from 'node:v8';
 export const counted = ${JSON.stringify(Object.fromEntries(COUNTS.map((name) => [name, 0])))};
@@ -31,7 +34,9 @@ process.on('SIGWINCH', () => {
 });
 `;
 
-/** A copy of a built checkout, with counters in its code. So releases that count nothing can be measured too. */
+/**
+ * A copy of a built checkout, with counters in its code. So releases that count nothing can be measured too.
+ */
 export class CountedBuild {
   /** `delayMs`: each message between nodes arrives so much later. */
   constructor(

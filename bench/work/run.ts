@@ -111,7 +111,9 @@ async function compare(load: Load): Promise<string[]> {
   ];
 }
 
-/** Plays one round. A peer that fails the load is left out of its row, but a failure of RingKV ends the run. */
+/**
+ * Plays one round. A peer that fails the load is left out of its row, but a failure of RingKV ends the run.
+ */
 async function ableSystems(play: (system: Measured) => Promise<Run>): Promise<Measured[]> {
   const able: Measured[] = [];
   for (const system of systems) {

@@ -36,7 +36,10 @@ async function writeEverywhere(system: System, count: number): Promise<void> {
   await Promise.all(ports.map((port) => measure({ ...system, ports: [port] }, { test: 'set', ...share })));
 }
 
-/** One client reads two keys while others write other keys. The processor time and the counts include the writes. */
+/**
+ * One client reads two keys while others write other keys. The processor time and the counts include the
+ * writes.
+ */
 async function readBesideWriters(system: System, requests: number): Promise<void> {
   let isReading = true;
   const write = async (): Promise<void> => {

@@ -7,7 +7,10 @@ import type { BlockedClient, Ending, Visit, VisitDone } from './blocked-client.j
 import { BlockedClients } from './blocked-clients.js';
 import { type AwaitedKey, WaitQueues } from './wait-queues.js';
 
-/** Clients of one node that wait for elements of one list, which has a coordinator and, after a failover, another. */
+/**
+ * Clients of one node that wait for elements of one list, which has a coordinator and, after a failover,
+ * another.
+ */
 
 const KEY: AwaitedKey = { db: 0, slot: 7, key: 'jobs', type: LIST };
 const NODE = 9;
@@ -24,7 +27,9 @@ class World {
   loss = 0;
   /** Every message takes so much longer, in ms. */
   lagMs = 0;
-  /** What the next visit that takes is told instead of being answered; it has taken an element all the same. */
+  /**
+   * What the next visit that takes is told instead of being answered; it has taken an element all the same.
+   */
   nextFailure: string | null = null;
   readonly visits: Visit[] = [];
 

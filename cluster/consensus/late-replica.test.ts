@@ -16,7 +16,10 @@ function ticks(count: number): void {
   }
 }
 
-/** One of the two other replicas promises and accepts all that is asked of it, and the third is never heard of. */
+/**
+ * One of the two other replicas promises and accepts all that is asked of it, and the third is never heard
+ * of.
+ */
 beforeEach(() => {
   bench = new RegistersBench();
   const put = new PutOperation(KEY, (_, operation) => {

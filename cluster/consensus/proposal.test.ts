@@ -146,7 +146,8 @@ describe('bytes that are no proposal', () => {
         const encoded = encodeProposal(made, writers);
         encoded[at % encoded.length] ^= flip;
         const found = decode(encoded);
-        // The number of the database has no checksum here: the row that holds a proposal has one, and so has the network.
+        // The number of the database has no checksum here: the row that holds a proposal has one, and so has
+        // the network.
         if (found !== undefined)
           expect(found.keys.map((key) => ({ ...key, db: 0 }))).toEqual(
             made.keys.map((key) => ({ ...key, db: 0 })),

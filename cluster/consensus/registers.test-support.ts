@@ -63,7 +63,9 @@ export function operationOf(request: Request): Operation {
   });
 }
 
-/** The registers of node 0 of three; the others are the test, which writes with `theirs` what node 0 reads. */
+/**
+ * The registers of node 0 of three; the others are the test, which writes with `theirs` what node 0 reads.
+ */
 export class RegistersBench {
   readonly disk = new ReplicaStoreBench();
   readonly store = this.disk.store;

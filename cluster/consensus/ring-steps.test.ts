@@ -23,7 +23,10 @@ function replicasAre(...members: readonly number[]): void {
   turn(topologyIn(ringOf('clearing', [0, 1, 2], members), 0, 4, 3, bench.topology));
 }
 
-/** The other replicas agree to all that they are asked, and so they are asked to accept what the operation writes. */
+/**
+ * The other replicas agree to all that they are asked, and so they are asked to accept what the operation
+ * writes.
+ */
 function propose(): void {
   const request = bench.asked(operation);
   for (const peer of [1, 2]) {

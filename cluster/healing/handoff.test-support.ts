@@ -23,8 +23,9 @@ export interface SentHint {
 }
 
 /**
- * The handoff of node 0 in a cluster of five with three replicas: the others are the test, and its disk and its turns move only
- * when told. `replica` is a slot of which node 0 is a replica, `foreign` one of which it is none.
+ * The handoff of node 0 in a cluster of five with three replicas: the others are the test, and its disk and
+ * its turns move only when told. `replica` is a slot of which node 0 is a replica, `foreign` one of which it
+ * is none.
  */
 export class HandoffBench {
   readonly disk = new ReplicaStoreBench();

@@ -2,7 +2,10 @@ import { describe, expect, it } from 'vitest';
 import { StreamPace } from './stream-pace.js';
 
 const TICK_MS = 50;
-/** Records a second that the node has time for, if all are clients'. Four that move take as long as one of these. */
+/**
+ * Records a second that the node has time for, if all are clients'. Four that move take as long as one of
+ * these.
+ */
 const CAPACITY = 50_000;
 const MOVED = 1 / 4;
 
@@ -12,7 +15,10 @@ interface Span {
   readonly moved: number;
 }
 
-/** A node that does what it is asked for, as far as there is time, and all that the pace allows for slots that move. */
+/**
+ * A node that does what it is asked for, as far as there is time, and all that the pace allows for slots that
+ * move.
+ */
 class Bench {
   throttle = 1 << 30;
   share = 25;

@@ -4,7 +4,10 @@ import { PeerHealth } from './peer-health.js';
 const TICK_MS = 50;
 const [GOOD, BAD, OTHER] = [1, 2, 3];
 
-/** Peers that let wait for so many ms; returns after how long the bad one was found slow, or well again, or undefined. */
+/**
+ * Peers that let wait for so many ms; returns after how long the bad one was found slow, or well again, or
+ * undefined.
+ */
 class Bench {
   private readonly health = new PeerHealth(() => false);
   private now = 0;

@@ -182,7 +182,10 @@ describe('a copy that was interrupted', () => {
 });
 
 describe('while others go on writing', () => {
-  /** Seconds each stream of the passes takes; keys are written at the end of these. Returns how many passes there were. */
+  /**
+   * Seconds each stream of the passes takes; keys are written at the end of these. Returns how many passes
+   * there were.
+   */
   function passes(seconds: readonly number[], ...isWritten: readonly number[]): number {
     const { ring, slots } = joining();
     const busy = slots.slice(300, 1500);

@@ -12,7 +12,10 @@ function member(name: string, rack = '', weight = 1): RingMember {
   return { name, tokens: name, rack, weight };
 }
 
-/** Names as addresses make them: neighbouring ports, neighbouring machines, and such as have nothing in common. */
+/**
+ * Names as addresses make them: neighbouring ports, neighbouring machines, and such as have nothing in
+ * common.
+ */
 const NAMES: Record<string, (set: number, i: number) => string> = {
   'neighbouring ports': (set, i) => `127.0.0.1:${7001 + 10 * set + i}`,
   'neighbouring machines': (set, i) => `10.0.${set}.${i}:7600`,

@@ -42,7 +42,10 @@ describe('a write that comes while its old version is read from a slow disk', ()
 });
 
 describe('a record of a slot that comes to this node, or goes from it,', () => {
-  /** Puts one in that phase of a change from members `a` to `b`, in a slot that node 0 has only on the one side. */
+  /**
+   * Puts one in that phase of a change from members `a` to `b`, in a slot that node 0 has only on the one
+   * side.
+   */
   function put(phase: Phase, a: readonly number[], b: readonly number[]): string[] {
     bench = new CoreBench(5);
     turn(ringOf(phase, a, b));

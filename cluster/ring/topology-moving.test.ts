@@ -7,7 +7,10 @@ import { Topology } from './topology.js';
 
 const VNODES = 16;
 
-/** The states of the ring on the way from the first `from` of some members to the first `to`; `gone`: those who go are lost. */
+/**
+ * The states of the ring on the way from the first `from` of some members to the first `to`; `gone`: those
+ * who go are lost.
+ */
 function statesOf(
   from: number,
   to: number,

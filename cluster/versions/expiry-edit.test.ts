@@ -29,7 +29,10 @@ import { highestHlc, merge, succeeded } from './version.js';
 const BEGIN = 1_700_000_000_000;
 const writers = new WriterTable();
 
-/** Three replicas of one key, which hear of each other only when they are told to. Each command takes a millisecond; times count from BEGIN. */
+/**
+ * Three replicas of one key, which hear of each other only when they are told to. Each command takes a
+ * millisecond; times count from BEGIN.
+ */
 class Replicas {
   readonly records: (KeyRecord | null)[] = [null, null, null];
   now = BEGIN;

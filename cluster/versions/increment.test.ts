@@ -41,7 +41,10 @@ interface Deed {
   readonly before: ReadonlyMap<string, Deed>;
 }
 
-/** A record that some replica held, and, as its deliberately dumb twin, everything that was ever done as far as it knows. */
+/**
+ * A record that some replica held, and, as its deliberately dumb twin, everything that was ever done as far
+ * as it knows.
+ */
 interface Moment {
   readonly record: KeyRecord;
   readonly deeds: ReadonlyMap<string, Deed>;
@@ -163,8 +166,9 @@ function tellingAmounts(script: readonly Step[]): Step[] {
 }
 
 /**
- * Everything that was counted from the newest base. What was counted from nothing and later than that base, which did not know of it, may be
- * with it: that it has to be where nobody else counts from nothing is said of keys that are only counted.
+ * Everything that was counted from the newest base. What was counted from nothing and later than that base,
+ * which did not know of it, may be with it: that it has to be where nobody else counts from nothing is said
+ * of keys that are only counted.
  */
 function expected({ deeds }: Moment, shown = '0'): string | undefined {
   const base = newestBase(deeds);

@@ -18,8 +18,8 @@ import {
 } from './version.js';
 
 /**
- * The deliberately dumb twin of a record: every dot it has seen, and those of them that are alive. No clocks, no order, no
- * compression of "all of that writer up to here".
+ * The deliberately dumb twin of a record: every dot it has seen, and those of them that are alive. No clocks,
+ * no order, no compression of "all of that writer up to here".
  */
 interface Twin {
   readonly seen: ReadonlySet<string>;
@@ -42,7 +42,10 @@ const REPLICAS = 3;
 type Step =
   | { readonly kind: 'write'; readonly replica: number; readonly ahead: number; readonly dead: boolean }
   | { readonly kind: 'receive'; readonly replica: number; readonly from: number }
-  /** A client that has read the record of any moment writes, or with `dead` deletes, what it has seen there, through the replica. */
+  /**
+   * A client that has read the record of any moment writes, or with `dead` deletes, what it has seen there,
+   * through the replica.
+   */
   | {
       readonly kind: 'put';
       readonly replica: number;
@@ -53,7 +56,10 @@ type Step =
   /** An unclean stop: back to what was on disk, under a new incarnation, with the clock set back. */
   | { readonly kind: 'crash'; readonly replica: number };
 
-/** Plays the steps on records and twins alike; a `receive` takes any record that ever was, late and repeated ones too. */
+/**
+ * Plays the steps on records and twins alike; a `receive` takes any record that ever was, late and repeated
+ * ones too.
+ */
 function play(script: readonly Step[]): History {
   const writers = new WriterTable();
   const moments: Moment[] = [];

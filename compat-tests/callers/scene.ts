@@ -32,7 +32,10 @@ export async function play(client: RespConnection, commands: readonly Command[])
   return told;
 }
 
-/** Counts of `commandstats` and `errorstats`, summed over the nodes, without the commands that a scene is set up with. */
+/**
+ * Counts of `commandstats` and `errorstats`, summed over the nodes, without the commands that a scene is set
+ * up with.
+ */
 export async function counts(place: Place): Promise<Record<string, number>> {
   const sums: Record<string, number> = {};
   const text = (await onAll(place, 'INFO', 'commandstats', 'errorstats')).join('');

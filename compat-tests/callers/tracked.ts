@@ -39,7 +39,9 @@ function shortCases(run: (body: string, name?: string) => Command): TrackedCase[
   ];
 }
 
-/** The keys that are invalidated: by the commands themselves, and by another client who then writes all keys. */
+/**
+ * The keys that are invalidated: by the commands themselves, and by another client who then writes all keys.
+ */
 export interface Invalidated {
   readonly early: string[];
   readonly late: string[];

@@ -1,6 +1,9 @@
 import type { Cases } from './script.js';
 
-/** Commands that wait. `B: PING` is answered when the second client is not blocked any more. Keys are in one slot. */
+/**
+ * Commands that wait. `B: PING` is answered when the second client is not blocked any more. Keys are in one
+ * slot.
+ */
 export const blockingCases: Cases = {
   'elements that are there': `
     RPUSH k 1 2 3 4 5 6 7

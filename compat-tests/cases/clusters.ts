@@ -1,6 +1,9 @@
 import type { Script } from './script.js';
 
-/** What programs ask and send that look for a Redis Cluster; its answers are those of a Redis without cluster support. */
+/**
+ * What programs ask and send that look for a Redis Cluster; its answers are those of a Redis without cluster
+ * support.
+ */
 export const noCluster: Script = `
   INFO cluster
   CLUSTER

@@ -8,8 +8,8 @@ export const LARGE_NUMBERS: readonly string[] =
   );
 
 /**
- * Lua expressions that turn the number `n` into an integer: every function that does so. `bit.band` stands where the lower 32 bits of `n` would cost
- * Redis gigabytes or minutes.
+ * Lua expressions that turn the number `n` into an integer: every function that does so. `bit.band` stands
+ * where the lower 32 bits of `n` would cost Redis gigabytes or minutes.
  */
 export const CONVERSIONS: readonly string[] = lines(`
   string.format('%d %i %u %o %x %X', n, n, n, n, n, n)

@@ -1,6 +1,9 @@
 import type { Cases } from './script.js';
 
-/** What well-known libraries send with their defaults: keys of several slots in one step. A sharded cluster refuses it. */
+/**
+ * What well-known libraries send with their defaults: keys of several slots in one step. A sharded cluster
+ * refuses it.
+ */
 export const libraryCases: Cases = {
   'a queue pushes to two lists in one script (Bull, Laravel, node-resque)': `
     EVAL "redis.call('RPUSH', KEYS[1], ARGV[1]) return redis.call('RPUSH', KEYS[2], 1)" 2 jobs:ready jobs:signal first

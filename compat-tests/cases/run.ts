@@ -24,7 +24,10 @@ export async function differences(script: Script, servers: CaseServers): Promise
   );
 }
 
-/** The answers of each server, emptied before, to a script's steps. All get a step at the same time, so that times to live agree. */
+/**
+ * The answers of each server, emptied before, to a script's steps. All get a step at the same time, so that
+ * times to live agree.
+ */
 export async function repliesOf(
   script: Script,
   resp: 2 | 3,

@@ -1,7 +1,7 @@
 /**
- * A hand-written test: commands as one would type them into redis-cli, one per line. `B: GET a` is sent by a second client.
- * `B& BLPOP a 1` is too, and the next line follows while that client is blocked.
- * Words with blanks or odd bytes are quoted, with \r \n \xff inside.
+ * A hand-written test: commands as one would type them into redis-cli, one per line. `B: GET a` is sent by a
+ * second client. `B& BLPOP a 1` is too, and the next line follows while that client is blocked. Words with
+ * blanks or odd bytes are quoted, with \r \n \xff inside.
  */
 export type Script = string;
 

@@ -123,7 +123,10 @@ function use(random: Random): string[][] {
   return random.list(1, 4, () => command(random));
 }
 
-/** A user logs in and queues commands, and is changed before EXEC. It keeps its keys: Redis 8.8 does not check those again. */
+/**
+ * A user logs in and queues commands, and is changed before EXEC. It keeps its keys: Redis 8.8 does not check
+ * those again.
+ */
 function overtakenTransaction(random: Random, connection: number): AclStep[] {
   const user = random.pick(USERS);
   const change = (...all: string[]): AclStep => ({

@@ -22,7 +22,9 @@ const FLOATS = [
   ...['inf', '-inf', '+inf', 'infinity', 'nan', '1e5000', '1,5', '1.5.5', '1.5 ', ' 1.5', '1e', 'e1', 'INF'],
 ];
 
-/** Never a small positive number: in the wrong place it would be an expiry that ends while the sequence runs. */
+/**
+ * Never a small positive number: in the wrong place it would be an expiry that ends while the sequence runs.
+ */
 const JUNK = [
   ...['', 'abc', '-1', '0', '1.5', '9223372036854775808', ' 1', '01', '-', '\xff\0\r\n', 'NX', 'xx', 'GET'],
   ...[

@@ -47,7 +47,9 @@ async function answers(connect: Connect, commands: Commands): Promise<string[]> 
   }
 }
 
-/** What a person needs to see of a difference: the fewest commands that still show it, both answers, the seed. */
+/**
+ * What a person needs to see of a difference: the fewest commands that still show it, both answers, the seed.
+ */
 export async function report(sequence: Sequence, servers: Servers): Promise<string> {
   const { commands, outcome } = await shortened(sequence.commands, servers);
   if (outcome.kind !== 'different') return `seed ${sequence.seed}: differs at times only`;

@@ -15,10 +15,16 @@ export interface Sequence {
 }
 
 export interface SequenceOptions {
-  /** All keys are in one slot. Without it a sharded cluster is given no commands that look at keys of several slots together. */
+  /**
+   * All keys are in one slot. Without it a sharded cluster is given no commands that look at keys of several
+   * slots together.
+   */
   readonly oneSlot: boolean;
   readonly layout: Layout;
-  /** With commands about the whole database: in a sharded cluster they may lack what not every replica has yet. */
+  /**
+   * With commands about the whole database: in a sharded cluster they may lack what not every replica has
+   * yet.
+   */
   readonly keyspace: boolean;
   /** For the newest Redis: collections, and what Redis 7.0 does not have. */
   readonly newest?: boolean;

@@ -32,7 +32,10 @@ elseif kind == 'hash' then all[i] = redis.call('HKEYS', key) table.sort(all[i])
 else all[i] = kind end end
 return all`;
 
-/** Of keys, numbers and texts, `k`, `n` and `t`: the commands that scripts call. Some have too few, or are none. */
+/**
+ * Of keys, numbers and texts, `k`, `n` and `t`: the commands that scripts call. Some have too few, or are
+ * none.
+ */
 const COMMANDS =
   `GET k|SET k t|SET k n|INCR k|INCRBY k n|APPEND k t|STRLEN k|GETRANGE k n n|SETNX k t|INCRBYFLOAT k n|LPUSH k t t|RPUSH k n
   LPOP k|RPOP k n|LLEN k|LRANGE k n n|LINDEX k n|LREM k n t|LMOVE k k LEFT RIGHT|SADD k t n|SREM k t|SCARD k|SISMEMBER k t|SMOVE k k t
@@ -41,7 +44,10 @@ const COMMANDS =
     .split(/\||\n/)
     .map((line) => line.trim().split(' '));
 
-/** Scripts with loops, tables, errors in pcall and all types, and after each of them what it has left in its keys. */
+/**
+ * Scripts with loops, tables, errors in pcall and all types, and after each of them what it has left in its
+ * keys.
+ */
 export function scriptsOf(seed: number, hashTag = ''): Sequence {
   const keys = KEYS.map((key) => key + hashTag);
   const maker = new ScriptMaker(new Random(seed));

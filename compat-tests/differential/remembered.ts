@@ -1,6 +1,9 @@
 import type { Script } from '../cases/script.js';
 
-/** Pipelines that were answered wrongly once: what they do depends on what is still under way. Keys are in one slot. */
+/**
+ * Pipelines that were answered wrongly once: what they do depends on what is still under way. Keys are in one
+ * slot.
+ */
 export const remembered: Readonly<Record<string, Script>> = {
   'a refused command behind a flush': 'SET k 1\nFLUSHALL\nGET\nAPPEND k 2\nGET k',
   'an unknown command behind a flush': 'SET k 1\nFLUSHDB\nNOSUCH\nSETNX k 2\nGET k\nGET k',

@@ -51,7 +51,10 @@ class Teller {
   }
 }
 
-/** The strings of a backup, or what `ringkv backup` says of its failure. `begun` runs when the first bytes have come. */
+/**
+ * The strings of a backup, or what `ringkv backup` says of its failure. `begun` runs when the first bytes
+ * have come.
+ */
 async function backUp(node: RingNode, begun: () => void): Promise<Map<string, string> | string> {
   const program = spawn(process.execPath, [MAIN, 'backup', '-', '--port', String(node.port)]);
   const ended = once(program, 'close');

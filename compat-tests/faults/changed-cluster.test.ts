@@ -19,7 +19,10 @@ const SEQUENCES = 40;
 const CASES = 3;
 const STEPS = 40;
 
-/** Short, and with no answer that depends on how fast it is played. The random sequences ask for times, and are sent at once. */
+/**
+ * Short, and with no answer that depends on how fast it is played. The random sequences ask for times, and
+ * are sent at once.
+ */
 function isTaken([title, script]: readonly [string, Script]): boolean {
   const steps = stepsOf(script);
   const asksForTime = steps.some(({ argv }) => /^p?(ttl|expiretime)$/i.test(argv[0]));

@@ -9,12 +9,16 @@ import { RingCluster, type RingNode } from '../harness/servers.js';
 import { openSmartClient, type SmartClient } from '../harness/smart-clients.js';
 
 /**
- * Rounds that a dying node may break off, by client: each had so many connections with a command under way on them, and a round that is tried again
- * before the client has heard of the death may break too. Everything else that fails is a failure of the test.
+ * Rounds that a dying node may break off, by client: each had so many connections with a command under way on
+ * them, and a round that is tried again before the client has heard of the death may break too. Everything
+ * else that fails is a failure of the test.
  */
 const MAY_BREAK = 40;
 const PROGRAMS_MAY_BREAK = 5;
-/** Pipelines of ioredis of which a slot may move on the way: at most a few at each of five changes of coordinators. */
+/**
+ * Pipelines of ioredis of which a slot may move on the way: at most a few at each of five changes of
+ * coordinators.
+ */
 const MAY_MOVE = 20;
 
 let cluster: RingCluster;
@@ -124,7 +128,8 @@ describe.each(andIfLong(['auto'], ['yes']))('clients of three nodes, cluster-red
   it('go on while one node dies and comes back, and one joins and leaves', {
     timeout: 240_000,
   }, async () => {
-    // Everybody has the machine at once: replicas that are merely slow are no failure here, and moving slots must not wait for idle time.
+    // Everybody has the machine at once: replicas that are merely slow are no failure here, and moving slots
+    // must not wait for idle time.
     cluster = await RingCluster.start(3, {
       'cluster-redirects': redirects,
       'request-timeout': '8000',
@@ -158,7 +163,8 @@ describe.each(andIfLong(['auto'], ['yes']))('clients of three nodes, cluster-red
     if (py !== undefined)
       await until('redis-py knows the newcomer', () => py.known.includes(joined.port), MOVE_MS);
     await goesOn();
-    // No connection broke, so no library has an excuse. redis-benchmark gives up where it cannot read the slots at the very first try.
+    // No connection broke, so no library has an excuse. redis-benchmark gives up where it cannot read the
+    // slots at the very first try.
     expect(libraries.map(({ broken }) => broken)).toEqual(brokenByDeath);
 
     ports = ports.filter((port) => port !== joined.port);

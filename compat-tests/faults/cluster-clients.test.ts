@@ -47,7 +47,8 @@ describe.each(['auto', 'yes'])('cluster-redirects %s', { timeout: 120_000 }, (re
       expect(new Set(piped)).toEqual(new Set(['OK', 'piped']));
       expect(await client.mget(['{tag}1', '{tag}2'])).toEqual(['2', null]);
       const several = client.mget([...KEYS, 'missing']);
-      // A node that is asked to redirect refuses what is not on one slot, as Redis does; node-redis asks for each slot apart.
+      // A node that is asked to redirect refuses what is not on one slot, as Redis does; node-redis asks for
+      // each slot apart.
       if (redirects === 'yes' && name === 'ioredis Cluster')
         await expect(several).rejects.toThrow(/^CROSSSLOT/);
       else expect(await several).toEqual([...KEYS.map(() => 'piped'), null]);

@@ -49,7 +49,10 @@ interface Filled {
   readonly errors: ReadonlySet<string>;
 }
 
-/** Writes until nothing is taken any more; what was acknowledged, what was not, and what was said instead of OK. */
+/**
+ * Writes until nothing is taken any more; what was acknowledged, what was not, and what was said instead of
+ * OK.
+ */
 async function fill(connection: RespConnection, from = 0, most = MAX_WRITES): Promise<Filled> {
   const kept: number[] = [];
   const refused: number[] = [];
@@ -100,7 +103,10 @@ it('a log that goes to a full disk does not keep a node from serving, or from st
 
 const note = mounted ? '' : ' (skipped: this user may not mount a tmpfs)';
 
-/** By then RocksDB, which had no room for a table, waits to try again: closed meanwhile, it would wait for ever. */
+/**
+ * By then RocksDB, which had no room for a table, waits to try again: closed meanwhile, it would wait for
+ * ever.
+ */
 const RECOVERS_AFTER_MS = 2000;
 
 describe.skipIf(!mounted)(`a database on a full disk${note}`, () => {

@@ -47,7 +47,10 @@ const carriedOut: string[] = [];
 let machines: Machines;
 let workload: Workload;
 
-/** A test of these topics of the guide. The workload runs before, during and after it, and is checked at its end. */
+/**
+ * A test of these topics of the guide. The workload runs before, during and after it, and is checked at its
+ * end.
+ */
 function procedure(titles: readonly string[], how: string, carryOut: () => Promise<unknown>): void {
   carriedOut.push(...titles);
   it(`${titles.join(', ')}: ${how}`, { timeout: TIMEOUT_MS }, async () => {

@@ -46,7 +46,9 @@ class Client {
   readonly values = new Map<string, { acknowledged: number }>();
   readonly failures: string[] = [];
   done = 0;
-  /** Swaps that were under way at a node that died: nobody sends them again, since they may have been made. */
+  /**
+   * Swaps that were under way at a node that died: nobody sends them again, since they may have been made.
+   */
   inDoubt = 0;
   private stopped = false;
   private readonly running: Promise<void>;

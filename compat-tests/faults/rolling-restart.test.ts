@@ -114,7 +114,8 @@ it('a rolling restart costs applications no error, whether or not they come thro
 }, async () => {
   const port = await balancer.listen();
   cluster = await RingCluster.start(3, { 'moving-endpoint': `${HOST}:${port}` });
-  // One library sends again what was under way when its connection ended, the other leaves when it is told to.
+  // One library sends again what was under way when its connection ended, the other leaves when it is told
+  // to.
   const repeating = [...cluster.nodes, { port }].map((at, i) => new App(`repeating ${i}`, ioredis(at.port)));
   const moving = [
     new App('none', await nodeRedis(port, 'none')),
@@ -142,7 +143,8 @@ it('a rolling restart costs applications no error, whether or not they come thro
   // What is sent again may be counted twice.
   for (const [i, { counted }] of apps.entries()) expect(sums[i]).toBeGreaterThanOrEqual(counted);
   for (const app of moving) expect(sums[apps.indexOf(app)]).toBe(app.counted);
-  // It sends the next command at the moment of a reply, and does not send again what was lost with a connection.
+  // It sends the next command at the moment of a reply, and does not send again what was lost with a
+  // connection.
   expect(untold.errors.length).toBeLessThanOrEqual(ROUNDS * cluster.nodes.length);
   // A busy machine may hold a client up for longer than its pause.
   expect(plain.unanswered).toBeLessThanOrEqual(PLAIN / 3);

@@ -18,7 +18,10 @@ const REST_MS = 5;
 const TOKENS = ['a', 'b', 'c', 'd', 'e'];
 const BOTH = "redis.call('INCR', KEYS[1]) return redis.call('INCR', KEYS[2])";
 
-/** Sends commands at once, and resolves with the last reply. Rejects after an error, and when the connection ends. */
+/**
+ * Sends commands at once, and resolves with the last reply. Rejects after an error, and when the connection
+ * ends.
+ */
 type Ask = (...commands: string[][]) => Promise<Reply>;
 
 interface Client {

@@ -99,7 +99,10 @@ function trialOf(name: string, docs: Fields, wanted: string, number: number): Tr
   return { name, fills, argv: [...name.split('|'), ...groups.flat()] };
 }
 
-/** Runs each write command of the server with each of its options, until a few trials have succeeded. Resolves with those. */
+/**
+ * Runs each write command of the server with each of its options, until a few trials have succeeded. Resolves
+ * with those.
+ */
 export async function writeWithEveryOption(server: RedisServer): Promise<Trial[]> {
   const link = await server.connect();
   const names = parseReply(await link.command('COMMAND', 'LIST', 'FILTERBY', 'ACLCAT', 'write')) as string[];

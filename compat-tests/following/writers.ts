@@ -9,10 +9,14 @@ export const PROMPT_SOURCE = ['--repl-diskless-sync-delay', '0', '--repl-backlog
 const KEYS = 8;
 const PAUSE_MS = 10;
 
-/** Resolves when the importer has told the source that the target has all its writes so far. `replicas`: how many it has, the importer included. */
+/**
+ * Resolves when the importer has told the source that the target has all its writes so far. `replicas`: how
+ * many it has, the importer included.
+ */
 export async function applied(source: RedisServer, importer: TestProcess, replicas = 1): Promise<void> {
   const link = await source.connect();
-  // WAIT is about the writes of its own connection. These leave nothing, and are in the lowest or the highest slots.
+  // WAIT is about the writes of its own connection. These leave nothing, and are in the lowest or the highest
+  // slots.
   await link.pipeline(
     ['{06S}', '{a}'].flatMap((tag) => [
       ['SET', `${tag}w`, '1'],

@@ -1,6 +1,9 @@
 import { connect, createServer, type Server, type Socket } from 'node:net';
 
-/** A TCP load balancer of a test's own: each new connection goes to the first node that takes it, as behind HAProxy or a Kubernetes Service. */
+/**
+ * A TCP load balancer of a test's own: each new connection goes to the first node that takes it, as behind
+ * HAProxy or a Kubernetes Service.
+ */
 export class Balancer<Node = number> {
   /** A connection to a node has ended. */
   onCut: () => void = () => {};

@@ -26,7 +26,10 @@ interface Answer {
   readonly error?: { readonly message: string };
 }
 
-/** One page in a real browser that nobody sees, by its DevTools protocol (https://chromedevtools.github.io/devtools-protocol/). */
+/**
+ * One page in a real browser that nobody sees, by its DevTools protocol
+ * (https://chromedevtools.github.io/devtools-protocol/).
+ */
 export class BrowserPage {
   /** What the browser has complained of: errors of scripts, and what the page's policy forbids. */
   readonly complaints: string[] = [];

@@ -5,7 +5,9 @@ const HOST = '127.0.0.1';
 const ID_AT = 6;
 const ID_BYTES = 16;
 
-/** One direction of a connection: what is read on one side goes to the other, or waits while the wire is cut. */
+/**
+ * One direction of a connection: what is read on one side goes to the other, or waits while the wire is cut.
+ */
 interface Lane {
   readonly from: Socket;
   readonly to: Socket;
@@ -14,9 +16,9 @@ interface Lane {
 }
 
 /**
- * The wires between nodes of a test, which can be cut, each way by itself. A node's seeds are the addresses here, so whatever
- * nodes send each other passes through. What is sent over a cut wire waits as in a real network: nobody is told, and it arrives
- * after the heal if both ends still want it by then.
+ * The wires between nodes of a test, which can be cut, each way by itself. A node's seeds are the addresses
+ * here, so whatever nodes send each other passes through. What is sent over a cut wire waits as in a real
+ * network: nobody is told, and it arrives after the heal if both ends still want it by then.
  */
 export class BusWires {
   /** Bytes that have passed, both ways. */

@@ -9,7 +9,9 @@ export interface CertificateFiles {
   readonly key: string;
 }
 
-/** Makes an authority and lets it sign a certificate, both good for some days; the files go into the folder. */
+/**
+ * Makes an authority and lets it sign a certificate, both good for some days; the files go into the folder.
+ */
 export async function certificates(
   folder: string,
   name: string,

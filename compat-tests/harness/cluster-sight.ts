@@ -30,7 +30,9 @@ export async function coordinators(node: RingNode): Promise<number[]> {
   return ports;
 }
 
-/** The leader of an unsharded cluster whose nodes are all up; in a sharded one, the coordinator of some slot. */
+/**
+ * The leader of an unsharded cluster whose nodes are all up; in a sharded one, the coordinator of some slot.
+ */
 export async function leaderOf(nodes: readonly RingNode[]): Promise<RingNode> {
   const [, replicas] = parseReply(await nodes[0].command('KV.WHERE', 'key')).elements;
   return nodes.find(({ port }) => replicas.elements[0].text.endsWith(`:${port}`))!;

@@ -13,7 +13,10 @@ const BATCH = 12;
 const PIPELINES_EVERY = 5;
 /** Between two runs of a program, ms: the others are to have the machine as well. */
 const BREATH_MS = 100;
-/** A library's own word for a connection that broke with a command under way: only its caller knows whether to send it again. */
+/**
+ * A library's own word for a connection that broke with a command under way: only its caller knows whether to
+ * send it again.
+ */
 const BROKEN_CONNECTION =
   /Socket closed unexpectedly|Disconnects client|aborted due to connection close|Connection is closed|ECONNRESET|EPIPE|ECONNREFUSED/;
 
@@ -48,7 +51,10 @@ export async function goOn(works: readonly Work[], rounds: number): Promise<void
   });
 }
 
-/** Rounds of SET and GET, now and then a pipeline and an MGET of many slots; each worker has its keys, and must see what it wrote. */
+/**
+ * Rounds of SET and GET, now and then a pipeline and an MGET of many slots; each worker has its keys, and
+ * must see what it wrote.
+ */
 export class SmartWork implements Work {
   readonly failures: string[] = [];
   done = 0;
@@ -180,7 +186,10 @@ export async function printed(program: string, args: readonly string[], input = 
   return `${stdout}${stderr}${killed ? TOOK_TOO_LONG : ''}`;
 }
 
-/** A program that tells how far it is in lines `did 12 broken 0 knows 7001,7002`, and ends with words when something is wrong. */
+/**
+ * A program that tells how far it is in lines `did 12 broken 0 knows 7001,7002`, and ends with words when
+ * something is wrong.
+ */
 export class ToldWork implements Work {
   private readonly process: TestProcess;
   private stopped = false;

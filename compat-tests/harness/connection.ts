@@ -4,7 +4,9 @@ import { replyEnd } from './reply-end.js';
 /** A connection that gives replies as the very bytes that came (latin1), for comparing two servers. */
 export class RespConnection {
   private received = '';
-  /** What came since, and how much is wanted before it is looked at again: a large reply is put together once. */
+  /**
+   * What came since, and how much is wanted before it is looked at again: a large reply is put together once.
+   */
   private chunks: string[] = [];
   private arrived = 0;
   private wanted = 0;

@@ -2,8 +2,8 @@ import type { RespConnection } from './connection.js';
 import { parseReply, type Reply } from './replies.js';
 
 /**
- * The commands with which RedisShake and RIOT copy a database, as their published sources have them. The programs
- * themselves are in no registry that the tests install from, and do not run here.
+ * The commands with which RedisShake and RIOT copy a database, as their published sources have them. The
+ * programs themselves are in no registry that the tests install from, and do not run here.
  */
 export type CopyProgram = (source: RespConnection, target: RespConnection) => Promise<void>;
 
@@ -26,7 +26,9 @@ async function* scan(source: RespConnection, ...options: string[]): AsyncGenerat
   } while (cursor !== '0');
 }
 
-/** RedisShake 4 with `scan_reader` and `redis_writer`: it asks which databases there are, and copies dumps. */
+/**
+ * RedisShake 4 with `scan_reader` and `redis_writer`: it asks which databases there are, and copies dumps.
+ */
 export const redisShake: CopyProgram = async (source, target) => {
   for (const server of [source, target]) await send(server, [['ping']]);
   const sections = ['Cluster', 'keyspace'].map((section) => ['INFO', section]);
@@ -43,7 +45,10 @@ export const redisShake: CopyProgram = async (source, target) => {
   }
 };
 
-/** Makes the calls of RIOT's script: a key's type, when it ends, its size and, by the command given for its type, its value. */
+/**
+ * Makes the calls of RIOT's script: a key's type, when it ends, its size and, by the command given for its
+ * type, its value.
+ */
 const READ_KEY = `
   local kind, left = redis.call('TYPE', KEYS[1]).ok, redis.call('PTTL', KEYS[1])
   local now = redis.call('TIME')

@@ -6,10 +6,16 @@ export interface Exchange {
   readonly closed: boolean;
 }
 
-/** Long enough for a server on this machine to say something, or to close; when the machine is busy the longer ones are. */
+/**
+ * Long enough for a server on this machine to say something, or to close; when the machine is busy the longer
+ * ones are.
+ */
 const SILENCES_MS = [150, 700, 3000];
 
-/** What two servers make of the same bytes. Taken again with more patience while they differ: one may only be slow. */
+/**
+ * What two servers make of the same bytes. Taken again with more patience while they differ: one may only be
+ * slow.
+ */
 export async function exchangeWithBoth(
   ports: readonly [number, number],
   bytes: string,

@@ -5,8 +5,9 @@ import { pathToFileURL } from 'node:url';
 export type Programs = Readonly<Record<string, readonly [source: string, summary: string]>>;
 
 /**
- * Carries out `npm run SCRIPT -- NAME ARGUMENTS`. The program runs in this process, so it gets the signals, and sees `process.argv` as if Node.js had
- * started it. Without a name the programs are listed; an unknown name is an error.
+ * Carries out `npm run SCRIPT -- NAME ARGUMENTS`. The program runs in this process, so it gets the signals,
+ * and sees `process.argv` as if Node.js had started it. Without a name the programs are listed; an unknown
+ * name is an error.
  */
 export async function launch(script: string, programs: Programs, argv: readonly string[]): Promise<void> {
   const [name, ...rest] = argv;

@@ -13,8 +13,9 @@ interface Written {
 }
 
 /**
- * Writes under way on several connections, each with keys of its own, so that what a reader may see is known: the last
- * acknowledged value, or one sent later. Values name their key and sequence number. A key has one write under way at a time.
+ * Writes under way on several connections, each with keys of its own, so that what a reader may see is known:
+ * the last acknowledged value, or one sent later. Values name their key and sequence number. A key has one
+ * write under way at a time.
  */
 export class WriteLoad {
   acknowledged = 0;
@@ -37,7 +38,10 @@ export class WriteLoad {
     this.running.push(this.write(connection, names));
   }
 
-  /** Resolves once so many writes were acknowledged; rejects when they are not within a time that a busy machine needs. */
+  /**
+   * Resolves once so many writes were acknowledged; rejects when they are not within a time that a busy
+   * machine needs.
+   */
   async reaches(acknowledged: number): Promise<void> {
     const deadline = Date.now() + PATIENCE_MS;
     while (this.acknowledged < acknowledged) {

@@ -7,7 +7,10 @@ const FIRST_PORT = 20_000;
 const END_PORT = 32_768;
 const BUS_PORT_OFFSET = 10_000;
 
-/** Ports of 127.0.0.1 that nobody listens on. They stay free for this process, also while a server on them is down. */
+/**
+ * Ports of 127.0.0.1 that nobody listens on. They stay free for this process, also while a server on them is
+ * down.
+ */
 export async function freePorts(count: number): Promise<number[]> {
   const ports: number[] = [];
   while (ports.length < count) {

@@ -2,7 +2,10 @@ import { freePorts } from './ports.js';
 import { RedisServer } from './servers.js';
 import { becomes } from './waiting.js';
 
-/** A real Redis Cluster of a test's own: two masters with half of the slots each, and a replica of the first. It says what is right. */
+/**
+ * A real Redis Cluster of a test's own: two masters with half of the slots each, and a replica of the first.
+ * It says what is right.
+ */
 export class RedisCluster {
   private constructor(
     readonly masters: readonly [RedisServer, RedisServer],

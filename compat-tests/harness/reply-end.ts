@@ -1,6 +1,6 @@
 /**
- * Where the reply that begins at `at` ends in `bytes` (latin1), in RESP2 and RESP3; -1 when it is not all there yet. A
- * deliberately plain reading of the protocol specification, independent of the code under test.
+ * Where the reply that begins at `at` ends in `bytes` (latin1), in RESP2 and RESP3; -1 when it is not all
+ * there yet. A deliberately plain reading of the protocol specification, independent of the code under test.
  */
 export function replyEnd(bytes: string, at: number): number {
   const line = bytes.indexOf('\r\n', at);

@@ -117,7 +117,8 @@ export class RingCluster {
     const folder = temporaryFolder();
     const buses = ports.slice(count);
     const seeds = buses.map((port) => `${seedHost}:${port}`).join(',');
-    // Most tests of several nodes are about slots. The others say `sharding: 'auto'`. Another build may not know the setting.
+    // Most tests of several nodes are about slots. The others say `sharding: 'auto'`. Another build may not
+    // know the setting.
     const mode: Record<string, string> = main === MAIN ? { sharding: 'yes' } : {};
     const ofCluster: Record<string, string> =
       count > 1 ? { seeds, 'cluster-secret': 'of the tests', ...mode } : {};

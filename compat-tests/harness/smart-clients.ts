@@ -4,7 +4,10 @@ import { slotOf } from '../../cluster/ring/slot.js';
 
 const HOST = '127.0.0.1';
 
-/** A client library in its cluster mode: it sends each key to the node that it takes for the master of the key's slot. */
+/**
+ * A client library in its cluster mode: it sends each key to the node that it takes for the master of the
+ * key's slot.
+ */
 export interface SmartClient {
   set(key: string, value: string): Promise<unknown>;
   get(key: string): Promise<string | null>;

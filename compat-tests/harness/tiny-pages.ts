@@ -1,4 +1,5 @@
-// `NODE_OPTIONS=--import=./dist/compat-tests/harness/tiny-pages.js` makes nearly every collection of a server paged, and gives nearly every string chunks.
+// `NODE_OPTIONS=--import=./dist/compat-tests/harness/tiny-pages.js` makes nearly every collection of a server
+// paged, and gives nearly every string chunks.
 
 import { LONG_SET } from '../../server/execution/exec/pieces/long-set.js';
 import { TEXT_STEP } from '../../server/execution/table/text.js';

@@ -4,7 +4,10 @@ import { setTimeout as pause } from 'node:timers/promises';
 const PATIENCE_MS = 40_000;
 const LOOK_EVERY_MS = 25;
 
-/** Asks again until the answer is the one that is wanted, and resolves with it. Rejects with the last one when it takes too long. */
+/**
+ * Asks again until the answer is the one that is wanted, and resolves with it. Rejects with the last one when
+ * it takes too long.
+ */
 export async function settles<T>(
   ask: () => Promise<T> | T,
   isWanted: (answer: T) => boolean,

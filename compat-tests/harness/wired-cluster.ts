@@ -5,7 +5,10 @@ import { RingNode, temporaryFolder } from './servers.js';
 
 const PORTS_PER_NODE = 3;
 
-/** A cluster of a test's own whose wires can be cut, without leave to change the machine's network. Nodes are numbered from 0. */
+/**
+ * A cluster of a test's own whose wires can be cut, without leave to change the machine's network. Nodes are
+ * numbered from 0.
+ */
 export class WiredCluster {
   private constructor(
     readonly nodes: readonly RingNode[],

@@ -8,7 +8,9 @@ export interface Omitted {
   readonly seenTimes?: boolean;
 }
 
-/** All that a Redis, a Valkey or a cluster holds: each key as `db key`, and each library as `library name`. */
+/**
+ * All that a Redis, a Valkey or a cluster holds: each key as `db key`, and each library as `library name`.
+ */
 export type Contents = Record<string, { readonly expireAt?: number; readonly value: unknown }>;
 
 const READS: Readonly<Record<string, (key: string) => string[]>> = {

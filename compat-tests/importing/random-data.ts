@@ -8,7 +8,10 @@ import type { Contents } from './contents.js';
 const LATER = '4102444800000';
 /** No test takes so long. */
 const SOON_MS = 900_000;
-/** Flushes would leave little of the data, a cluster cannot swap, and the keys of a script's commands are hidden. */
+/**
+ * Flushes would leave little of the data, a cluster cannot swap, and the keys of a script's commands are
+ * hidden.
+ */
 const UNWANTED = /^(flushall|flushdb|swapdb|eval)$/i;
 
 const table = commandTable();
@@ -20,7 +23,10 @@ function isWanted(argv: readonly string[]): boolean {
   return !UNWANTED.test(argv[0]) && new Set(keys.map(({ key }) => slotOf(key))).size <= 1;
 }
 
-/** Plays the differential tests' sequences, each on keys of a slot of its own. `isNewest`: also those that need the newest Redis. */
+/**
+ * Plays the differential tests' sequences, each on keys of a slot of its own. `isNewest`: also those that
+ * need the newest Redis.
+ */
 export async function playRandomly(
   connection: RespConnection,
   firstSeed: number,
@@ -34,7 +40,10 @@ export async function playRandomly(
   }
 }
 
-/** Collections of more than one piece, a library, and writes over several slots. A server may refuse the commands that it lacks. */
+/**
+ * Collections of more than one piece, a library, and writes over several slots. A server may refuse the
+ * commands that it lacks.
+ */
 export function largeData(prefix: string): string[][] {
   const names = Array.from({ length: 1100 }, (_, i) => `\xfe\0${i}`);
   const [list, set, hash, sorted, log] = ['list', 'set', 'hash', 'sorted', 'log'].map(

@@ -31,7 +31,10 @@ export function sections(text: string): Section[] {
   });
 }
 
-/** Its headings, and the words in bold or italics with which a paragraph begins: whatever tells of a procedure is under one of them. */
+/**
+ * Its headings, and the words in bold or italics with which a paragraph begins: whatever tells of a procedure
+ * is under one of them.
+ */
 export function topics(text: string): string[] {
   const prose = text.replace(/^```.*?^```$/gms, '');
   return [...prose.matchAll(/(?<=\n\n)(?:##+ (.*)|\*+([^*]+?)[.:]?\*)/g)].map(

@@ -33,7 +33,10 @@ export interface Said {
   readonly text: string;
 }
 
-/** The machines of the guide as loopback addresses, a folder each, on which its commands are run as they stand there. */
+/**
+ * The machines of the guide as loopback addresses, a folder each, on which its commands are run as they stand
+ * there.
+ */
 export class Machines implements Target {
   /** The server that was started last on each. */
   readonly servers = new Map<string, TestProcess>();
@@ -118,7 +121,10 @@ export class Machines implements Target {
     if (codes.some((code) => code !== 0)) throw new Error(`${machines} ended with ${codes}`);
   }
 
-  /** Resolves when each node that runs sees all members up and filled, no change of the ring, and has handed over its hints. */
+  /**
+   * Resolves when each node that runs sees all members up and filled, no change of the ring, and has handed
+   * over its hints.
+   */
   async whole(): Promise<void> {
     for (const machine of this.running()) {
       await this.until(

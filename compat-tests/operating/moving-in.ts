@@ -18,8 +18,9 @@ export function waysFromRedis(): ReadonlyMap<string, readonly string[]> {
 }
 
 /**
- * The machine of docs/from-redis.md, on which its lines run as they stand there. A Redis runs with /etc/redis/redis.conf, on port 6379 and in
- * /var/lib/redis. Free ports stand for 6379 and 6380, and a temporary folder for the root and the working directory.
+ * The machine of docs/from-redis.md, on which its lines run as they stand there. A Redis runs with
+ * /etc/redis/redis.conf, on port 6379 and in /var/lib/redis. Free ports stand for 6379 and 6380, and a
+ * temporary folder for the root and the working directory.
  */
 export class RedisMachine {
   private readonly folder = temporaryFolder();
@@ -54,7 +55,10 @@ export class RedisMachine {
     return said;
   }
 
-  /** Rejects unless it ends with 0. A server goes on in the background once it serves, and so does an importer that follows. */
+  /**
+   * Rejects unless it ends with 0. A server goes on in the background once it serves, and so does an importer
+   * that follows.
+   */
   async run(line: string): Promise<string> {
     const program = this.spawn(line);
     if (line.startsWith('ringkv server ')) {

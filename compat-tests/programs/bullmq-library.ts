@@ -26,7 +26,10 @@ interface BullMQ {
   Worker: new (name: string, work: (job: Job) => Promise<number>, options: object) => Worker;
 }
 
-/** What tests and benchmarks use of BullMQ in their own process. Its own types are not there before it is installed. */
+/**
+ * What tests and benchmarks use of BullMQ in their own process. Its own types are not there before it is
+ * installed.
+ */
 export function bullmq(): BullMQ {
   return library('bullmq') as BullMQ;
 }

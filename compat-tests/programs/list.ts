@@ -34,7 +34,10 @@ export const NODE_PROGRAMS: readonly Program[] = [
   'unstorage',
 ].map((name) => ({ name, command: `node ${name}.mjs` }));
 
-/** A queue is many keys, which its scripts change together: on a sharded cluster the braces keep them in one slot. */
+/**
+ * A queue is many keys, which its scripts change together: on a sharded cluster the braces keep them in one
+ * slot.
+ */
 export const TAGGED_BULLMQ: Program = { name: 'bullmq', command: 'env QUEUE={addition} node bullmq.mjs' };
 
 /** Debian has these for its own Python only. */

@@ -1,6 +1,7 @@
 /**
- * `npm run programs`: programs made with well-known libraries and their default settings work against one node and three, and one of the
- * three is restarted meanwhile. None of them may see an error. `-- redlock keyv` tries those alone.
+ * `npm run programs`: programs made with well-known libraries and their default settings work against one
+ * node and three, and one of the three is restarted meanwhile. None of them may see an error.
+ * `-- redlock keyv` tries those alone.
  */
 import { installed, PROGRAMS, TAGGED_BULLMQ } from './list.js';
 import { type Outcome, trial } from './trial.js';

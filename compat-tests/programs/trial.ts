@@ -19,8 +19,8 @@ export interface Outcome {
 }
 
 /**
- * All programs work side by side on nodes behind one address, that of a load balancer. If there are several nodes, the one that everybody
- * is connected to is restarted meanwhile, as for an upgrade.
+ * All programs work side by side on nodes behind one address, that of a load balancer. If there are several
+ * nodes, the one that everybody is connected to is restarted meanwhile, as for an upgrade.
  */
 export async function trial(
   programs: readonly Program[],

@@ -28,7 +28,10 @@ export const MODULE_AUX = `\xf7${MODULE_ID}\x02\x02${MODULE_DATA}`;
 /** Of the class `KMT1`, which a server without its module may ignore. */
 export const KEY_METADATA = `\xf3\x01\x01\xf5\xc4\x28${MODULE_DATA}`;
 
-/** A string of `head`, and then its last `period` bytes again and again, 264 for each 3 in the file; `tail` ends it. */
+/**
+ * A string of `head`, and then its last `period` bytes again and again, 264 for each 3 in the file; `tail`
+ * ends it.
+ */
 export function lzf(head: string, period: number, times: number, tail = ''): string {
   const plain = (text: string): string =>
     (text.match(/.{1,32}/gs) ?? []).map((run) => String.fromCharCode(run.length - 1) + run).join('');

@@ -30,7 +30,9 @@ const NUMBERS = [
 ];
 const TEXTS = [...NUMBERS, '', '007', 'a\r\n\0\xff', 'x'.repeat(63)];
 
-/** What every Redis since 5 takes. With `many` above a thousand, the collections named `large` come in pieces. */
+/**
+ * What every Redis since 5 takes. With `many` above a thousand, the collections named `large` come in pieces.
+ */
 export function commonData(many: number): string[][] {
   const names = Array.from({ length: many }, (_, i) => `name ${i}`);
   const long = 'y'.repeat(70 * many);

@@ -1,7 +1,10 @@
 import { Command, InvalidArgumentError } from 'commander';
 import { keepPeace, knowDeath, roundsAllowed } from './scenarios/membership/gossip-scale.js';
 
-/** `npm run bench -- gossip`: how fast a death is known, and how often a living node is suspected, by the number of nodes. */
+/**
+ * `npm run bench -- gossip`: how fast a death is known, and how often a living node is suspected, by the
+ * number of nodes.
+ */
 
 interface Size {
   readonly nodes: number;
@@ -14,7 +17,10 @@ interface Options {
   readonly hours?: number;
 }
 
-/** A node's hour costs with the square of their number: what is watched is told in pairs of nodes times days as well. */
+/**
+ * A node's hour costs with the square of their number: what is watched is told in pairs of nodes times days
+ * as well.
+ */
 const SIZES: readonly Size[] = [
   { nodes: 10, deaths: 100, peaceHours: 24 },
   { nodes: 100, deaths: 30, peaceHours: 2 },

@@ -149,7 +149,10 @@ describe('what is broken on purpose is found (a checker that cannot fail checks 
   });
 });
 
-/** Takes the records out of every group of writes and makes the group end fit: the replica acknowledges nothing at all. */
+/**
+ * Takes the records out of every group of writes and makes the group end fit: the replica acknowledges
+ * nothing at all.
+ */
 function emptyGroups(frame: Buffer): Buffer {
   const kept: Buffer[] = [];
   for (let at = 0; at < frame.length; ) {

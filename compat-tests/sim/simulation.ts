@@ -32,7 +32,10 @@ export interface Plan {
   readonly levels?: readonly Level[];
   /** In how many parts the time is cut; after each everything is healed and looked at. */
   readonly rounds?: number;
-  /** What makes replicas the same when all is healed: comparing trees (the default), or reading every key from all of them. */
+  /**
+   * What makes replicas the same when all is healed: comparing trees (the default), or reading every key from
+   * all of them.
+   */
   readonly repairedBy?: 'trees' | 'reads';
   readonly clients?: number;
   readonly keys?: number;
@@ -62,9 +65,15 @@ export interface Plan {
   readonly cache?: CachePlan;
   /** Clients that move money and take snapshots. No other client may flush. */
   readonly backups?: BackupPlan;
-  /** A client sends commands of every family to the server's own code about so often, ms, and to every node after each heal. */
+  /**
+   * A client sends commands of every family to the server's own code about so often, ms, and to every node
+   * after each heal.
+   */
   readonly tourEveryMs?: number;
-  /** The ring may have so few and so many members while slots move about, and the machines stand in so many racks. */
+  /**
+   * The ring may have so few and so many members while slots move about, and the machines stand in so many
+   * racks.
+   */
   readonly ringChanges?: {
     readonly leastMembers: number;
     readonly mostMembers?: number;
@@ -115,8 +124,14 @@ const FINISH_WITHIN_MS = 120_000;
 /** Two of the slowest messages there are without any fault, and the slowest disk, are over within this. */
 const PATIENT_MS = 2000;
 
-/** So few bytes make a collection large, where the plan says so: it takes the paths of those with a million elements. */
-/** What a replica lacks of a large collection a read leaves to hints and trees: where reads alone have to make replicas the same, none is large. */
+/**
+ * So few bytes make a collection large, where the plan says so: it takes the paths of those with a million
+ * elements.
+ */
+/**
+ * What a replica lacks of a large collection a read leaves to hints and trees: where reads alone have to make
+ * replicas the same, none is large.
+ */
 const NO_BOUNDS = { above: Number.POSITIVE_INFINITY, aboveOfFew: Number.POSITIVE_INFINITY };
 
 /** One run: a cluster forms, clients work, trouble comes, all is healed, and what is left is judged. */
@@ -134,7 +149,10 @@ export function simulate(plan: Plan): Report {
   }
 }
 
-/** The same for any plan. The server runs long scripts with promises, which go on only while the run awaits something. One run at a time. */
+/**
+ * The same for any plan. The server runs long scripts with promises, which go on only while the run awaits
+ * something. One run at a time.
+ */
 export async function simulateAsync(plan: Plan): Promise<Report> {
   if (plan.steps?.hasLongScripts !== true) return simulate(plan);
   const restoreBounds = setBounds(plan);
@@ -299,13 +317,14 @@ function lossesBorne(plan: Plan): number {
 }
 
 /**
- * Whether every read has to show every write acknowledged before it, as long as no replica has forgotten anything: it is on as many
- * replicas as its level says, and one of them is among those that are read.
+ * Whether every read has to show every write acknowledged before it, as long as no replica has forgotten
+ * anything: it is on as many replicas as its level says, and one of them is among those that are read.
  */
 function readsAreFresh(plan: Plan, { faults }: Troubles): boolean {
   const { sloppy } = { ...USUAL, ...plan.settings };
   if (sloppy && faults.length > 0) return false;
-  // What is linearizable is acknowledged by a majority, whatever the level of writes; fewer than that do not show it.
+  // What is linearizable is acknowledged by a majority, whatever the level of writes; fewer than that do not
+  // show it.
   if (plan.serial !== undefined && !readsMeet(plan)) return false;
   return sizesOf(plan).every((n) => leastOf(plan, 'readQuorum', n) + leastOf(plan, 'writeQuorum', n) > n);
 }
@@ -317,7 +336,10 @@ function leastOf(plan: Plan, setting: 'readQuorum' | 'writeQuorum', n: number): 
   return Math.min(...levels.map((level) => replicasNeeded(level, n, byDefault)));
 }
 
-/** How many replicas a key may have in the run, the fewest first. A promise has to hold for each of these numbers. */
+/**
+ * How many replicas a key may have in the run, the fewest first. A promise has to hold for each of these
+ * numbers.
+ */
 function sizesOf({ settings, nodes, ringChanges }: Plan): number[] {
   const first = Math.min(settings?.replicas ?? USUAL.replicas, nodes);
   if (ringChanges?.replicaCounts === undefined) return [first];
@@ -327,8 +349,8 @@ function sizesOf({ settings, nodes, ringChanges }: Plan): number[] {
 }
 
 /**
- * Whether any two reads have a replica in common: then what one of them has shown, the other shows too, even if the write was never
- * acknowledged. A read of one replica cannot know whether others have what it found.
+ * Whether any two reads have a replica in common: then what one of them has shown, the other shows too, even
+ * if the write was never acknowledged. A read of one replica cannot know whether others have what it found.
  */
 function readsMeet(plan: Plan): boolean {
   return sizesOf(plan).every((n) => leastOf(plan, 'readQuorum', n) * 2 > n);
@@ -361,14 +383,17 @@ function makeClients(
   return Array.from({ length: clients }, (_, i) => new SimClient(world, `c${i}`, options));
 }
 
-/** Whether every request has to succeed: the slowest messages there are without any fault may take longer than an impatient one waits. */
+/**
+ * Whether every request has to succeed: the slowest messages there are without any fault may take longer than
+ * an impatient one waits.
+ */
 function isReliable({ settings }: Plan, { faults }: Troubles): boolean {
   return faults.length === 0 && (settings?.requestTimeoutMs ?? USUAL.requestTimeoutMs) >= PATIENT_MS;
 }
 
 /**
- * Where nobody is taken for dead one node coordinates plain writes and steps. Elsewhere a step need not see a plain write that another
- * node has taken meanwhile; both stay.
+ * Where nobody is taken for dead one node coordinates plain writes and steps. Elsewhere a step need not see a
+ * plain write that another node has taken meanwhile; both stay.
  */
 function stepsPromised(plan: Plan, troubles: Troubles): { reliable: boolean; fresh: boolean } {
   return { reliable: isReliable(plan, troubles), fresh: troubles.faults.length === 0 };
@@ -405,8 +430,8 @@ function reportOf(
 }
 
 /**
- * Every acknowledged increment counts once, wherever it was made, unless there was a flush; one whose outcome nobody knows once at most; one
- * that was certainly not applied, never.
+ * Every acknowledged increment counts once, wherever it was made, unless there was a flush; one whose outcome
+ * nobody knows once at most; one that was certainly not applied, never.
  */
 function checkCounters(world: SimWorld, clients: readonly SimClient[]): void {
   const { checker, flushes } = world;

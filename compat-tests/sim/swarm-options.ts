@@ -7,7 +7,10 @@ export interface SwarmOptions {
   readonly sloppy?: boolean;
   /** Whether nodes keep a commit log. Undefined: the seed decides. */
   readonly logged?: boolean;
-  /** The cluster is unsharded, and clients take steps over slots and databases. Undefined: the seed decides, if it has its own mix. */
+  /**
+   * The cluster is unsharded, and clients take steps over slots and databases. Undefined: the seed decides,
+   * if it has its own mix.
+   */
   readonly unsharded?: boolean | undefined;
   /** Clients whose steps have to be linearizable, more often than not without any others. */
   readonly serial?: boolean;
@@ -15,7 +18,10 @@ export interface SwarmOptions {
   readonly contexts?: boolean;
   /** Nodes join, leave, are replaced and removed. */
   readonly elastic?: boolean;
-  /** The number of replicas changes, among the other changes of the ring. Undefined: the seed decides, if the ring changes. */
+  /**
+   * The number of replicas changes, among the other changes of the ring. Undefined: the seed decides, if the
+   * ring changes.
+   */
   readonly replicas?: boolean | undefined;
   /** Nodes take slots over from their coordinators, and give them back. */
   readonly handovers?: boolean;
@@ -37,7 +43,9 @@ export interface SwarmOptions {
   readonly pages?: boolean;
   /** Every string has several chunks. Otherwise the seed decides, if it has its own mix. */
   readonly chunks?: boolean | undefined;
-  /** Tombstones go within seconds, and old folders return. Otherwise the seed decides, if it has its own mix. */
+  /**
+   * Tombstones go within seconds, and old folders return. Otherwise the seed decides, if it has its own mix.
+   */
   readonly forgetting?: boolean | undefined;
   /** The seed decides which of all these there are. */
   readonly mixed?: boolean;

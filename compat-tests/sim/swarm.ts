@@ -49,8 +49,9 @@ const UNWALKED = new Set([
 ]);
 
 /**
- * The plan of a seed: each has some of the faults, some of the commands, settings of its own (Groce et al., "Swarm Testing", 2012:
- * what is left out brings out what it would have hidden). The choices do not depend on the options, as far as they can.
+ * The plan of a seed: each has some of the faults, some of the commands, settings of its own (Groce et al.,
+ * "Swarm Testing", 2012: what is left out brings out what it would have hidden). The choices do not depend on
+ * the options, as far as they can.
  */
 export function swarmPlan(given: SwarmOptions): Plan {
   const bySeed = given.mixed === true && new SimRandom(`chunks ${given.seed}`).chance(CHUNKS_CHANCE);
@@ -122,14 +123,20 @@ function withVersions(plan: Plan, random: SimRandom): Plan {
   return { ...plan, settings: { ...plan.settings, mixedVersions: random.chance(0.15) } };
 }
 
-/** Tombstones go within seconds, and folders of any age are restored. Later rounds meet the copies of earlier ones. */
+/**
+ * Tombstones go within seconds, and folders of any age are restored. Later rounds meet the copies of earlier
+ * ones.
+ */
 function withAutoGrace(plan: Plan): Plan {
   const { faults, everyMs } = plan.troubles!;
   const troubles = { faults: [...new Set([...faults, 'backup restored'])], everyMs };
   return { ...plan, troubles, settings: { ...plan.settings, gcGraceMs: AUTO_GRACE } };
 }
 
-/** Half of the seeds do without: there every write waits for the disk, and one that is refused may be on it all the same. */
+/**
+ * Half of the seeds do without: there every write waits for the disk, and one that is refused may be on it
+ * all the same.
+ */
 function withLog(plan: Plan, random: SimRandom, logged: boolean | undefined): Plan {
   const bySeed = random.chance(0.5);
   if (!(logged ?? bySeed)) return plan;
@@ -157,7 +164,10 @@ function kindsOf(seed: number): Partial<SwarmOptions> {
   };
 }
 
-/** Most steps are plain writes, which are under way together: a step of any other kind waits for those before it. */
+/**
+ * Most steps are plain writes, which are under way together: a step of any other kind waits for those before
+ * it.
+ */
 function withCommands(plan: Plan, random: SimRandom): Plan {
   const steps = [...PLAIN_STEPS, ...PLAIN_STEPS, ...OTHER_STEPS.filter(() => random.chance(0.4))];
   const { faults, everyMs } = plan.troubles!;
@@ -176,7 +186,10 @@ function withCommands(plan: Plan, random: SimRandom): Plan {
   };
 }
 
-/** The ring stays within `replicas` members. In one seed of eight nothing fails but the coordinator, and then steps must not fail or wait long. */
+/**
+ * The ring stays within `replicas` members. In one seed of eight nothing fails but the coordinator, and then
+ * steps must not fail or wait long.
+ */
 function withOneGroup(plan: Plan, random: SimRandom): Plan {
   const replicas = plan.settings!.replicas!;
   const steps = {
@@ -225,7 +238,10 @@ function withModeChanges(plan: Plan, random: SimRandom): Plan {
   };
 }
 
-/** The ring grows from one member, or from as many as it has. A level below a majority would promise less after a join than the checks expect. */
+/**
+ * The ring grows from one member, or from as many as it has. A level below a majority would promise less
+ * after a join than the checks expect.
+ */
 function withinReplicas(plan: Plan, replicas: number, random: SimRandom): Plan {
   const nodes = random.chance(0.4) ? 1 : plan.nodes;
   const { troubles } = plan;
@@ -280,9 +296,10 @@ function withSickness(plan: Plan, random: SimRandom): Plan {
 }
 
 /**
- * A step of a walk asks one replica. So a walk finds what all replicas have confirmed, whoever is down or cut off, as long as no disk
- * forgets or misreads what it has confirmed. While slots move, a node that is cut off answers by the ring it knows: then nothing is promised
- * of what was written since, and the seed has nothing worse than changes of the ring.
+ * A step of a walk asks one replica. So a walk finds what all replicas have confirmed, whoever is down or cut
+ * off, as long as no disk forgets or misreads what it has confirmed. While slots move, a node that is cut off
+ * answers by the ring it knows: then nothing is promised of what was written since, and the seed has nothing
+ * worse than changes of the ring.
  */
 function withWalks(plan: Plan, random: SimRandom): Plan {
   const { faults, everyMs } = plan.troubles!;
@@ -294,7 +311,8 @@ function withWalks(plan: Plan, random: SimRandom): Plan {
   return {
     ...plan,
     troubles: { faults: harmless, everyMs },
-    // A fallback confirms in the place of a replica, a log that is not synced is lost with the power; a flush voids whatever is there.
+    // A fallback confirms in the place of a replica, a log that is not synced is lost with the power; a flush
+    // voids whatever is there.
     settings: { ...plan.settings, sloppy: false, syncMode: 'always' },
     mix: { ...plan.mix, flush: 0 },
     walks: { clients: 2 + random.below(4), thinkMs: between(random, 5, 50), level: ALL },

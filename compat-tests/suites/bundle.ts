@@ -5,8 +5,8 @@ import { build } from 'rolldown';
 import { DIST_MAIN, temporaryFolder } from '../harness/servers.js';
 
 /**
- * Node.js 22 and later can keep what they have compiled. They write it when a process ends, but most nodes are killed.
- * What the program starts itself runs from `dist/`, with neither this cache nor the snapshot.
+ * Node.js 22 and later can keep what they have compiled. They write it when a process ends, but most nodes
+ * are killed. What the program starts itself runs from `dist/`, with neither this cache nor the snapshot.
  */
 const ENTRY = `
 import module from 'node:module';
@@ -17,8 +17,9 @@ await import('./program.mjs');
 `;
 
 /**
- * Before tests with servers: joins the compiled program into a few files, for the nodes of `servers.ts`. The tests start hundreds of nodes, and most
- * of a start goes into finding, reading and compiling modules. Tests of the package and some of the command line run `dist/` itself.
+ * Before tests with servers: joins the compiled program into a few files, for the nodes of `servers.ts`. The
+ * tests start hundreds of nodes, and most of a start goes into finding, reading and compiling modules. Tests
+ * of the package and some of the command line run `dist/` itself.
  */
 export default async function setup(): Promise<(() => void) | undefined> {
   // Each project asks for it.
@@ -43,7 +44,10 @@ function withOwnUrl(code: string, path: string): string {
   return code.replaceAll('import.meta.url', JSON.stringify(pathToFileURL(path).href));
 }
 
-/** The official builds of Node.js bring their own modules compiled, and get ''. Others, such as conda's, compile them at each start without a snapshot. */
+/**
+ * The official builds of Node.js bring their own modules compiled, and get ''. Others, such as conda's,
+ * compile them at each start without a snapshot.
+ */
 function snapshotIn(folder: string): string {
   const node = process.env['SERVER_NODE'] ?? process.execPath;
   const run = (...args: string[]): string => execFileSync(node, args, { encoding: 'utf8' }).trim();

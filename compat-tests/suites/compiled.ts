@@ -5,7 +5,10 @@ import type { Plugin } from 'vitest/config';
 /** Matches the paths that `compiledModules` gives, which Vitest is to leave to Node.js. */
 export const IN_DIST = /\/dist\/(server|cluster|storage|bench|examples|compat-tests)\//;
 
-/** Lets tests import from `dist/` whatever is there, which saves translating it. Only for runs that follow a build. */
+/**
+ * Lets tests import from `dist/` whatever is there, which saves translating it. Only for runs that follow a
+ * build.
+ */
 export const compiledModules: Plugin = {
   name: 'compiled modules',
   enforce: 'pre',

@@ -1,4 +1,5 @@
-// Before each file of the simulator's tests: under `npm run test:all` the process gets only the processor time that nobody else wants.
+// Before each file of the simulator's tests: under `npm run test:all` the process gets only the processor
+// time that nobody else wants.
 import { execFileSync } from 'node:child_process';
 
 if (process.env['SIMULATE_WHEN_IDLE'] === 'yes')

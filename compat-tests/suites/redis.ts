@@ -20,7 +20,10 @@ export function installRedis(): void {
   spawnSync('apt-get', ['install', '-y', '-qq', 'redis-server', 'redis-tools'], { stdio: 'inherit', env });
 }
 
-/** Vitest's global setup. A missing Redis fails the run under `CI=true`. Elsewhere the run's last lines say what was skipped. */
+/**
+ * Vitest's global setup. A missing Redis fails the run under `CI=true`. Elsewhere the run's last lines say
+ * what was skipped.
+ */
 export default function setup(): (() => void) | undefined {
   const missing = missingRedis();
   if (missing.length === 0) return undefined;

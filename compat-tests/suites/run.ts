@@ -1,4 +1,5 @@
-// `npm test` (`quick`), `npm run test:all` (`rest`) and `npm run test:long` (`long`). Further arguments go to Vitest.
+// `npm test` (`quick`), `npm run test:all` (`rest`) and `npm run test:long` (`long`). Further arguments go to
+// Vitest.
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { installPackages } from '../programs/list.js';
@@ -19,7 +20,10 @@ async function passes(projects: readonly string[]): Promise<boolean> {
   return code === 0;
 }
 
-/** On the servers' Node.js, whose code it runs. Prints its output once `others` are done, so that the two do not mix. */
+/**
+ * On the servers' Node.js, whose code it runs. Prints its output once `others` are done, so that the two do
+ * not mix.
+ */
 async function simulatorPasses(others: Promise<unknown>): Promise<boolean> {
   const env = { ...process.env, SIMULATE_WHEN_IDLE: 'yes' };
   const node = process.env['SERVER_NODE'] ?? process.execPath;
@@ -32,8 +36,9 @@ async function simulatorPasses(others: Promise<unknown>): Promise<boolean> {
 }
 
 /**
- * Real servers wait much of the time, and the simulator never waits and has no deadlines. So it runs beside them in Linux's idle scheduling class,
- * where it gives up its core the moment that another process wants it. Without that class it runs on its own.
+ * Real servers wait much of the time, and the simulator never waits and has no deadlines. So it runs beside
+ * them in Linux's idle scheduling class, where it gives up its core the moment that another process wants it.
+ * Without that class it runs on its own.
  */
 async function restPasses(): Promise<boolean> {
   // Two test files that install these at once would delete each other's files.

@@ -3,7 +3,10 @@ import type { SourceFile } from './sources.js';
 
 const MAX_LINES = 80;
 
-/** Its functions that are too long, as `path:line`. Biome has such a rule, which leaves some lines of inner functions out. */
+/**
+ * Its functions that are too long, as `path:line`. Biome has such a rule, which leaves some lines of inner
+ * functions out.
+ */
 export function longFunctions({ path, text }: SourceFile): string[] {
   const lines = (from: number, to: number): number => text.slice(from, to).split('\n').length;
   const within = (node: unknown): string[] => {

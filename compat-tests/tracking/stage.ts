@@ -44,7 +44,9 @@ export async function playOnBoth(theirs: Stage, ours: Stage, lines: readonly str
   }
 }
 
-/** A server, or a cluster whose nodes are taken in turn, with connections by name, made when they first speak. */
+/**
+ * A server, or a cluster whose nodes are taken in turn, with connections by name, made when they first speak.
+ */
 export class Stage {
   private readonly actors = new Map<string, Actor>();
 
@@ -54,7 +56,10 @@ export class Stage {
     this.ports = ports;
   }
 
-  /** Until it is answered. `b> SET k 1 ; GET k`: all at once; `b> close`; `b> wait 300` does nothing for so long. `{a}` is the id of a's connection. */
+  /**
+   * Until it is answered. `b> SET k 1 ; GET k`: all at once; `b> close`; `b> wait 300` does nothing for so
+   * long. `{a}` is the id of a's connection.
+   */
   async play(line: string): Promise<void> {
     const [, name, text] = /^(\w+)> (.*)$/.exec(line)!;
     const actor = await this.actor(name);
@@ -71,7 +76,8 @@ export class Stage {
       .map((command) => command.split(' ').map((word) => this.named(word).replace('(empty)', '')));
     const before = actor.received.length;
     actor.socket.write(commands.map(encode).join(''), 'latin1');
-    // Nothing at all where replies are turned off. Else a slow server's silence would be taken for the end of the line.
+    // Nothing at all where replies are turned off. Else a slow server's silence would be taken for the end of
+    // the line.
     const deadline = Date.now() + (/CLIENT REPLY|PING$/.test(text) ? QUIET_MS : PATIENCE_MS);
     while (actor.received.length === before && Date.now() < deadline) await pause(1);
     actor.heardAt = Date.now();

@@ -46,7 +46,10 @@ const WAITS: readonly ((key: string) => Wait)[] = [
   }),
 ];
 
-/** Clients wait without a timeout at one node for what is pushed at another. One that is never woken stops the workload. */
+/**
+ * Clients wait without a timeout at one node for what is pushed at another. One that is never woken stops the
+ * workload.
+ */
 export function blocking(prefix: string, tagged: Tagged, kind: number): Activity {
   const ledger = new Ledger();
   return {

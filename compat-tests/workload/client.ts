@@ -12,7 +12,9 @@ export interface Connector {
 
 /** Does the rounds of one activity, each at the next node that serves. */
 export class Client {
-  /** Where it has done a round without an error, and at which stage of the workload the latest of them began. */
+  /**
+   * Where it has done a round without an error, and at which stage of the workload the latest of them began.
+   */
   readonly passed = new Map<string, number>();
   /** The node of the round under way. */
   at: string | null = null;

@@ -7,8 +7,9 @@ const DEBIT = "return redis.call('DECR', KEYS[1]) + redis.call('RPUSH', KEYS[2],
 const STATEMENT = "return {redis.call('GET', KEYS[1]), redis.call('LRANGE', KEYS[2], 0, -1)}";
 
 /**
- * Clients debit the same accounts by a script, by a function and by `WATCH`. Each debit takes one from a balance that began at 0, and adds an entry
- * to a log. So balance and length of the log add up to 0 at all times.
+ * Clients debit the same accounts by a script, by a function and by `WATCH`. Each debit takes one from a
+ * balance that began at 0, and adds an entry to a log. So balance and length of the log add up to 0 at all
+ * times.
  */
 export function debits(prefix: string, tagged: Tagged): Activity {
   const accounts = Array.from({ length: ACCOUNTS }, (_, i) => ({

@@ -5,7 +5,9 @@ import { far } from './types.js';
 
 const SOON_MS = 200;
 
-/** A key and a field of a hash expire, and stay away. The fields beside it keep their values and their times. */
+/**
+ * A key and a field of a hash expire, and stay away. The fields beside it keep their values and their times.
+ */
 export function expiry(prefix: string): Activity {
   const ledger = new Ledger();
   return {

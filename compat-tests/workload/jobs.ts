@@ -23,8 +23,9 @@ const WORKER = {
 const CUT = /connection is closed|ECONNRESET|EPIPE/i;
 
 /**
- * A queue and a worker of BullMQ behind a load balancer. Some jobs are delayed, and some fail at their first attempt. Every job that was accepted
- * must end as completed, with its result, and is worked on a second time only if the library met an error or an outage while the job was open.
+ * A queue and a worker of BullMQ behind a load balancer. Some jobs are delayed, and some fail at their first
+ * attempt. Every job that was accepted must end as completed, with its result, and is worked on a second time
+ * only if the library met an error or an outage while the job was open.
  */
 export class Jobs implements Activity {
   readonly name = 'BullMQ';
@@ -54,7 +55,8 @@ export class Jobs implements Activity {
       return [...serving.slice(first), ...serving.slice(0, first)];
     };
     this.balancer = new Balancer(inTurn, (address) => nodes.dial(address));
-    // A killed node's connection may end without an error. The library then sends its commands again, and says nothing of the lost replies.
+    // A killed node's connection may end without an error. The library then sends its commands again, and
+    // says nothing of the lost replies.
     this.balancer.onCut = () => {
       if (isOutage()) this.mayHaveLostReplies();
     };
@@ -135,7 +137,10 @@ export class Jobs implements Activity {
     return `${this.prefix}:${QUEUE}:${name}`;
   }
 
-  /** A job that was given out in a lost reply stays active until its lock ends, and is then taken for stalled. This stands in for the wait. */
+  /**
+   * A job that was given out in a lost reply stays active until its lock ends, and is then taken for stalled.
+   * This stands in for the wait.
+   */
   private async endLocks(session: Session): Promise<void> {
     await this.worker!.pause();
     const ids = [...this.mayRepeat].filter((id) => this.unconfirmed.has(id));

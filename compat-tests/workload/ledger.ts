@@ -5,7 +5,9 @@ import type { Command, Fate, Session } from './session.js';
 /** Entries that are read at once. */
 const BATCH = 100;
 
-/** What some reads must answer from now on. After a write of unknown fate there is more than one right answer. */
+/**
+ * What some reads must answer from now on. After a write of unknown fate there is more than one right answer.
+ */
 export class Ledger {
   private readonly entries = new Map<string, { reads: readonly Command[]; allowed: readonly Reply[][] }>();
 

@@ -4,7 +4,10 @@ import type { Session } from './session.js';
 const RELEASE =
   "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end return 0";
 
-/** Clients take turns at one lock, which never expires. Whoever finds it left behind after an error releases it. */
+/**
+ * Clients take turns at one lock, which never expires. Whoever finds it left behind after an error releases
+ * it.
+ */
 export function lock(prefix: string): Activity {
   const key = `${prefix} lock`;
   /** Tokens whose clients ask for the lock, hold it or release it. */

@@ -9,8 +9,9 @@ interface Subscriber {
 }
 
 /**
- * Each node has a subscriber that stays for as long as the node does. A message that is acknowledged reaches all of them, once, unless their node
- * or that of the publisher goes away. One that never comes stops the workload.
+ * Each node has a subscriber that stays for as long as the node does. A message that is acknowledged reaches
+ * all of them, once, unless their node or that of the publisher goes away. One that never comes stops the
+ * workload.
  */
 export class Messages implements Activity {
   readonly name = 'pub/sub';

@@ -9,8 +9,9 @@ import type { Step, TypeWork } from './types.js';
 const KEYS = 7;
 
 /**
- * Whatever is acknowledged is done on a real Redis too, and both must answer alike, then and at every check. A refused step is not done there. A step
- * of unknown fate is the last of its key, which may hold what Redis held before it or after it, and nothing in between.
+ * Whatever is acknowledged is done on a real Redis too, and both must answer alike, then and at every check.
+ * A refused step is not done there. A step of unknown fate is the last of its key, which may hold what Redis
+ * held before it or after it, and nothing in between.
  */
 export class Mirrored implements Activity {
   private readonly ledger = new Ledger();

@@ -13,7 +13,10 @@ export interface Target {
   dial?(host: string, port: number): Socket;
 }
 
-/** Finds the nodes that serve, as a load balancer with a readiness probe does: a node gets work from its first answer on. */
+/**
+ * Finds the nodes that serve, as a load balancer with a readiness probe does: a node gets work from its first
+ * answer on.
+ */
 export class Nodes {
   /** A node counts as serving until the connection of its probe ends. */
   private readonly probes = new Map<string, RespConnection>();

@@ -18,19 +18,24 @@ import { pipelines } from './pipelines.js';
 import { type Fate, type Referee, Session } from './session.js';
 import { TYPES } from './types.js';
 
-/** Settings for tests that move slots, which would otherwise yield to everything else that the machine does. */
+/**
+ * Settings for tests that move slots, which would otherwise yield to everything else that the machine does.
+ */
 export const QUICK_MOVES = { 'stream-share': '100' };
 
 /** Between two rounds a client rests for so long on average, ms, */
 const REST_MS = 100;
-/** and so many times as long as its round took: on a busy machine the nodes need time for the procedure too. */
+/**
+ * and so many times as long as its round took: on a busy machine the nodes need time for the procedure too.
+ */
 const REST_FACTOR = IS_LONG ? 5 : 15;
 const LOOK_MS = 20;
 const PATIENCE_MS = 180_000;
 
 /**
- * What may happen to a command. `calm`: nothing. `procedure`: its connection may end, and then it was not run ("Planned stops" in docs/clients.md).
- * `outage`: any error that tells the truth, and a connection may end with the command in any state.
+ * What may happen to a command. `calm`: nothing. `procedure`: its connection may end, and then it was not run
+ * ("Planned stops" in docs/clients.md). `outage`: any error that tells the truth, and a connection may end
+ * with the command in any state.
  */
 type Weather = 'calm' | 'procedure' | 'outage';
 
@@ -43,7 +48,10 @@ export interface Options {
   readonly unsharded?: boolean;
 }
 
-/** Clients that use every type and every way of working at all nodes, and know what the data must be. See compat-tests/README.md. */
+/**
+ * Clients that use every type and every way of working at all nodes, and know what the data must be. See
+ * compat-tests/README.md.
+ */
 export class Workload implements Referee {
   private readonly nodes: Nodes;
   private activities: readonly Activity[] = [];
@@ -75,7 +83,10 @@ export class Workload implements Referee {
     return workload;
   }
 
-  /** Carries out a procedure under load. Before and after it every client must get through every node, and then every node must have the right data. */
+  /**
+   * Carries out a procedure under load. Before and after it every client must get through every node, and
+   * then every node must have the right data.
+   */
   async through<T>(procedure: () => Promise<T>): Promise<T> {
     // What came after one procedure is what comes before the next.
     if (this.counts.checks === 0) await this.passesEveryNode();
@@ -85,7 +96,9 @@ export class Workload implements Referee {
     return result;
   }
 
-  /** Commands may fail while `outage` runs, and until every client has got through every node that runs then. */
+  /**
+   * Commands may fail while `outage` runs, and until every client has got through every node that runs then.
+   */
   despite(outage: () => Promise<unknown>): Promise<unknown> {
     return this.in('outage', outage);
   }

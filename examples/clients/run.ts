@@ -1,8 +1,10 @@
 /**
- * `npm run clients`: small programs, each made with a client library of another language and its default settings, work against one node and
- * three. One of the three is restarted meanwhile as for an upgrade. None of them may see an error.
+ * `npm run clients`: small programs, each made with a client library of another language and its default
+ * settings, work against one node and three. One of the three is restarted meanwhile as for an upgrade. None
+ * of them may see an error.
  *
- * Clients in cluster mode are given all nodes. Plain ones know one address, that of a load balancer. `-- ioredis phpredis` tries those alone.
+ * Clients in cluster mode are given all nodes. Plain ones know one address, that of a load balancer.
+ * `-- ioredis phpredis` tries those alone.
  */
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -41,7 +43,8 @@ const LIBRARIES: readonly Library[] = [
   {
     name: 'redis-py',
     command: 'python3 redis-py.py',
-    // Debian 12 has 4.3, whose cluster client fails in its own code when it looks for the slots again: "cannot pickle '_thread.lock'".
+    // Debian 12 has 4.3, whose cluster client fails in its own code when it looks for the slots again:
+    // "cannot pickle '_thread.lock'".
     probe: "python3 -c 'import redis; assert redis.VERSION >= (5,)'",
     install: 'conda install -c conda-forge redis-py',
   },
@@ -98,7 +101,10 @@ async function balancer(ports: readonly number[]): Promise<Server> {
   return server;
 }
 
-/** The library's two programs work; one of several nodes is restarted meanwhile. False: one of them saw an error. */
+/**
+ * The library's two programs work; one of several nodes is restarted meanwhile. False: one of them saw an
+ * error.
+ */
 async function trial({ name, command }: Library, cluster: RingCluster, balanced: number): Promise<boolean> {
   const { nodes } = cluster;
   const folder = temporaryFolder();

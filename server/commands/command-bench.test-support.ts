@@ -15,8 +15,8 @@ function noCollections(): never {
 }
 
 /**
- * Runs command rows on a plain Map, for unit tests of a family beside its file. The real execution path (fetch, version,
- * replicate) is tested in `cluster/` and against redis-server in `compat-tests/`.
+ * Runs command rows on a plain Map, for unit tests of a family beside its file. The real execution path
+ * (fetch, version, replicate) is tested in `cluster/` and against redis-server in `compat-tests/`.
  */
 export class TestBench {
   private readonly dbs = Array.from({ length: 16 }, () => new Map<string, Value>());

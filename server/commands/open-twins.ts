@@ -2,7 +2,10 @@ import type { CommandTable } from '../execution/table/index.js';
 import type { User } from '../settings/acl/index.js';
 import { denialOf } from './acl/checks.js';
 
-/** Commands of Redis, and those of RingKV that do as much. Config files written for Redis close only the first. */
+/**
+ * Commands of Redis, and those of RingKV that do as much. Config files written for Redis close only the
+ * first.
+ */
 const TWINS: Readonly<Record<string, readonly string[]>> = {
   sync: ['kv.backup'],
   shutdown: ['kv.leave'],

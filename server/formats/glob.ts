@@ -1,8 +1,8 @@
 /**
  * Redis's glob (`util.c`, `stringmatchlen`): `*`, `?`, `[a-z]`, `[^a-z]` and backslash escapes, over bytes.
  *
- * Only the last `*` is ever tried again: what an earlier one could take instead, the last one can take as well. So the time is
- * bounded by pattern times text, also for `a*a*a*a*b`.
+ * Only the last `*` is ever tried again: what an earlier one could take instead, the last one can take as
+ * well. So the time is bounded by pattern times text, also for `a*a*a*a*b`.
  */
 export function globMatch(pattern: string, text: string, ignoreCase = false): boolean {
   // As Redis has it, `*` (every key) is all that matches an empty key besides the empty pattern.

@@ -2,8 +2,8 @@ const MIN_INT64 = -(2n ** 63n);
 const MAX_INT64 = 2n ** 63n - 1n;
 
 /**
- * A signed 64-bit integer as Redis's `string2ll` takes it: decimal, no leading zeros, plus sign or spaces. A safe integer
- * comes as a number, a larger one as a bigint; undefined when it is none or out of range.
+ * A signed 64-bit integer as Redis's `string2ll` takes it: decimal, no leading zeros, plus sign or spaces. A
+ * safe integer comes as a number, a larger one as a bigint; undefined when it is none or out of range.
  */
 export function parseInt64(text: string): number | bigint | undefined {
   const { length } = text;
@@ -41,7 +41,9 @@ export function normalized(n: bigint): number | bigint {
   return Number.isSafeInteger(small) ? small : n;
 }
 
-/** A 64-bit integer argument that is used as a count or a time: beyond 2^53 the nearest double serves as well. */
+/**
+ * A 64-bit integer argument that is used as a count or a time: beyond 2^53 the nearest double serves as well.
+ */
 export function parseInteger(text: string): number | undefined {
   const n = parseInt64(text);
   return n === undefined ? undefined : Number(n);

@@ -1,4 +1,7 @@
-/** In an argument, what lies between the scheme or the first colon and the last `@`. A password may hold any character, also in a mistyped URL. */
+/**
+ * In an argument, what lies between the scheme or the first colon and the last `@`. A password may hold any
+ * character, also in a mistyped URL.
+ */
 const LOGIN = /:\/*(.+@)/s;
 const QUERY = /:\/.*?(\?.+)/s;
 /** The value that is attached to a flag which the program lacks, as in `--pass=secret` and `-asecret`. */
@@ -10,7 +13,9 @@ const SECRET =
 const QUOTED = new RegExp(`( '[^\\n]*?(?:${SECRET}| user )=?)[^'\\n][^\\n]*(?=')`, 'gi');
 const SECRET_ARGUMENT = new RegExp(`^(?:.*\\s)?[\\w-]*?${SECRET}(?:[\\s=:]+(.*))?$`, 'is');
 
-/** The words behind the name of a secret, up to the next flag: a password may have been split at its blanks. */
+/**
+ * The words behind the name of a secret, up to the next flag: a password may have been split at its blanks.
+ */
 function secretsIn(args: readonly string[]): string[] {
   let isSecret = false;
   return args.flatMap((arg) => {

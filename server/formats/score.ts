@@ -7,7 +7,10 @@ export function byScore([a, x]: Scored, [b, y]: Scored): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-/** A score as Redis reads one (`getDoubleFromObject`): C's `strtod` over the whole text; undefined for what is none, or NaN. */
+/**
+ * A score as Redis reads one (`getDoubleFromObject`): C's `strtod` over the whole text; undefined for what is
+ * none, or NaN.
+ */
 export function parseScore(text: string): number | undefined {
   const score = /^\s/.test(text) ? undefined : strtod(text);
   if (score === undefined) return undefined;
@@ -29,7 +32,10 @@ export function strtod(text: string): number | undefined {
   return sign * Number(`0x${whole}${fraction}`) * 2 ** (Number(power) - 4 * fraction.length);
 }
 
-/** As Redis prints doubles since 7.2 (`d2string`): whole numbers up to 2^62 in full, others with the fewest digits that say which it is. */
+/**
+ * As Redis prints doubles since 7.2 (`d2string`): whole numbers up to 2^62 in full, others with the fewest
+ * digits that say which it is.
+ */
 export function scoreText(score: number): string {
   if (!Number.isFinite(score)) return score > 0 ? 'inf' : '-inf';
   if (Object.is(score, -0)) return '-0';

@@ -1,6 +1,9 @@
 import type { RingMember } from '../../cluster/ring/ring-tokens.js';
 
-/** What `/cluster` answers and the page shows. Times are ms, sizes bytes, unless a name says otherwise. Members go by their `address`. */
+/**
+ * What `/cluster` answers and the page shows. Times are ms, sizes bytes, unless a name says otherwise.
+ * Members go by their `address`.
+ */
 export interface ClusterView {
   /** Unix ms. */
   readonly time: number;
@@ -67,7 +70,10 @@ export interface RingChangeView {
   readonly votingTrouble?: string;
   /** The share of slots of which fewer than a majority of the replicas is up. */
   readonly withoutMajority: number;
-  /** Whose the slots are, and, while they move, whose they are to be (in the phase `clearing`: whose they were). */
+  /**
+   * Whose the slots are, and, while they move, whose they are to be (in the phase `clearing`: whose they
+   * were).
+   */
   readonly current: readonly RingMember[];
   readonly other: readonly RingMember[] | null;
 }

@@ -11,7 +11,10 @@ const MOST_CHARACTERS = 1000;
 let keys: readonly string[] = EXAMPLES;
 let typed = '';
 
-/** Keys to be watched while nodes are tried out: who has their copies, and what becomes of these. `badge` stands for a node. */
+/**
+ * Keys to be watched while nodes are tried out: who has their copies, and what becomes of these. `badge`
+ * stands for a node.
+ */
 export function followedKeys(
   change: RingChange,
   badge: (name: string) => JSX.Element,

@@ -11,7 +11,10 @@ export interface RingShape {
 /** What a change of the members means, for all slots and for single keys. */
 export interface RingChange {
   readonly shifts: readonly SlotShift[];
-  /** Whose a key's copies are before and after, the first one first, and where on the ring the key is: a part of the circle. */
+  /**
+   * Whose a key's copies are before and after, the first one first, and where on the ring the key is: a part
+   * of the circle.
+   */
   follow(key: string): { readonly before: string[]; readonly after: string[]; readonly at: number };
 }
 

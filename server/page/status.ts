@@ -49,7 +49,8 @@ function commands({ commands }: Advice): JSX.Element | null {
 function copy(text: string): (event: Event) => void {
   return ({ currentTarget }) => {
     const button = currentTarget as HTMLButtonElement;
-    // Browsers have a clipboard only for pages from this machine, or by TLS. Elsewhere the text is selected for the user's own copying.
+    // Browsers have a clipboard only for pages from this machine, or by TLS. Elsewhere the text is selected
+    // for the user's own copying.
     const copied = navigator.clipboard?.writeText(text) ?? Promise.reject(new Error('no clipboard'));
     copied.then(
       () => button.classList.add('copied'),

@@ -15,7 +15,10 @@ const MOST = 100;
 let tried: readonly RingMember[] | undefined;
 let added = 0;
 
-/** Lets people add and remove nodes and keys, and shows what would move: worked out by the code that the nodes go by. Nothing happens to the cluster. */
+/**
+ * Lets people add and remove nodes and keys, and shows what would move: worked out by the code that the nodes
+ * go by. Nothing happens to the cluster.
+ */
 export function whatIf(view: ClusterView, draw: () => void): JSX.Element {
   const { replicas, vnodes, ring, slotPrefixes } = view;
   const shape = { replicas, vnodes };

@@ -21,8 +21,9 @@ class ProcessorMeter {
 }
 
 /**
- * How much of the time between two calls there was nothing left of: 0 to 1. A node has one thread for all that it decides, so that may be full while the
- * machine has time; and a machine may be full of others while the thread still rests now and then.
+ * How much of the time between two calls there was nothing left of: 0 to 1. A node has one thread for all
+ * that it decides, so that may be full while the machine has time; and a machine may be full of others while
+ * the thread still rests now and then.
  */
 export function busyMeter(look: () => readonly Pick<CpuInfo, 'times'>[] = cpus): () => number {
   const processors = new ProcessorMeter(look);

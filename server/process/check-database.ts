@@ -18,10 +18,16 @@ const BEYOND_ALL = Buffer.alloc(1, 0xff);
 const EXIT_WHOLE = 0;
 const EXIT_DAMAGED = 3;
 const EXIT_NOT_READ = 2;
-/** What is there can be read, and some is gone. The next start of the node finds that too, and makes up for it. */
+/**
+ * What is there can be read, and some is gone. The next start of the node finds that too, and makes up for
+ * it.
+ */
 const EXIT_LOST_SOME = 4;
 
-/** RocksDB ends the process so when it meets certain damage; who is stopped from outside, or has no memory left, proves nothing. */
+/**
+ * RocksDB ends the process so when it meets certain damage; who is stopped from outside, or has no memory
+ * left, proves nothing.
+ */
 const BY_DAMAGE = new Set<NodeJS.Signals | null>(['SIGSEGV', 'SIGBUS', 'SIGABRT', 'SIGILL', 'SIGFPE']);
 const NO_MEMORY = /out of memory|bad_alloc|allocation failed/i;
 /** Said once the database is open: what ends the process earlier is not its rows. */
@@ -66,8 +72,8 @@ export interface Trouble {
 }
 
 /**
- * What is wrong with the database of a node that does not run; null: it can be read. In a process of its own, since RocksDB ends the process at
- * certain damage.
+ * What is wrong with the database of a node that does not run; null: it can be read. In a process of its own,
+ * since RocksDB ends the process at certain damage.
  */
 export function troubleOf(dir: string): Promise<Trouble | null> {
   const main = fileURLToPath(new URL('../main.js', import.meta.url));
@@ -91,7 +97,10 @@ export function troubleOf(dir: string): Promise<Trouble | null> {
   });
 }
 
-/** Each row is found by a walk and read by its key, which also tests filters and indexes. Returns how many there are. */
+/**
+ * Each row is found by a walk and read by its key, which also tests filters and indexes. Returns how many
+ * there are.
+ */
 async function readAll(engine: DiskEngine): Promise<number> {
   const walk = engine.iterate({ from: NOTHING, to: BEYOND_ALL, keysOnly: true });
   let rows = 0;

@@ -5,7 +5,10 @@ import { VERSION } from '../version.js';
 import type { Actions } from './actions.js';
 import { EXIT_SETTINGS } from './exit-codes.js';
 
-/** Probes run these every few seconds. The commands that take settings are left out, for the table of settings takes longer to load than all the rest. */
+/**
+ * Probes run these every few seconds. The commands that take settings are left out, for the table of settings
+ * takes longer to load than all the rest.
+ */
 const QUICK: ReadonlySet<string | undefined> = new Set(['health', '--version', '-V']);
 
 export async function runCommandLine(actions: Actions, given: readonly string[]): Promise<void> {

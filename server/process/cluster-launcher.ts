@@ -23,7 +23,9 @@ export interface ClusterOptions {
 
 const MAX_NODES = 50;
 
-/** `ringkv cluster`: runs nodes as separate processes, passes their output on, and ends them all with itself. */
+/**
+ * `ringkv cluster`: runs nodes as separate processes, passes their output on, and ends them all with itself.
+ */
 export async function runCluster(options: ClusterOptions, flags: Record<string, string>): Promise<void> {
   const { nodes, port, dir } = options;
   const top = port + nodes - 1 + BUS_PORT_OFFSET;
@@ -119,7 +121,9 @@ function clusterSecret(dir: string): string {
   }
 }
 
-/** Settings go by the environment: a secret on the command line could be read by every user of the machine. */
+/**
+ * Settings go by the environment: a secret on the command line could be read by every user of the machine.
+ */
 function startNode(name: string, settings: Record<string, string>): ChildProcess {
   const env = { ...process.env };
   for (const [key, value] of Object.entries(settings)) env[envName(key)] = value;

@@ -3,7 +3,9 @@ import type { ClusterSettings } from '../../cluster/settings.js';
 import { cacheBytes, rowCacheBytes, type SettingName, type Settings } from '../settings/config/index.js';
 import { VERSION } from '../version.js';
 
-/** The settings that concern replicas. `policies` names the rules by which clients see concurrent versions. */
+/**
+ * The settings that concern replicas. `policies` names the rules by which clients see concurrent versions.
+ */
 export function clusterSettings(settings: Settings, policies: string | undefined): ClusterSettings {
   const { values } = settings;
   return {

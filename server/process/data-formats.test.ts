@@ -19,8 +19,9 @@ import { isCollection, LIST, SORTED_SET, STREAM } from '../../storage/values/ver
 import { WriterTable } from '../../storage/values/writers.js';
 import { readRows } from '../execution/node/saved-rows.js';
 
-// `testdata/format-<n>.json.gz` is the data folder of a node, written by the first commit with this format (CONTRIBUTING.md): a gzipped object of file names and
-// their bytes, latin1. Three nodes were running when its keys were written, the last two of them when one had died. `collections.json.gz` is one of 0.7.1.
+// `testdata/format-<n>.json.gz` is the data folder of a node, written by the first commit with this format
+// (CONTRIBUTING.md): a gzipped object of file names and their bytes, latin1. Three nodes were running when
+// its keys were written, the last two of them when one had died. `collections.json.gz` is one of 0.7.1.
 // `format-4.json.gz` is that of format 3 with `large` converted, and with a sorted set that has a journal.
 // `format-5.json.gz` is that of format 4 with `ranked` renamed, and with a long string.
 

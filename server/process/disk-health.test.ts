@@ -42,7 +42,10 @@ it('ends the node when some of its log was lost under it', () => {
   ]);
 });
 
-/** So long, with a look each second at which the database is so; with `failing` one more merge has failed each time. */
+/**
+ * So long, with a look each second at which the database is so; with `failing` one more merge has failed each
+ * time.
+ */
 function look(seconds: number, state: EngineHealth, failing = true): void {
   for (let i = 0; i < seconds; i++, now += SECOND) {
     if (failing) errors++;

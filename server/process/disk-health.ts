@@ -42,7 +42,10 @@ export function wayBack(alone: boolean): string {
     : 'the other nodes restore those of the writes that they hold';
 }
 
-/** Tells damage from a disk that is full, or was a moment ago: tables cannot be merged, and there has been room for it. */
+/**
+ * Tells damage from a disk that is full, or was a moment ago: tables cannot be merged, and there has been
+ * room for it.
+ */
 export class Merges {
   private known = 0;
   private roomSince: number | undefined;
@@ -58,8 +61,9 @@ export class Merges {
 }
 
 /**
- * Says so when the database itself is damaged, and ends the node when it can no longer write for that: RocksDB holds writes back
- * for ever once damaged tables keep it from merging the others, and tells nobody. It ends the node too when the database does not close.
+ * Says so when the database itself is damaged, and ends the node when it can no longer write for that:
+ * RocksDB holds writes back for ever once damaged tables keep it from merging the others, and tells nobody.
+ * It ends the node too when the database does not close.
  */
 export class DiskHealth implements EngineWatch {
   private saidAt = Number.NEGATIVE_INFINITY;

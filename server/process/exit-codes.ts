@@ -1,4 +1,5 @@
-// How a node ends, for whoever supervises it (docs/deploying.md). 0: it was stopped or has left the cluster; 3: it was taken out.
+// How a node ends, for whoever supervises it (docs/deploying.md). 0: it was stopped or has left the cluster;
+// 3: it was taken out.
 
 /** It could not start or go on. */
 export const EXIT_FAILED = 1;

@@ -5,7 +5,10 @@ import { type Choice, isOwnBackup, refuseOrphans, savedIn, younger } from '../tr
 
 export const loadFolder = ({ loadFrom, dir }: SettingValues): string => loadFrom || dir;
 
-/** Whether an entry of the data folder is a server's config, log or the like, or leads to a file that a setting names. */
+/**
+ * Whether an entry of the data folder is a server's config, log or the like, or leads to a file that a
+ * setting names.
+ */
 export function belongsToServer(name: string, { values: { dir }, files }: Settings): boolean {
   if (/\.(conf|acl|log|out|pid|sock|socket)([.~-]|$)|^conf\.d$|^\.(gitkeep|gitignore|DS_Store)$/.test(name))
     return true;
@@ -21,8 +24,8 @@ export function redisFilesIn(folder: string, values: SettingValues): string[] {
 }
 
 /**
- * What a new node loads, as Redis does: the AOF with `appendonly yes`, and the RDB file with `no`. Where Redis would start empty beside an RDB
- * file, that is loaded. A string says why nothing is.
+ * What a new node loads, as Redis does: the AOF with `appendonly yes`, and the RDB file with `no`. Where
+ * Redis would start empty beside an RDB file, that is loaded. A string says why nothing is.
  */
 export async function fileToLoad({ values, appendOnly }: Settings): Promise<Choice | string> {
   const folder = loadFolder(values);
@@ -51,8 +54,8 @@ export function dumpStamp({ dir, dbfilename }: SettingValues): string | undefine
 }
 
 /**
- * For a used folder: what somebody should know who has put files there. `knownDump`: see `DataFolder`. `wasLoaded`: the cluster began with files of a
- * Redis, which stay where they were.
+ * For a used folder: what somebody should know who has put files there. `knownDump`: see `DataFolder`.
+ * `wasLoaded`: the cluster began with files of a Redis, which stay where they were.
  */
 export async function unloadedNote(
   values: SettingValues,

@@ -41,9 +41,11 @@ export interface FirstLoadHost {
 }
 
 /**
- * Loads the files of a Redis into the cluster that a new node has helped to found, through a connection inside the process. It only reads them.
+ * Loads the files of a Redis into the cluster that a new node has helped to found, through a connection
+ * inside the process. It only reads them.
  *
- * Promise: they are loaded whole and once, by one member, before any client is served (`Origin`), and never into a cluster that has been in use.
+ * Promise: they are loaded whole and once, by one member, before any client is served (`Origin`), and never
+ * into a cluster that has been in use.
  */
 export class FirstLoad {
   private target: Target | undefined;

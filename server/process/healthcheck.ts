@@ -13,8 +13,9 @@ import {
 const PATIENCE_MS = 2000;
 
 /**
- * `ringkv health --ready`: whether clients may be sent to the node, and the next one be restarted: it is alone, or a member of a cluster that has
- * formed, loads no files, is in service, and `isFit`. Ends the process with 0 or 1.
+ * `ringkv health --ready`: whether clients may be sent to the node, and the next one be restarted: it is
+ * alone, or a member of a cluster that has formed, loads no files, is in service, and `isFit`. Ends the
+ * process with 0 or 1.
  */
 export async function checkReady(node: NodePort, password: string, user?: string): Promise<never> {
   setTimeout(() => process.exit(1), PATIENCE_MS);
@@ -26,7 +27,9 @@ export async function checkReady(node: NodePort, password: string, user?: string
   process.exit(isFine ? 0 : 1);
 }
 
-/** Rejects when the node cannot be asked, or is not a member yet. It answers by itself: others may be slow. */
+/**
+ * Rejects when the node cannot be asked, or is not a member yet. It answers by itself: others may be slow.
+ */
 async function isReady(node: NodePort, password: string, user?: string): Promise<boolean> {
   const link = await NodeLink.open(withImagePassword({ ...node, user, password }));
   const members = (await link.command('KV.NODES')) as readonly Reply[];
@@ -44,7 +47,10 @@ function sightOf(reply: Reply): SeenMember {
   };
 }
 
-/** `ringkv health`: asks a node for PING; one that wants a password, forbids or has renamed PING or cannot serve yet is alive too. Ends the process with 0 or 1. */
+/**
+ * `ringkv health`: asks a node for PING; one that wants a password, forbids or has renamed PING or cannot
+ * serve yet is alive too. Ends the process with 0 or 1.
+ */
 export function checkHealth(node: NodePort): Promise<void> {
   return new Promise(() => {
     // It tells the node nothing, so whoever answers may.

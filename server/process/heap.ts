@@ -1,10 +1,16 @@
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 
-/** The most that Node.js 20 gives young objects, both halves together. Node.js 24 gives them several times as much on a large machine. */
+/**
+ * The most that Node.js 20 gives young objects, both halves together. Node.js 24 gives them several times as
+ * much on a large machine.
+ */
 const YOUNG_BYTES = 32 << 20;
 
-/** Keeps V8's heap small: the old generation grows by `growthPercent` between collections, and the young one up to `YOUNG_BYTES`. */
+/**
+ * Keeps V8's heap small: the old generation grows by `growthPercent` between collections, and the young one
+ * up to `YOUNG_BYTES`.
+ */
 export function keepHeapSmall(growthPercent: number): void {
   setFlagsFromString(`--heap-growing-percent=${growthPercent}`);
   // V8 fixes the young generation's limit before our code runs, but reads this factor whenever it would grow.
@@ -17,7 +23,10 @@ export function keepHeapSmall(growthPercent: number): void {
   }).observe({ entryTypes: ['gc'] });
 }
 
-/** Collects all garbage and gives the free pages back. On Node.js 20 `gc()` would not compact them. Rejects where Node.js is built without an inspector. */
+/**
+ * Collects all garbage and gives the free pages back. On Node.js 20 `gc()` would not compact them. Rejects
+ * where Node.js is built without an inspector.
+ */
 export async function shrinkHeap(): Promise<void> {
   const session = new (await import('node:inspector/promises')).Session();
   session.connect();

@@ -2,7 +2,10 @@ import { type Command, Option } from 'commander';
 import { SETTINGS, type SettingRow, YES_NO } from '../settings/config/index.js';
 import type { Actions } from './actions.js';
 
-/** The commands that run nodes, or read a node's folder. Every setting is a flag of `server`, made from the table of settings. */
+/**
+ * The commands that run nodes, or read a node's folder. Every setting is a flag of `server`, made from the
+ * table of settings.
+ */
 export function addNodeCommands(
   program: Command,
   actions: Pick<Actions, 'server' | 'cluster' | 'check' | 'forceNewCluster'>,

@@ -23,7 +23,10 @@ export interface Bus {
   readonly port: number;
 }
 
-/** Listens for other nodes, if there are to be any. Rejects where this node runs already on a copy of its data folder. */
+/**
+ * Listens for other nodes, if there are to be any. Rejects where this node runs already on a copy of its data
+ * folder.
+ */
 export async function openBus(
   values: SettingValues,
   log: Log,

@@ -34,7 +34,10 @@ export function isBroken(message: string): boolean {
   return BROKEN.test(message) && !NOT_REACHED.test(message);
 }
 
-/** Opens the node's data folder and the database in it. One that is broken is an error that names the way out, or is rebuilt. */
+/**
+ * Opens the node's data folder and the database in it. One that is broken is an error that names the way out,
+ * or is rebuilt.
+ */
 export async function openDatabase(settings: Settings, log: Logger): Promise<OpenDatabase> {
   const { values } = settings;
   const folder = await openDataFolder(values.dir, {
@@ -84,7 +87,10 @@ async function openLoadingPorts(values: SettingValues): Promise<() => void> {
   };
 }
 
-/** Whether more of the log was lost than an unclean stop may leave unfinished. Then the database is closed, and knows it. */
+/**
+ * Whether more of the log was lost than an unclean stop may leave unfinished. Then the database is closed,
+ * and knows it.
+ */
 async function hasLost({ folder, engine }: OpenDatabase, alone: boolean, log: Logger): Promise<boolean> {
   const { dropped } = engine;
   if (isLoss(dropped, folder.isAfterCleanStop)) {

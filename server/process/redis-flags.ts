@@ -16,9 +16,9 @@ const LISTS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Takes out of a command line what only redis-server would understand. There a flag has any case, and all words up to
- * the next flag (`--save 60 1`). One argument may hold several words (`--save "60 1"`, `"--port 6380"`), flags of a
- * table add up, and `-` reads a config from standard input.
+ * Takes out of a command line what only redis-server would understand. There a flag has any case, and all
+ * words up to the next flag (`--save 60 1`). One argument may hold several words (`--save "60 1"`,
+ * `"--port 6380"`), flags of a table add up, and `-` reads a config from standard input.
  */
 export function takeRedisFlags(given: readonly string[]): { flags: Record<string, string>; rest: string[] } {
   const flags: Record<string, string> = {};

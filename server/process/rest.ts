@@ -1,6 +1,8 @@
 import type { RecordStore } from '../../storage/records/index.js';
 
-/** A node rests after so many seconds in a row with fewer look-ups of keys. Probes and monitoring make some. */
+/**
+ * A node rests after so many seconds in a row with fewer look-ups of keys. Probes and monitoring make some.
+ */
 const QUIET_SECONDS = 20;
 const QUIET_LOOKUPS = 50;
 /** It gives memory back once the heap has grown by so much since it last did. */
@@ -20,8 +22,8 @@ interface RestHost {
 }
 
 /**
- * Gives memory back while nobody uses the node. Short records move into the row cache, where they take less than half, and then the garbage is
- * collected: V8 does that only while objects are made.
+ * Gives memory back while nobody uses the node. Short records move into the row cache, where they take less
+ * than half, and then the garbage is collected: V8 does that only while objects are made.
  */
 export class Rest {
   private lookups = 0;

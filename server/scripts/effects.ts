@@ -1,9 +1,11 @@
-/** What these write depends on the moment, or their replies name versions: a second run would not do the same. */
+/**
+ * What these write depends on the moment, or their replies name versions: a second run would not do the same.
+ */
 const UNREPEATABLE = /^(xclaim|xautoclaim|cas|kv\..*)$/;
 
 /**
- * A command that changes the same records once more in the same way; null: there is none. `reply` is what the first run answered. Redis rewrites commands
- * for its replicas like this.
+ * A command that changes the same records once more in the same way; null: there is none. `reply` is what the
+ * first run answered. Redis rewrites commands for its replicas like this.
  */
 export function effectOf(name: string, argv: readonly string[], reply: string): readonly string[] | null {
   if (name === 'spop') return ['srem', argv[1], ...bulksOf(reply)];

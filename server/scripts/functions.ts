@@ -16,7 +16,10 @@ type Done = (failure: string | null) => void;
 /** FUNCTION RESTORE: what becomes of libraries that there are. */
 export type RestorePolicy = 'append' | 'replace' | 'flush';
 
-/** The functions that FCALL can call, by what the libraries register when they are loaded into Lua: with the first command that asks. */
+/**
+ * The functions that FCALL can call, by what the libraries register when they are loaded into Lua: with the
+ * first command that asks.
+ */
 export class FunctionLibraries {
   private catalogue: ReadonlyMap<string, Library> | undefined;
 

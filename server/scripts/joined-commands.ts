@@ -1,6 +1,9 @@
 import { pageOrder } from '../../storage/values/index.js';
 
-/** Commands that do for several elements what they do for each in turn, and the arguments that an element takes. */
+/**
+ * Commands that do for several elements what they do for each in turn, and the arguments that an element
+ * takes.
+ */
 const WIDTHS: ReadonlyMap<string, number> = new Map([
   ...['sadd', 'srem', 'rpush', 'lpush', 'hdel', 'zrem'].map((name) => [name, 1] as const),
   ...['hset', 'zadd'].map((name) => [name, 2] as const),
@@ -13,8 +16,8 @@ const PIECE_ELEMENTS = 256;
 const UNORDERED_ELEMENTS = 1024;
 
 /**
- * Makes one command of several that add to, or remove from, the same collection. Most of the cost of a change is the collection's new version. The records
- * end up the same; replies and keyspace notifications do not.
+ * Makes one command of several that add to, or remove from, the same collection. Most of the cost of a change
+ * is the collection's new version. The records end up the same; replies and keyspace notifications do not.
  */
 export class JoinedCommands {
   /** By database and key: the last command, where no other kind of command has come since. */
@@ -32,7 +35,10 @@ export class JoinedCommands {
     return this.counts.has(argv) ? inPieces(argv, this.countOf(argv)) : [argv];
   }
 
-  /** Takes the next command. True: it has become a part of an earlier one. Otherwise later ones may be added to its `argv`. */
+  /**
+   * Takes the next command. True: it has become a part of an earlier one. Otherwise later ones may be added
+   * to its `argv`.
+   */
   join(argv: string[], db = 0): boolean {
     if (!isJoinable(argv)) {
       if (this.open.size > 0) this.open.clear();
@@ -48,7 +54,9 @@ export class JoinedCommands {
   }
 }
 
-/** Cuts a joined command into short ones. Elements that share a page come together, so each page changes once. */
+/**
+ * Cuts a joined command into short ones. Elements that share a page come together, so each page changes once.
+ */
 export function inPieces(argv: string[], mostPieces: number): string[][] {
   if (argv.length <= PIECE_ELEMENTS) return [argv];
   const name = argv[0].toLowerCase();

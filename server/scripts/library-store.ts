@@ -20,7 +20,10 @@ export interface LibraryWorld extends FactWorld {
   readonly tell: (peer: number, libraries: string, done: (isKept: boolean) => void) => void;
 }
 
-/** The libraries of functions, as a shared fact. A change replaces whole libraries, so it need not read from others first. */
+/**
+ * The libraries of functions, as a shared fact. A change replaces whole libraries, so it need not read from
+ * others first.
+ */
 export class LibraryStore {
   readonly fact: SharedFact<Libraries>;
 
@@ -48,7 +51,9 @@ export class LibraryStore {
     return codes;
   }
 
-  /** Sets or deletes (null) libraries; `done` gets an error line, or null when a majority has them on disk. */
+  /**
+   * Sets or deletes (null) libraries; `done` gets an error line, or null when a majority has them on disk.
+   */
   change(codes: ReadonlyMap<string, string | null>, done: (failure: string | null) => void): void {
     const stamp = Math.max(this.world.nowMs(), ...this.fact.value.map((library) => library.stamp + 1));
     const changed = [...codes].map(([name, code]) => ({ name, code, stamp }));

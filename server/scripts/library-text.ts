@@ -1,6 +1,9 @@
 import { nameObjection } from './lua/register-function.js';
 
-/** The name that a library gives itself in its first line, or an error line (https://redis.io/docs/latest/develop/programmability/functions-intro/). */
+/**
+ * The name that a library gives itself in its first line, or an error line
+ * (https://redis.io/docs/latest/develop/programmability/functions-intro/).
+ */
 export function libraryName(code: string): { readonly name: string } | string {
   if (!code.startsWith('#!')) return 'ERR Missing library metadata';
   const end = code.indexOf('\n');

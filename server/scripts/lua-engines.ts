@@ -1,13 +1,17 @@
 import type { Rights } from '../settings/acl/index.js';
 import type { LuaEngine } from './lua/engine.js';
 
-/** Instances for limited users, and their memory together, of which each takes at least 16 MB. At either bound the one that was used longest ago ends. */
+/**
+ * Instances for limited users, and their memory together, of which each takes at least 16 MB. At either bound
+ * the one that was used longest ago ends.
+ */
 const MAX_LIMITED = 16;
 const MAX_LIMITED_BYTES = 256 << 20;
 
 /**
- * One Lua for each set of rights. So a script that breaks out of the sandbox finds no data and no code of a user with other rights. An instance that has
- * ended is made anew when it is needed, and its libraries begin without their variables.
+ * One Lua for each set of rights. So a script that breaks out of the sandbox finds no data and no code of a
+ * user with other rights. An instance that has ended is made anew when it is needed, and its libraries begin
+ * without their variables.
  */
 export class LuaEngines {
   /** Runs no function, but finds out which ones a library registers. */

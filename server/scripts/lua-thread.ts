@@ -2,7 +2,10 @@ import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
 import type { ReplyBytes } from '../connections/resp/index.js';
 import type { ScriptInput, Source } from './lua/engine.js';
 
-/** Places in the memory that both threads share: 1 while a command's reply waits to be taken, and 1 once the script is to end. */
+/**
+ * Places in the memory that both threads share: 1 while a command's reply waits to be taken, and 1 once the
+ * script is to end.
+ */
 export const Signal = { answered: 0, interrupted: 1 } as const;
 
 /** What the thread is started with. */
@@ -16,7 +19,10 @@ export interface Job {
   readonly source: Source;
   readonly input: ScriptInput;
   readonly resp: 2 | 3;
-  /** Whether calls whose results it does not look at may come in batches. Their errors cannot be raised where they belong. */
+  /**
+   * Whether calls whose results it does not look at may come in batches. Their errors cannot be raised where
+   * they belong.
+   */
   readonly mayBatch: boolean;
 }
 

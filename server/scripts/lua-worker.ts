@@ -17,7 +17,9 @@ let batch = { commands: [] as string[][], bytes: 0, looks: 0 };
 let lateLooks = 0;
 const engine = new LuaEngine(elapsed, () => 1);
 
-/** The clock stands still until the script is interrupted, and from then on every look finds the time over. */
+/**
+ * The clock stands still until the script is interrupted, and from then on every look finds the time over.
+ */
 function elapsed(): number {
   if (Atomics.load(signals, Signal.interrupted) !== 0) return 2 * ++lateLooks;
   if (batch.commands.length > 0 && ++batch.looks >= BATCH_LOOKS) sendBatch();

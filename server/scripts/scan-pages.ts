@@ -5,11 +5,20 @@ import { optionOf, scanReply } from './own-writes.js';
 const DEFAULT_COUNT = 10;
 /** One SCAN looks at no more keys on the disk. */
 const STEP = 10_000;
-/** Keys that a walk reads ahead: few at first, since a script may take only a step or two. The last number holds from then on. */
+/**
+ * Keys that a walk reads ahead: few at first, since a script may take only a step or two. The last number
+ * holds from then on.
+ */
 const AHEAD = [1000, STEP, 2 * STEP, 4 * STEP, 8 * STEP];
-/** A walk asks once for so many keys from the start. If those are all, and in the cache, SCAN answers without the disk. */
+/**
+ * A walk asks once for so many keys from the start. If those are all, and in the cache, SCAN answers without
+ * the disk.
+ */
 const MOST_FROM_CACHE = 200_000;
-/** Scripts give a page to `unpack`, which takes fewer than 8,000 values. In Redis a larger COUNT is safe where few keys match. */
+/**
+ * Scripts give a page to `unpack`, which takes fewer than 8,000 values. In Redis a larger COUNT is safe where
+ * few keys match.
+ */
 const MOST_IN_PAGE = 5000;
 /** A cursor as SCAN gives it, but for the first. */
 const LATER_CURSOR = /^[1-9]\d{0,13}$/;
@@ -36,8 +45,9 @@ interface Walk {
 }
 
 /**
- * The replies for a script that walks the keys with SCAN. The disk answers later, and for each answer the script has to begin again. So after the first
- * step many keys are read at once, and cut into pages of COUNT matching keys. Their cursors are valid for any SCAN.
+ * The replies for a script that walks the keys with SCAN. The disk answers later, and for each answer the
+ * script has to begin again. So after the first step many keys are read at once, and cut into pages of COUNT
+ * matching keys. Their cursors are valid for any SCAN.
  */
 export class ScanPages {
   private readonly walks = new Map<string, Walk>();
@@ -91,7 +101,9 @@ export class ScanPages {
   }
 }
 
-/** Replies by their cursors. `found` are all keys that match from the cursor `first` up to the cursor `end`. */
+/**
+ * Replies by their cursors. `found` are all keys that match from the cursor `first` up to the cursor `end`.
+ */
 function pagesOf(first: string, found: Found[], count: number, end: string): Map<string, string> {
   const pages = new Map<string, string>();
   const sorted = found.sort((a, b) => a.at - b.at);

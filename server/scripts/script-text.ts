@@ -1,6 +1,9 @@
 import { createHash } from 'node:crypto';
 
-/** What a script says about itself in its first line (https://redis.io/docs/latest/develop/programmability/eval-intro/#eval-flags). */
+/**
+ * What a script says about itself in its first line
+ * (https://redis.io/docs/latest/develop/programmability/eval-intro/#eval-flags).
+ */
 export type ScriptFlag = 'no-writes' | 'allow-oom' | 'allow-stale' | 'no-cluster' | 'allow-cross-slot-keys';
 
 const FLAGS: ReadonlySet<string> = new Set<ScriptFlag>([
@@ -21,7 +24,10 @@ export interface Script {
   readonly code: string;
 }
 
-/** Whether a script with these flags may not begin above `maxmemory`. One without flags may, and its calls are judged one by one. */
+/**
+ * Whether a script with these flags may not begin above `maxmemory`. One without flags may, and its calls are
+ * judged one by one.
+ */
 export function needsMemory(flags: ReadonlySet<string> | null): boolean {
   return flags !== null && !flags.has('allow-oom') && !flags.has('no-writes');
 }

@@ -9,7 +9,10 @@ import type { ScriptCalls } from './lua/redis-library.js';
 import { LuaEngines } from './lua-engines.js';
 import { readScript, type Script, sha1hex } from './script-text.js';
 
-/** Scripts known only because EVAL has run them: beyond it the one not used for the longest time is forgotten, as in Redis since 7.4. */
+/**
+ * Scripts known only because EVAL has run them: beyond it the one not used for the longest time is forgotten,
+ * as in Redis since 7.4.
+ */
 const MAX_PASSING = 500;
 /** V8 hashes a longer string by its length alone. */
 const MOST_NAMED_CHARS = 16_000;
@@ -46,8 +49,8 @@ export const LIBRARIES = 'F';
 export const YES = '1';
 
 /**
- * The script cache (https://redis.io/docs/latest/develop/programmability/eval-intro/#script-cache) of a node. SCRIPT LOAD tells all nodes; a name that is not
- * known here is asked of them.
+ * The script cache (https://redis.io/docs/latest/develop/programmability/eval-intro/#script-cache) of a node.
+ * SCRIPT LOAD tells all nodes; a name that is not known here is asked of them.
  */
 export class Scripts {
   private readonly loaded = new Map<string, Script>();
@@ -123,7 +126,10 @@ export class Scripts {
     this.engines.of(rights).runSource(source, input, calls, reply);
   }
 
-  /** Ends the long script of this node, or else those of the others: a load balancer may have sent its client anywhere. `done` gets an error line, or null. */
+  /**
+   * Ends the long script of this node, or else those of the others: a load balancer may have sent its client
+   * anywhere. `done` gets an error line, or null.
+   */
   kill(isFunction: boolean, done: (failure: string | null) => void): void {
     if (this.long.running !== null) return done(this.long.kill(isFunction));
     this.askAll(KILL + (isFunction ? FUNCTION : ''), (answers) => {

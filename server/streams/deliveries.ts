@@ -108,7 +108,10 @@ export class Deliveries {
     return { name: this.prefix + id, to: null };
   }
 
-  /** The same happens to all of these entries, which are in order: as runs, if nothing is pending there or behind. */
+  /**
+   * The same happens to all of these entries, which are in order: as runs, if nothing is pending there or
+   * behind.
+   */
   delivered(ids: readonly string[], delivery: Delivery): Edit[] {
     if (ids.length < 2 || !this.pendingFrom(ids[0]).next().done)
       return ids.map((id) => this.delivery(id, delivery));
@@ -129,7 +132,9 @@ function runWith({ row, elements }: Stream, delivery: string): string | undefine
   return isOfGroup && isInRun(elements.get(name)!, idIn(delivery)) ? name : undefined;
 }
 
-/** Changes a stream. Where something happens to one delivery of a run, the others get elements of their own. */
+/**
+ * Changes a stream. Where something happens to one delivery of a run, the others get elements of their own.
+ */
 export function editStream(call: Call, key: string, stream: Stream, edits: readonly Edit[]): void {
   if (edits.length === 0) return;
   if (!edits.some((edit) => 'name' in edit && edit.name.startsWith(PENDING)))

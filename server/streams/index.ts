@@ -1,5 +1,5 @@
-// A stream with its groups, pending entries and producers, read from the elements of a collection. Used by the stream
-// commands and by the RDB format.
+// A stream with its groups, pending entries and producers, read from the elements of a collection. Used by
+// the stream commands and by the RDB format.
 
 export { editStream, type Pending } from './deliveries.js';
 export { ConsumerGroup, groupIn, groupOf, groupsOf, noGroup, noGroupOf, oneMore } from './group.js';

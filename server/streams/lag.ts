@@ -3,7 +3,10 @@ import type { Stream } from './stream.js';
 
 const UNKNOWN = -1;
 
-/** Whether entries may have been deleted between the two ids, both meant: then nobody can count what lies there. */
+/**
+ * Whether entries may have been deleted between the two ids, both meant: then nobody can count what lies
+ * there.
+ */
 function hasGaps({ length, facts }: Stream, from: string, to = LAST_ID): boolean {
   const { maxDeleted } = facts;
   return length > 0 && maxDeleted !== FIRST_ID && from <= maxDeleted && maxDeleted <= to;

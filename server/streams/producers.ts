@@ -39,8 +39,8 @@ const MEMORY = `${IDEMPOTENCE}memory`;
 const FORGOTTEN_AT_ONCE = 10;
 
 /**
- * Entries that producers may send again (`XADD ... IDMP`): each is added once. Two elements tell of one: by its name, and by its id, as the oldest go
- * first.
+ * Entries that producers may send again (`XADD ... IDMP`): each is added once. Two elements tell of one: by
+ * its name, and by its id, as the oldest go first.
  */
 export class Producers {
   constructor(private readonly stream: Stream) {}

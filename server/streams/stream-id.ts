@@ -54,7 +54,10 @@ function unsigned(text: string): bigint | undefined {
   return sign === '-' && n > 0n ? MOST + 1n - n : n;
 }
 
-/** `1526919030474-55`, or the milliseconds alone: then the sequence number is `otherwise`. undefined: it is no id. */
+/**
+ * `1526919030474-55`, or the milliseconds alone: then the sequence number is `otherwise`. undefined: it is no
+ * id.
+ */
 export function parseId(text: string, otherwise: number | bigint = 0): string | undefined {
   const plain = PLAIN_ID.exec(text);
   if (plain !== null) return idOf(Number(plain[1]), Number(plain[2]));

@@ -318,7 +318,8 @@ describe('whatever happens', () => {
           if (one.do === 'keep') {
             expect(life.keep(`n${one.target}`, key(`key${one.key}`), 1)).toBe(true);
             const { rowsSeq } = world.store;
-            // The caller's write is in the group that carries rows now, whether or not the hint had to be written anew.
+            // The caller's write is in the group that carries rows now, whether or not the hint had to be
+            // written anew.
             world.store.putRow(Buffer.from('m the write'), Buffer.alloc(0));
             asked.set(rowsSeq, [...(asked.get(rowsSeq) ?? []), name]);
           } else if (one.do === 'forget') {

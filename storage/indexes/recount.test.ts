@@ -307,7 +307,8 @@ describe('a flush', () => {
     expect(bench.recounter.known).toBe(false);
   });
 
-  // Every flush had everything counted again, and ended the count that was under way: nothing was ever repaired or moved.
+  // Every flush had everything counted again, and ended the count that was under way: nothing was ever
+  // repaired or moved.
   it('leaves nothing to be counted once the disk was read, however often it comes', () => {
     const bench = new FlushBench();
     bench.recounter.start(undefined);

@@ -51,7 +51,10 @@ function rowLengths(): number[] {
   return bench.saved().proposals.map(({ bytes }) => bytes.length);
 }
 
-/** Members that were added here, of all that this life of the node holds as proposed, and of those in the data row. */
+/**
+ * Members that were added here, of all that this life of the node holds as proposed, and of those in the data
+ * row.
+ */
 function added(one: AcceptorBench): [proposed: string[][], stored: string[]] {
   const names = (record: KeyRecord | null | undefined): string[] => {
     const { elements } = collectionOf(record!.siblings[0], one.writers);

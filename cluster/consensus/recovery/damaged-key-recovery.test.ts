@@ -120,7 +120,8 @@ describe('a replica that is asked', () => {
     return bench.theirs.readPromise(rest, SLOT, [holding(null)])!;
   };
 
-  // Seed 3008872 of `simulate -- --serial --minutes 0.4`: of two replicas one waited for what came of a round, and that for the vote of the other.
+  // Seed 3008872 of `simulate -- --serial --minutes 0.4`: of two replicas one waited for what came of a
+  // round, and that for the vote of the other.
   it('tells at once of its record and of proposals that have to do with it, though it waits to hear what came of them', () => {
     const { others, registers } = bench;
     others.put(A, others.record('before', 1, others.plain));

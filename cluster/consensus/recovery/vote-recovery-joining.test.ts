@@ -32,7 +32,8 @@ describe('a node that joins', () => {
     },
   );
 
-  // While slots are copied it is replica of none yet; and the ring of that time may be all it has heard of long after.
+  // While slots are copied it is replica of none yet; and the ring of that time may be all it has heard of
+  // long after.
   it.each(['copying', 'joint'] as const)(
     'does not when it has joined under another identity: its disk was lost since (%s)',
     (phase) => {

@@ -5,7 +5,8 @@ import { CoreBench } from '../../replication/coordinator.test-support.js';
 import { HybridClock } from '../../versions/hlc.js';
 import { Intake, type Taken } from './intake.js';
 
-// Seed 3001826 of `simulate -- --serial --minutes 0.4`: a swap that was acknowledged by three of five was undone.
+// Seed 3001826 of `simulate -- --serial --minutes 0.4`: a swap that was acknowledged by three of five was
+// undone.
 it('does not put what one peer has in the place of a damaged copy, which may have held more', () => {
   const bench = new CoreBench();
   const clock = handClock(() => bench.now);

@@ -31,7 +31,8 @@ function walksOf(store: RecordStore): number[] {
 }
 
 describe('a slot that one node has all of, and another a few keys', () => {
-  // The whole of it was listed, and gone through again for each 512 records: for seconds, in which the others held the node for dead.
+  // The whole of it was listed, and gone through again for each 512 records: for seconds, in which the others
+  // held the node for dead.
   it.each([
     ['the full one', 0],
     ['the other', 1],

@@ -119,7 +119,10 @@ export class ReplicaRing<T extends ReplicaBench = ReplicaBench> {
 
   constructor(readonly nodes: T[]) {}
 
-  /** Everything that is on its way arrives, and is answered, until nothing moves any more or so many rounds are over. */
+  /**
+   * Everything that is on its way arrives, and is answered, until nothing moves any more or so many rounds
+   * are over.
+   */
   deliver(rounds = Number.POSITIVE_INFINITY): void {
     for (let round = 0; round < rounds; round++) {
       for (const { disk } of this.nodes) disk.settle();

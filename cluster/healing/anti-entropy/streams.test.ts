@@ -71,7 +71,8 @@ describe('a stream', () => {
     stream(2, 0, [slots[0]]);
     ring.pass(500);
     expect([ring.nodes[2].keys(slots[0]), reads]).toEqual([100, []]);
-    // Something has happened by which the trees may be wrong, and the store does not know either that it lacks the keys.
+    // Something has happened by which the trees may be wrong, and the store does not know either that it
+    // lacks the keys.
     for (let i = 0; i < 100; i++) {
       ring.nodes[0].put(slots[1], `other${i}`, '1');
       ring.nodes[2].disk.store.uncached.addKey(fnv1a(`other${i}`));
@@ -256,7 +257,8 @@ describe('a stream', () => {
     expect(stream(2, 0, [slots[0]])).toBe(true);
   });
 
-  // The old questions, which wait for the throttle, were given what the new ones asked for: those had nothing, and the slots counted as copied.
+  // The old questions, which wait for the throttle, were given what the new ones asked for: those had
+  // nothing, and the slots counted as copied.
   it('that is begun anew while its first questions still wait brings everything', () => {
     const some = slots.slice(0, 20);
     ring.nodes[0].putAll(some, 'key', 'x');

@@ -18,7 +18,10 @@ export interface Difference {
   readonly text: string;
 }
 
-/** Says where the pages on a disk do not hold what a head tells, or will not once all marks are carried out. All nodes run. */
+/**
+ * Says where the pages on a disk do not hold what a head tells, or will not once all marks are carried out.
+ * All nodes run.
+ */
 export function brokenBodies(nodes: readonly SimNode[]): Difference[] {
   return nodes.flatMap((node) => {
     const { store } = node.instance!;
@@ -55,7 +58,10 @@ function diskOf({ instance }: SimNode, values: ReadonlyMap<string, Buffer>): Pag
   return { engine, cache: new PageCache(() => 0), writers, out: new PageWriter(writers), missing() {} };
 }
 
-/** Returns what puts whole strings in the place of their heads, in the records of the node's disk; undefined: a page is damaged. */
+/**
+ * Returns what puts whole strings in the place of their heads, in the records of the node's disk; undefined:
+ * a page is damaged.
+ */
 export function stringReader(node: SimNode): (row: DataKey, record: KeyRecord) => KeyRecord | undefined {
   let disk: PageDisk | undefined;
   const whole = (row: DataKey, { context, siblings }: KeyRecord, version: Version): Version | undefined => {

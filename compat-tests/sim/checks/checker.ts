@@ -6,7 +6,10 @@ interface Issued {
   readonly key: string;
   readonly value: string | null;
   readonly hlc: number;
-  /** Of the version that an increment counts on from, and which a flush takes away with all that was counted; else its own. */
+  /**
+   * Of the version that an increment counts on from, and which a flush takes away with all that was counted;
+   * else its own.
+   */
   readonly baseHlc: number;
   /** Unix ms; 0: never. */
   readonly expireAt: number;
@@ -15,7 +18,9 @@ interface Issued {
   /** Versions whose place this one took, knowing them; and those that took its place. */
   readonly replaced: Issued[];
   readonly replacedBy: Issued[];
-  /** A delete that has left other versions: its dot names no version. Whoever has seen the dot knows of it. */
+  /**
+   * A delete that has left other versions: its dot names no version. Whoever has seen the dot knows of it.
+   */
   readonly bare: boolean;
   acknowledged: boolean;
 }
@@ -45,9 +50,10 @@ export interface CheckerFacts {
 }
 
 /**
- * Knows every version that was ever issued and what clients were told, and says what must not be. A version may be gone only
- * if others took its place knowingly, and one of those, or of those that replaced them, and so on, is still there; or if it, or
- * one of those, was deleted so long ago that it may be forgotten, or flushed.
+ * Knows every version that was ever issued and what clients were told, and says what must not be. A version
+ * may be gone only if others took its place knowingly, and one of those, or of those that replaced them, and
+ * so on, is still there; or if it, or one of those, was deleted so long ago that it may be forgotten, or
+ * flushed.
  */
 export class Checker {
   readonly found: Violation[] = [];
@@ -86,7 +92,10 @@ export class Checker {
     this.issue(key, after.siblings[0], expireAt, before.siblings, before.context, false);
   }
 
-  /** The same for a client that has given what it had `seen` along: only that may be replaced by it. Returns the dot. */
+  /**
+   * The same for a client that has given what it had `seen` along: only that may be replaced by it. Returns
+   * the dot.
+   */
   madeOf(seen: Sight, key: string, before: Sight, after: Sight): string {
     const isSeen = ({ writer, hlc }: { writer: string; hlc: number }): boolean =>
       covers(seen.context, writer, hlc);

@@ -3,7 +3,10 @@ import type { SimNode } from '../world/sim-node.js';
 /** What a node holds at a moment, by name. */
 type Sample = Readonly<Record<string, number>>;
 
-/** Watches that nothing grows without bound: the most there ever was, and what is left when nothing is under way. */
+/**
+ * Watches that nothing grows without bound: the most there ever was, and what is left when nothing is under
+ * way.
+ */
 export class Gauges {
   readonly most = new Map<string, number>();
   /** Where there was more than there may be: one text per node and gauge. */

@@ -14,8 +14,9 @@ import { strayRegisters } from './stray-registers.js';
 /** How long what is left to do may take once nothing is wrong any more. */
 const SETTLE_WITHIN_MS = 180_000;
 /**
- * A repair that meets a tombstone while it is being forgotten may spread it again; the next one shows all replicas that it is
- * time. So one repair is not always enough where deletions are forgotten after seconds; elsewhere it is.
+ * A repair that meets a tombstone while it is being forgotten may spread it again; the next one shows all
+ * replicas that it is time. So one repair is not always enough where deletions are forgotten after seconds;
+ * elsewhere it is.
  */
 const REPAIRS_OF_THE_FORGETFUL = 3;
 const LONG_GRACE_MS = 3_600_000;
@@ -23,14 +24,15 @@ const SAME_WITHIN_MS = 60_000;
 const STEP_MS = 2000;
 
 /**
- * Ends all trouble, lets every replica come to the same, and holds what is left against what clients were told. Nobody may be
- * asking anything.
+ * Ends all trouble, lets every replica come to the same, and holds what is left against what clients were
+ * told. Nobody may be asking anything.
  */
 export function judge(world: SimWorld, repairedBy: 'trees' | 'reads' = 'trees'): void {
   const { checker, nodes } = world;
   world.healFaults();
-  // What was sent before still travels, and what is sent behind it comes behind it (seeds 401768, 103069). Whoever waits for an answer that was lost
-  // before does so until its time is over, and a repair that waits for the same would fail with it (seed 8501106).
+  // What was sent before still travels, and what is sent behind it comes behind it (seeds 401768, 103069).
+  // Whoever waits for an answer that was lost before does so until its time is over, and a repair that waits
+  // for the same would fail with it (seed 8501106).
   world.runFor(Math.max(SLOWEST_WIRE_MS, world.network.drainsInMs, world.settings.requestTimeoutMs));
   if (!world.runUntil(() => world.settled, SETTLE_WITHIN_MS)) {
     for (const text of unsettled(world)) checker.violation(text);

@@ -30,7 +30,10 @@ interface Held {
   readonly bytes: Buffer;
 }
 
-/** Every row of the disks, of nodes that all run. By key; that of another database than 0 has its number behind it. */
+/**
+ * Every row of the disks, of nodes that all run. By key; that of another database than 0 has its number
+ * behind it.
+ */
 export function holdings(nodes: readonly SimNode[]): Map<string, Holding> {
   const all = new Map<string, Holding>();
   for (const node of nodes) {
@@ -60,7 +63,10 @@ function encoded(record: KeyRecord, hash: number, writers: WriterTable): Buffer 
   return bytes;
 }
 
-/** In which form a large collection lies on the disk, and under which number, is each replica's own affair; its elements are not. */
+/**
+ * In which form a large collection lies on the disk, and under which number, is each replica's own affair;
+ * its elements are not.
+ */
 function comparable(record: KeyRecord, value: Buffer, writers: WriterTable): Buffer {
   const { siblings } = record;
   if (!siblings.some(({ type }) => isCollection(type))) return value;
@@ -101,7 +107,10 @@ export function misfiled(nodes: readonly SimNode[]): Difference[] {
   );
 }
 
-/** Says where replicas of a key do not hold the same, bit for bit, or somebody else holds anything. All nodes run. */
+/**
+ * Says where replicas of a key do not hold the same, bit for bit, or somebody else holds anything. All nodes
+ * run.
+ */
 export function replicasDiffer(nodes: readonly SimNode[]): Difference[] {
   return [...holdings(nodes)].flatMap(([name, { key, slot, held }]) => {
     const replicas = replicasOf(nodes, slot);

@@ -7,8 +7,8 @@ import type { Checker } from './checker.js';
 export type RingListener = (ring: RingState, address: string) => void;
 
 /**
- * Hears of every state of the ring that a node takes on, and holds them to the rules: there is one for each epoch, it comes from the one before
- * by a step that is known, and no node goes back.
+ * Hears of every state of the ring that a node takes on, and holds them to the rules: there is one for each
+ * epoch, it comes from the one before by a step that is known, and no node goes back.
  */
 export class RingWatch {
   /** Of all states that any node has taken on, that with the highest epoch. */
@@ -64,7 +64,10 @@ export class RingWatch {
   }
 }
 
-/** All of it but what may differ from node to node: who is the process behind an address, and where its clients go. */
+/**
+ * All of it but what may differ from node to node: who is the process behind an address, and where its
+ * clients go.
+ */
 export function ringText(ring: RingState): string {
   const { epoch, phase, current, other, unsharded, regrouping, replicas } = ring;
   const sides = other === null ? membersText(current) : `${membersText(current)} | ${membersText(other)}`;

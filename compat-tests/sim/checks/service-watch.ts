@@ -4,7 +4,10 @@ import type { Checker } from './checker.js';
 const CLUSTER_ERROR =
   /^(NOQUORUM|OVERLOADED|CLUSTERDOWN|UNBLOCKED|MISCONF|ERR the command was run|connection )/;
 export const IN_DOUBT = /may have been (applied|taken)/;
-/** The longest wait for a reply, in ms during which no node is busy. A pipeline may span a failover and many rounds. */
+/**
+ * The longest wait for a reply, in ms during which no node is busy. A pipeline may span a failover and many
+ * rounds.
+ */
 const MAX_IDLE_WAIT_MS = 4000;
 
 /** A time during which some nodes are dead, frozen or cut off, or have yet to rejoin. */
@@ -27,8 +30,8 @@ export interface Exchange {
 }
 
 /**
- * Judges service: a client of a node in a live, connected majority gets no error, and waits only while nodes are busy.
- * This holds in runs whose faults report every outage here.
+ * Judges service: a client of a node in a live, connected majority gets no error, and waits only while nodes
+ * are busy. This holds in runs whose faults report every outage here.
  */
 export class ServiceWatch {
   isOn = false;

@@ -35,7 +35,10 @@ export function contextOf({ context }: Sight, writers: WriterTable): readonly nu
   return entries.sort(([a], [b]) => writers.compare(a, b)).flat();
 }
 
-/** What a collection is for the checker of versions: a flush may take some of its elements and leave the others. */
+/**
+ * What a collection is for the checker of versions: a flush may take some of its elements and leave the
+ * others.
+ */
 const SOMETHING = 'a collection';
 const COLLECTION = /^(team|tally|queue|log|jobs)\d/;
 const COUNTER = '.count';
@@ -80,8 +83,8 @@ export function raise(floor: Map<string, number>, writer: string, hlc: number): 
 }
 
 /**
- * What two replicas know together: the same as `merge` of `cluster/versions/version.ts` says, worked out in another way. A version is
- * left if both have it, or if the one that lacks it has not seen it.
+ * What two replicas know together: the same as `merge` of `cluster/versions/version.ts` says, worked out in
+ * another way. A version is left if both have it, or if the one that lacks it has not seen it.
  */
 export function join(a: Sight, b: Sight): Sight {
   const context: Record<string, number> = { ...a.context };

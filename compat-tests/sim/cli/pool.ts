@@ -3,15 +3,18 @@ import { fileURLToPath } from 'node:url';
 import type { RunOptions } from '../run-seed.js';
 
 const WORKER = fileURLToPath(new URL('./worker.js', import.meta.url));
-/** Each processor has a process, so threads of the garbage collector only cost time. Most objects of a run die young. */
+/**
+ * Each processor has a process, so threads of the garbage collector only cost time. Most objects of a run die
+ * young.
+ */
 const V8_FLAGS = ['--single-threaded-gc', '--min-semi-space-size=64', '--max-semi-space-size=64'];
 
 /** A seed to run, or a mutant to look for. */
 export type Job = RunOptions | { readonly mutant: string; readonly mostSeeds: number };
 
 /**
- * Has them all done by so many processes; `visit` hears of each as it ends, with undefined where the process has died of it.
- * False from it: no more.
+ * Has them all done by so many processes; `visit` hears of each as it ends, with undefined where the process
+ * has died of it. False from it: no more.
  */
 export function doAll<J extends Job, Result>(
   jobs: Iterator<J>,

@@ -5,7 +5,10 @@ import { SimWorld } from '../world/sim-world.js';
 
 export const COUNTERS = Array.from({ length: 12 }, (_, i) => `counter${i}`);
 
-/** Clients that count, and notice what two coordinators of one key would do: two of them are told the same number. */
+/**
+ * Clients that count, and notice what two coordinators of one key would do: two of them are told the same
+ * number.
+ */
 export class CountingClients {
   readonly trouble = new Set<string>();
   private readonly told = new Set<string>();
@@ -53,7 +56,10 @@ export class CountingClients {
   }
 }
 
-/** What goes wrong for clients of all nodes while these take slots over and give them back, one or two at a time. */
+/**
+ * What goes wrong for clients of all nodes while these take slots over and give them back, one or two at a
+ * time.
+ */
 export function troubleOfHandovers(seed: number): string[] {
   const world = new SimWorld(seed, 3 + (seed % 2), { handoverMinWrites: 1_000_000 });
   const { random, nodes } = world;

@@ -35,8 +35,9 @@ function isBehind(id: string, other: string): boolean {
 }
 
 /**
- * A stream with a consumer group. Ids are unique, and rise for each reader; the group delivers every entry at least once, whatever side of a partition took
- * it; and what was acknowledged is never delivered again once the sides know of each other.
+ * A stream with a consumer group. Ids are unique, and rise for each reader; the group delivers every entry at
+ * least once, whatever side of a partition took it; and what was acknowledged is never delivered again once
+ * the sides know of each other.
  */
 export class EventLog implements Game {
   readonly type = STREAM;

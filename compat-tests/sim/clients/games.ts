@@ -62,7 +62,10 @@ export class Tally implements Game {
   }
 }
 
-/** A list as a queue: what was pushed was popped, or is there, once. Two sides of a partition may pop the same. */
+/**
+ * A list as a queue: what was pushed was popped, or is there, once. Two sides of a partition may pop the
+ * same.
+ */
 export class Queue implements Game {
   readonly type = LIST;
   private readonly pushed = new Set<string>();

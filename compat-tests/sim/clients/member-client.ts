@@ -39,8 +39,9 @@ class Members {
 }
 
 /**
- * Adds members to sets, each name once, and removes some that it is shown. Whoever is told that a member has joined finds it as long as nobody
- * removes it, whatever else has happened to the set meanwhile; and nobody who was removed comes back.
+ * Adds members to sets, each name once, and removes some that it is shown. Whoever is told that a member has
+ * joined finds it as long as nobody removes it, whatever else has happened to the set meanwhile; and nobody
+ * who was removed comes back.
  */
 class MemberClient extends BusyClient {
   private asked = 0;
@@ -74,7 +75,9 @@ class MemberClient extends BusyClient {
     } else this.send({ kind: 'get', keys: [key], value: '', level });
   }
 
-  /** `done` takes the member when the request succeeds; `undone` is called when it has surely done nothing. */
+  /**
+   * `done` takes the member when the request succeeds; `undone` is called when it has surely done nothing.
+   */
   private send(request: Request, done?: Set<string>, undone?: () => void): void {
     const { world, name } = this;
     const { queue, checker } = world;
@@ -124,7 +127,10 @@ export class Teams {
     );
   }
 
-  /** A flush takes away what was there, by the clock: then only what nobody has made, or what was removed, is wrong. */
+  /**
+   * A flush takes away what was there, by the clock: then only what nobody has made, or what was removed, is
+   * wrong.
+   */
   check(): void {
     const { checker, flushes } = this.world;
     for (const [key, team] of this.teams) {

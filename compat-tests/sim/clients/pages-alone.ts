@@ -2,7 +2,10 @@ import { DEFAULT } from '../../../cluster/ring/levels.js';
 import type { Plan } from '../simulation.js';
 import type { SimRandom } from '../world/sim-random.js';
 
-/** The cluster and the faults of a plan, with busy clients of collections alone. All of these are paged: see `useTinyPages`. */
+/**
+ * The cluster and the faults of a plan, with busy clients of collections alone. All of these are paged: see
+ * `useTinyPages`.
+ */
 export function pagesAlone(plan: Plan, random: SimRandom): Plan {
   const { seed, nodes, seconds, rounds, troubles, settings, ringChanges, levels, collections } = plan;
   return {

@@ -5,7 +5,10 @@ import type { Outcome, Request, RequestKind } from '../world/sim-call.js';
 import type { SimWorld } from '../world/sim-world.js';
 import { ANSWER_WITHIN_MS, BusyClient, count, RETRY_MS, SURELY_NOT } from './client-habits.js';
 
-/** What clients do: how often each of these in comparison with the others. `once` writes a key that nobody writes again. */
+/**
+ * What clients do: how often each of these in comparison with the others. `once` writes a key that nobody
+ * writes again.
+ */
 export type Mix = Readonly<Partial<Record<RequestKind | 'once' | 'pair', number>>>;
 
 export const USUAL_MIX: Mix = { get: 40, once: 15, set: 15, pair: 10, del: 8, incr: 12 };
@@ -27,10 +30,16 @@ export interface ClientOptions {
   readonly popularity: number;
 }
 
-/** Does one thing after the other, of random kinds on few keys, at a node it keeps to as long as that serves it. */
+/**
+ * Does one thing after the other, of random kinds on few keys, at a node it keeps to as long as that serves
+ * it.
+ */
 export class SimClient extends BusyClient {
   readonly counts = { succeeded: 0, reads: 0 };
-  /** Increments by key: those that were acknowledged, and those of which nobody said that they have certainly not happened. */
+  /**
+   * Increments by key: those that were acknowledged, and those of which nobody said that they have certainly
+   * not happened.
+   */
   readonly increments = { acknowledged: new Map<string, number>(), possible: new Map<string, number>() };
   /** By key: what this client has read. */
   private readonly read = new Map<string, Map<string, number>>();

@@ -25,8 +25,8 @@ export interface StreamAnswer {
 }
 
 /**
- * Runs one of the server's own stream commands, with its words parted by spaces, on what its only stream holds: what is to be proved of streams lies
- * in the commands as much as in how versions come together.
+ * Runs one of the server's own stream commands, with its words parted by spaces, on what its only stream
+ * holds: what is to be proved of streams lies in the commands as much as in how versions come together.
  */
 export function runStreamCommand(
   line: string,

@@ -39,8 +39,9 @@ interface Walk {
 }
 
 /**
- * Walks the keyspace, all or a part of it, as `redis-cli --scan` does: each step perhaps at another node, a failed one again with the same cursor. Redis's
- * promise: what is there from the beginning to the end is found. And here, as a cursor only goes forward, once.
+ * Walks the keyspace, all or a part of it, as `redis-cli --scan` does: each step perhaps at another node, a
+ * failed one again with the same cursor. Redis's promise: what is there from the beginning to the end is
+ * found. And here, as a cursor only goes forward, once.
  */
 export class WalkClient extends BusyClient {
   /** Keys that walks had to find. */

@@ -5,7 +5,10 @@ import { BusyClient, RETRY_MS, SURELY_NOT } from './client-habits.js';
 
 /** A worker that got nothing looks at other queues for so long, ms. */
 const THINK_MS = 50;
-/** After its time is up a worker has its answer within so long, ms: a visit may be under way, and the node may stand still. */
+/**
+ * After its time is up a worker has its answer within so long, ms: a visit may be under way, and the node may
+ * stand still.
+ */
 const LATE_MS = 30_000;
 
 /** Jobs by what became of them. */

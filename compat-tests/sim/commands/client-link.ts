@@ -116,7 +116,10 @@ export class ClientLink {
   }
 }
 
-/** In a sharded cluster a command at a lower level has no reply log, and neither has a script that names no key. */
+/**
+ * In a sharded cluster a command at a lower level has no reply log, and neither has a script that names no
+ * key.
+ */
 function lacksReplyLog([name, , keyCount]: Command): boolean {
   return name === 'KV.AT' || (name === 'EVAL' && keyCount === '0');
 }

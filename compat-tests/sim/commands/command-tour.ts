@@ -3,7 +3,10 @@ import type { SimNode } from '../world/sim-node.js';
 import type { SimWorld } from '../world/sim-world.js';
 import { ClientLink, type Command, errorIn, type Reply } from './client-link.js';
 
-/** Commands of every family, with `@` for the start of their keys. Whichever of them fail, Redis answers none of the others with `ERR`. */
+/**
+ * Commands of every family, with `@` for the start of their keys. Whichever of them fail, Redis answers none
+ * of the others with `ERR`.
+ */
 const TOUR = `
   SET @string 1; INCR @string; SET @lock me NX PX 60000; EXPIRE @string 3600; MGET @string @lock; COPY @string @copy
   SETBIT @bits 7 1; PFADD @sketch a b; PFCOUNT @sketch; GEOADD @places 13.4 52.5 here
@@ -23,7 +26,10 @@ const PASSING = /^(NOQUORUM|OVERLOADED)/;
 const TRIES = 5;
 const BETWEEN_TRIES_MS = 3000;
 
-/** Sends commands of every family to one node after another. During trouble they may fail, but none may be refused for what it is. */
+/**
+ * Sends commands of every family to one node after another. During trouble they may fail, but none may be
+ * refused for what it is.
+ */
 export class TourClient extends BusyClient {
   private tours = 0;
 

@@ -17,7 +17,10 @@ export const LONG_SCRIPT = `${SCRIPT} -- takes long`;
 /** A long script computes for so long at most before each command, ms. */
 const COMPUTES_MS = 60;
 
-/** Simulated time stands still while Lua runs, so `LONG_SCRIPT` is declared long. From there on the server's own code runs it, but for the thread. */
+/**
+ * Simulated time stands still while Lua runs, so `LONG_SCRIPT` is declared long. From there on the server's
+ * own code runs it, but for the thread.
+ */
 export function simulateLongScripts(scripts: Scripts, clock: Clock, random: Random): void {
   const run = scripts.run.bind(scripts);
   scripts.run = (program, ...rest) => {

@@ -32,7 +32,10 @@ interface Keys {
   readonly views: string | undefined;
 }
 
-/** Sends pipelines over one connection to the server's own code, and checks that their commands take effect in the order in which they were sent. */
+/**
+ * Sends pipelines over one connection to the server's own code, and checks that their commands take effect in
+ * the order in which they were sent.
+ */
 export class PipelineClient extends BusyClient {
   /** Reads that had to show all earlier writes in their order. */
   judged = 0;
@@ -157,7 +160,10 @@ export class PipelineClient extends BusyClient {
     if (text !== undefined) this.world.checker.violation(`out of order: ${text}`, key);
   }
 
-  /** The order rests on TCP's, on replicas that remember, and on quorums that meet: those of a sloppy cluster do only while nobody comes or goes. */
+  /**
+   * The order rests on TCP's, on replicas that remember, and on quorums that meet: those of a sloppy cluster
+   * do only while nobody comes or goes.
+   */
   private isOrdered(keys: Keys): boolean {
     const { network, remembers, settings } = this.world;
     if (!remembers || network.strayedAt > keys.since - STRAYS_MS) return false;
@@ -168,7 +174,10 @@ export class PipelineClient extends BusyClient {
     return views !== undefined && views === this.viewsOf(all[0].key);
   }
 
-  /** It changes whenever a node sees somebody come or go. Undefined: the nodes do not all see each other, or differ on the key's coordinator. */
+  /**
+   * It changes whenever a node sees somebody come or go. Undefined: the nodes do not all see each other, or
+   * differ on the key's coordinator.
+   */
   private viewsOf(key: string): string | undefined {
     const { nodes, whole } = this.world;
     if (!whole) return undefined;

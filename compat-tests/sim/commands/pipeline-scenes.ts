@@ -77,7 +77,10 @@ export function firstAnswerLost(seed: number): string[] {
   return scene.trouble();
 }
 
-/** The connection breaks while the coordinator still asks other replicas for the key. The next one carries out the write, and a later one. */
+/**
+ * The connection breaks while the coordinator still asks other replicas for the key. The next one carries out
+ * the write, and a later one.
+ */
 export function firstTryLate(seed: number): string[] {
   const scene = new TwoSets(seed);
   const { world } = scene;

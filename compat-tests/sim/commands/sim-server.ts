@@ -11,7 +11,10 @@ import type { HeavyWork } from '../world/heavy-work.js';
 import { simulateLongScripts } from './long-scripts.js';
 import { SimSocket } from './sim-socket.js';
 
-/** The database of the clients that send commands. The other clients have database 0, of which the checker knows every version. */
+/**
+ * The database of the clients that send commands. The other clients have database 0, of which the checker
+ * knows every version.
+ */
 export const COMMANDS_DB = 1;
 /** The last database, for steps that span two. */
 export const SECOND_DB = 2;

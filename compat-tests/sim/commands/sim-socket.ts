@@ -1,8 +1,8 @@
 import { EventEmitter } from 'node:events';
 
 /**
- * The server's end of a client's connection, as much of a `net.Socket` as the server uses. Node.js's own streams would run on the real event
- * loop. The client reads everything at once.
+ * The server's end of a client's connection, as much of a `net.Socket` as the server uses. Node.js's own
+ * streams would run on the real event loop. The client reads everything at once.
  */
 export class SimSocket extends EventEmitter {
   readonly writableLength = 0;

@@ -22,8 +22,9 @@ export function found(key: string, shape: Shape, reply: Reply): Found {
 }
 
 /**
- * The writes that one connection has sent to the keys of one slot, which nobody else writes, numbered in that order. It says what is wrong with what is
- * read of them. Of a write in doubt nothing is promised: it may take effect at any time.
+ * The writes that one connection has sent to the keys of one slot, which nobody else writes, numbered in that
+ * order. It says what is wrong with what is read of them. Of a write in doubt nothing is promised: it may
+ * take effect at any time.
  */
 export class SlotHistory {
   private readonly writes = new Map<number, Write>();
@@ -40,7 +41,10 @@ export class SlotHistory {
     else if (SURELY_NOT.test(error)) write.outcome = 'refused';
   }
 
-  /** What holds whatever has happened: a read shows no write that was sent behind it, was refused, or comes twice. */
+  /**
+   * What holds whatever has happened: a read shows no write that was sent behind it, was refused, or comes
+   * twice.
+   */
   impossible(number: number, { key, numbers }: Found): string | undefined {
     const later = numbers.find((one) => one > number);
     if (later !== undefined) return `read ${number} of ${key} shows the later write ${later}`;
@@ -66,7 +70,10 @@ export class SlotHistory {
     return `${key} holds ${shown[0] ?? 'nothing'} after it was set to ${last}`;
   }
 
-  /** The same of all keys as another client has seen them at one moment: whoever sees a write sees those before it. */
+  /**
+   * The same of all keys as another client has seen them at one moment: whoever sees a write sees those
+   * before it.
+   */
   torn(snapshot: readonly Found[]): string | undefined {
     const newest = Math.max(0, ...snapshot.flatMap(({ numbers }) => numbers));
     const wrong = snapshot.map((one) => this.outOfOrder(newest, one)).find((text) => text !== undefined);

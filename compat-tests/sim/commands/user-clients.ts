@@ -15,7 +15,10 @@ export interface UserHabits {
   readonly thinkMs: number;
 }
 
-/** A way to log in: a password of the shared user, or a user of its own. Each is granted once, and revoked once at most. */
+/**
+ * A way to log in: a password of the shared user, or a user of its own. Each is granted once, and revoked
+ * once at most.
+ */
 interface Grant {
   readonly name: string;
   readonly isUser: boolean;

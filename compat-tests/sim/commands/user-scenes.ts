@@ -63,7 +63,10 @@ export function returningNode(seed: number): readonly string[] {
   return scene.violations;
 }
 
-/** Of the two nodes that have a revocation one is down, and the other has forgotten it. That one and the third are a majority. */
+/**
+ * Of the two nodes that have a revocation one is down, and the other has forgotten it. That one and the third
+ * are a majority.
+ */
 export function forgottenRevocation(seed: number, loss: 'disk' | 'backup' = 'disk'): readonly string[] {
   const scene = new UserScene(seed);
   const { world, first, second, third } = scene;

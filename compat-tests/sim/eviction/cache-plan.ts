@@ -2,7 +2,9 @@ import { EVICTION_POLICIES } from '../../../cluster/settings.js';
 import type { Plan } from '../simulation.js';
 import type { SimRandom } from '../world/sim-random.js';
 
-/** The cluster and the faults of a plan, with clients of a cache alone: the others would miss what is evicted. */
+/**
+ * The cluster and the faults of a plan, with clients of a cache alone: the others would miss what is evicted.
+ */
 export function cacheAlone(plan: Plan, random: SimRandom): Plan {
   const { seed, nodes, seconds, rounds, troubles, settings, ringChanges } = plan;
   return {

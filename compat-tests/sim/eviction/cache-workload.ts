@@ -26,7 +26,10 @@ const VALUE = 'v'.repeat(100);
 const TTL = '1000000';
 const WITHIN_MS = 60_000;
 
-/** A node that has replaced damaged records counts too many bytes until it has measured them, and may refuse writes meanwhile. */
+/**
+ * A node that has replaced damaged records counts too many bytes until it has measured them, and may refuse
+ * writes meanwhile.
+ */
 function hasDoubtfulCount({ instance }: SimNode): boolean {
   const counts = instance?.assembly.records.counts;
   return counts !== undefined && (counts.mayBeTooHigh || !counts.isMeasured);

@@ -151,7 +151,10 @@ export function readElsewhere(seed: number, policy: EvictionPolicy = 'allkeys-lr
   return cache.violations;
 }
 
-/** A client of the leader writes as fast as it can, while the replica with the bound takes long to read its disk. */
+/**
+ * A client of the leader writes as fast as it can, while the replica with the bound takes long to read its
+ * disk.
+ */
 export function outrunEvictor(seed: number): readonly string[] {
   const cache = new Cache(seed);
   const { world, first, third } = cache;

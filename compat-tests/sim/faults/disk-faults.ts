@@ -104,9 +104,9 @@ function loser(world: SimWorld): SimNode | undefined {
 }
 
 /**
- * Not in the process in which it was copied, where votes matter: a node that does not know that it has forgotten some must be started with
- * an empty folder. Not when it is older than a grace that the operator has chosen: then the node does not wait long for the replicas that know
- * what was deleted since.
+ * Not in the process in which it was copied, where votes matter: a node that does not know that it has
+ * forgotten some must be started with an empty folder. Not when it is older than a grace that the operator
+ * has chosen: then the node does not wait long for the replicas that know what was deleted since.
  */
 function restore(world: SimWorld, node: SimNode): void {
   const { gcGraceMs } = world.settings;

@@ -4,7 +4,10 @@ import type { SimWorld } from '../world/sim-world.js';
 /** One way in which the world can be bad. */
 export interface Fault {
   readonly name: string;
-  /** Begins it, and plans its end. False: it could not be now (nobody to strike, or more would be lost than is promised to be kept). */
+  /**
+   * Begins it, and plans its end. False: it could not be now (nobody to strike, or more would be lost than is
+   * promised to be kept).
+   */
   strike(world: SimWorld): boolean;
 }
 

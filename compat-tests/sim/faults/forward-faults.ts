@@ -11,7 +11,10 @@ const SOON_MS = 2;
 /** Less than it takes to be held dead, ms. */
 const STALL_MS = 900;
 
-/** What happens to a coordinator right after a command was forwarded to it, while the rest of the pipeline is on its way. */
+/**
+ * What happens to a coordinator right after a command was forwarded to it, while the rest of the pipeline is
+ * on its way.
+ */
 export const forwardFaults: readonly Fault[] = [
   {
     name: 'coordinator stalls in a pipeline',

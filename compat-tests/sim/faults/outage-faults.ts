@@ -12,7 +12,9 @@ const REJOINED_MS = 500;
 
 type Harm = (node: SimNode, world: SimWorld) => void;
 
-/** Faults that tell the `ServiceWatch` whose clients may get errors. One outage ends before the next begins. */
+/**
+ * Faults that tell the `ServiceWatch` whose clients may get errors. One outage ends before the next begins.
+ */
 export const outageFaults: readonly Fault[] = [
   outage('minority dies', (node) => node.crash()),
   outage('minority loses power', (node, world) => node.crash(world.mayForget(node))),

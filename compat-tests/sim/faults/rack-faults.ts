@@ -15,7 +15,10 @@ const STARTS_WITHIN_MS = 2000;
 export const rackFaults: readonly Fault[] = [
   {
     name: 'rack lost',
-    /** Everything in one rack dies in one moment and keeps its disks, where there are racks enough for every replica of a key to be in one of its own. */
+    /**
+     * Everything in one rack dies in one moment and keeps its disks, where there are racks enough for every
+     * replica of a key to be in one of its own.
+     */
     strike(world) {
       const { random, rings, settings, nodes } = world;
       const { current, other } = rings.latest!;

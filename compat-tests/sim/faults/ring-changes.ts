@@ -126,7 +126,10 @@ function lose(world: SimWorld): SimNode | undefined {
   return node;
 }
 
-/** Most of those who vote on the ring, now and when the present change is done, are left: else nothing could be done about the loss. */
+/**
+ * Most of those who vote on the ring, now and when the present change is done, are left: else nothing could
+ * be done about the loss.
+ */
 function canDecideWithout({ nodes, rings }: SimWorld, node: SimNode): boolean {
   const { current, other } = rings.latest!;
   const left = nodes.filter((one) => one !== node).map(({ address }) => address);

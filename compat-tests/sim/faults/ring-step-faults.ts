@@ -86,7 +86,10 @@ export const ringStepFaults: readonly Fault[] = [
   },
 ];
 
-/** It hears at once what it has missed, but its disk is in no haste to keep it: until then it lives in the past. */
+/**
+ * It hears at once what it has missed, but its disk is in no haste to keep it: until then it lives in the
+ * past.
+ */
 function takeTimeToLearn(world: SimWorld, node: SimNode): void {
   node.disk.slowMs = SLOW_DISK_MS;
   later(world, 1000, 2 * SLOW_DISK_MS, () => {

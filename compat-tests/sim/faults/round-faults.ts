@@ -12,7 +12,10 @@ const TO_PROPOSER: readonly number[] = [Message.Promise, Message.Accepted];
 const SOON_MS = 4;
 const DOWN_MS = 10_000;
 
-/** What happens in the very middle of a register's round, or one thing just after the other, where chance alone would seldom strike. */
+/**
+ * What happens in the very middle of a register's round, or one thing just after the other, where chance
+ * alone would seldom strike.
+ */
 export const roundFaults: readonly Fault[] = [
   {
     name: 'proposer dies in a round',
@@ -104,7 +107,10 @@ function die(world: SimWorld, node: SimNode, withMachine: boolean): void {
   later(world, 50, DOWN_MS, () => node.start());
 }
 
-/** Waits for the next message of some round, of a kind that chance decides, and strikes soon after it has come. */
+/**
+ * Waits for the next message of some round, of a kind that chance decides, and strikes soon after it has
+ * come.
+ */
 export function inRound(
   world: SimWorld,
   strike: (round: { readonly proposer: SimNode; readonly acceptor: SimNode }) => void,

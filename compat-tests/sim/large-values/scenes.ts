@@ -39,8 +39,9 @@ function withTinyValues<Result>(run: () => Result): Result {
 }
 
 /**
- * One client edits, sets and renames large lists and long strings, while nodes die and disks fill up in the middle of
- * its commands. Each command must be applied whole, or not at all if it was not acknowledged. Returns what is wrong.
+ * One client edits, sets and renames large lists and long strings, while nodes die and disks fill up in the
+ * middle of its commands. Each command must be applied whole, or not at all if it was not acknowledged.
+ * Returns what is wrong.
  */
 export function largeValues(seed: number, plan: LargeValuePlan): readonly string[] {
   return withTinyValues(() => new Scene(seed, plan).play());
@@ -90,7 +91,10 @@ export function largeValuesAcrossPartition(seed: number): readonly string[] {
   });
 }
 
-/** In a sharded cluster, the key's coordinator dies while it gets the pieces of a long `SET`. Another one takes the rest. */
+/**
+ * In a sharded cluster, the key's coordinator dies while it gets the pieces of a long `SET`. Another one
+ * takes the rest.
+ */
 export function longSetBesideDeath(seed: number): readonly string[] {
   return withTinyValues(() => {
     const scene = new ThreeNodes(seed, { sharding: 'yes' });

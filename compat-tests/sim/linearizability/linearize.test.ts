@@ -13,7 +13,10 @@ const cas = (expected: string | null, value: string): Step => ({ do: 'cas', expe
 const read = (value: string | null): Answer => ({ reply: '', saw: [value] });
 const reply = (text: string): Answer => ({ reply: text });
 
-/** Steps of one client each, with the moments of question and answer; without an answer nobody knows the outcome. */
+/**
+ * Steps of one client each, with the moments of question and answer; without an answer nobody knows the
+ * outcome.
+ */
 function historyOf(...steps: readonly (readonly [Step, number, number, Answer | null])[]): History {
   const history = new History([KEY]);
   const moments = steps.flatMap(([step, asked, answered, answer], i) => [

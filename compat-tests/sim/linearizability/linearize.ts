@@ -13,12 +13,13 @@ const MOST_TRIES = 2_000_000;
 const LAST_SHOWN = 8;
 
 /**
- * Whether some order of the steps, in which each takes effect at once between its question and its answer, explains all answers
- * (Herlihy and Wing 1990). Steps of unknown outcome may be anywhere after their question, or nowhere.
+ * Whether some order of the steps, in which each takes effect at once between its question and its answer,
+ * explains all answers (Herlihy and Wing 1990). Steps of unknown outcome may be anywhere after their
+ * question, or nowhere.
  *
- * The search is Wing and Gong's with Lowe's memory of configurations that led nowhere, and three cuts of our own, all sound: a step that fits
- * and changes nothing is taken at once; of equal steps of unknown outcome the earliest goes first; one of which nobody can have seen
- * anything is left out.
+ * The search is Wing and Gong's with Lowe's memory of configurations that led nowhere, and three cuts of our
+ * own, all sound: a step that fits and changes nothing is taken at once; of equal steps of unknown outcome
+ * the earliest goes first; one of which nobody can have seen anything is left out.
  */
 export function linearize(history: History, mostTries = MOST_TRIES): Verdict {
   return new Search(history).run(mostTries);
@@ -32,7 +33,9 @@ interface Place {
   after: Place | undefined;
 }
 
-/** Steps of unknown outcome that are equal: any of them is as good as the other, so the earliest that is left. */
+/**
+ * Steps of unknown outcome that are equal: any of them is as good as the other, so the earliest that is left.
+ */
 interface Unknowns {
   readonly events: readonly Event[];
   readonly index: number;
@@ -60,7 +63,10 @@ class Search {
   private readonly unknowns: readonly Unknowns[];
   private left = 0;
   private state: State;
-  /** Sets of placed steps as sums of what their members drew (Zobrist 1970), with the state: all that led nowhere. */
+  /**
+   * Sets of placed steps as sums of what their members drew (Zobrist 1970), with the state: all that led
+   * nowhere.
+   */
   private readonly seen = new Set<string>();
   private low = 0;
   private high = 0;
@@ -110,7 +116,10 @@ class Search {
     return { moves, tried: 0 };
   }
 
-  /** Whatever may come next: asked before the first answer of those that are left, and the first of its connection. */
+  /**
+   * Whatever may come next: asked before the first answer of those that are left, and the first of its
+   * connection.
+   */
   private moves(): Move[] {
     const moves: Move[] = [];
     const connections: string[] = [];
@@ -139,7 +148,9 @@ class Search {
     return moves;
   }
 
-  /** What the state can be after the step, if its answer fits: the very same object where it changes nothing. */
+  /**
+   * What the state can be after the step, if its answer fits: the very same object where it changes nothing.
+   */
   private after({ step, at, answer }: Event): State[] {
     const { state } = this;
     const nows = at.some((key) => state[key].expireAt !== 0) ? times(answer) : [0];
@@ -232,8 +243,8 @@ function gatherUnknowns(events: readonly Event[], from: number): Unknowns[] {
 }
 
 /**
- * A lock that was counted, and that nobody has seen held, is as good as any other of its kind that is over no later. So of those asked one after the
- * other the first goes first.
+ * A lock that was counted, and that nobody has seen held, is as good as any other of its kind that is over no
+ * later. So of those asked one after the other the first goes first.
  */
 function addUnseen(event: Event, groups: Event[][]): void {
   const until = ({ step }: Event): number => ('expireAt' in step ? (step.expireAt ?? 0) : 0);
@@ -251,7 +262,8 @@ function isSeen(value: string, events: readonly Event[]): boolean {
 }
 
 /**
- * Whether anybody's answer can depend on it: somebody has seen the value it writes, or may have without our knowing, or went on from it.
+ * Whether anybody's answer can depend on it: somebody has seen the value it writes, or may have without our
+ * knowing, or went on from it.
  */
 function mayMatter({ step, at }: Event, events: readonly Event[]): boolean {
   if (step.do === 'get') return false;

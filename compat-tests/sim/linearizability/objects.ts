@@ -84,8 +84,8 @@ export class SharedRegister extends SharedObject {
 }
 
 /**
- * A key that others write without steps, so that there need not be one order of all that happens to it. Yet of those that replace a
- * version only if it is still there, one at most succeeds.
+ * A key that others write without steps, so that there need not be one order of all that happens to it. Yet
+ * of those that replace a version only if it is still there, one at most succeeds.
  */
 export class MixedRegister extends SharedRegister {
   override readonly linearizable = false;

@@ -7,8 +7,9 @@ export interface ScriptKeys {
 }
 
 /**
- * Takes a step as a script does: by one command after the other, and it changes a key before it has looked at the next. Reads the keys in their order, and
- * returns the reply. What `takeStep` says of the same step is what it has to come to.
+ * Takes a step as a script does: by one command after the other, and it changes a key before it has looked at
+ * the next. Reads the keys in their order, and returns the reply. What `takeStep` says of the same step is
+ * what it has to come to.
  */
 export function runScript(step: Step, keys: ScriptKeys, count: number): string {
   const all = Array.from({ length: count }, (_, i) => i);

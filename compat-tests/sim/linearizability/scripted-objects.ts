@@ -2,9 +2,15 @@ import type { SimRandom } from '../world/sim-random.js';
 import { SharedBank, SharedLock, SharedObject, type Wish } from './objects.js';
 import type { Step } from './step.js';
 
-/** What programs use scripts for: locks, limits and transfers. A script may touch keys that it has not named, as long as they are in the slot. */
+/**
+ * What programs use scripts for: locks, limits and transfers. A script may touch keys that it has not named,
+ * as long as they are in the slot.
+ */
 
-/** A lock that counts in a second key how often it was taken, so that who comes too late is known by its number. */
+/**
+ * A lock that counts in a second key how often it was taken, so that who comes too late is known by its
+ * number.
+ */
 export class ScriptedLock extends SharedLock {
   override choose(client: string, unique: string, random: SimRandom, nowMs: number): Wish {
     return byScript(super.choose(client, unique, random, nowMs), random);

@@ -18,7 +18,10 @@ export interface SerialHabits {
   readonly fresh: boolean;
 }
 
-/** Takes one step after the other on objects that others work on too, and writes down what it asked and what it was told. */
+/**
+ * Takes one step after the other on objects that others work on too, and writes down what it asked and what
+ * it was told.
+ */
 export class SerialClient extends BusyClient {
   steps = 0;
   private asked = 0;

@@ -8,22 +8,26 @@ export interface Held {
 export const NOTHING: Held = { value: null, expireAt: 0 };
 
 /**
- * One atomic step on the keys of an object. Both the simulated command and the model take it by `takeStep`: what is judged is that the
- * steps of all clients are one after another, not what each of them does.
+ * One atomic step on the keys of an object. Both the simulated command and the model take it by `takeStep`:
+ * what is judged is that the steps of all clients are one after another, not what each of them does.
  */
 export type Step =
   | { readonly do: 'get' }
   | { readonly do: 'set'; readonly value: string; readonly expireAt?: number }
   | { readonly do: 'del' }
   | { readonly do: 'incr' }
-  /** The key holds a list, as its elements with commas between them: adds one at its end, or takes the first. */
+  /**
+   * The key holds a list, as its elements with commas between them: adds one at its end, or takes the first.
+   */
   | { readonly do: 'push'; readonly element: string }
   | { readonly do: 'pop' }
   /** Takes the first element of the first list, and adds it at the end of the second. */
   | { readonly do: 'move' }
   /** The second key gets the value of the first, if there is one. */
   | { readonly do: 'copy' | 'rename' }
-  /** From the first key to the second, which may both be missing or below zero. The reply has both new values. */
+  /**
+   * From the first key to the second, which may both be missing or below zero. The reply has both new values.
+   */
   | { readonly do: 'pay'; readonly amount: number }
   | {
       readonly do: 'cas';
@@ -35,13 +39,19 @@ export type Step =
   /** Sets all keys, unless one of them holds something. */
   | { readonly do: 'setnx'; readonly value: string; readonly expireAt?: number }
   | { readonly do: 'delifeq'; readonly expected: string }
-  /** Sets the second key, if the first holds what is expected: as a transaction does that watches one key and writes another. */
+  /**
+   * Sets the second key, if the first holds what is expected: as a transaction does that watches one key and
+   * writes another.
+   */
   | { readonly do: 'setif'; readonly expected: string | null; readonly value: string }
   /** From the first key to the second, if there is so much. */
   | { readonly do: 'transfer'; readonly amount: number }
   /** Takes the lock in the first key, if it is free, and counts in the second how often that was done. */
   | { readonly do: 'lock'; readonly value: string; readonly expireAt: number }
-  /** Counts the request in the first key and, as long as these are no more than `most`, in the second those let through. */
+  /**
+   * Counts the request in the first key and, as long as these are no more than `most`, in the second those
+   * let through.
+   */
   | { readonly do: 'limit'; readonly most: number };
 
 export interface Taken {
@@ -55,7 +65,10 @@ export function visibleAt({ value, expireAt }: Held, now: number): string | null
   return expireAt === 0 || expireAt > now ? value : null;
 }
 
-/** The step's effect and reply where its keys show these values. `isExpected`, if given, says whether a `cas` finds its version. */
+/**
+ * The step's effect and reply where its keys show these values. `isExpected`, if given, says whether a `cas`
+ * finds its version.
+ */
 export function takeStep(step: Step, shown: readonly (string | null)[], isExpected?: boolean): Taken {
   switch (step.do) {
     case 'get':

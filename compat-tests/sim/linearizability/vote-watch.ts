@@ -11,8 +11,9 @@ interface Said {
 }
 
 /**
- * Hears every vote, and holds the acceptors to their one rule: no yes below what was promised, whatever has died since. Where replicas ask
- * each other a second time for other reasons, a promise that was forgotten may do no harm for long.
+ * Hears every vote, and holds the acceptors to their one rule: no yes below what was promised, whatever has
+ * died since. Where replicas ask each other a second time for other reasons, a promise that was forgotten may
+ * do no harm for long.
  */
 export class VoteWatch {
   private readonly said = new Map<string, Said>();
@@ -48,7 +49,10 @@ export class VoteWatch {
     for (const name of this.said.keys()) if (name.startsWith(nodeId)) this.said.delete(name);
   }
 
-  /** Some of its disk is damaged, perhaps its promises. The process goes on, and answers what comes again as before (serial seed 880039). */
+  /**
+   * Some of its disk is damaged, perhaps its promises. The process goes on, and answers what comes again as
+   * before (serial seed 880039).
+   */
   doubt(nodeId: string): void {
     for (const [name, said] of this.said) if (name.startsWith(nodeId)) said.floor = NO_BALLOT;
   }

@@ -4,7 +4,10 @@ import type { SimNode } from '../world/sim-node.js';
 import type { Step } from './step.js';
 import { BESIDE, get, KEY, LONG_MS, Ward } from './ward.test-support.js';
 
-/** The wounds of those before us, each a scenario with its name. (State left behind when replicas change, scylladb#5251: `moving.test.ts`.) */
+/**
+ * The wounds of those before us, each a scenario with its name. (State left behind when replicas change,
+ * scylladb#5251: `moving.test.ts`.)
+ */
 
 describe('a value in flight is settled by whoever comes next (CASSANDRA-12126, scylladb#6299)', () => {
   const compareInVain: Step = { do: 'cas', expected: 'nobody wrote this', value: 'nor this' };

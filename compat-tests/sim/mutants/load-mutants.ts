@@ -40,7 +40,9 @@ function neverRenewPauses(): Undo {
   );
 }
 
-/** Mistakes that fail commands outside the registers, or let them pile up, when nodes are overloaded or busy. */
+/**
+ * Mistakes that fail commands outside the registers, or let them pile up, when nodes are overloaded or busy.
+ */
 export const loadMutants: readonly Mutant[] = [
   inScene(
     'stop not charged',

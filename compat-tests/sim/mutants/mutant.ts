@@ -51,8 +51,8 @@ export function mutantsOf(
 }
 
 /**
- * Puts another method in the place of one. It is an error if there is none of that name: a mutant that changes nothing would
- * only seem to be one.
+ * Puts another method in the place of one. It is an error if there is none of that name: a mutant that
+ * changes nothing would only seem to be one.
  */
 export function replace<This, Args extends unknown[], Result>(
   prototype: object,

@@ -354,7 +354,10 @@ function withFallbacks(topology: Topology): Topology {
   }) as Topology;
 }
 
-/** Replicas vote for what they throw away as well: otherwise they stop most of what a leader does that knows too little. */
+/**
+ * Replicas vote for what they throw away as well: otherwise they stop most of what a leader does that knows
+ * too little.
+ */
 export function unopposed(mistake: Undo): Undo {
   const orphans = replace<object, [{ orphan: boolean }], void>(
     PendingProposals.prototype,

@@ -34,7 +34,9 @@ function served(faults: readonly string[], own: Partial<Plan> = {}): Mutant['sce
   };
 }
 
-/** Mistakes in telling busy from dead. The simulator models the pulse thread, so two of them patch that model. */
+/**
+ * Mistakes in telling busy from dead. The simulator models the pulse thread, so two of them patch that model.
+ */
 export const serviceMutants: readonly Mutant[] = [
   inScene('no pulses', 'a node in a long task is silent', served(BUSY), () =>
     replace(ProgressReports.prototype, 'aimPulses', () => () => {}),

@@ -121,7 +121,10 @@ function changeRecords(change: (record: KeyRecord) => KeyRecord) {
   );
 }
 
-/** A node that is cut off loses a write with its power, and writes the key again at the same reading of its clock. */
+/**
+ * A node that is cut off loses a write with its power, and writes the key again at the same reading of its
+ * clock.
+ */
 function writeLostAndClockStands(seed: number): readonly string[] {
   const world = new SimWorld(seed, 3, { syncMode: 'no' }, { losses: 1 });
   world.form();

@@ -170,8 +170,8 @@ function without(type: number, frame: Buffer): Buffer {
   return Buffer.concat(kept);
 }
 
-// Swarm seed 102675: the node that turned the other away took the refusal for its own, and started again for ever, each time sooner than
-// the other came to be told.
+// Swarm seed 102675: the node that turned the other away took the refusal for its own, and started again for
+// ever, each time sooner than the other came to be told.
 it.each([1, 2, 3, 4])(
   'seed %i: a node is told that its folder is old, not whoever finds that out',
   (seed) => {
@@ -282,7 +282,8 @@ it('swarm seed 103069: a packet that was lost again and again comes 5 s after al
   expect((await runSeed(options)).violations).toEqual([]);
 });
 
-// Pushes 2, 3, 4, 1: the first waited for other replicas when its coordinator stalled, and then for its sender's word, behind those that had come meanwhile.
+// Pushes 2, 3, 4, 1: the first waited for other replicas when its coordinator stalled, and then for its
+// sender's word, behind those that had come meanwhile.
 it('pipeline seed 9: a write that waits twice is not overtaken by later ones of its connection', () => {
   expect(playPipelines(9, ['coordinator stalls in a pipeline'], ['push']).violations).toEqual([]);
 });

@@ -73,7 +73,10 @@ export const sourceChanges: Scene = (seed) => {
   return scene.violations;
 };
 
-/** An acceptor's disk is so slow that the proposal comes again. The acceptor loses power as soon as the client has its reply. */
+/**
+ * An acceptor's disk is so slow that the proposal comes again. The acceptor loses power as soon as the client
+ * has its reply.
+ */
 export const proposalSentAgain: Scene = (seed) => {
   const scene = withoutThird(seed);
   scene.second.disk.delay = () => SLOW_DISK_MS;
@@ -81,7 +84,10 @@ export const proposalSentAgain: Scene = (seed) => {
   return readWithoutFirst(scene);
 };
 
-/** An acceptor's disk is full when the data rows of a chosen proposal are due. It has room again for a while before the process dies. */
+/**
+ * An acceptor's disk is full when the data rows of a chosen proposal are due. It has room again for a while
+ * before the process dies.
+ */
 export const dataRowsRefused: Scene = (seed) => {
   const scene = withoutThird(seed);
   const { world, first, second } = scene;

@@ -19,7 +19,10 @@ export function momentOf({ queue, service }: SimWorld): Moment {
   return { at: queue.now, idleMs: service.idleMs };
 }
 
-/** Accounts for every element of one queue. Only the end of a connection excuses a missing element; no error does. */
+/**
+ * Accounts for every element of one queue. Only the end of a connection excuses a missing element; no error
+ * does.
+ */
 export class CountedQueue {
   readonly kind: PopKind;
   readonly key: string;

@@ -6,7 +6,10 @@ import { commandsOf, LinkClient, readAtEnd } from './link-client.js';
 
 const READ_AGAIN_MS = 500;
 
-/** Checks that a read at `SERIAL`, sent `request-timeout` after "may have been applied", shows the final outcome. */
+/**
+ * Checks that a read at `SERIAL`, sent `request-timeout` after "may have been applied", shows the final
+ * outcome.
+ */
 export class Finality {
   readonly clients: readonly BusyClient[];
   /** By key: the first such read. */

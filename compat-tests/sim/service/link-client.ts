@@ -47,7 +47,10 @@ export function commandsOf(text: string): Command[] {
   return text.split('; ').map((line) => line.split(' '));
 }
 
-/** Runs commands at `SERIAL` in a healed cluster. Undefined: they failed again and again, which is a violation. */
+/**
+ * Runs commands at `SERIAL` in a healed cluster. Undefined: they failed again and again, which is a
+ * violation.
+ */
 export function readAtEnd(world: SimWorld, text: string): readonly Reply[] | undefined {
   for (let tries = 0; tries < LAST_TRIES; tries++) {
     let replies: readonly Reply[] | undefined;

@@ -1,6 +1,6 @@
 /**
- * The commands of one kind of queue. In them `@` stands for the start of its keys, `#` for an element, and `SECONDS`
- * and `MS` for a timeout.
+ * The commands of one kind of queue. In them `@` stands for the start of its keys, `#` for an element, and
+ * `SECONDS` and `MS` for a timeout.
  */
 export interface PopKind {
   readonly push: string;

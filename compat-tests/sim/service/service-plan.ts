@@ -10,8 +10,8 @@ const FAULT_CHANCE = 0.5;
 const LOG = { longBytes: 20_000, turnEveryMs: 500 };
 
 /**
- * A cluster with default timeouts whose nodes are busy, and which loses a minority now and then. Every exchange of its
- * clients is judged by the `ServiceWatch`.
+ * A cluster with default timeouts whose nodes are busy, and which loses a minority now and then. Every
+ * exchange of its clients is judged by the `ServiceWatch`.
  */
 export function servicePlan(options: SwarmOptions): Plan {
   const { seed, minutes } = options;
@@ -57,7 +57,9 @@ export function servicePlan(options: SwarmOptions): Plan {
   };
 }
 
-/** Adds busy nodes to the faults of a plan that times no reply, and counted pops if its clients send commands. */
+/**
+ * Adds busy nodes to the faults of a plan that times no reply, and counted pops if its clients send commands.
+ */
 export function withBusyNodes(plan: Plan, random: SimRandom): Plan {
   if (plan.steps?.replyWithinMs !== undefined) return plan;
   const more = [...BUSY_FAULTS.keys()].filter(() => random.chance(FAULT_CHANCE));

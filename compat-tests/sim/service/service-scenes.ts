@@ -162,8 +162,8 @@ export const readerGoes: Scene = (seed) => {
 };
 
 /**
- * A claim is in the queue of a leader that becomes busy. All nodes are cut off, so its sender gives up. Another leader
- * serves a read before the first one goes on.
+ * A claim is in the queue of a leader that becomes busy. All nodes are cut off, so its sender gives up.
+ * Another leader serves a read before the first one goes on.
  */
 export const senderGivesUp: Scene = (seed) => {
   const scene = new ThreeNodes(seed);

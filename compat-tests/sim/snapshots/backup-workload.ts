@@ -32,7 +32,10 @@ interface Receipt {
   acknowledgedAt: number;
 }
 
-/** Clients that move money and write plain keys, a client that takes snapshots, and what has to hold of each snapshot. */
+/**
+ * Clients that move money and write plain keys, a client that takes snapshots, and what has to hold of each
+ * snapshot.
+ */
 export class BackupWorkload {
   readonly clients: readonly BusyClient[];
   /** Snapshots that were complete. */

@@ -105,7 +105,9 @@ export function chosenAndUntold(seed: number): readonly string[] {
   return [...lacking(new Taking(world, second), ['a', 'b'], 'new'), ...scene.violations];
 }
 
-/** A client counts two keys up in turn at ONE, and the wires are so long that the first pauses end too soon. */
+/**
+ * A client counts two keys up in turn at ONE, and the wires are so long that the first pauses end too soon.
+ */
 export function pauseTooShort(seed: number): readonly string[] {
   const { world, first, second, third } = new ThreeNodes(seed, { sharding: 'yes' });
   const [early, late] = [first, second].map((node) => ({
@@ -152,7 +154,10 @@ export function rightAfterFlush(seed: number): readonly string[] {
   return taking.values.size === 1 ? wrong : [`${taking.values.size} keys are left after a flush`];
 }
 
-/** One replica and a fallback have confirmed some writes. That replica dies, and the fallback is handing them over to another. */
+/**
+ * One replica and a fallback have confirmed some writes. That replica dies, and the fallback is handing them
+ * over to another.
+ */
 export function heldByFallback(seed: number): readonly string[] {
   const nodes = new Nodes(seed, 4, { sloppy: true, hintThrottle: 10_000 });
   const { world } = nodes;

@@ -15,7 +15,10 @@ const WITHIN_MS = 120_000;
 
 /** A snapshot that a simulated node takes, and what has come of it. */
 export class Taking {
-  /** By key, with `DB:` in front unless it is of the commands' database. A collection is its `name=value`s in order. */
+  /**
+   * By key, with `DB:` in front unless it is of the commands' database. A collection is its `name=value`s in
+   * order.
+   */
   readonly values = new Map<string, string>();
   readonly siblings = new Map<string, number>();
   snapshot: Snapshot | undefined;

@@ -2,7 +2,10 @@ import { ThreeNodes } from './three-nodes.js';
 
 const SYNC_MS = 150;
 
-/** Every sync takes long. Reads pass the round under way, unless it writes their keys or comes before them on their connection. */
+/**
+ * Every sync takes long. Reads pass the round under way, unless it writes their keys or comes before them on
+ * their connection.
+ */
 export function readsBesideRound(seed: number): readonly string[] {
   const scene = new ThreeNodes(seed);
   const { world, first, second } = scene;
@@ -27,7 +30,10 @@ export function readsBesideRound(seed: number): readonly string[] {
   return scene.violations;
 }
 
-/** A read waits for a check of the lease while the next command of its connection rides a round. Then the leader is cut off. */
+/**
+ * A read waits for a check of the lease while the next command of its connection rides a round. Then the
+ * leader is cut off.
+ */
 export function readBeforeRound(seed: number): readonly string[] {
   return [1.5, 2, 2.4].flatMap((cutAfterMs) => {
     const scene = new ThreeNodes(seed);

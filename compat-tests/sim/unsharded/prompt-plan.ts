@@ -6,7 +6,10 @@ import type { StepPlan } from './step-workload.js';
 const REPLY_WITHIN_MS = 2000;
 const EVERY_MS = 700;
 
-/** Three nodes on sound wires and disks, whose coordinator fails again and again. Steps through the others must not fail or wait long. */
+/**
+ * Three nodes on sound wires and disks, whose coordinator fails again and again. Steps through the others
+ * must not fail or wait long.
+ */
 export function promptPlan(
   { seed, seconds, settings }: Pick<Plan, 'seed' | 'seconds' | 'settings'>,
   steps: StepPlan,

@@ -20,9 +20,15 @@ type Chooser = (keys: readonly Key[], value: string, random: SimRandom) => Choic
 
 const KEYS = 3;
 const READ_CHANCE = 0.35;
-/** Keys with more writes in doubt than this are left alone: each one multiplies the orders that the judge may have to try. */
+/**
+ * Keys with more writes in doubt than this are left alone: each one multiplies the orders that the judge may
+ * have to try.
+ */
 const MOST_IN_DOUBT = 4;
-/** A whole pipeline may end in doubt at once, so a rare history has more. A `Set` holds 2 ** 24 configurations at most. */
+/**
+ * A whole pipeline may end in doubt at once, so a rare history has more. A `Set` holds 2 ** 24 configurations
+ * at most.
+ */
 const MOST_TRIES = 15_000_000;
 
 /** The writes of each kind of object. The keys come in a random order. */
@@ -62,8 +68,10 @@ export const KINDS = Object.keys(WRITES) as readonly Kind[];
 
 /**
  * How an object is used.
- * - `default`: untagged keys at `QUORUM`. Only an unsharded cluster makes their steps atomic, so their history ends with that mode.
- * - `serial`: untagged keys at `SERIAL`, by commands that a sharded cluster either runs as one step or refuses.
+ * - `default`: untagged keys at `QUORUM`. Only an unsharded cluster makes their steps atomic, so their
+ *   history ends with that mode.
+ * - `serial`: untagged keys at `SERIAL`, by commands that a sharded cluster either runs as one step or
+ *   refuses.
  * - `tagged`: keys of one slot at `SERIAL`. Their steps are atomic in both modes.
  */
 export type Usage = 'default' | 'serial' | 'tagged';

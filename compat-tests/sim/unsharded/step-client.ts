@@ -21,7 +21,10 @@ export interface StepHabits {
   readonly gapMs: number;
   /** Steps in a chunk, at most. */
   readonly depth: number;
-  /** A step through a healthy node has to get its reply within so many ms. Only for runs in which one node fails at a time. */
+  /**
+   * A step through a healthy node has to get its reply within so many ms. Only for runs in which one node
+   * fails at a time.
+   */
   readonly replyWithinMs?: number;
   /** Some scripts are sent within a transaction. */
   readonly hasQueuedScripts?: boolean;
@@ -59,7 +62,10 @@ const STRAYS_MS = 10_000;
 const OTHER_SLOT = /^CROSSSLOT|non local key/;
 const STOPPED = 'ERR the node has stopped';
 
-/** Sends pipelines of steps on shared keys to the server's own code, and writes down what it asked and what it was told. */
+/**
+ * Sends pipelines of steps on shared keys to the server's own code, and writes down what it asked and what it
+ * was told.
+ */
 export class StepClient extends BusyClient {
   /** Steps whose answers are in a history. */
   steps = 0;
@@ -137,7 +143,10 @@ export class StepClient extends BusyClient {
     });
   }
 
-  /** Pays as an optimistic client does: it watches the accounts, reads them, and writes what it has worked out. */
+  /**
+   * Pays as an optimistic client does: it watches the accounts, reads them, and writes what it has worked
+   * out.
+   */
   private watch(object: SharedKeys, choice: Choice, amount: number, goOn: () => void): void {
     const { keys } = choice;
     const each = (word: string): Command[] =>
@@ -220,13 +229,19 @@ export class StepClient extends BusyClient {
     else if (waited > replyWithinMs) this.complain(sent, `took ${waited} ms beside a healthy majority`);
   }
 
-  /** The connection in whose order the step has its place. That order rests on TCP's, and holds within a group. */
+  /**
+   * The connection in whose order the step has its place. That order rests on TCP's, and holds within a
+   * group.
+   */
   private orderOf({ object, at, isUnsharded }: Sent): string | undefined {
     if (this.world.network.strayedAt > at - STRAYS_MS) return undefined;
     return object.usage === 'tagged' || isUnsharded() ? `${this.name} ${this.connections}` : undefined;
   }
 
-  /** Makes a check that the client's node knows the cluster to be unsharded now, and that the cluster has stayed so until the check. */
+  /**
+   * Makes a check that the client's node knows the cluster to be unsharded now, and that the cluster has
+   * stayed so until the check.
+   */
   private modeCheck(): () => boolean {
     const since = this.bench.unshardedSince;
     const { node } = this.node.instance ?? {};
@@ -235,8 +250,8 @@ export class StepClient extends BusyClient {
   }
 
   /**
-   * Makes a check that a quorum read from now until the check has to be fresh. It goes past the register, so it rests on replicas that remember. A
-   * sloppy cluster also answers without a majority.
+   * Makes a check that a quorum read from now until the check has to be fresh. It goes past the register, so
+   * it rests on replicas that remember. A sloppy cluster also answers without a majority.
    */
   private freshnessCheck(): () => boolean {
     const { world } = this;

@@ -128,7 +128,9 @@ export function sendingOf(
   return { commands: [['MULTI'], script, ['EXEC']], replyIn, resultsIn };
 }
 
-/** The commands of the calls, with the `SELECT`s that they need. The connection is left in its own database. */
+/**
+ * The commands of the calls, with the `SELECT`s that they need. The connection is left in its own database.
+ */
 export function selecting(calls: readonly Call[]): Command[] {
   return calls.flatMap(({ db, command }) =>
     db === COMMANDS_DB ? [command] : [['SELECT', String(db)], command, ['SELECT', String(COMMANDS_DB)]],

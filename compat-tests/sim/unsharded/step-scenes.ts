@@ -14,7 +14,10 @@ const RECOVERY_MS = 30_000;
 /** A replica that was away gets nothing of what it has missed. */
 const NO_HINTS = { maxHintsBytes: 1, hintWindowSeconds: 0 };
 
-/** The coordinator applies a pipeline and dies, and none of its answers reaches the sender. `check` reads what is left. */
+/**
+ * The coordinator applies a pipeline and dies, and none of its answers reaches the sender. `check` reads what
+ * is left.
+ */
 export function answersLost(
   pipeline: readonly string[],
   due: string,
@@ -50,7 +53,10 @@ export const scriptLacksKey: Scene = (seed) => {
   return scene.violations;
 };
 
-/** A pop finds nothing at the second coordinator. Its first try still waits at the first, and goes on when there is something to pop. */
+/**
+ * A pop finds nothing at the second coordinator. Its first try still waits at the first, and goes on when
+ * there is something to pop.
+ */
 export const firstTryOfReadLate: Scene = (seed) => {
   const scene = new ThreeNodes(seed, { requestTimeoutMs: 10_000 });
   const { world, first, second, third } = scene;
@@ -68,7 +74,9 @@ export const firstTryOfReadLate: Scene = (seed) => {
   return scene.violations;
 };
 
-/** The first coordinator proposes a copy, which no other node gets. It is back when the source has changed. */
+/**
+ * The first coordinator proposes a copy, which no other node gets. It is back when the source has changed.
+ */
 export const proposalLeftBehind: Scene = (seed) => {
   const scene = new ThreeNodes(seed);
   const { world, first, second } = scene;
@@ -105,7 +113,10 @@ export const coordinatorIsBack: Scene = (seed) => {
   return scene.violations;
 };
 
-/** Two nodes do not hear each other, so two coordinate. The first has yet to learn what the second has written. */
+/**
+ * Two nodes do not hear each other, so two coordinate. The first has yet to learn what the second has
+ * written.
+ */
 export const deposedCoordinatorReads: Scene = (seed) => {
   const scene = new ThreeNodes(seed);
   const { world, first, second, third } = scene;
@@ -151,7 +162,9 @@ export const twoCoordinatorsCount: Scene = (seed) => {
   return scene.violations;
 };
 
-/** The cluster is sharded right after a write, of which the other replicas have not heard that it was chosen. */
+/**
+ * The cluster is sharded right after a write, of which the other replicas have not heard that it was chosen.
+ */
 export const shardedBesideProposal: Scene = (seed) => {
   const scene = new ThreeNodes(seed);
   const { world, first, second } = scene;
@@ -170,7 +183,10 @@ export const shardedBesideProposal: Scene = (seed) => {
   return scene.violations;
 };
 
-/** A coordinator that has missed a write gets its lease from the second node. Before it has caught up, that one loses its disk. */
+/**
+ * A coordinator that has missed a write gets its lease from the second node. Before it has caught up, that
+ * one loses its disk.
+ */
 export const promiserLosesDisk: Scene = (seed) => {
   const scene = new ThreeNodes(seed, NO_HINTS);
   const { world, first, second, third } = scene;

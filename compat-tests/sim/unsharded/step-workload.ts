@@ -14,7 +14,10 @@ export interface StepPlan extends StepHabits {
   readonly areLarge?: boolean;
 }
 
-/** Of each kind and usage one object is busy. This share of the steps goes to another, which often rests through a whole fault. */
+/**
+ * Of each kind and usage one object is busy. This share of the steps goes to another, which often rests
+ * through a whole fault.
+ */
 const QUIET_CHANCE = 0.1;
 /** So often a step goes to new keys, of which no node knows anything. */
 const NEW_CHANCE = 0.005;

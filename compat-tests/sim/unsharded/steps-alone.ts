@@ -4,7 +4,9 @@ import type { Plan } from '../simulation.js';
 import type { SimRandom } from '../world/sim-random.js';
 import type { Usage } from './shared-keys.js';
 
-/** Steps of all clients in a second, about, if none has to wait. They take half of a seed's processor time. */
+/**
+ * Steps of all clients in a second, about, if none has to wait. They take half of a seed's processor time.
+ */
 const STEPS_A_SECOND = 40;
 const FAULT_EVERY_MS = [300, 600, 1200];
 const LONGEST_FAULT = 0.4;
@@ -12,8 +14,8 @@ const FURTHER_NODE_CHANCE = 0.4;
 const LONG_SCRIPTS_CHANCE = 0.5;
 
 /**
- * Cuts the plan of an unsharded seed down to its steps, so that many seeds cost little. Faults are frequent and short. The ring or the mode begins to
- * change at once, except where only the coordinator fails.
+ * Cuts the plan of an unsharded seed down to its steps, so that many seeds cost little. Faults are frequent
+ * and short. The ring or the mode begins to change at once, except where only the coordinator fails.
  */
 export function stepsAlone(whole: Plan, random: SimRandom): Plan {
   const { clients, depth, replyWithinMs } = whole.steps!;
@@ -30,7 +32,8 @@ export function stepsAlone(whole: Plan, random: SimRandom): Plan {
   if (plan.ringChanges !== undefined) {
     const changes = faults.filter((name) => RING_CHANGES.has(name));
     const first = plan.nodes < plan.settings!.replicas! ? 'node joins' : random.pick(changes);
-    // A machine may be lost for good. The ring then needs the votes of all others, also of one that loses power.
+    // A machine may be lost for good. The ring then needs the votes of all others, also of one that loses
+    // power.
     return beginningWith(
       { ...troubled, settings: { ...plan.settings, tearsAtPages: true } },
       plan.troubles!.first ?? first,
@@ -41,7 +44,10 @@ export function stepsAlone(whole: Plan, random: SimRandom): Plan {
   return beginningWith(using(troubled, ['default', 'serial', 'tagged']), 'mode changed');
 }
 
-/** One member more than there are replicas. The cluster shards itself if all keys are tagged; otherwise the operator has to. */
+/**
+ * One member more than there are replicas. The cluster shards itself if all keys are tagged; otherwise the
+ * operator has to.
+ */
 function withFurtherNode(plan: Plan, random: SimRandom): Plan {
   const { troubles, nodes } = plan;
   const more = [...RING_STEP_FAULTS.keys()].filter(() => random.chance(0.5));

@@ -9,7 +9,10 @@ const DISK_MS = 0.2;
 /** Longer than it takes to see that a node is gone or back, ms. */
 export const NOTICED_MS = 3000;
 
-/** An unsharded cluster whose wires and disks always take the same time, for scenes in which every step is told. */
+/**
+ * An unsharded cluster whose wires and disks always take the same time, for scenes in which every step is
+ * told.
+ */
 export class ThreeNodes {
   readonly world: SimWorld;
   /** In the order in which they coordinate. */
@@ -35,7 +38,10 @@ export class ThreeNodes {
     world.runFor(NOTICED_MS);
   }
 
-  /** Sends a pipeline on a new connection. The returned function waits for its replies, and joins them with spaces. */
+  /**
+   * Sends a pipeline on a new connection. The returned function waits for its replies, and joins them with
+   * spaces.
+   */
   send(node: SimNode, ...lines: string[]): () => string {
     let replies: readonly Reply[] | undefined;
     const commands = lines.map((line) => line.split(' '));

@@ -28,7 +28,10 @@ const READS: readonly (readonly [string, Read])[] = [
   ['a queued read-only script that declares no key', (a, b) => queued(peek([], a, b))],
 ];
 
-/** A single node that has pairs of keys on its disk, and nothing in its cache. A newcomer copies for longer than a test takes. */
+/**
+ * A single node that has pairs of keys on its disk, and nothing in its cache. A newcomer copies for longer
+ * than a test takes.
+ */
 function coldNode(): SimWorld {
   const world = cluster(1, 1, { sharding: 'auto', streamThrottle: 1 });
   send(world, world.nodes[0], ...OFFSETS.map((i) => ['MSET', `a${i}`, 'old', `b${i}`, 'old']));
@@ -38,7 +41,10 @@ function coldNode(): SimWorld {
   return world;
 }
 
-/** The last node reads each pair while the first writes it. One key comes from the cache and the other from the disk. */
+/**
+ * The last node reads each pair while the first writes it. One key comes from the cache and the other from
+ * the disk.
+ */
 function pairsSeen(world: SimWorld, read: Read): string[] {
   const [writer, reader] = [world.nodes[0], world.nodes.at(-1)!];
   for (const { disk } of world.nodes) disk.delay = () => DISK_MS;

@@ -50,7 +50,10 @@ function keysIn(payload: string): string[] {
   return payload.startsWith('{') ? (JSON.parse(payload) as { keys: string[] }).keys : unpackStrings(payload)!;
 }
 
-/** Says messages and records in words. Readings of clocks become small numbers, in the order they are first met. */
+/**
+ * Says messages and records in words. Readings of clocks become small numbers, in the order they are first
+ * met.
+ */
 export class Describer {
   private readonly writers = new WriterTable();
   private readonly reader = new FrameReader();

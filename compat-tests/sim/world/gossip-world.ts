@@ -17,9 +17,9 @@ interface Travelling {
 }
 
 /**
- * Many nodes that do nothing but gossip and listen for each other: the very core, without transport and storage. Everybody is
- * linked with everybody; each message and each heartbeat is lost by chance, and none is repeated (over TCP it would come late
- * instead). Messages travel within the tick in which they are sent.
+ * Many nodes that do nothing but gossip and listen for each other: the very core, without transport and
+ * storage. Everybody is linked with everybody; each message and each heartbeat is lost by chance, and none is
+ * repeated (over TCP it would come late instead). Messages travel within the tick in which they are sent.
  */
 export class GossipWorld {
   now = WORLD_BEGINS;
@@ -34,7 +34,10 @@ export class GossipWorld {
   private readonly muted: Uint8Array;
   /** Per sender: heartbeats, which go to everybody. */
   private readonly beats: Float64Array;
-  /** Per receiver and sender: messages that came, less heartbeats that did not. With `beats` the signs of life. */
+  /**
+   * Per receiver and sender: messages that came, less heartbeats that did not. With `beats` the signs of
+   * life.
+   */
   private readonly beyondBeats: Int32Array;
   private readonly losses: Losses;
   private readonly phase: Uint8Array;
@@ -183,8 +186,8 @@ export class GossipWorld {
 }
 
 /**
- * Which of many are lost, each by the same chance: told by the gaps between the lost, which costs a random number per loss instead of
- * one each. A simulated day has more heartbeats than the generator has numbers.
+ * Which of many are lost, each by the same chance: told by the gaps between the lost, which costs a random
+ * number per loss instead of one each. A simulated day has more heartbeats than the generator has numbers.
  */
 class Losses {
   /** So many come through before the next is lost. */

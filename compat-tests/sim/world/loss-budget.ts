@@ -1,6 +1,7 @@
 /**
- * How many machines may forget what they once said was safe (a lost disk, a log cut at its last sync, an old backup) between two
- * moments at which every replica has everything: fewer than the copies an acknowledged write has. Beyond that nothing is promised.
+ * How many machines may forget what they once said was safe (a lost disk, a log cut at its last sync, an old
+ * backup) between two moments at which every replica has everything: fewer than the copies an acknowledged
+ * write has. Beyond that nothing is promised.
  */
 export class LossBudget {
   private readonly forgetful = new Set<string>();
@@ -9,7 +10,10 @@ export class LossBudget {
   /** `most` machines. */
   constructor(private most: number) {}
 
-  /** Takes note of one that is about to forget, and to go on, unless it is gone for good. False: that would be one too many. */
+  /**
+   * Takes note of one that is about to forget, and to go on, unless it is gone for good. False: that would be
+   * one too many.
+   */
   take(address: string, goesOn: boolean): boolean {
     if (!this.forgetful.has(address) && this.forgetful.size >= this.most) return false;
     this.forgetful.add(address);

@@ -159,8 +159,8 @@ export class Operator {
   }
 
   /**
-   * A machine that joins, or takes the place of another, asks for it itself. After a change that was taken back it has to begin anew; if those that it
-   * was told of have gone meanwhile, it is told of others.
+   * A machine that joins, or takes the place of another, asks for it itself. After a change that was taken
+   * back it has to begin anew; if those that it was told of have gone meanwhile, it is told of others.
    */
   private begin(node: SimNode): void {
     if (node.takenOut && !node.running) node.loseDisk();

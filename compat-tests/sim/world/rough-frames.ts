@@ -13,8 +13,8 @@ export interface Roughness {
 }
 
 /**
- * A forwarded command runs when it comes: twice would be two commands. TCP promises at most once, and nothing in the protocol
- * sends it again, so it is the one message that may rely on it.
+ * A forwarded command runs when it comes: twice would be two commands. TCP promises at most once, and nothing
+ * in the protocol sends it again, so it is the one message that may rely on it.
  */
 const NEVER_TWICE: ReadonlySet<number> = new Set([Message.Forward]);
 

@@ -28,7 +28,10 @@ import { type Step, takeStep } from '../linearizability/step.js';
 
 type FullAnswer = Required<Omit<Answer, 'connection'>>;
 
-/** What a client may ask for. `flush`, `scan` and `size` are about the whole keyspace, the others about their keys. */
+/**
+ * What a client may ask for. `flush`, `scan` and `size` are about the whole keyspace, the others about their
+ * keys.
+ */
 export type RequestKind =
   | 'get'
   | 'set'
@@ -65,7 +68,10 @@ export interface Request {
   readonly step?: Step;
   /** A script takes the step, and names so many of the keys beforehand. */
   readonly declared?: number;
-  /** Of a `take`, on its way to the coordinator; and how long its client waits for somebody to be in the set, ms (0: for ever). */
+  /**
+   * Of a `take`, on its way to the coordinator; and how long its client waits for somebody to be in the set,
+   * ms (0: for ever).
+   */
   readonly visit?: Visit;
   readonly timeoutMs?: number;
 }

@@ -21,7 +21,10 @@ export interface Troubles {
   readonly faults: readonly string[];
   /** From one to the next, ms, on the average. */
   readonly everyMs: number;
-  /** Faults last so many times as long as usual. With long ones a small cluster is without a majority most of the time. */
+  /**
+   * Faults last so many times as long as usual. With long ones a small cluster is without a majority most of
+   * the time.
+   */
   readonly length?: number;
   /** One of `faults` that strikes at the very beginning. */
   readonly first?: string;

@@ -7,8 +7,8 @@ interface Event {
 }
 
 /**
- * The one queue of the simulated world: what happens next is what has the earliest time, and of equals what was planned first.
- * Times are ms since the beginning, with fractions.
+ * The one queue of the simulated world: what happens next is what has the earliest time, and of equals what
+ * was planned first. Times are ms since the beginning, with fractions.
  */
 export class EventQueue {
   now = 0;
@@ -91,8 +91,9 @@ interface Timer {
 }
 
 /**
- * The clock of one run of one process, and the door by which everything comes into it. It may go wrong by `skewMs`; a process
- * that is frozen gets what happened meanwhile all at once; nothing it planned happens once it is dead.
+ * The clock of one run of one process, and the door by which everything comes into it. It may go wrong by
+ * `skewMs`; a process that is frozen gets what happened meanwhile all at once; nothing it planned happens
+ * once it is dead.
  */
 export class ProcessClock implements Clock {
   dead = false;

@@ -84,7 +84,8 @@ export class SimDisk {
     this.clock = clock;
     this.files ??= this.filesOf([]);
     const { files } = this;
-    // The world stands still during an append. The log alone finds that time has passed, and leaves a slow disk to another thread.
+    // The world stands still during an append. The log alone finds that time has passed, and leaves a slow
+    // disk to another thread.
     const time: LogClock = {
       elapsed: () => clock.elapsed() + this.stalledMs,
       defer: (run) => clock.defer(run),
@@ -169,7 +170,10 @@ export class SimDisk {
     this.engine = undefined;
   }
 
-  /** Of what the database had not synced, a part in the middle may be lost too: that is made up for where the log has it all. */
+  /**
+   * Of what the database had not synced, a part in the middle may be lost too: that is made up for where the
+   * log has it all.
+   */
   private withoutPower(engine: MemoryEngine): MemoryDisk {
     const { files, random } = this;
     const kept = random.below(engine.unsynced + 1);

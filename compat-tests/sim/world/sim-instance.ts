@@ -74,7 +74,10 @@ export interface SimSettings {
   readonly repairThrottle: number;
   readonly streamThrottle: number;
   readonly handoverMinWrites: number;
-  /** A rolling upgrade: founders may begin with a build of the oldest cluster level, and be upgraded at any start. */
+  /**
+   * A rolling upgrade: founders may begin with a build of the oldest cluster level, and be upgraded at any
+   * start.
+   */
   readonly mixedVersions: boolean;
   /** The commit log in front of each database; null: nodes write to their databases themselves. */
   readonly commitLog: CommitLogOptions | null;
@@ -264,7 +267,8 @@ export class SimInstance {
     const { rings, votes, transport } = this.parts;
     const { ring, keeps } = this.node.topology;
     rings.sees(transport.address, ring);
-    // It may forget what it promised there; should the slot come back to it, it asks those who had it meanwhile.
+    // It may forget what it promised there; should the slot come back to it, it asks those who had it
+    // meanwhile.
     votes.keepsOnly(transport.nodeId, keeps);
   }
 
@@ -347,7 +351,10 @@ export class SimInstance {
     node.forwarder.start(new SimForward(request, this.callFor, done));
   }
 
-  /** A clean stop, during which clients go on for a while; `done` once everything is on disk, or false: it could not be written. */
+  /**
+   * A clean stop, during which clients go on for a while; `done` once everything is on disk, or false: it
+   * could not be written.
+   */
   stop(done: (clean: boolean) => void): void {
     const { store, parts } = this;
     const close = (): void => {

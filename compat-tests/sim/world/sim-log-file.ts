@@ -15,7 +15,10 @@ export interface FileDisk {
   stall(): void;
   /** Whether this append, or this sync, fails. */
   fails(): boolean;
-  /** Zeros that a loss of power leaves begin with a page. Otherwise a torn frame may look like a rotten one, and cost its node its votes. */
+  /**
+   * Zeros that a loss of power leaves begin with a page. Otherwise a torn frame may look like a rotten one,
+   * and cost its node its votes.
+   */
   readonly tearsAtPages: boolean;
 }
 

@@ -20,9 +20,10 @@ export type NetworkObserver = (from: Endpoint, to: Endpoint, parcel: Parcel) => 
 const STRAY_MS = 3000;
 
 /**
- * The wires between simulated nodes. Frames of one connection arrive in order; a cut wire holds them up (TCP would repeat
- * them) until it is mended or one end gives up; what is under way when a connection ends is lost from some point on. Worse
- * than TCP, and only when asked for: single messages of a live connection are lost, repeated or overtaken.
+ * The wires between simulated nodes. Frames of one connection arrive in order; a cut wire holds them up (TCP
+ * would repeat them) until it is mended or one end gives up; what is under way when a connection ends is lost
+ * from some point on. Worse than TCP, and only when asked for: single messages of a live connection are lost,
+ * repeated or overtaken.
  */
 export class SimNetwork {
   observe: NetworkObserver = () => {};
@@ -36,7 +37,10 @@ export class SimNetwork {
   bandwidth: (from: string, to: string) => number = () => Number.POSITIVE_INFINITY;
   /** What happens to single messages; null: nothing, as TCP promises. */
   roughness: Roughness | null = null;
-  /** When a message last went astray, against what TCP promises: until a while later a node may rightly find no sense in one. */
+  /**
+   * When a message last went astray, against what TCP promises: until a while later a node may rightly find
+   * no sense in one.
+   */
   strayedAt = Number.NEGATIVE_INFINITY;
   private readonly processes = new Map<string, Endpoint>();
   private readonly connections = new Set<Connection>();
@@ -80,7 +84,10 @@ export class SimNetwork {
     this.lags.set(`${from}>${to}`, ms);
   }
 
-  /** So large a share of the packets to the address is lost from now on; 0: none. TCP sends them again, and what is behind them waits. */
+  /**
+   * So large a share of the packets to the address is lost from now on; 0: none. TCP sends them again, and
+   * what is behind them waits.
+   */
   lose(to: string, share: number): void {
     if (share > 0) this.losses.set(to, share);
     else this.losses.delete(to);
@@ -92,7 +99,10 @@ export class SimNetwork {
     this.pumpAll();
   }
 
-  /** How long it takes until all that is under way has come, ms: a packet that was lost again and again takes longer than any wire. */
+  /**
+   * How long it takes until all that is under way has come, ms: a packet that was lost again and again takes
+   * longer than any wire.
+   */
   get drainsInMs(): number {
     const ends = [...this.connections].flatMap(({ ends }) => ends);
     return Math.max(0, ...ends.map(({ inbox }) => (inbox.at(-1)?.at ?? 0) - this.queue.now));

@@ -78,7 +78,9 @@ export class SimNode {
   };
   /** Its clock was far ahead at some time: versions on its disk, and so its hybrid clock, may be. */
   clockWasOff = false;
-  /** The world's time since which its process has run without a stop or a pause; `Infinity` while it does not. */
+  /**
+   * The world's time since which its process has run without a stop or a pause; `Infinity` while it does not.
+   */
   wellSince = Number.POSITIVE_INFINITY;
   /** It is switched off for good. */
   retired = false;
@@ -263,8 +265,8 @@ export class SimNode {
   }
 
   /**
-   * Its main thread is in one task for this long, after any task that it is in. The process may call this itself. Its
-   * pulses end after `hang-timeout`.
+   * Its main thread is in one task for this long, after any task that it is in. The process may call this
+   * itself. Its pulses end after `hang-timeout`.
    */
   work(ms: number, what = 'with a long task'): void {
     const { clock, wellSince } = this;
@@ -342,7 +344,10 @@ export class SimNode {
     return this.backup === undefined ? 0 : this.world.queue.now - this.backup.takenAt;
   }
 
-  /** The folder was copied in the very process that goes on: put back, it looks as after any crash, and nobody can tell. */
+  /**
+   * The folder was copied in the very process that goes on: put back, it looks as after any crash, and nobody
+   * can tell.
+   */
   get backupOfThisProcess(): boolean {
     return this.backup!.folder.life === this.folder.life;
   }
@@ -369,7 +374,9 @@ export class SimNode {
     this.disk.rotLog();
   }
 
-  /** The process is down: the data folder is empty, and the next start makes a new node at the old address. */
+  /**
+   * The process is down: the data folder is empty, and the next start makes a new node at the old address.
+   */
   loseDisk(): void {
     this.disk.replace();
     this.world.rings.forget(this.address);

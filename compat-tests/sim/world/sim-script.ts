@@ -20,7 +20,10 @@ export interface ScriptSetup {
   readonly done: (outcome: Outcome) => void;
 }
 
-/** A script on the node that runs it, as the server's `ExecRun` has it. It comes to know some of its keys only while it runs. */
+/**
+ * A script on the node that runs it, as the server's `ExecRun` has it. It comes to know some of its keys only
+ * while it runs.
+ */
 export class SimScript implements SimOperation, ScriptKeys {
   readonly keys = new RequestKeys();
   readonly isWrite: boolean;

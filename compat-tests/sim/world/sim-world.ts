@@ -32,7 +32,10 @@ export interface WorldOptions {
   readonly traced?: string;
   /** How many machines may forget at most between two moments at which all is well: see `LossBudget`. */
   readonly losses?: number;
-  /** Whether anything that was acknowledged is lost with a log that was not synced (the default); else machines may lose power at will. */
+  /**
+   * Whether anything that was acknowledged is lost with a log that was not synced (the default); else
+   * machines may lose power at will.
+   */
   readonly logsMatter?: boolean;
   /** Steps go through registers: nodes must not forget votes without knowing it. */
   readonly votesMatter?: boolean;
@@ -93,7 +96,10 @@ export class SimWorld {
   private readonly racks: number;
   /** How far ahead a clock may be by which something was swept, ms: that of a node is right or far off. */
   readonly clocksAheadMs: number;
-  /** How far ahead the clocks of most nodes have been at once, ms: nobody can tell that from the right time, and keys expire by it. */
+  /**
+   * How far ahead the clocks of most nodes have been at once, ms: nobody can tell that from the right time,
+   * and keys expire by it.
+   */
   mostAheadMs = 0;
 
   constructor(
@@ -212,8 +218,9 @@ export class SimWorld {
   }
 
   /**
-   * Whether the node may forget what it has said is in its log, or on its `disk`, or be gone for good with its `machine`, without more being
-   * lost than the product promises to bear. It is then taken to have done so.
+   * Whether the node may forget what it has said is in its log, or on its `disk`, or be gone for good with
+   * its `machine`, without more being lost than the product promises to bear. It is then taken to have done
+   * so.
    */
   mayForget(node: SimNode, what: 'log' | 'disk' | 'machine' = 'log'): boolean {
     const logIsSafe = this.settings.syncMode === 'always' || !this.logsMatter;
@@ -253,8 +260,9 @@ export class SimWorld {
   }
 
   /**
-   * There was a moment at which all had their votes on the ring. A machine that is gone for good before it leaves a cluster behind that cannot decide
-   * to go on without it, for all that is known (cluster/rebalance/README.md, "Votes after a lost disk").
+   * There was a moment at which all had their votes on the ring. A machine that is gone for good before it
+   * leaves a cluster behind that cannot decide to go on without it, for all that is known
+   * (cluster/rebalance/README.md, "Votes after a lost disk").
    */
   get founded(): boolean {
     return this.isFounded;
@@ -299,8 +307,9 @@ export class SimWorld {
   }
 
   /**
-   * Asks any node, and again if it fails. For when all is healed: members may still have to learn that, and at times a wire is slow though nothing is
-   * wrong, which a seed's short request timeout does not outlast (seed 8503674).
+   * Asks any node, and again if it fails. For when all is healed: members may still have to learn that, and
+   * at times a wire is slow though nothing is wrong, which a seed's short request timeout does not outlast
+   * (seed 8503674).
    */
   askAnybody(request: Partial<Request> & Pick<Request, 'kind' | 'keys'>): Outcome {
     for (let tries = 1; ; tries++) {

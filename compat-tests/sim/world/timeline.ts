@@ -1,7 +1,10 @@
 import { Describer } from './describe-message.js';
 import type { Parcel } from './sim-connection.js';
 
-/** What happened to one key, told in lines: who asked what, which messages went where, what went wrong in the world. */
+/**
+ * What happened to one key, told in lines: who asked what, which messages went where, what went wrong in the
+ * world.
+ */
 export class Timeline {
   private readonly lines: { readonly at: number; readonly text: string }[] = [];
   private readonly describer = new Describer();

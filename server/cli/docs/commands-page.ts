@@ -106,7 +106,8 @@ function places(row: CommandRow): string {
   const { arity, counted, flags, keys, keysOf, name, reaches } = row.spec;
   if (keys.first > 0 && keys.first === keys.last && keysOf === undefined && !reaches && counted === undefined)
     return 'one key';
-  // These wait on each key by itself. BLMOVE, whose arity is fixed, writes two keys at once; XREADGROUP has a note.
+  // These wait on each key by itself. BLMOVE, whose arity is fixed, writes two keys at once; XREADGROUP has a
+  // note.
   if (flags.includes('blocking') && arity < 0 && name !== 'xreadgroup') return 'any slots';
   if (!row.isWrite && row.fetchesKeys) return 'any slots';
   return row.spec.fanout === undefined ? 'one slot' : 'per key';

@@ -21,7 +21,10 @@ export function endpointOf({ host, port }: NodePort): { path: string } | { host:
   return host.includes('/') ? { path: host } : { host, port };
 }
 
-/** Calls a node's port for clients; `ready` runs when it may be written to. `verify`: see `tlsOptions`. Throws when a file cannot be read. */
+/**
+ * Calls a node's port for clients; `ready` runs when it may be written to. `verify`: see `tlsOptions`. Throws
+ * when a file cannot be read.
+ */
 export function call(node: NodePort, verify: boolean, ready: () => void): Socket {
   const { host, port, tls } = node;
   if (tls === undefined) return connect(endpointOf(node), ready);
@@ -29,8 +32,8 @@ export function call(node: NodePort, verify: boolean, ready: () => void): Socket
 }
 
 /**
- * With `verify` a node's certificate has to be signed by an authority of `cacert`, or by one the system knows; as with redis-cli, whatever its
- * name. Throws when a file cannot be read.
+ * With `verify` a node's certificate has to be signed by an authority of `cacert`, or by one the system
+ * knows; as with redis-cli, whatever its name. Throws when a file cannot be read.
  */
 export function tlsOptions(tls: TlsFiles, verify: boolean): ConnectionOptions {
   const read = (path: string | undefined): Buffer | undefined =>

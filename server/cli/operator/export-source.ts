@@ -59,8 +59,8 @@ export async function libraryCommands(
 }
 
 /**
- * The commands that make the server's users, with hashed passwords. `isWanted` undefined: only those of a RingKV, since a Redis may have its
- * provider's users. `lacks` is told if they cannot be read.
+ * The commands that make the server's users, with hashed passwords. `isWanted` undefined: only those of a
+ * RingKV, since a Redis may have its provider's users. `lacks` is told if they cannot be read.
  */
 export async function userCommands(
   redis: Redis,
@@ -91,8 +91,8 @@ export async function userCommands(
 }
 
 /**
- * A value by the commands that read its type, whatever its encoding; undefined: it is gone. `foreign`: its type, which no such command reads with
- * all that it knows.
+ * A value by the commands that read its type, whatever its encoding; undefined: it is gone. `foreign`: its
+ * type, which no such command reads with all that it knows.
  */
 export async function readPlainly(
   redis: Redis,

@@ -37,9 +37,10 @@ export interface Exported {
 }
 
 /**
- * `ringkv export`: writes function libraries, the keys of all databases and users to `out`, as the commands that bring them back (in RESP), for
- * `redis-cli --pipe`. It is what a client sees while it walks: keys that are written meanwhile are in it as they were before or as they are after.
- * Reads any server that speaks the protocol. Rejects when it cannot go on.
+ * `ringkv export`: writes function libraries, the keys of all databases and users to `out`, as the commands
+ * that bring them back (in RESP), for `redis-cli --pipe`. It is what a client sees while it walks: keys that
+ * are written meanwhile are in it as they were before or as they are after. Reads any server that speaks the
+ * protocol. Rejects when it cannot go on.
  */
 export async function exportKeys(
   address: NodeAddress,
@@ -84,7 +85,10 @@ export async function exportKeys(
   }
 }
 
-/** PTTL is for Redis before 7.0 alone: an expiry that is worked out from it is late by the reply's way, and goes by this machine's clock. */
+/**
+ * PTTL is for Redis before 7.0 alone: an expiry that is worked out from it is late by the reply's way, and
+ * goes by this machine's clock.
+ */
 function expiryCommand(redis: Redis, refused: (error: Error) => void): Promise<'pexpiretime' | 'pttl'> {
   return redis.pexpiretime('').then(
     () => 'pexpiretime',

@@ -13,8 +13,8 @@ const SILENCE_MS = 60_000;
 export type Watcher = (view: RingView) => void;
 
 /**
- * Looks at the ring through one node, and through any other one when that is gone: it may be the one that leaves. What an earlier
- * state of the ring looked like is not shown again by a node that is behind.
+ * Looks at the ring through one node, and through any other one when that is gone: it may be the one that
+ * leaves. What an earlier state of the ring looked like is not shown again by a node that is behind.
  */
 export class RingWatch {
   private link: NodeLink | undefined;
@@ -93,7 +93,10 @@ function isPassing(error: unknown): boolean {
   return error instanceof Unreachable || /^CLUSTERDOWN|^LOADING/.test((error as Error).message);
 }
 
-/** Shows progress: a line that is overwritten on a terminal, lines elsewhere, a JSON object a line for machines. */
+/**
+ * Shows progress: a line that is overwritten on a terminal, lines elsewhere, a JSON object a line for
+ * machines.
+ */
 export function progressTo(out: NodeJS.WriteStream, asJson: boolean): Watcher {
   let shownMs = 0;
   let shownPhase = '';

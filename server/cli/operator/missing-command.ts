@@ -1,4 +1,7 @@
-/** What a tool says of an error reply that means that a command of its own is gone; undefined: the error is another. */
+/**
+ * What a tool says of an error reply that means that a command of its own is gone; undefined: the error is
+ * another.
+ */
 export function missingCommand(error: string): string | undefined {
   const name = /^ERR unknown command ['`](.*?)['`]/.exec(error)?.[1];
   if (name === undefined) return undefined;

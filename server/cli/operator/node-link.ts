@@ -5,7 +5,10 @@ import RedisParser from 'redis-parser';
 import { call, type NodePort } from './call.js';
 import { commandBytes, pipelineBytes } from './command-bytes.js';
 
-/** A node that does not answer for so long is taken for gone, ms: a change of the ring is decided within 15 s, or it is not. */
+/**
+ * A node that does not answer for so long is taken for gone, ms: a change of the ring is decided within 15 s,
+ * or it is not.
+ */
 const PATIENCE_MS = 20_000;
 const CONNECT_PATIENCE_MS = 3000;
 const CLOSED = 'the connection was closed';
@@ -100,7 +103,9 @@ export class NodeLink {
     return answer;
   }
 
-  /** Arguments and replies are latin1 strings. It never rejects, and may be called again before it resolves. */
+  /**
+   * Arguments and replies are latin1 strings. It never rejects, and may be called again before it resolves.
+   */
   pipeline(commands: readonly (readonly string[])[]): Promise<readonly Answer[]> {
     return this.send(pipelineBytes(commands), commands.length, 'latin1');
   }

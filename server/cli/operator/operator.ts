@@ -22,7 +22,10 @@ export interface OperatorOptions extends NodeAddress {
   readonly wait: boolean;
 }
 
-/** A change of the ring: the command, what it is, and whether it has come about; undefined: the ring does not tell. */
+/**
+ * A change of the ring: the command, what it is, and whether it has come about; undefined: the ring does not
+ * tell.
+ */
 interface Wanted {
   readonly command: readonly string[];
   readonly title: string;
@@ -150,7 +153,8 @@ export function exportAll(options: OperatorOptions, withUsers: boolean | undefin
     const exported = await Promise.race([exporting, closed]);
     if (left > 0) wrong.push(`${left} keys are left out`);
     const lacking = wrong.join('; ');
-    // A pipe ends with the exit code of its last program, and a file is read long after: the import has to fail too.
+    // A pipe ends with the exit code of its last program, and a file is read long after: the import has to
+    // fail too.
     const last = lacking === '' ? '' : failingCommand(`ERR this export is incomplete: ${lacking}`);
     await Promise.race([new Promise<void>((done) => out.write(last, (error) => error || done())), closed]);
     if (exported !== undefined) {

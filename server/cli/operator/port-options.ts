@@ -14,7 +14,9 @@ export interface PortGiven {
   readonly key?: string;
 }
 
-/** Options that say which node is asked, and how; without them what the environment says of the node itself. */
+/**
+ * Options that say which node is asked, and how; without them what the environment says of the node itself.
+ */
 export function addPortOptions(command: Command, port: (text: string) => number): Command {
   const { env } = process;
   const own = env['RINGKV_PORT'];

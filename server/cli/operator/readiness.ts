@@ -1,4 +1,7 @@
-/** So long after a restart names may still stand for the addresses of before: Kubernetes's DNS keeps them for 30 s, caches in front of it for as long again. */
+/**
+ * So long after a restart names may still stand for the addresses of before: Kubernetes's DNS keeps them for
+ * 30 s, caches in front of it for as long again.
+ */
 const NAMES_CHANGE_WITHIN_S = 90;
 
 /** A member as the node sees it that was asked. */
@@ -10,8 +13,9 @@ export interface SeenMember {
 }
 
 /**
- * Whether the cluster can do without another node: this one's disk is not one that has yet to be filled by others, and after a restart it has met
- * all whom others hear. Later, only `Availability` judges whether too many others are away.
+ * Whether the cluster can do without another node: this one's disk is not one that has yet to be filled by
+ * others, and after a restart it has met all whom others hear. Later, only `Availability` judges whether too
+ * many others are away.
  */
 export function isFit(members: readonly SeenMember[], uptimeS: number): boolean {
   const others = members.filter(({ self }) => !self);

@@ -24,8 +24,9 @@ const SHORT_DUMP_BYTES = 32 * 1024;
 const ELEMENTS_AT_ONCE = 8;
 
 /**
- * Follows the commands that bring a key back piece by piece, since a pipe goes on after an error: a part must not pass for the whole.
- * Its arguments: the command that counts elements, how many there must be, and the key as an error shows it.
+ * Follows the commands that bring a key back piece by piece, since a pipe goes on after an error: a part must
+ * not pass for the whole. Its arguments: the command that counts elements, how many there must be, and the
+ * key as an error shows it.
  */
 const WHOLE_OR_NOTHING = `local count = redis.call(ARGV[1], KEYS[1])
 if count >= tonumber(ARGV[2]) then return count end
@@ -36,8 +37,8 @@ return redis.error_reply('ERR ' .. ARGV[3] .. ' is not imported: only ' .. count
 export type PlainValue = { readonly text: Buffer } | DumpedCollection;
 
 /**
- * The commands that bring a dumped key back; undefined: RingKV cannot read this dump. A large collection takes many: one RESTORE would hold a node up
- * for seconds, or be refused.
+ * The commands that bring a dumped key back; undefined: RingKV cannot read this dump. A large collection
+ * takes many: one RESTORE would hold a node up for seconds, or be refused.
  */
 export function restoreCommands(key: Buffer, dump: Buffer, expireAt: number): Buffer | undefined {
   if (dump[0] === STRING) return restoreCommand(key, dump, expireAt);
@@ -68,7 +69,10 @@ export function plainCommands(key: Buffer, value: PlainValue, expireAt: number):
   return Buffer.concat([...commands, ...expiries, ...expiring(key, expireAt)]);
 }
 
-/** Only RESTORE brings back all that a stream knows of its groups and producers; the entries of a long one follow one by one. */
+/**
+ * Only RESTORE brings back all that a stream knows of its groups and producers; the entries of a long one
+ * follow one by one.
+ */
 function streamCommands(key: Buffer, dump: Buffer, expireAt: number): Buffer | undefined {
   const end = dump.length - FOOTER_BYTES;
   const stream = readValue(dump.subarray(0, end), splitStream, constants.MAX_LENGTH);
@@ -78,7 +82,8 @@ function streamCommands(key: Buffer, dump: Buffer, expireAt: number): Buffer | u
   const first = isWhole ? dump : Buffer.from(framed(groups, dump.readUInt16LE(end)), 'latin1');
   const commands = [restoreCommand(key, first, 0)];
   if (memory !== undefined) {
-    // A server that knows no producers refuses that dump. It keeps the stream of this one, and its error for XCFGSET names the key.
+    // A server that knows no producers refuses that dump. It keeps the stream of this one, and its error for
+    // XCFGSET names the key.
     const older = withoutProducers(new Reader(first.subarray(0, -FOOTER_BYTES), constants.MAX_LENGTH));
     commands.unshift(restoreCommand(key, Buffer.from(framed(...older), 'latin1'), 0));
     commands.push(commandOn(key, 'XCFGSET', ['IDMP-DURATION', String(memory.seconds)]));

@@ -53,7 +53,10 @@ export interface RingView {
   readonly waitingFor: readonly string[];
   /** Why no node can join, and what to do; undefined: one can. */
   readonly joinObjection?: string;
-  /** The leader's address; empty if the cluster is sharded, or has no majority. Only `KV.RING VOTES` tells these three. */
+  /**
+   * The leader's address; empty if the cluster is sharded, or has no majority. Only `KV.RING VOTES` tells
+   * these three.
+   */
   readonly leader?: string;
   /** How many more nodes may fail; negative if too many have. */
   readonly canLose?: number;

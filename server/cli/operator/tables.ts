@@ -131,7 +131,9 @@ function count(keys: number): string {
   return keys < 0 ? '?' : keys.toLocaleString('en');
 }
 
-/** These columns hold numbers, and are set to the right: by what they are, for an id may look like a number. */
+/**
+ * These columns hold numbers, and are set to the right: by what they are, for an id may look like a number.
+ */
 const NUMBERS: readonly string[] = ['weight', 'slots', 'share', 'keys', 'disk', 'to get', 'to clear'];
 
 export function columns(head: readonly string[], rows: readonly (readonly string[])[]): string[] {

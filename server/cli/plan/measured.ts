@@ -1,6 +1,7 @@
 /**
- * What one request, one key and one node cost: everything the planner knows of the program. The processor's part is that of the rows `GET` and `SET, forwarded`
- * with three sharded nodes in `bench/RESULTS.md`, where it counts on all nodes together; a test holds them within a quarter of each other.
+ * What one request, one key and one node cost: everything the planner knows of the program. The processor's
+ * part is that of the rows `GET` and `SET, forwarded` with three sharded nodes in `bench/RESULTS.md`, where
+ * it counts on all nodes together; a test holds them within a quarter of each other.
  */
 export const MEASURED = {
   /** µs of one core for a read and a write of 100 bytes, */
@@ -9,7 +10,10 @@ export const MEASURED = {
   /** and for each KB more (`redis-benchmark -d 4000` beside `-d 100`). */
   readUsPerKb: 3,
   writeUsPerKb: 50,
-  /** So many times as much it is where the node that was asked has no copy of the key: what a request cost when three nodes became six. */
+  /**
+   * So many times as much it is where the node that was asked has no copy of the key: what a request cost
+   * when three nodes became six.
+   */
   awayTimes: 3,
   /** What a record takes on the disk beside its key and value, bytes. */
   recordBytes: 60,

@@ -28,7 +28,10 @@ export interface Machine {
 export const RESOURCES = ['processor', 'memory', 'disk', 'network'] as const;
 export type Resource = (typeof RESOURCES)[number];
 
-/** How full each may get while one machine is down: above that requests wait, and the database has no room to compact. */
+/**
+ * How full each may get while one machine is down: above that requests wait, and the database has no room to
+ * compact.
+ */
 export const LIMITS: Readonly<Record<Resource, number>> = {
   processor: 0.7,
   memory: 0.8,
@@ -159,7 +162,10 @@ function nodesOn(work: Work, { cores }: Machine, machines: number): number {
   return Math.min(cores, Math.max(1, Math.ceil(coresOf(work, machines) / machines / LIMITS.processor)));
 }
 
-/** Sent by all machines: a read comes from a replica and goes to the client; a write goes to its coordinator and to the other replicas. */
+/**
+ * Sent by all machines: a read comes from a replica and goes to the client; a write goes to its coordinator
+ * and to the other replicas.
+ */
 function wireBytes({ reads, writes, replicas, keyBytes, valueBytes }: Work, machines: number): number {
   const message = keyBytes + valueBytes + MEASURED.messageBytes;
   return message * (2 * reads + Math.min(replicas, machines) * writes);

@@ -4,7 +4,9 @@ import { maxBulkBytes } from '../strings/limits.js';
 
 export const BAD_OFFSET = 'ERR bit offset is not an integer or out of range';
 
-/** A bit's place in a value that may be as long as a value can get; undefined when there can be no such bit. */
+/**
+ * A bit's place in a value that may be as long as a value can get; undefined when there can be no such bit.
+ */
 export function parseBitOffset(call: Call, text: string): number | undefined {
   const offset = parseInt64(text);
   return typeof offset === 'number' && isBitOffset(call, offset) ? offset : undefined;

@@ -27,7 +27,10 @@ export function parseIndex(text: string): number | string {
   return parseInteger(text) ?? Errors.notInteger;
 }
 
-/** The bytes of a range in slices, each with the range's bits within it, and with the number of bits before it. */
+/**
+ * The bytes of a range in slices, each with the range's bits within it, and with the number of bits before
+ * it.
+ */
 export function* partsOf(
   text: Text,
   { first, last }: BitRange,

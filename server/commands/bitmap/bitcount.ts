@@ -63,7 +63,9 @@ function countBits(payload: string, { first, last }: BitRange): number {
   return count;
 }
 
-/** Set bits of a 32-bit word: counted in pairs, nibbles and bytes, and the bytes added up by a multiplication. */
+/**
+ * Set bits of a 32-bit word: counted in pairs, nibbles and bytes, and the bytes added up by a multiplication.
+ */
 function bitsOf(word: number): number {
   word -= (word >>> 1) & 0x55555555;
   word = (word & 0x33333333) + ((word >>> 2) & 0x33333333);

@@ -40,7 +40,9 @@ export const bitposCommand: CommandSpec = {
   },
 };
 
-/** The bits that are asked for, or an error line; Redis checks the start, the unit and the end in this order. */
+/**
+ * The bits that are asked for, or an error line; Redis checks the start, the unit and the end in this order.
+ */
 function searchRange(argv: readonly string[], length: number): BitRange | string {
   if (argv.length > 6) return Errors.syntax;
   const start = argv.length > 3 ? parseIndex(argv[3]) : 0;

@@ -6,7 +6,9 @@ export interface FieldType {
 
 export type Overflow = 'wrap' | 'sat' | 'fail';
 
-/** undefined when it is no type. Unsigned fields end at 63 bits: Redis replies with signed 64-bit integers. */
+/**
+ * undefined when it is no type. Unsigned fields end at 63 bits: Redis replies with signed 64-bit integers.
+ */
 export function parseFieldType(text: string): FieldType | undefined {
   if (!/^[iu][1-9]\d?$/.test(text)) return undefined;
   const signed = text[0] === 'i';
@@ -50,8 +52,8 @@ export function* fieldBytes(
 }
 
 /**
- * `value + increment` as a field of this type, undefined where it does not fit and shall fail. `value` is taken as Redis takes
- * it: as an unsigned 64-bit integer for an unsigned field.
+ * `value + increment` as a field of this type, undefined where it does not fit and shall fail. `value` is
+ * taken as Redis takes it: as an unsigned 64-bit integer for an unsigned field.
  */
 export function fitField(
   { signed, bits }: FieldType,
@@ -66,7 +68,8 @@ export function fitField(
   if (sum >= min && sum <= max) return sum;
   if (overflow === 'fail') return undefined;
   if (overflow === 'wrap') return signed ? BigInt.asIntN(bits, sum) : BigInt.asUintN(bits, sum);
-  // Redis's room up to `max` is a signed 64-bit integer as well: far enough below, it wraps, and too small looks too large.
+  // Redis's room up to `max` is a signed 64-bit integer as well: far enough below, it wraps, and too small
+  // looks too large.
   const tooLarge = sum > max || (signed && bits < 64 && max - start >= 2n ** 63n);
   return tooLarge ? max : min;
 }

@@ -29,7 +29,10 @@ function slotHealth(topology: Topology, level: Level): SlotHealth {
   return health;
 }
 
-/** Redis's fields, with what they mean here: pfail are slots that lack the replicas of a write, fail those that lack all. */
+/**
+ * Redis's fields, with what they mean here: pfail are slots that lack the replicas of a write, fail those
+ * that lack all.
+ */
 export const clusterInfo = topologyRow(
   {
     name: 'cluster|info',

@@ -35,7 +35,10 @@ export const clusterMyId = topologyRow(
 
 const REPLICAS = { summary: 'Asks for the replicas of a node', complexity: 'O(1)' };
 
-/** No node follows another as a whole: the replicas of a node's slots are other masters (CLUSTER SLOTS tells them). */
+/**
+ * No node follows another as a whole: the replicas of a node's slots are other masters (CLUSTER SLOTS tells
+ * them).
+ */
 export const clusterReplicas = nodeRow(
   { name: 'cluster|replicas', since: '5.0.0', ...REPLICAS },
   ({ reply }) => reply.array(0),

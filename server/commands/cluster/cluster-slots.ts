@@ -20,7 +20,8 @@ export const clusterSlots = topologyRow(
 
 function slotsReply({ topology, nodes }: Cluster, resp: RespVersion): ReplyBytes {
   const { ranges } = slotMapOf(topology);
-  // Few nodes and few lists of them, to be written over and over: the reply has megabytes, and other clients wait while it is made.
+  // Few nodes and few lists of them, to be written over and over: the reply has megabytes, and other clients
+  // wait while it is made.
   const encoded = nodes.map((node) => [encodedNode(node, resp)].flat().join(''));
   const lists = new Map<readonly number[], string>();
   const parts = [`*${ranges.length}\r\n`];

@@ -73,7 +73,7 @@ const cluster: ServerCommandSpec = {
 };
 
 /**
- * CLUSTER, READONLY, READWRITE, ASKING, for clients that send a command to the node that coordinates its key: any node takes any command
- * all the same.
+ * CLUSTER, READONLY, READWRITE, ASKING, for clients that send a command to the node that coordinates its key:
+ * any node takes any command all the same.
  */
 export const clusterCommands: readonly ServerCommandSpec[] = [cluster, ...readonlyCommands];

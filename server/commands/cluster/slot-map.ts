@@ -7,13 +7,17 @@ export interface SlotRange {
   readonly start: number;
   /** Inclusive. */
   end: number;
-  /** Members' numbers: who coordinates the slots' writes plays the master, the other live replicas are its replicas. */
+  /**
+   * Members' numbers: who coordinates the slots' writes plays the master, the other live replicas are its
+   * replicas.
+   */
   readonly nodes: readonly number[];
 }
 
 /**
- * Who serves which slots, as cluster clients are told it. On a ring of many tokens neighbours seldom share their replicas: there
- * are thousands of ranges, so all of it, replies included, is made once and kept until somebody comes or goes.
+ * Who serves which slots, as cluster clients are told it. On a ring of many tokens neighbours seldom share
+ * their replicas: there are thousands of ranges, so all of it, replies included, is made once and kept until
+ * somebody comes or goes.
  */
 class SlotMap {
   readonly epoch: number;
@@ -85,9 +89,10 @@ function rangesOf(topology: Topology): SlotRange[] {
 }
 
 /**
- * The master, then the replicas by their numbers: clients put slots with the same list in one group, and the fewer groups the
- * more of their keys can go in one pipeline. Replicas that are down are left out, as by Redis. Where nobody lives the first replica
- * is named all the same, so that every slot is told. While slots move only who has everything is a replica to read from.
+ * The master, then the replicas by their numbers: clients put slots with the same list in one group, and the
+ * fewer groups the more of their keys can go in one pipeline. Replicas that are down are left out, as by
+ * Redis. Where nobody lives the first replica is named all the same, so that every slot is told. While slots
+ * move only who has everything is a replica to read from.
  */
 function nodesOf(topology: Topology, master: number, sources: Uint16Array): number[] {
   const nodes: number[] = [];

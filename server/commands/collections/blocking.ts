@@ -10,7 +10,10 @@ interface ChosenCall extends ServerCall {
   readonly chosen: string;
 }
 
-/** In a transaction the command takes what is there; otherwise `server/execution/exec/blocking/blocking-commands.ts` sees to it. */
+/**
+ * In a transaction the command takes what is there; otherwise
+ * `server/execution/exec/blocking/blocking-commands.ts` sees to it.
+ */
 export function blockingRow(row: Omit<CommandSpec, 'run'>, awaits: ParseAwaited): BlockingSpec {
   return {
     ...row,

@@ -6,7 +6,10 @@ const STEP_BYTES = 32 * 1024;
 /** Fewer elements are removed one by one, whatever stays. */
 const MANY_GONE = 1024;
 
-/** Ends the reply with `count` items that come of these elements. `write` may run later: see `Call.replyInSlices`. */
+/**
+ * Ends the reply with `count` items that come of these elements. `write` may run later: see
+ * `Call.replyInSlices`.
+ */
 export function replyEach<T>(
   call: Call,
   elements: Elements,
@@ -38,7 +41,10 @@ export function namesOf(elements: readonly (readonly [name: string, value: unkno
   return elements.map(([name]) => name);
 }
 
-/** The first `count` of the items in an order, without keeping many more than that. `keep` is told of each that takes new room. */
+/**
+ * The first `count` of the items in an order, without keeping many more than that. `keep` is told of each
+ * that takes new room.
+ */
 export function leading<T>(
   items: Iterable<T>,
   count: number,

@@ -16,7 +16,10 @@ export function parseRandomCount(text: string): number | string {
   return count < -MAX_COUNT ? Errors.outside(-MAX_COUNT, MAX_COUNT) : Number(count);
 }
 
-/** As Redis chooses: `count` different ones, all of them in their order; or with a negative count so many, each by itself. */
+/**
+ * As Redis chooses: `count` different ones, all of them in their order; or with a negative count so many,
+ * each by itself.
+ */
 export function chosen(
   elements: Elements,
   count: number,

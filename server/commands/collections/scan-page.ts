@@ -13,8 +13,9 @@ interface Page {
 }
 
 /**
- * All of a small collection; of a large one the next elements, `count` of them or as many as are quick to read. They come in the order of their names' hashes,
- * and those of one hash together: so a cursor is a hash, and what was there all the time is returned once, whatever comes and goes meanwhile.
+ * All of a small collection; of a large one the next elements, `count` of them or as many as are quick to
+ * read. They come in the order of their names' hashes, and those of one hash together: so a cursor is a hash,
+ * and what was there all the time is returned once, whatever comes and goes meanwhile.
  */
 export function scanPage(elements: Elements, type: CollectionType, cursor: number, count: number): Page {
   const { large, size } = elements;
@@ -23,7 +24,8 @@ export function scanPage(elements: Elements, type: CollectionType, cursor: numbe
   const start = tree.countBefore({ hash: cursor, name: '' });
   let end = Math.min(size, start + Math.min(count, PORTIONS * portionOf(elements)));
   while (end > 0 && end < size && tree.at(end)!.hash === tree.at(end - 1)!.hash) end++;
-  // What two sides of a partition have added to a score may have more digits than a score has. A stored whole number may have an exponent.
+  // What two sides of a partition have added to a score may have more digits than a score has. A stored whole
+  // number may have an exponent.
   const shown = (text: string): string =>
     type === SORTED_SET && /[.e]/.test(text) ? scoreText(Number(text)) : text;
   const found = tree.slice(start, end).map((element) => [element.name, shown(textOf(element)!)] as const);

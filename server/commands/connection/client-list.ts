@@ -18,7 +18,9 @@ export function parseClientType(text: string): ClientType | undefined {
   return word === 'normal' || word === 'master' || word === 'replica' || word === 'pubsub' ? word : undefined;
 }
 
-/** The caller and those that are not already on their way out: a killed client is gone for whoever asks next. */
+/**
+ * The caller and those that are not already on their way out: a killed client is gone for whoever asks next.
+ */
 export function presentClients(server: ServerContext, self: ClientState): ClientState[] {
   return [...server.clients.values()].filter((client) => client === self || !client.closeAfterReply);
 }

@@ -3,8 +3,9 @@ import { Errors } from '../../connections/resp/index.js';
 import { clientRow } from './connection-row.js';
 
 /**
- * What a client can use before its node stops. Libraries ask for an external endpoint when their configured address is public or of their own machine:
- * such a client has come from outside, or through a tunnel, and is told none.
+ * What a client can use before its node stops. Libraries ask for an external endpoint when their configured
+ * address is public or of their own machine: such a client has come from outside, or through a tunnel, and is
+ * told none.
  */
 const MOVES_TO: ReadonlyMap<string, ClientState['movesTo']> = new Map([
   ['internal-ip', 'endpoint'],
@@ -16,7 +17,8 @@ const MOVES_TO: ReadonlyMap<string, ClientState['movesTo']> = new Map([
 
 /**
  * The handshake of client libraries that leave a node before it stops, without an error to the application
- * (https://redis.io/docs/latest/develop/clients/sch/): node-redis, redis-py, Jedis, go-redis and Lettuce ask for it by themselves on RESP3.
+ * (https://redis.io/docs/latest/develop/clients/sch/): node-redis, redis-py, Jedis, go-redis and Lettuce ask
+ * for it by themselves on RESP3.
  */
 export const clientMaintNotifications = clientRow({
   name: 'client|maint_notifications',

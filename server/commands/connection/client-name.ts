@@ -1,4 +1,6 @@
-/** Redis's `validateClientAttr`: printable ASCII without space, so that a line of CLIENT LIST stays parseable. */
+/**
+ * Redis's `validateClientAttr`: printable ASCII without space, so that a line of CLIENT LIST stays parseable.
+ */
 export function isPlainWord(text: string): boolean {
   return /^[!-~]*$/.test(text);
 }

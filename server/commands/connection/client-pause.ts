@@ -5,7 +5,10 @@ import { clientAdminRow } from './connection-row.js';
 /** Node's timers end at 2^31 - 1 ms, 24 days; nobody waits longer for a server. */
 const LONGEST_PAUSE_MS = 2 ** 31 - 2;
 
-/** Too many arguments for a subcommand whose arity is open: Redis checks these by hand and says so in other words. */
+/**
+ * Too many arguments for a subcommand whose arity is open: Redis checks these by hand and says so in other
+ * words.
+ */
 function badSubcommand(name: string): string {
   return `ERR unknown subcommand or wrong number of arguments for '${beforeNul(name).slice(0, 128)}'. Try CLIENT HELP.`;
 }

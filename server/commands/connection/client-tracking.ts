@@ -46,7 +46,10 @@ function parseOptions(argv: readonly string[], { clients }: ServerContext): Trac
   };
 }
 
-/** Why options do not go together, or with those the client has: an error text; or null. In the order of Redis's checks. */
+/**
+ * Why options do not go together, or with those the client has: an error text; or null. In the order of
+ * Redis's checks.
+ */
 function objectionTo(
   { bcast, optin, optout, prefixes }: TrackingOptions,
   client: ClientState,

@@ -104,7 +104,10 @@ export const databaseCommands: readonly ServerCommandSpec[] = [
   },
 ];
 
-/** ASYNC and SYNC make no difference: a flush is a mark, and what lies under it is cleared away in the background. */
+/**
+ * ASYNC and SYNC make no difference: a flush is a mark, and what lies under it is cleared away in the
+ * background.
+ */
 function flush(call: ServerCall, db: number | undefined) {
   const { argv } = call;
   const mode = argv[1]?.toLowerCase();

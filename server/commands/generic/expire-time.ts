@@ -4,8 +4,8 @@ const MAX_INT64 = 2n ** 63n - 1n;
 const MIN_INT64 = -(2n ** 63n);
 
 /**
- * A point in time, Unix ms, from a client's number in `unitMs` steps counted from `base`; undefined where Redis's 64-bit
- * arithmetic would overflow. Beyond 2^53 (the year 287396) the nearest double stands for it.
+ * A point in time, Unix ms, from a client's number in `unitMs` steps counted from `base`; undefined where
+ * Redis's 64-bit arithmetic would overflow. Beyond 2^53 (the year 287396) the nearest double stands for it.
  */
 export function expiryTime(when: number | bigint, unitMs: number, base: number): number | undefined {
   // A safe integer of seconds is below 2^63 ms, with any clock added.
@@ -15,7 +15,10 @@ export function expiryTime(when: number | bigint, unitMs: number, base: number):
   return Number(time + BigInt(base));
 }
 
-/** A time or duration as a reply: a double beyond 2^53 printed to its last digit, and never above Redis's largest integer. */
+/**
+ * A time or duration as a reply: a double beyond 2^53 printed to its last digit, and never above Redis's
+ * largest integer.
+ */
 export function replyTime(ms: number): number | bigint {
   if (Number.isSafeInteger(ms)) return ms;
   const big = BigInt(ms);

@@ -48,7 +48,8 @@ function scanAll(
   let cursor = 0;
   let running = false;
   let goOn = true;
-  // A keyspace may answer at once or later: a loop here, so that many answers at once do not pile up on the stack.
+  // A keyspace may answer at once or later: a loop here, so that many answers at once do not pile up on the
+  // stack.
   const steps = (): void => {
     goOn = true;
     if (running) return;

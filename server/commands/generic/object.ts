@@ -22,7 +22,10 @@ import { parseInt64 } from '../../formats/index.js';
 const SECOND_ARGUMENT: KeyPositions = { first: 2, last: 2, step: 1 };
 /** Longer strings are an allocation of their own in Redis (`object.c`, OBJ_ENCODING_EMBSTR_SIZE_LIMIT). */
 const EMBSTR_BYTES = 44;
-/** `set-max-intset-entries`, `hash-max-listpack-entries` and `-value`, and what sets and sorted sets have like them. */
+/**
+ * `set-max-intset-entries`, `hash-max-listpack-entries` and `-value`, and what sets and sorted sets have like
+ * them.
+ */
 const INTSET_MEMBERS = 512;
 const LISTPACK_ELEMENTS = 128;
 const LISTPACK_BYTES = 64;
@@ -34,7 +37,10 @@ const LIST_ENTRY_BYTES = 2;
 /** Redis shares the objects of the integers below this, and answers INT_MAX as their reference count. */
 const SHARED_INTEGERS = 10_000;
 const SHARED_REFERENCES = 2 ** 31 - 1;
-/** Redis's counter begins here, ends there, and takes `LFU_LOG_FACTOR` times as many reads for each next step (`evict.c`). */
+/**
+ * Redis's counter begins here, ends there, and takes `LFU_LOG_FACTOR` times as many reads for each next step
+ * (`evict.c`).
+ */
 const LFU_FIRST = 5;
 const LFU_LAST = 255;
 const LFU_LOG_FACTOR = 10;
@@ -134,7 +140,10 @@ function useOf(call: ServerCall): [db: number, hash: number, version: Version, n
   return [call.physical[call.db], fnv1a(key), call.recordOf(key)!.siblings[0], call.now];
 }
 
-/** Redis's counter after a minute at this rate: what `redis-cli --hotkeys` goes by. 0: hardly read on this node. */
+/**
+ * Redis's counter after a minute at this rate: what `redis-cli --hotkeys` goes by. 0: hardly read on this
+ * node.
+ */
 function frequencyOf(perSecond: number): number {
   if (perSecond === 0) return 0;
   const steps = Math.sqrt((2 * perSecond * LFU_SECONDS) / LFU_LOG_FACTOR);

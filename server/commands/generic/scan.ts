@@ -5,7 +5,10 @@ import { NO_KEYS } from '../../execution/table/index.js';
 import { globMatch, parseInt64 } from '../../formats/index.js';
 import { FoundKeys } from './found-keys.js';
 
-/** One step's work is done in one go, on one node, and its keys are held until they are sent: no client may ask for more. */
+/**
+ * One step's work is done in one go, on one node, and its keys are held until they are sent: no client may
+ * ask for more.
+ */
 const MAX_COUNT = 10_000;
 const DEFAULT_COUNT = 10;
 const MAX_UINT64 = 2n ** 64n - 1n;
@@ -75,8 +78,9 @@ interface ScanOptions {
 }
 
 /**
- * A cursor as Redis reads it, with C's `strtoul`: a sign is allowed, nothing at all is 0, and what does not fit 64 bits is
- * refused. undefined = invalid. None of ours is above 2^53; whatever else a client made up starts from the beginning.
+ * A cursor as Redis reads it, with C's `strtoul`: a sign is allowed, nothing at all is 0, and what does not
+ * fit 64 bits is refused. undefined = invalid. None of ours is above 2^53; whatever else a client made up
+ * starts from the beginning.
  */
 export function parseCursor(argument: string): number | undefined {
   const text = beforeNul(argument);

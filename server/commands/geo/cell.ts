@@ -1,6 +1,7 @@
 /**
- * Where a member is stands in its score: the world is halved 26 times by longitude and 26 times by latitude, and the bits that say which half
- * are taken in turn, longitude first. So the members of any cell of the way there follow each other in the sorted set.
+ * Where a member is stands in its score: the world is halved 26 times by longitude and 26 times by latitude,
+ * and the bits that say which half are taken in turn, longitude first. So the members of any cell of the way
+ * there follow each other in the sorted set.
  */
 export interface Cell {
   /** Which column and which row, counted from the south-west. */
@@ -88,7 +89,9 @@ function within(value: number, least: number, most: number): number {
   return Math.min(Math.max(value, least), most);
 }
 
-/** Of numbers up to 2^26, both included: who stands on the eastern or northern edge is beyond the last cell. */
+/**
+ * Of numbers up to 2^26, both included: who stands on the eastern or northern edge is beyond the last cell.
+ */
 function interleaved(x: number, y: number): number {
   const high = spread(x >>> LOW_BITS) * 2 + spread(y >>> LOW_BITS);
   const low = spread(x % 2 ** LOW_BITS) * 2 + spread(y % 2 ** LOW_BITS);

@@ -6,7 +6,10 @@ import { centreOf } from './polygon.js';
 
 /** What a command is, besides the search that all have in common. */
 export interface Variant {
-  /** GEORADIUS and GEORADIUSBYMEMBER have centre and radius before their options, and may say where to store what is found. */
+  /**
+   * GEORADIUS and GEORADIUSBYMEMBER have centre and radius before their options, and may say where to store
+   * what is found.
+   */
   readonly centre?: 'position' | 'member';
   readonly mayStore?: true;
   /** GEOSEARCHSTORE always stores. */

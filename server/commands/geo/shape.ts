@@ -24,7 +24,10 @@ export function distanceWithin(shape: Shape, centre: Position, position: Positio
   return distance(centre, position);
 }
 
-/** The cells that cover the shape, nine at most, in the order in which Redis goes through them: a search that is not sorted shows it. */
+/**
+ * The cells that cover the shape, nine at most, in the order in which Redis goes through them: a search that
+ * is not sorted shows it.
+ */
 export function cellsAround(centre: Position, shape: Shape): readonly Cell[] {
   const bounds = boundsOf(centre, shape);
   const step = stepFor(centre, shape);

@@ -8,7 +8,10 @@ const MAX_INT = 2 ** 31 - 1;
 export const WRONG_COUNT = 'ERR wrong number of arguments';
 export const FIELDS_TWICE = 'ERR FIELDS keyword specified multiple times';
 
-/** `FIELDS numfields field [field ...]` to the end of the command, as HTTL, HPERSIST and HGETDEL have it; or an error line. */
+/**
+ * `FIELDS numfields field [field ...]` to the end of the command, as HTTL, HPERSIST and HGETDEL have it; or
+ * an error line.
+ */
 export function parseFields(argv: readonly string[]): readonly string[] | string {
   if (argv[2].toLowerCase() !== 'fields')
     return 'ERR Mandatory argument FIELDS is missing or not at the right position';

@@ -2,7 +2,10 @@ import { HASH } from '../../../storage/values/index.js';
 import { Errors } from '../../connections/resp/index.js';
 import { ahead, among, type Call, type CommandSpec, ONE_KEY } from '../../execution/table/index.js';
 
-/** Sets fields and returns how many are new; undefined: the arguments are no pairs, and that has been answered. */
+/**
+ * Sets fields and returns how many are new; undefined: the arguments are no pairs, and that has been
+ * answered.
+ */
 function setFields(call: Call, command: string): number | undefined {
   const { argv, reply } = call;
   if (argv.length % 2 === 1) {

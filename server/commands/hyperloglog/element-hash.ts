@@ -1,6 +1,9 @@
 import { REGISTERS } from '../../../storage/values/index.js';
 
-/** MurmurHash64A (Austin Appleby) with Redis's seed. A number of 64 bits is two of 32 here, because BigInt takes ten times as long. */
+/**
+ * MurmurHash64A (Austin Appleby) with Redis's seed. A number of 64 bits is two of 32 here, because BigInt
+ * takes ten times as long.
+ */
 const M_HIGH = 0xc6a4a793;
 const M_LOW = 0x5bd1e995;
 const SEED = 0xadc83b19;
@@ -33,7 +36,10 @@ function word(text: string, at: number, end: number): number {
   return bytes;
 }
 
-/** The register that counts the element, and how high it raises it: where the first 1 is in the rest of the element's hash. */
+/**
+ * The register that counts the element, and how high it raises it: where the first 1 is in the rest of the
+ * element's hash.
+ */
 export function placeOf(element: string): { readonly register: number; readonly value: number } {
   const { length } = element;
   multiply(0, length);

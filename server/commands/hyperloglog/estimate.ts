@@ -4,7 +4,10 @@ import { REGISTERS } from '../../../storage/values/index.js';
 const Q = 50;
 const ALPHA = 1 / (2 * Math.LN2);
 
-/** How many elements were counted, by the registers alone (Ertl, "New cardinality estimation algorithms for HyperLogLog sketches", 2017). */
+/**
+ * How many elements were counted, by the registers alone (Ertl, "New cardinality estimation algorithms for
+ * HyperLogLog sketches", 2017).
+ */
 export function estimated(registers: Uint8Array): number {
   const counts = new Array<number>(64).fill(0);
   for (const value of registers) counts[value]++;

@@ -13,7 +13,10 @@ import { pushCommands } from './push.js';
 const LEAST_INTEGER = '-9223372036854775808';
 const MOST_REMOVED = 2n ** 63n - 1n;
 
-/** The indexes of what lies from `start` to `stop`, both counted from the end when negative: the first, and the one behind the last. */
+/**
+ * The indexes of what lies from `start` to `stop`, both counted from the end when negative: the first, and
+ * the one behind the last.
+ */
 function between({ size }: Elements, start: number, stop: number): readonly [from: number, to: number] {
   const from = Math.min(size, Math.max(0, start < 0 ? size + start : start));
   return [from, Math.min(size, Math.max(from, (stop < 0 ? size + stop : stop) + 1))];

@@ -7,8 +7,8 @@ import { backupError } from '../server/backup.js';
 const SYNC: readonly string[] = ['sync'];
 
 /**
- * What `ringkv backup` sends: BEGIN, NEXT until the last piece, and END once the file is stored. Unlike SYNC it can report
- * progress, and say why a backup fails halfway.
+ * What `ringkv backup` sends: BEGIN, NEXT until the last piece, and END once the file is stored. Unlike SYNC
+ * it can report progress, and say why a backup fails halfway.
  *
  * `KV.BACKUP NEXT` -> [bytes, keys so far, percent, notes]. The notes are null except in the last piece.
  */

@@ -7,10 +7,11 @@ import { isVersionText, versionText } from './dots.js';
 const BAD_VERSION = 'ERR invalid version, expected a version returned by KV.GET';
 
 /**
- * `CAS key expected new`, `CAS key VERSION version new` -> 1 where it was swapped, else 0. The first compares the value; the second the
- * state that KV.GET has told of. As every write makes a new version, the second can be sent again after an error that leaves open whether
- * it was applied: it is never applied twice. With `VERSION` and a fourth argument it is always the second; who compares values
- * that may be that word asks for `SET ... IFEQ`.
+ * `CAS key expected new`, `CAS key VERSION version new` -> 1 where it was swapped, else 0. The first compares
+ * the value; the second the state that KV.GET has told of. As every write makes a new version, the second can
+ * be sent again after an error that leaves open whether it was applied: it is never applied twice. With
+ * `VERSION` and a fourth argument it is always the second; who compares values that may be that word asks for
+ * `SET ... IFEQ`.
  */
 export const casCommand: ServerCommandSpec = {
   name: 'cas',

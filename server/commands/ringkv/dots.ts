@@ -14,8 +14,9 @@ export function isVersionText(text: string): boolean {
 }
 
 /**
- * The state of a whole key in one word: the dot of its version, or of all that are concurrent, newest first; `''` when it has none.
- * Equal as long as nobody has written the key, and two different states never have the same.
+ * The state of a whole key in one word: the dot of its version, or of all that are concurrent, newest first;
+ * `''` when it has none. Equal as long as nobody has written the key, and two different states never have the
+ * same.
  */
 export function versionText(record: KeyRecord | null, writers: WriterTable): string {
   if (record === null) return '';

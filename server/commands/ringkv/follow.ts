@@ -84,8 +84,8 @@ const join: ServerCommandSpec = {
 };
 
 /**
- * A mark is a key of the internal database in which the importer notes how far it is. A transaction that moves the mark is applied with it or not at
- * all, so it can be sent again after any fault.
+ * A mark is a key of the internal database in which the importer notes how far it is. A transaction that
+ * moves the mark is applied with it or not at all, so it can be sent again after any fault.
  */
 const mark: ServerCommandSpec = {
   ...ROW,

@@ -6,8 +6,9 @@ import { parseInteger } from '../../formats/index.js';
 const DEFAULT_COUNT = 16;
 
 /**
- * `KV.HOTKEYS [count]` -> how many members were counted in (`nodes` of `members`), the reads a second of all keys, and of the keys that are
- * read far above the rest the database, the name and the reads a second, most first. Each node counts what its own clients ask it.
+ * `KV.HOTKEYS [count]` -> how many members were counted in (`nodes` of `members`), the reads a second of all
+ * keys, and of the keys that are read far above the rest the database, the name and the reads a second, most
+ * first. Each node counts what its own clients ask it.
  */
 const hotKeys: ServerCommandSpec = {
   name: 'kv.hotkeys',

@@ -4,7 +4,10 @@ import { clusterNode, type ServerCall, type ServerCommandSpec } from '../../exec
 import { NO_KEYS } from '../../execution/table/index.js';
 import { maxValueBytes } from '../strings/limits.js';
 
-/** `KV.IMPORT` -> what an import must know before it writes. It needs no CONFIG, which is often renamed or forbidden. */
+/**
+ * `KV.IMPORT` -> what an import must know before it writes. It needs no CONFIG, which is often renamed or
+ * forbidden.
+ */
 export const importCommand: ServerCommandSpec = {
   name: 'kv.import',
   arity: -1,
@@ -69,7 +72,9 @@ function tellEvictions(call: ServerCall): void {
   });
 }
 
-/** For each member that answers: its `maxmemory`, the bytes that count against it, its slots, and all slots. */
+/**
+ * For each member that answers: its `maxmemory`, the bytes that count against it, its slots, and all slots.
+ */
 function tellRoom(call: ServerCall, topology: Topology): void {
   const { reply, done } = call.later();
   const held = topology.members.map(() => 0);

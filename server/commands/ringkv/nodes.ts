@@ -5,9 +5,10 @@ import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.j
 import { NO_KEYS } from '../../execution/table/index.js';
 
 /**
- * `KV.NODES` -> a map per member as this node sees it: who and where it is, its state and how sure that is (`phi`), the generation and
- * version of what is known of it, its clock: `ok`, or `off by -612 ms`, when others, or this node, are kept apart by it; whether it is
- * `filling`: its disk is new, and has yet to get what is its own; and which version of RingKV it runs: '' when it does not say.
+ * `KV.NODES` -> a map per member as this node sees it: who and where it is, its state and how sure that is
+ * (`phi`), the generation and version of what is known of it, its clock: `ok`, or `off by -612 ms`, when
+ * others, or this node, are kept apart by it; whether it is `filling`: its disk is new, and has yet to get
+ * what is its own; and which version of RingKV it runs: '' when it does not say.
  */
 const nodes: ServerCommandSpec = {
   name: 'kv.nodes',

@@ -22,8 +22,9 @@ function contextOf(call: ServerCall, key: string, token: string): readonly numbe
 }
 
 /**
- * `KV.PUT key context value` -> the dot of the new version. It takes the place of exactly what the context has seen; with an empty one
- * of nothing. KEEPTTL keeps the time of what it takes the place of, the longest if it is several.
+ * `KV.PUT key context value` -> the dot of the new version. It takes the place of exactly what the context
+ * has seen; with an empty one of nothing. KEEPTTL keeps the time of what it takes the place of, the longest
+ * if it is several.
  */
 const put: ServerCommandSpec = {
   name: 'kv.put',
@@ -64,7 +65,10 @@ const put: ServerCommandSpec = {
 
 const PUT_WITH_CONTEXT = 'merge them, and send KV.PUT with the context from KV.SIBLINGS';
 
-/** Why no more versions may be kept beside each other, an error line, or null. All of a key go in one message between nodes. */
+/**
+ * Why no more versions may be kept beside each other, an error line, or null. All of a key go in one message
+ * between nodes.
+ */
 function objectionTo(
   { server }: ServerCall,
   value: string,
@@ -84,8 +88,8 @@ function bytesOfAll(versions: readonly Version[]): number {
 }
 
 /**
- * `KV.DEL key context` -> how many values it has taken away: those that the context has seen. What it has not seen stays, and is what
- * the key holds from then on.
+ * `KV.DEL key context` -> how many values it has taken away: those that the context has seen. What it has not
+ * seen stays, and is what the key holds from then on.
  */
 const del: ServerCommandSpec = {
   name: 'kv.del',

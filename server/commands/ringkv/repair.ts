@@ -19,8 +19,9 @@ interface Wish {
 }
 
 /**
- * `KV.REPAIR [ALL | slot] [WAIT ms]` compares this node's slots, or one of them, with all other replicas and repairs what differs,
- * both ways; `KV.REPAIR STATUS` only tells. All answer how it stands: state, failures, and a map per peer.
+ * `KV.REPAIR [ALL | slot] [WAIT ms]` compares this node's slots, or one of them, with all other replicas and
+ * repairs what differs, both ways; `KV.REPAIR STATUS` only tells. All answer how it stands: state, failures,
+ * and a map per peer.
  */
 const repair: ServerCommandSpec = {
   name: 'kv.repair',

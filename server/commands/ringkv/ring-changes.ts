@@ -18,7 +18,10 @@ import { writeMap } from './ring.js';
 
 const DECIMAL = /^\d{1,3}(\.\d{1,6})?$/;
 
-/** What all of them have in common: they are decided by a vote, and answered with OK when it is won. Then the slots begin to move. */
+/**
+ * What all of them have in common: they are decided by a vote, and answered with OK when it is won. Then the
+ * slots begin to move.
+ */
 const CHANGE = {
   flags: ['admin', 'noscript', 'loading', 'stale', 'no_multi'],
   keys: NO_KEYS,

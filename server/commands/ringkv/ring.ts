@@ -14,9 +14,10 @@ import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.j
 import { NO_KEYS } from '../../execution/table/index.js';
 
 /**
- * `KV.RING` -> the state of the ring, how far the change is that is under way, and a map per member: who it is, what it owns, what it
- * carries, what it has still to do. `KV.RING SLOTS` -> `[first, last, [addresses of the replicas, best first]]` for runs of slots.
- * `KV.RING VOTES` adds the leader and the members that can vote.
+ * `KV.RING` -> the state of the ring, how far the change is that is under way, and a map per member: who it
+ * is, what it owns, what it carries, what it has still to do. `KV.RING SLOTS` -> `[first, last, [addresses of
+ * the replicas, best first]]` for runs of slots. `KV.RING VOTES` adds the leader and the members that can
+ * vote.
  */
 const ring: ServerCommandSpec = {
   name: 'kv.ring',
@@ -39,7 +40,8 @@ const ring: ServerCommandSpec = {
     if (form === 'SLOTS') return writeSlots(reply, topology);
     const late = call.later();
     server.loads((loads) => {
-      // The ring may have changed meanwhile, and this node be in it no more. Loads are by number, which a member keeps.
+      // The ring may have changed meanwhile, and this node be in it no more. Loads are by number, which a
+      // member keeps.
       const latest = server.topology();
       if (latest === null) late.reply.error(server.formingText());
       else writeRing(late.reply, call, latest, loads, form === 'VOTES');

@@ -21,8 +21,8 @@ function tokenOf(record: KeyRecord | null, key: string, call: ServerCall): strin
 }
 
 /**
- * `KV.SIBLINGS key` -> [context, [[value, dot, writer, time-ms], ...]], newest first; the value is null where the version is a delete,
- * or has expired, and a list of names and values where it is a hash or a set.
+ * `KV.SIBLINGS key` -> [context, [[value, dot, writer, time-ms], ...]], newest first; the value is null where
+ * the version is a delete, or has expired, and a list of names and values where it is a hash or a set.
  */
 const siblings: ServerCommandSpec = {
   name: 'kv.siblings',
@@ -66,7 +66,9 @@ function writeValue(call: ServerCall, version: Version | undefined): void {
   }
 }
 
-/** One key's [value, context, version, number of versions]; value and version are null when there is no value. */
+/**
+ * One key's [value, context, version, number of versions]; value and version are null when there is no value.
+ */
 function replyWithContext(call: ServerCall, key: string): void {
   const { reply, server } = call;
   const value = call.read(key);
@@ -79,9 +81,10 @@ function replyWithContext(call: ServerCall, key: string): void {
 }
 
 /**
- * `KV.GET key` -> [value, context, version, number of versions]: what GET answers, and what a write needs that depends on it. The context
- * has seen all there is: a KV.PUT with it takes the place of every version, also of those that the key's policy has left out of the value.
- * Whoever wants to look at them asks KV.SIBLINGS.
+ * `KV.GET key` -> [value, context, version, number of versions]: what GET answers, and what a write needs
+ * that depends on it. The context has seen all there is: a KV.PUT with it takes the place of every version,
+ * also of those that the key's policy has left out of the value. Whoever wants to look at them asks
+ * KV.SIBLINGS.
  */
 const get: ServerCommandSpec = {
   name: 'kv.get',

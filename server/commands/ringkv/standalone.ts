@@ -1,7 +1,10 @@
 import type { ServerCommandSpec } from '../../execution/call/index.js';
 import { NO_KEYS } from '../../execution/table/index.js';
 
-/** `KV.STANDALONE` -> OK. Some programs, such as JuiceFS, give their keys other names when they find a cluster. */
+/**
+ * `KV.STANDALONE` -> OK. Some programs, such as JuiceFS, give their keys other names when they find a
+ * cluster.
+ */
 export const standaloneCommand: ServerCommandSpec = {
   name: 'kv.standalone',
   arity: 1,

@@ -195,7 +195,10 @@ export const command: ServerCommandSpec = {
   ],
 };
 
-/** The reply for all commands, by RESP version. Many clients ask for it with each connection, and it takes milliseconds to write. */
+/**
+ * The reply for all commands, by RESP version. Many clients ask for it with each connection, and it takes
+ * milliseconds to write.
+ */
 const wholeTables = new WeakMap<object, ReplyBytes[]>();
 
 function writeInfos(call: ServerCall, names: readonly string[] | undefined): void {

@@ -38,7 +38,8 @@ export const infoCommand: ServerCommandSpec = {
 
 function replicaFields({ server, client, argv }: ServerCall): InfoSections[string] {
   const link = server.roles.linkFor(client);
-  // A load balancer may share its host with a client of replicas. Its check names the section; libraries name none.
+  // A load balancer may share its host with a client of replicas. Its check names the section; libraries name
+  // none.
   if (link === undefined || (link.isUp && argv.length > 1)) return {};
   return {
     role: 'slave',
@@ -50,8 +51,8 @@ function replicaFields({ server, client, argv }: ServerCall): InfoSections[strin
 }
 
 /**
- * A Redis Cluster has one database: who has selected another is a plain client, of which some (redis-commander) would go over to a cluster mode
- * and to database 0 by this answer.
+ * A Redis Cluster has one database: who has selected another is a plain client, of which some
+ * (redis-commander) would go over to a cluster mode and to database 0 by this answer.
  */
 function seenBy(db: number, sections: InfoSections): InfoSections {
   return db === 0 ? sections : { ...sections, Cluster: { cluster_enabled: 0 } };

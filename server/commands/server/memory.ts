@@ -6,7 +6,10 @@ import { parseInteger } from '../../formats/index.js';
 import { container, helpRow } from '../container.js';
 import { memoryReports } from './memory-reports.js';
 
-/** About what a cached record costs beside its key and value, in bytes: the entry, its context and its version. */
+/**
+ * About what a cached record costs beside its key and value, in bytes: the entry, its context and its
+ * version.
+ */
 const RECORD_OVERHEAD = 200;
 
 const usage: ServerCommandSpec = {

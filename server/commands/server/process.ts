@@ -43,7 +43,10 @@ const MAX_SLEEP = 3600;
 
 const ON_LOOPBACK = /^\[?(::ffff:)?(127\.|::1\]?:\d+$)/;
 
-/** DEBUG SLEEP seconds: as in Redis nobody is served meanwhile. Other DEBUG commands look into Redis's own insides. */
+/**
+ * DEBUG SLEEP seconds: as in Redis nobody is served meanwhile. Other DEBUG commands look into Redis's own
+ * insides.
+ */
 const debug: ServerCommandSpec = {
   name: 'debug',
   arity: -2,
@@ -77,7 +80,9 @@ const debug: ServerCommandSpec = {
   },
 };
 
-/** Everything acknowledged is in the log, so all ways end alike: answered, synced, closed. Only SAVE can fail. */
+/**
+ * Everything acknowledged is in the log, so all ways end alike: answered, synced, closed. Only SAVE can fail.
+ */
 const shutdown: ServerCommandSpec = {
   name: 'shutdown',
   arity: -1,

@@ -15,12 +15,18 @@ import {
 import { parseInt64 } from '../../formats/index.js';
 import { replyEach } from '../collections/many-elements.js';
 
-/** With a gap for each member that is looked at and left out. `mayRepeat`: whoever takes the members tells the same ones apart. */
+/**
+ * With a gap for each member that is looked at and left out. `mayRepeat`: whoever takes the members tells the
+ * same ones apart.
+ */
 type Combine = (sets: readonly Elements[], mayRepeat?: boolean) => Iterable<string | undefined>;
 
 /** The memory of a member in a list or `Set`, beside its text. */
 const NAME_BYTES = 64;
-/** A union looks members up in its first so many sets with more members than this, and remembers those of all others. */
+/**
+ * A union looks members up in its first so many sets with more members than this, and remembers those of all
+ * others.
+ */
 const LOOKED_UP = { sets: 8, above: 10_000 };
 
 const COMBINE: readonly {

@@ -10,7 +10,10 @@ export type Choose = (members: Members) => Ranks;
 
 const NONE: Ranks = [0, 0];
 
-/** The range from `min` to `max` of that kind; ranks count from the highest when `isReverse`; or an error line. */
+/**
+ * The range from `min` to `max` of that kind; ranks count from the highest when `isReverse`; or an error
+ * line.
+ */
 export function parseRange(kind: RangeKind, min: string, max: string, isReverse = false): Choose | string {
   if (kind === 'rank') return rankRange(min, max, isReverse);
   return kind === 'score' ? scoreRange(min, max) : lexRange(min, max, isReverse);
@@ -59,10 +62,16 @@ function lexBound(text: string, sign: 1 | -1): IsBeyond | undefined {
   return (member) => (member === edge ? isClosed : member > edge === (sign === 1));
 }
 
-/** Redis keeps more members than this in a skip list, and what it finds by text among different scores there is chance. */
+/**
+ * Redis keeps more members than this in a skip list, and what it finds by text among different scores there
+ * is chance.
+ */
 const FEW = 128;
 
-/** Meant for members of one score. Of few others Redis takes those that follow each other from the first that fits on, and so does this. */
+/**
+ * Meant for members of one score. Of few others Redis takes those that follow each other from the first that
+ * fits on, and so does this.
+ */
 function lexRange(min: string, max: string, isReverse: boolean): Choose | string {
   const [low, high] = [lexBound(min, 1), lexBound(max, -1)];
   if (low === undefined || high === undefined) return 'ERR min or max not valid string range item';

@@ -24,7 +24,9 @@ interface Wanted {
 
 const KINDS: Readonly<Record<string, RangeKind>> = { byscore: 'score', bylex: 'lex' };
 
-/** Redis's `zrangeGenericCommand`: the options behind the two bounds, which begin at `at`; or an error line. */
+/**
+ * Redis's `zrangeGenericCommand`: the options behind the two bounds, which begin at `at`; or an error line.
+ */
 function parse(argv: readonly string[], at: number, fixed: Fixed): Wanted | string {
   let { kind, isReverse } = fixed;
   let withScores = false;

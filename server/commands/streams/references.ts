@@ -3,8 +3,8 @@ import type { Edit } from '../../execution/table/index.js';
 import { groupsOf, type Stream } from '../../streams/index.js';
 
 /**
- * What becomes of an entry that groups have yet to acknowledge, when it is to go: groups still wait for it (`keepref`), they forget it (`delref`),
- * or it stays until all groups have acknowledged it (`acked`).
+ * What becomes of an entry that groups have yet to acknowledge, when it is to go: groups still wait for it
+ * (`keepref`), they forget it (`delref`), or it stays until all groups have acknowledged it (`acked`).
  */
 export type References = 'keepref' | 'delref' | 'acked';
 
@@ -13,7 +13,10 @@ export function parseReferences(text: string): References | undefined {
   return word === 'keepref' || word === 'delref' || word === 'acked' ? word : undefined;
 }
 
-/** Whether a group has yet to deliver the entry, or waits for its acknowledgement; `except`: that group has it acknowledged just now. */
+/**
+ * Whether a group has yet to deliver the entry, or waits for its acknowledgement; `except`: that group has it
+ * acknowledged just now.
+ */
 export function isAwaited(stream: Stream, id: string, except?: string): boolean {
   return groupsOf(stream).some(
     (group) =>

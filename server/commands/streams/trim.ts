@@ -55,7 +55,10 @@ function parseOrigin(
   return name === '' ? 'ERR syntax error, IDMP requires a non-empty idempotent ID' : { producer, name };
 }
 
-/** Redis's `streamParseAddOrTrimArgsOrReply`, in its order; or an error line. `isLogged`: Redis has run it, filled in the id and made `~` exact. */
+/**
+ * Redis's `streamParseAddOrTrimArgsOrReply`, in its order; or an error line. `isLogged`: Redis has run it,
+ * filled in the id and made `~` exact.
+ */
 export function parseTrimOptions(
   argv: readonly string[],
   isAdd: boolean,

@@ -24,8 +24,9 @@ const OWN_RANGE = 2n ** 32n;
 const MOST = 2n ** 64n - 1n;
 
 /**
- * The id of an entry whose client leaves it to us. Two nodes may add to one stream without knowing of each other, so in a cluster the lower half
- * of the sequence number names the node: they never make the same id. Steps know of each other, and make Redis's ids.
+ * The id of an entry whose client leaves it to us. Two nodes may add to one stream without knowing of each
+ * other, so in a cluster the lower half of the sequence number names the node: they never make the same id.
+ * Steps know of each other, and make Redis's ids.
  */
 function generated({ now, server, isInStep }: ServerCall, { lastId }: Stream): string | undefined {
   const [ms, sequence] = halvesOf(lastId);
@@ -47,7 +48,9 @@ function following(ms: bigint, { lastId }: Stream): string | undefined {
   return next !== undefined && BigInt(halvesOf(next)[0]) === ms ? next : undefined;
 }
 
-/** Two entries of a producer that names none are the same if their fields and values are, in whatever order. */
+/**
+ * Two entries of a producer that names none are the same if their fields and values are, in whatever order.
+ */
 function named({ producer, name }: Origin, texts: readonly string[]): Origin {
   if (name !== '') return { producer, name };
   const pairs = texts.flatMap((field, i) => (i % 2 === 0 ? [encodeEntry([field, texts[i + 1]]) ?? ''] : []));

@@ -39,7 +39,9 @@ function parse(words: readonly string[]): Options | string {
   return texts === undefined ? Errors.syntax : { references: references ?? 'keepref', texts };
 }
 
-/** Deletes entries, which `group` acknowledges first if there is one, and says of each what has become of it. */
+/**
+ * Deletes entries, which `group` acknowledges first if there is one, and says of each what has become of it.
+ */
 function deleteEntries(call: Call, words: readonly string[], groupName?: string): void {
   const { argv, reply } = call;
   const [, key] = argv;

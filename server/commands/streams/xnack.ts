@@ -8,7 +8,10 @@ type Count = number | bigint;
 /** C's INT_MAX. */
 const MOST_IDS = 2 ** 31 - 1;
 
-/** What becomes of the number of deliveries: SILENT takes the last one back, FATAL makes it the highest there is. */
+/**
+ * What becomes of the number of deliveries: SILENT takes the last one back, FATAL makes it the highest there
+ * is.
+ */
 const MODES: Readonly<Record<string, (count: Count) => Count>> = {
   silent: (count) => (count > 0 ? addInt64(count, -1)! : count),
   fail: (count) => count,

@@ -23,7 +23,10 @@ import { type Found, writeStreams } from './xread.js';
 
 const meaningless = (id: string): string =>
   `ERR The ${id} ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The ${id} ID would just return an empty result set.`;
-/** So long the time at which a consumer was seen may lag behind while it gets nothing, ms: each change of it is a write. */
+/**
+ * So long the time at which a consumer was seen may lag behind while it gets nothing, ms: each change of it
+ * is a write.
+ */
 const SEEN_EVERY_MS = 1000;
 
 /** What a stream has for the consumer; undefined: nothing. */

@@ -22,7 +22,10 @@ function delex(call: Call): void {
   reply.integer(holds && call.remove(key) ? 1 : 0);
 }
 
-/** Deletes that happen only if the key has the value the client saw, or has another; and what tells values apart. */
+/**
+ * Deletes that happen only if the key has the value the client saw, or has another; and what tells values
+ * apart.
+ */
 export const compareCommands: readonly CommandSpec[] = [
   {
     name: 'delifeq',

@@ -2,7 +2,10 @@ import { createRequire } from 'node:module';
 
 type Xxhash = typeof import('@node-rs/xxhash');
 
-/** Loaded by the first digest: most nodes never make one, and the library is native code that takes time and memory. */
+/**
+ * Loaded by the first digest: most nodes never make one, and the library is native code that takes time and
+ * memory.
+ */
 let xxhash: Xxhash | undefined;
 
 /** XXH3 of 64 bits without a seed, in sixteen hexadecimal digits: what DIGEST, IFDEQ and IFDNE go by. */

@@ -10,8 +10,9 @@ export type ExpiryUnit = 'EX' | 'PX' | 'EXAT' | 'PXAT';
 export const ALL_UNITS: readonly ExpiryUnit[] = ['EX', 'PX', 'EXAT', 'PXAT'];
 
 /**
- * The absolute time in ms that an expiry argument says, or the error line Redis answers (`getExpireMillisecondsOrReply`):
- * it must be positive, and stay a signed 64-bit number of ms once it is made absolute.
+ * The absolute time in ms that an expiry argument says, or the error line Redis answers
+ * (`getExpireMillisecondsOrReply`): it must be positive, and stay a signed 64-bit number of ms once it is
+ * made absolute.
  */
 export function expireTime(unit: ExpiryUnit, text: string, now: number, command: string): number | string {
   const n = parseInt64(text);
@@ -26,8 +27,9 @@ export function expireTime(unit: ExpiryUnit, text: string, now: number, command:
 }
 
 /**
- * The options of one command that say when the key expires: one of `units` with a time, or `keyword` (KEEPTTL, PERSIST).
- * As in Redis the same option may come twice (the last one counts), two different ones may not.
+ * The options of one command that say when the key expires: one of `units` with a time, or `keyword`
+ * (KEEPTTL, PERSIST). As in Redis the same option may come twice (the last one counts), two different ones
+ * may not.
  */
 export class ExpiryOption {
   /** The keyword was given. */
@@ -42,7 +44,9 @@ export class ExpiryOption {
     private readonly units: readonly ExpiryUnit[] = ALL_UNITS,
   ) {}
 
-  /** How many arguments the option at `i` takes; 0 when it is no expiry option or contradicts an earlier one. */
+  /**
+   * How many arguments the option at `i` takes; 0 when it is no expiry option or contradicts an earlier one.
+   */
   take(argv: readonly string[], i: number): number {
     const word = argv[i].toUpperCase();
     if (word === this.word) {
@@ -81,7 +85,10 @@ export function expiryPlacesFrom(first: number, argv: readonly string[]): readon
   return expiry.takeRest(argv, first) ? expiry.places : [];
 }
 
-/** Writes the key, or deletes it when its time is already past (`SET k v PXAT 1`). `expireAt` 0 = never, or KEEP_EXPIRY. */
+/**
+ * Writes the key, or deletes it when its time is already past (`SET k v PXAT 1`). `expireAt` 0 = never, or
+ * KEEP_EXPIRY.
+ */
 export function writeUntil(call: Call, key: string, payload: string, expireAt: number): void {
   if (expireAt > 0 && expireAt <= call.expiredUpTo) call.remove(key);
   else call.write(key, payload, expireAt);

@@ -20,14 +20,18 @@ function add(call: Call, amount: number | bigint): void {
     return;
   }
   call.increment(key, amount);
-  // What both sides of a partition have added may be more than 64 bits can show: at the limit it is not what was seen and what is added.
+  // What both sides of a partition have added may be more than 64 bits can show: at the limit it is not what
+  // was seen and what is added.
   reply.integer(typeof before === 'bigint' ? parseInt64(call.read(key)!.payload)! : sum);
 }
 
 const COUNTS =
   'Increments on both sides of a partition all count. If the key holds concurrent strings under a merging policy, a string is written instead';
 
-/** Integer counters: signed 64 bits. Increments made without knowing of each other all count (`storage/values/counter.ts`). */
+/**
+ * Integer counters: signed 64 bits. Increments made without knowing of each other all count
+ * (`storage/values/counter.ts`).
+ */
 export const incrCommands: readonly CommandSpec[] = [
   {
     name: 'incr',

@@ -69,7 +69,10 @@ interface Options {
   onlyNew: boolean;
 }
 
-/** Each may be there once. Returns an error line for what is wrong: of numbers only the increment is looked at here, as in Redis. */
+/**
+ * Each may be there once. Returns an error line for what is wrong: of numbers only the increment is looked at
+ * here, as in Redis.
+ */
 function parseOptions(argv: readonly string[]): Options | string {
   const options: Options = { kind: INTEGERS, saturates: false, time: '', onlyNew: false };
   for (let i = 2; i < argv.length; i++) {

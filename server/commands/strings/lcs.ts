@@ -47,7 +47,10 @@ function allocate(cells: number): Uint32Array | undefined {
   }
 }
 
-/** Cell `i * (b.length + 1) + j`: the length of the longest common subsequence of a's first i and b's first j bytes. */
+/**
+ * Cell `i * (b.length + 1) + j`: the length of the longest common subsequence of a's first i and b's first j
+ * bytes.
+ */
 function lengths(a: string, b: string): Uint32Array | undefined {
   const width = b.length + 1;
   const table = allocate((a.length + 1) * width);
@@ -64,8 +67,8 @@ function lengths(a: string, b: string): Uint32Array | undefined {
 }
 
 /**
- * Walks back from the ends of both strings, as Redis does, so that of several longest ones the same is found, in the same
- * stretches: from the last to the first.
+ * Walks back from the ends of both strings, as Redis does, so that of several longest ones the same is found,
+ * in the same stretches: from the last to the first.
  */
 function walkBack(a: string, b: string, table: Uint32Array): { text: string; matches: Match[] } {
   const width = b.length + 1;
@@ -95,7 +98,10 @@ function walkBack(a: string, b: string, table: Uint32Array): { text: string; mat
   return { text: bytes.reverse().join(''), matches };
 }
 
-/** The longest common subsequence. Quadratic in time and memory, which `proto-max-bulk-len` bounds as in Redis. */
+/**
+ * The longest common subsequence. Quadratic in time and memory, which `proto-max-bulk-len` bounds as in
+ * Redis.
+ */
 export const lcsCommand: CommandSpec = {
   name: 'lcs',
   arity: -3,

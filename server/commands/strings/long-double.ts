@@ -1,6 +1,7 @@
 /**
- * The 80-bit long double of x86-64 C, which Redis's INCRBYFLOAT computes with: a 64-bit mantissa, rounding half to even.
- * Every finite one is `mantissa * 2^exponent` with |mantissa| < 2^64; everything here is exact integer arithmetic.
+ * The 80-bit long double of x86-64 C, which Redis's INCRBYFLOAT computes with: a 64-bit mantissa, rounding
+ * half to even. Every finite one is `mantissa * 2^exponent` with |mantissa| < 2^64; everything here is exact
+ * integer arithmetic.
  */
 export interface LongDouble {
   /** Signed. */
@@ -20,14 +21,20 @@ const MIN_EXPONENT = -16445;
 const MAX_EXPONENT = 16320;
 /** Redis copies the text to a buffer of this size, with a zero at the end. */
 const MAX_TEXT = 5 * 1024 - 1;
-/** Decimal numbers of these many digits before (or zeros after) the point are out of range whatever their digits are. */
+/**
+ * Decimal numbers of these many digits before (or zeros after) the point are out of range whatever their
+ * digits are.
+ */
 const MAX_DECIMAL_EXPONENT = 5000;
 
 const DECIMAL = /^([+-]?)(\d*)(?:\.(\d*))?(?:e([+-]?\d+))?$/i;
 const HEX = /^([+-]?)0x([\da-f]*)(?:\.([\da-f]*))?(?:p([+-]?\d+))?$/i;
 const INFINITY = /^[+-]?inf(?:inity)?$/i;
 
-/** As Redis's `string2ld`: the whole text as `strtold` reads it. undefined = not a number, or too large or too small. */
+/**
+ * As Redis's `string2ld`: the whole text as `strtold` reads it. undefined = not a number, or too large or too
+ * small.
+ */
 export function parseLongDouble(text: string): LongDouble | Infinite | undefined {
   if (text.length > MAX_TEXT) return undefined;
   const parsed = parseDecimal(text) ?? parseHex(text);

@@ -14,7 +14,10 @@ import { ExpiryOption, writeUntil } from './expiry.js';
 /** Key, value, key, value. */
 const PAIRS: KeyPositions = { first: 1, last: -1, step: 2 };
 
-/** No keys when a value is missing: then the command must not be cut in parts, but refused as a whole by its handler. */
+/**
+ * No keys when a value is missing: then the command must not be cut in parts, but refused as a whole by its
+ * handler.
+ */
 function keysOfPairs(argv: readonly string[], db: number): KeyRef[] {
   const refs: KeyRef[] = [];
   if (argv.length % 2 === 0) return refs;

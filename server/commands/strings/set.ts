@@ -56,7 +56,10 @@ function takeOption(options: SetOptions, argv: readonly string[], i: number): nu
   return 2;
 }
 
-/** Whether the key is to be set, or an error line. A condition on its value needs a string; the others have nothing to do with what it holds. */
+/**
+ * Whether the key is to be set, or an error line. A condition on its value needs a string; the others have
+ * nothing to do with what it holds.
+ */
 function isToBeSet(call: Call, { presence, condition, expected }: SetOptions): boolean | string {
   const key = call.argv[1];
   if (presence !== undefined && call.exists(key) !== (presence === 'XX')) return false;

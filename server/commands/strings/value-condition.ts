@@ -2,7 +2,9 @@ import { digestOf } from './digest.js';
 
 const CONDITIONS = ['IFEQ', 'IFNE', 'IFDEQ', 'IFDNE'] as const;
 
-/** That the key's value is the one that the client has seen, or is another; IFDEQ and IFDNE go by its digest. */
+/**
+ * That the key's value is the one that the client has seen, or is another; IFDEQ and IFDNE go by its digest.
+ */
 export type ValueCondition = (typeof CONDITIONS)[number];
 
 export function valueCondition(word: string): ValueCondition | undefined {

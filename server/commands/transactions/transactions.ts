@@ -1,7 +1,10 @@
 import type { ServerCommandSpec } from '../../execution/call/index.js';
 import { ALL_KEYS, NO_KEYS } from '../../execution/table/index.js';
 
-/** MULTI, EXEC, DISCARD, WATCH, UNWATCH: the rows; what they do is in `server/execution/exec/transactions/transaction.ts`. */
+/**
+ * MULTI, EXEC, DISCARD, WATCH, UNWATCH: the rows; what they do is in
+ * `server/execution/exec/transactions/transaction.ts`.
+ */
 export const transactionCommands: readonly ServerCommandSpec[] = [
   {
     name: 'multi',

@@ -14,7 +14,10 @@ export class ClientSubscriptions {
     return this.names[kind];
   }
 
-  /** As replies to SUBSCRIBE and the like count: channels and patterns together, and shard channels by themselves. */
+  /**
+   * As replies to SUBSCRIBE and the like count: channels and patterns together, and shard channels by
+   * themselves.
+   */
   countWith(kind: ChannelKind): number {
     if (kind === Kind.ShardChannel) return this.of(kind).size;
     return this.of(Kind.Channel).size + this.of(Kind.Pattern).size;

@@ -42,7 +42,9 @@ export interface RequestSize {
   bytesLeft(row: CommandRow | undefined, count: number): number;
 }
 
-/** MULTI and WATCH of one client. The executor carries them out, and takes only calls that it has made itself. */
+/**
+ * MULTI and WATCH of one client. The executor carries them out, and takes only calls that it has made itself.
+ */
 export interface ClientTransaction {
   readonly active: boolean;
   /** Those that are queued. */
@@ -62,7 +64,9 @@ export interface ClientTransaction {
   takes(row: CommandRow): boolean;
   /** Returns an error line if the transaction no longer fits into `memory-limit`. */
   queue(argv: readonly string[], row: CommandRow): string | null;
-  /** Drops what is queued, since it does not fit into memory. EXEC will give this reason, which is returned. */
+  /**
+   * Drops what is queued, since it does not fit into memory. EXEC will give this reason, which is returned.
+   */
   refuse(reason: string): string;
   /** An error while queueing: EXEC will refuse. */
   spoil(): void;

@@ -1,6 +1,9 @@
 import type { Level } from '../../../cluster/ring/index.js';
 
-/** What WAITAOF has to know of a connection's writes. They are kept until a WAITAOF has reported on them and another write follows. */
+/**
+ * What WAITAOF has to know of a connection's writes. They are kept until a WAITAOF has reported on them and
+ * another write follows.
+ */
 export class ClientWrites {
   /** The fewest copies that any synced write has. A register's voters sync before they answer. */
   synced = Number.POSITIVE_INFINITY;

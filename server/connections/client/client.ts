@@ -23,8 +23,9 @@ interface SyncOptions {
 }
 
 /**
- * What a connection carries between commands: everything CLIENT, HELLO, AUTH, SELECT and KV.CONSISTENCY can see or change.
- * The queue of replies and the parser are the session's own (`server/connections/net/session.ts`).
+ * What a connection carries between commands: everything CLIENT, HELLO, AUTH, SELECT and KV.CONSISTENCY can
+ * see or change. The queue of replies and the parser are the session's own
+ * (`server/connections/net/session.ts`).
  */
 export class ClientState {
   /** The setting that names the place where it has connected, or `process` for HTTP and loaders. */
@@ -45,7 +46,10 @@ export class ClientState {
   readonlyMode = false;
   /** KV.IMPORT: it is never redirected, and its transactions may span slots. */
   isImporting = false;
-  /** The node's own connection that loads the files of a Redis at its start. No check for clients applies to it. */
+  /**
+   * The node's own connection that loads the files of a Redis at its start. No check for clients applies to
+   * it.
+   */
   isLoader = false;
   /** KV.FOLLOW JOIN; 0: it is no importer. */
   followRun = 0;
@@ -68,7 +72,10 @@ export class ClientState {
   hasLeft = false;
   /** CLIENT TRACKING; null: off. */
   tracking: ClientTracking | null = null;
-  /** CLIENT MAINT_NOTIFICATIONS: before the node stops it is told an `endpoint`, or to connect to its `own` address again; null: nothing. */
+  /**
+   * CLIENT MAINT_NOTIFICATIONS: before the node stops it is told an `endpoint`, or to connect to its `own`
+   * address again; null: nothing.
+   */
   movesTo: 'endpoint' | 'own' | null = null;
   /** SUBSCRIBE and the like; null: never. */
   subscriptions: ClientSubscriptions | null = null;
@@ -83,13 +90,16 @@ export class ClientState {
   transaction!: ClientTransaction;
   /** REPLCONF: what SYNC is to send. */
   syncOptions: SyncOptions | null = null;
-  /** Writes a part of an answer that is too long for memory, for a command that runs alone. `done` when the kernel has it, or never will. */
+  /**
+   * Writes a part of an answer that is too long for memory, for a command that runs alone. `done` when the
+   * kernel has it, or never will.
+   */
   transfer: (bytes: Buffer, done: (error?: Error | null) => void) => void = () => {};
   /** Sends bytes that are no reply, `whenAnswered`. */
   push: (bytes: ReplyBytes, slots?: ReadonlySet<number> | null) => void = () => {};
   /**
-   * Runs once all commands under way are answered that are about these slots (null: all commands): at once if there are none. Not at all once the
-   * connection has ended.
+   * Runs once all commands under way are answered that are about these slots (null: all commands): at once if
+   * there are none. Not at all once the connection has ended.
    */
   whenAnswered: (run: () => void, slots: ReadonlySet<number> | null) => void = () => {};
 

@@ -8,10 +8,11 @@ const MAX_SLOTS = 512;
 /**
  * Whether a connection sends every key to the node that coordinates it, judged by its keys.
  *
- * Cluster clients ask for the slots over one connection and send their commands over others, which nothing sets apart from those of
- * plain clients: ioredis, node-redis and redis-py do so. But the keys of a client that knows nothing of slots are this node's only by
- * chance: if it has the share p of the slots, the chance that n different slots in a row are its own is p^n. Below 2^-64 (41
- * slots in a cluster of three) the client knows the slots.
+ * Cluster clients ask for the slots over one connection and send their commands over others, which nothing
+ * sets apart from those of plain clients: ioredis, node-redis and redis-py do so. But the keys of a client
+ * that knows nothing of slots are this node's only by chance: if it has the share p of the slots, the chance
+ * that n different slots in a row are its own is p^n. Below 2^-64 (41 slots in a cluster of three) the client
+ * knows the slots.
  */
 export class RoutingDetector {
   /** Nothing is found out any more. */
@@ -35,8 +36,8 @@ export class RoutingDetector {
   }
 
   /**
-   * It is about to be sent elsewhere for this slot: whether it was already, and could not follow. phpredis never connects again to a node that has
-   * once refused, and would come back for ever.
+   * It is about to be sent elsewhere for this slot: whether it was already, and could not follow. phpredis
+   * never connects again to a node that has once refused, and would come back for ever.
    */
   comesBack(slot: number): boolean {
     const isBack = this.sentFor === slot;

@@ -28,7 +28,10 @@ class World {
   }
 }
 
-/** A client that sends a command, waits for its reply, and pauses for `gapMs` before the next; its connection as the node sees it. */
+/**
+ * A client that sends a command, waits for its reply, and pauses for `gapMs` before the next; its connection
+ * as the node sees it.
+ */
 class FakeClient implements DrainedConnection {
   readonly client = { lastCommand: '' };
   watcher: ConnectionWatcher | null = null;

@@ -4,8 +4,8 @@ const NOTHING_APPLIED = '; nothing was applied';
 export class CommandError extends Error {}
 
 /**
- * An error that Redis would not give, such as one of a size. Programs are not written for it, so it ends the whole script or transaction, which leaves
- * nothing. `redis.pcall` does not catch it.
+ * An error that Redis would not give, such as one of a size. Programs are not written for it, so it ends the
+ * whole script or transaction, which leaves nothing. `redis.pcall` does not catch it.
  */
 export class Refusal extends CommandError {
   constructor(reason: string) {

@@ -94,8 +94,8 @@ describe('against redis-server', { tags: ['redis'] }, () => {
   });
 
   /**
-   * Sends the raw bytes to Redis, and what our decoder makes of them, command by command in clean frames, over a second
-   * connection: replies and fate of the connection must be the same.
+   * Sends the raw bytes to Redis, and what our decoder makes of them, command by command in clean frames,
+   * over a second connection: replies and fate of the connection must be the same.
    */
   async function expectSame(oracle: RedisOracle, pieces: readonly string[]): Promise<void> {
     const ours = decode(pieces, { authenticated: () => oracle === open });

@@ -34,12 +34,18 @@ const LONG_COMMAND_BYTES = 64 * 1024;
 
 const NOTHING = Buffer.alloc(0);
 
-/** Why the connection must end. `message` is the error reply without its `-`; empty when Redis closes without a word. */
+/**
+ * Why the connection must end. `message` is the error reply without its `-`; empty when Redis closes without
+ * a word.
+ */
 export class ProtocolError {
   constructor(readonly message: string) {}
 }
 
-/** A command beyond `maxCommandBytes`. Its arguments were counted and dropped, and the next command follows as usual. */
+/**
+ * A command beyond `maxCommandBytes`. Its arguments were counted and dropped, and the next command follows as
+ * usual.
+ */
 export class SkippedCommand {
   constructor(
     readonly name: string,
@@ -51,11 +57,12 @@ export class SkippedCommand {
 
 /**
  * Takes commands out of a client's byte stream exactly as Redis 7.0 does (`processInlineBuffer` and
- * `processMultibulkBuffer` of `src/networking.c`), oddities included: a NUL hides the line end behind it, the byte after a
- * CR and the two bytes after an argument may be anything.
+ * `processMultibulkBuffer` of `src/networking.c`), oddities included: a NUL hides the line end behind it, the
+ * byte after a CR and the two bytes after an argument may be anything.
  *
- * Parsing goes on where it stopped, so bytes are looked at once however they are cut, and nothing is allocated for what
- * was only announced. A command that lies whole in its chunk is not copied, save into the strings it becomes.
+ * Parsing goes on where it stopped, so bytes are looked at once however they are cut, and nothing is
+ * allocated for what was only announced. A command that lies whole in its chunk is not copied, save into the
+ * strings it becomes.
  */
 export class RequestDecoder {
   /** The bytes being parsed are `bytes[at, end)`. */
@@ -88,7 +95,10 @@ export class RequestDecoder {
     return this.argvBytes + this.partial.length + this.end - this.at + this.waitingBytes;
   }
 
-  /** Gives a chunk to parse. Its memory must stay as it is until `next` has returned null, or `keep` was called. */
+  /**
+   * Gives a chunk to parse. Its memory must stay as it is until `next` has returned null, or `keep` was
+   * called.
+   */
   push(chunk: Buffer): void {
     if (this.failure !== null) return;
     if (this.at === this.end && this.partial.length === 0 && this.waiting.length === 0) {
@@ -102,7 +112,10 @@ export class RequestDecoder {
     }
   }
 
-  /** Copies what is not yet parsed, for a caller that stops before `next` returned null and reuses the chunk's memory. */
+  /**
+   * Copies what is not yet parsed, for a caller that stops before `next` returned null and reuses the chunk's
+   * memory.
+   */
   keep(): void {
     const rest = Buffer.concat([this.bytes.subarray(this.at, this.end), ...this.waiting]);
     this.waiting.splice(0, this.waiting.length, rest);
@@ -111,8 +124,8 @@ export class RequestDecoder {
   }
 
   /**
-   * The next command's arguments, one char per byte; null when it takes more bytes. After a ProtocolError the stream cannot
-   * be followed any more: it comes back at every call, and the connection has to be closed.
+   * The next command's arguments, one char per byte; null when it takes more bytes. After a ProtocolError the
+   * stream cannot be followed any more: it comes back at every call, and the connection has to be closed.
    */
   next(): string[] | SkippedCommand | ProtocolError | null {
     while (this.failure === null && (this.at < this.end || this.refill())) {
@@ -294,7 +307,10 @@ export class RequestDecoder {
     return args;
   }
 
-  /** Index of the byte that ends the line at `at`, -1 when it has not come or a NUL hides it. Refuses endless lines. */
+  /**
+   * Index of the byte that ends the line at `at`, -1 when it has not come or a NUL hides it. Refuses endless
+   * lines.
+   */
   private findLineEnd(terminator: number): number {
     const stop = Math.min(this.end, this.at + this.limits.maxInlineBytes + 1);
     for (let at = this.at; at < stop; at++) {
@@ -325,7 +341,10 @@ export class RequestDecoder {
     this.checkQueryBuffer();
   }
 
-  /** Brings bytes to parse: the waiting chunk, or before it what completes the partial token. False when there are none. */
+  /**
+   * Brings bytes to parse: the waiting chunk, or before it what completes the partial token. False when there
+   * are none.
+   */
   private refill(): boolean {
     this.clear();
     while (this.failure === null && this.waiting.length > 0) {
@@ -386,7 +405,10 @@ export class RequestDecoder {
   }
 }
 
-/** Redis's `string2ll`: digits without leading zeros or plus sign, a minus allowed, in 64 bits; otherwise null. */
+/**
+ * Redis's `string2ll`: digits without leading zeros or plus sign, a minus allowed, in 64 bits; otherwise
+ * null.
+ */
 function parseInt64(text: string): bigint | null {
   if (!/^(?:0|-?[1-9][0-9]{0,18})$/.test(text)) return null;
   const n = BigInt(text);

@@ -3,9 +3,10 @@ const HEX_ESCAPE = /^\\x[0-9a-fA-F]{2}/;
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', b: '\b', a: '\x07' };
 
 /**
- * Splits a line into arguments as Redis does for inline commands and its configuration file (`sdssplitargs`): blanks
- * separate, "double quotes" know \n \r \t \b \a \xHH and \anything, 'single quotes' know \' only, and a closing quote must
- * be followed by a blank or the end. `line` holds one char per byte and no NUL. Null when the quotes do not balance.
+ * Splits a line into arguments as Redis does for inline commands and its configuration file (`sdssplitargs`):
+ * blanks separate, "double quotes" know \n \r \t \b \a \xHH and \anything, 'single quotes' know \' only, and
+ * a closing quote must be followed by a blank or the end. `line` holds one char per byte and no NUL. Null
+ * when the quotes do not balance.
  */
 export function splitArguments(line: string): string[] | null {
   const args: string[] = [];

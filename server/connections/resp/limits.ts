@@ -1,4 +1,6 @@
-/** What a client may make the decoder hold; the numbers are Redis 7.0's (`src/server.h`, `src/networking.c`). */
+/**
+ * What a client may make the decoder hold; the numbers are Redis 7.0's (`src/server.h`, `src/networking.c`).
+ */
 export interface DecoderLimits {
   /** Longest argument in bytes (`proto-max-bulk-len`), asked for each argument: CONFIG SET can change it. */
   maxBulkBytes(): number;
@@ -10,7 +12,10 @@ export interface DecoderLimits {
   authenticated(): boolean;
   /** Most bytes held for one connection before a command is complete (`client-query-buffer-limit`). */
   maxQueryBuffer(): number;
-  /** Most bytes in all arguments of a command. Asked once for each long command; `name` is empty if the name itself is long. */
+  /**
+   * Most bytes in all arguments of a command. Asked once for each long command; `name` is empty if the name
+   * itself is long.
+   */
   maxCommandBytes?(name: string, count: number): number;
 }
 

@@ -5,8 +5,8 @@ const Resizable = ArrayBuffer as unknown as new (
 ) => ArrayBuffer & { resize(bytes: number): void };
 
 /**
- * The memory of one long argument. It grows in place, and the operating system gets it back at `free`. Ordinary buffers
- * would be copied as they grow, and would stay in memory until a garbage collection.
+ * The memory of one long argument. It grows in place, and the operating system gets it back at `free`.
+ * Ordinary buffers would be copied as they grow, and would stay in memory until a garbage collection.
  */
 export class LongTokenMemory {
   private readonly memory: InstanceType<typeof Resizable>;

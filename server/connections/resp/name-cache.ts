@@ -3,9 +3,10 @@ const LONGEST_NAME = 24;
 const names: string[] = Array.from({ length: SLOTS }, () => '');
 
 /**
- * The string of `bytes[start, end)`, one char per byte, for bytes that repeat: a command's name. A name met before comes
- * back as the same string without a call into C++ (29 instead of 104 ns), already hashed for the command table's Map.
- * At most 256 names of 24 bytes are kept; a wrong guess costs a lookup, never a wrong answer.
+ * The string of `bytes[start, end)`, one char per byte, for bytes that repeat: a command's name. A name met
+ * before comes back as the same string without a call into C++ (29 instead of 104 ns), already hashed for the
+ * command table's Map. At most 256 names of 24 bytes are kept; a wrong guess costs a lookup, never a wrong
+ * answer.
  */
 export function cachedName(bytes: Buffer, start: number, end: number): string {
   const length = end - start;

@@ -10,9 +10,9 @@ const LONG_ALLOCATION = 1024 * 1024;
 const NOTHING = Buffer.alloc(0);
 
 /**
- * The beginning of a line or of an argument whose chunk ended too early, gathered until it is whole. The memory doubles
- * with what really arrives (never more than twice of it, whatever length was announced), so a token costs a copy or two
- * of its bytes however finely it is cut.
+ * The beginning of a line or of an argument whose chunk ended too early, gathered until it is whole. The
+ * memory doubles with what really arrives (never more than twice of it, whatever length was announced), so a
+ * token costs a copy or two of its bytes however finely it is cut.
  */
 export class PartialToken {
   /** Bytes gathered; 0 when there is no partial token. */
@@ -44,7 +44,10 @@ export class PartialToken {
     this.endless = size === 0 && this.bytes.subarray(0, this.length).includes(0);
   }
 
-  /** Takes what it needs from the start of `chunk`, a line ending with `terminator` (and, if that is CR, any byte more). */
+  /**
+   * Takes what it needs from the start of `chunk`, a line ending with `terminator` (and, if that is CR, any
+   * byte more).
+   */
   append(chunk: Buffer, terminator: number): number {
     const wanted = this.size > 0 ? this.size - this.length : this.restOfLine(chunk, terminator);
     this.complete = wanted <= chunk.length;

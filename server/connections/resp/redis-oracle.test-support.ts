@@ -10,7 +10,10 @@ import { freePorts } from '../../../compat-tests/harness/ports.js';
 const START_ATTEMPTS = 400;
 const SOON_MS = 25;
 
-/** A real redis-server of its own, in memory, that says what is right. Each raw connection sees exactly the bytes given. */
+/**
+ * A real redis-server of its own, in memory, that says what is right. Each raw connection sees exactly the
+ * bytes given.
+ */
 export class RedisOracle {
   private constructor(
     private readonly server: ChildProcess,
@@ -46,8 +49,8 @@ export class RedisOracle {
   }
 
   /**
-   * Waits until the server has read what was sent before and its replies are here: two round trips on another connection,
-   * since one server loop reads all connections and answers before the next.
+   * Waits until the server has read what was sent before and its replies are here: two round trips on another
+   * connection, since one server loop reads all connections and answers before the next.
    */
   async settle(): Promise<void> {
     for (let round = 0; round < 2; round++) await this.control.roundTrip();

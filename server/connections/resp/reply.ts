@@ -1,9 +1,10 @@
 /**
  * Writes RESP2 or RESP3 replies (https://redis.io/docs/latest/develop/reference/protocol-spec/).
  *
- * Inside RingKV bytes travel as latin1 strings (one char per byte): they concatenate without copying, live compactly on
- * the JavaScript heap and are written to a socket in one call. A reply is one such string, or several when it is large:
- * a single string ends at V8's limit of 512 MiB - 24 bytes, and a rope of huge payloads would be copied to be flattened.
+ * Inside RingKV bytes travel as latin1 strings (one char per byte): they concatenate without copying, live
+ * compactly on the JavaScript heap and are written to a socket in one call. A reply is one such string, or
+ * several when it is large: a single string ends at V8's limit of 512 MiB - 24 bytes, and a rope of huge
+ * payloads would be copied to be flattened.
  */
 export type RespVersion = 2 | 3;
 
@@ -31,7 +32,10 @@ export class ReplyWriter {
   private out = '';
   private chunkBytes = 0;
   private closedBytes = 0;
-  /** False: it is no error for certain. To look at the first byte of a text that was joined makes V8 copy all of it. */
+  /**
+   * False: it is no error for certain. To look at the first byte of a text that was joined makes V8 copy all
+   * of it.
+   */
   private mayBeError = false;
 
   constructor(public resp: RespVersion = 2) {}
@@ -90,7 +94,10 @@ export class ReplyWriter {
     this.append(`+${text}\r\n`);
   }
 
-  /** `text` starts with its code: `ERR syntax error`. Line breaks would end the reply early: inside they become spaces, at the end they go. */
+  /**
+   * `text` starts with its code: `ERR syntax error`. Line breaks would end the reply early: inside they
+   * become spaces, at the end they go.
+   */
   error(text: string): void {
     this.mayBeError = true;
     let end = text.length;
@@ -174,7 +181,10 @@ export class ReplyWriter {
   }
 }
 
-/** A text that was joined of short ones takes ten times its length, until a look at one of its bytes makes V8 copy it. */
+/**
+ * A text that was joined of short ones takes ten times its length, until a look at one of its bytes makes V8
+ * copy it.
+ */
 function flat(text: string): string {
   return Number.isNaN(text.charCodeAt(text.length >> 1)) ? '' : text;
 }

@@ -7,7 +7,9 @@ import { ProtocolError, ReplyWriter, RequestDecoder } from '../resp/index.js';
 import type { Monitor } from './monitor.js';
 import { seenBy, type View } from './view.js';
 
-/** The longest command, and the most bytes of subscriptions. No command of a Sentinel's client comes near it. */
+/**
+ * The longest command, and the most bytes of subscriptions. No command of a Sentinel's client comes near it.
+ */
 export const MAX_INPUT_BYTES = 16 * 1024;
 /** A client that leaves more events unread is disconnected. */
 const MAX_UNREAD_BYTES = 1024 * 1024;

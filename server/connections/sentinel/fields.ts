@@ -1,4 +1,5 @@
-// The fields with which a Sentinel describes an instance, in its order. Its own timers and offsets are 0 here.
+// The fields with which a Sentinel describes an instance, in its order. Its own timers and offsets are 0
+// here.
 import { majority } from '../../../cluster/ring/index.js';
 import { addressOf, type Instance, otherSentinelsIn, replicasIn, type View } from './view.js';
 

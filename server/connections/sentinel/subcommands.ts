@@ -48,7 +48,10 @@ const address: SentinelCommand = [
   },
 ];
 
-/** node-redis goes on to the next Sentinel after an error. After the flag `s_down` it would ask this one for ever. */
+/**
+ * node-redis goes on to the next Sentinel after an error. After the flag `s_down` it would ask this one for
+ * ever.
+ */
 const primary = named(({ reply, sentinel: { monitor } }, view, name) => {
   if (view.isDown) return reply.error(CUT_OFF);
   monitor.markUsed();

@@ -40,7 +40,9 @@ export function instancesOf(topology: Topology, views: readonly MemberView[], is
   });
 }
 
-/** The leader. In a sharded cluster it is the live member that has served longest, unless that one is leaving. */
+/**
+ * The leader. In a sharded cluster it is the live member that has served longest, unless that one is leaving.
+ */
 export function primaryOf(
   topology: Topology,
   views: readonly MemberView[],

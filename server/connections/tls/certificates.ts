@@ -10,8 +10,9 @@ const DAY_MS = 86_400_000;
 const WARN_DAYS = 14;
 
 /**
- * What the node shows by TLS and whom it believes, on all ports. The files are read at the start, again when CONFIG SET names them, as in Redis,
- * and when they were renewed in their places. Who connects from then on meets the new ones; connections that stand are left alone.
+ * What the node shows by TLS and whom it believes, on all ports. The files are read at the start, again when
+ * CONFIG SET names them, as in Redis, and when they were renewed in their places. Who connects from then on
+ * meets the new ones; connections that stand are left alone.
  */
 class Certificates {
   /** How the ports speak; undefined: without TLS. */
@@ -57,8 +58,9 @@ class Certificates {
   }
 
   /**
-   * Takes files that were renewed. Not before two looks have found the same: certificate, key and authorities are seldom written in one step, and
-   * half of a chain may pass for a whole one. An old certificate put back by mistake does not take the place of one that is good.
+   * Takes files that were renewed. Not before two looks have found the same: certificate, key and authorities
+   * are seldom written in one step, and half of a chain may pass for a whole one. An old certificate put back
+   * by mistake does not take the place of one that is good.
    */
   reloadIfChanged(): void {
     const found = this.glance();

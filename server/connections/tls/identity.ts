@@ -81,7 +81,10 @@ export function identityOf({ cert, key, ca }: TlsFiles): Loaded {
   };
 }
 
-/** OpenSSL takes a file of authorities in which there is none, or half of them, for a short list: nobody would be believed. */
+/**
+ * OpenSSL takes a file of authorities in which there is none, or half of them, for a short list: nobody would
+ * be believed.
+ */
 function certificatesIn(name: string, file: Buffer): X509Certificate[] {
   const parts = file.toString('latin1').split(BEGIN).slice(1);
   const found = parts.filter((part) => CERTIFICATE.test(part));

@@ -22,11 +22,13 @@ export interface HotReadOptions {
 }
 
 /**
- * Answers of other nodes to reads of hot keys at ONE, kept for some ms, so that not every read of a viral key crosses the network.
+ * Answers of other nodes to reads of hot keys at ONE, kept for some ms, so that not every read of a viral key
+ * crosses the network.
  *
- * Promise: an answer is at most `hot-key-cache-ms` older than what a read at ONE would have found, and not from before a write that came
- * through this node. Records are kept whole, so expiry is judged at each read. Reads of a client that caches itself are not served from
- * here: what it is told of a change would come first.
+ * Promise: an answer is at most `hot-key-cache-ms` older than what a read at ONE would have found, and not
+ * from before a write that came through this node. Records are kept whole, so expiry is judged at each read.
+ * Reads of a client that caches itself are not served from here: what it is told of a change would come
+ * first.
  */
 export class HotReads {
   hits = 0;

@@ -7,11 +7,17 @@ export interface ReadRate {
   readonly perSecond: number;
 }
 
-/** One read in so many is looked at, by chance: what comes in rows, pipelines say, must not fall in step with it. */
+/**
+ * One read in so many is looked at, by chance: what comes in rows, pipelines say, must not fall in step with
+ * it.
+ */
 export const SAMPLE_EVERY = 16;
 /** Keys counted at once. */
 export const COUNTERS = 512;
-/** A newcomer takes the place of the least of so many, in turn: looking for the least of all would cost each read 0.2 µs. */
+/**
+ * A newcomer takes the place of the least of so many, in turn: looking for the least of all would cost each
+ * read 0.2 µs.
+ */
 const LOOKED_AT = 8;
 /** Reads count for about so long, ms. */
 const WINDOW_MS = 5000;
@@ -33,9 +39,9 @@ class Counter {
 }
 
 /**
- * How often keys are read: Space-Saving (Metwally, Agrawal, El Abbadi 2005) on a sample of the reads, with weights that fade. Memory
- * is `COUNTERS` keys, and a read costs 0.01 to 0.05 µs (`bench/micro/hot-keys.ts`). A rate told is what is certain of it, so a key among many
- * equals does not look hot.
+ * How often keys are read: Space-Saving (Metwally, Agrawal, El Abbadi 2005) on a sample of the reads, with
+ * weights that fade. Memory is `COUNTERS` keys, and a read costs 0.01 to 0.05 µs (`bench/micro/hot-keys.ts`).
+ * A rate told is what is certain of it, so a key among many equals does not look hot.
  */
 export class ReadCounts {
   /** Samples of all keys, fading as the others. */

@@ -29,9 +29,9 @@ export interface UsersWorld {
 }
 
 /**
- * Keeps a node's users current: those of its own config, hidden by the users that commands have changed anywhere in the
- * cluster. An edit of the config counts here at once, and on the other nodes as soon as a majority can be asked.
- * docs/security.md has the rules.
+ * Keeps a node's users current: those of its own config, hidden by the users that commands have changed
+ * anywhere in the cluster. An edit of the config counts here at once, and on the other nodes as soon as a
+ * majority can be asked. docs/security.md has the rules.
  */
 export class ClusterUsers implements UserStore {
   /** Those of the config, as CONFIG SET has left them. */
@@ -56,7 +56,10 @@ export class ClusterUsers implements UserStore {
     else this.vote(edit, done, source === 'file');
   }
 
-  /** Other nodes may read the same file. They must not take what was saved for an edit, which would undo later changes. */
+  /**
+   * Other nodes may read the same file. They must not take what was saved for an edit, which would undo later
+   * changes.
+   */
   saved(): void {
     const { fact, log } = this.world;
     this.known.holds(this.users.all.values());

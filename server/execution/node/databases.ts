@@ -53,7 +53,9 @@ export class Databases implements Keyspace {
     return why === null ? this.cluster : refusing(why);
   }
 
-  /** Why no other node can join this one: it would take each number for what it was at first. null: one can. */
+  /**
+   * Why no other node can join this one: it would take each number for what it was at first. null: one can.
+   */
   get joinObjection(): string | null {
     const unswapped = storedDatabases(this.physical.length);
     const numbers = this.physical.map((stored) => unswapped.indexOf(stored));

@@ -1,5 +1,5 @@
-// What a node knows beside its keys: the numbers of its databases, its users, its saved rows, its answers to peers' questions, and
-// which clients it sends elsewhere.
+// What a node knows beside its keys: the numbers of its databases, its users, its saved rows, its answers to
+// peers' questions, and which clients it sends elsewhere.
 
 export { ClusterUsers } from './cluster-users.js';
 export { Databases } from './databases.js';

@@ -13,7 +13,9 @@ export interface SavedConfig {
   readonly written?: Definitions;
 }
 
-/** What this node's config said of users, on its disk. By it a start tells which users an operator has edited. */
+/**
+ * What this node's config said of users, on its disk. By it a start tells which users an operator has edited.
+ */
 export class KnownConfig {
   /** By name. A new data folder has none. */
   readonly edits = new Map<string, FileEdit>();

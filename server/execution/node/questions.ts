@@ -2,7 +2,10 @@ import { reportOf } from '../../monitoring/info/index.js';
 import { REPORT } from '../../monitoring/observe/index.js';
 import { ORIGIN, type ServerContext, SYNC_LOG, TELL_EVENTS, TELL_IMPORT } from '../call/index.js';
 
-/** Questions between nodes that the server answers, with their numbers on the wire: frozen. Those of the keyspace are below them. */
+/**
+ * Questions between nodes that the server answers, with their numbers on the wire: frozen. Those of the
+ * keyspace are below them.
+ */
 export const Question = {
   HotKeys: 64,
   Scripts: 65,

@@ -8,15 +8,18 @@ import type { CommandRow } from '../table/index.js';
 const NEWS_MS = 1000;
 
 /**
- * Whether a command is for another node. With `cluster-redirects yes` each key has its node for every client, as in a Redis Cluster
- * (`getNodeByQuery`, https://redis.io/docs/latest/operate/oss_and_stack/reference/cluster-spec/#moved-redirection). With `auto` only
- * clients whose keys show that they route by slot are told of it: what a connection has asked does not say what it can follow. Plain clients ask
- * for `CLUSTER NODES` too, and cluster libraries ask on other connections than they use for commands. Forwarding alone is not enough, since
- * ioredis and node-redis refresh their slots only after a MOVED or a broken connection.
+ * Whether a command is for another node. With `cluster-redirects yes` each key has its node for every client,
+ * as in a Redis Cluster (`getNodeByQuery`,
+ * https://redis.io/docs/latest/operate/oss_and_stack/reference/cluster-spec/#moved-redirection). With `auto`
+ * only clients whose keys show that they route by slot are told of it: what a connection has asked does not
+ * say what it can follow. Plain clients ask for `CLUSTER NODES` too, and cluster libraries ask on other
+ * connections than they use for commands. Forwarding alone is not enough, since ioredis and node-redis
+ * refresh their slots only after a MOVED or a broken connection.
  *
- * A MOVED leads to a live node that is nearer to the head of the slot's preference list than this one, as this one sees it. Each
- * node takes itself for alive, so following MOVED goes up the list and ends, also while nodes differ about who lives. Only from a slow node it
- * leads down the list: so nobody is sent anywhere until all have heard who is slow.
+ * A MOVED leads to a live node that is nearer to the head of the slot's preference list than this one, as
+ * this one sees it. Each node takes itself for alive, so following MOVED goes up the list and ends, also
+ * while nodes differ about who lives. Only from a slow node it leads down the list: so nobody is sent
+ * anywhere until all have heard who is slow.
  */
 export class Redirects {
   private shares: Shares = { commands: 0, replicaReads: 0 };
@@ -30,8 +33,8 @@ export class Redirects {
   constructor(private readonly server: ServerContext) {}
 
   /**
-   * The error line that sends the client elsewhere; null: this node sees to the command. `isLone`: the client sent nothing else with it,
-   * and waits for nothing else.
+   * The error line that sends the client elsewhere; null: this node sees to the command. `isLone`: the client
+   * sent nothing else with it, and waits for nothing else.
    */
   objection(client: ClientState, row: CommandRow, argv: readonly string[], isLone: boolean): string | null {
     const { clusterRedirects } = this.server.settings.values;
@@ -87,9 +90,9 @@ export class Redirects {
 }
 
 /**
- * Whether a client that has not asked for redirects can be given one at no cost to its application, which could do without. A single
- * command every cluster client sends again by itself; a transaction or a pipeline not all do (ioredis gives the errors of a
- * pipeline on several slots to its caller).
+ * Whether a client that has not asked for redirects can be given one at no cost to its application, which
+ * could do without. A single command every cluster client sends again by itself; a transaction or a pipeline
+ * not all do (ioredis gives the errors of a pipeline on several slots to its caller).
  */
 function canFollow({ routing, transaction, watching }: ClientState): boolean {
   return routing.bySlot && !transaction.active && watching === 0;

@@ -3,7 +3,10 @@ import type { NodePart } from '../../../cluster/node-part.js';
 import { quorumObjection, type Topology } from '../../../cluster/ring/index.js';
 import { quorumsOf, type Settings } from '../../settings/config/index.js';
 
-/** Keeps the setting `replicas` at the N of the ring, so that CONFIG GET, the checks of CONFIG SET, and CONFIG REWRITE go by it. */
+/**
+ * Keeps the setting `replicas` at the N of the ring, so that CONFIG GET, the checks of CONFIG SET, and CONFIG
+ * REWRITE go by it.
+ */
 export function followReplicas(settings: Settings, topology: () => Topology, log: Log): NodePart {
   const follow = (level: 'info' | 'warn'): void => {
     const { values } = settings;

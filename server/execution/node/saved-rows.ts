@@ -30,7 +30,10 @@ export interface SavedRows {
   readonly config: SavedConfig | undefined;
 }
 
-/** What this node kept about itself: what its cluster part needs, and the server's own. `latestMark`: see `readFacts`. */
+/**
+ * What this node kept about itself: what its cluster part needs, and the server's own. `latestMark`: see
+ * `readFacts`.
+ */
 export function readRows(engine: StorageEngine, latestMark: number): Promise<SavedRows> {
   return new Promise((resolve, reject) => {
     engine.getMany(

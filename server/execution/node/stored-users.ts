@@ -5,14 +5,22 @@ const MOST_DELETED = 1000;
 /** So many nodes' definitions are remembered for each user. The oldest go. */
 const MOST_FILES = 8;
 
-/** A user that a command has made, changed or deleted. It hides the user of that name in every node's config. */
+/**
+ * A user that a command has made, changed or deleted. It hides the user of that name in every node's config.
+ */
 export interface StoredUser {
   readonly name: string;
   /** `User.text`; null: deleted. */
   readonly rules: string | null;
-  /** The number of the change that made it; 0: a config did. A user that is deleted and made again is another one. */
+  /**
+   * The number of the change that made it; 0: a config did. A user that is deleted and made again is another
+   * one.
+   */
   readonly born: number;
-  /** What nodes' configs said of it when they changed it; null: nothing. A config that comes to say the same is no news. */
+  /**
+   * What nodes' configs said of it when they changed it; null: nothing. A config that comes to say the same
+   * is no news.
+   */
   readonly files: readonly (readonly [nodeId: string, rules: string | null])[];
 }
 
@@ -62,8 +70,9 @@ export interface FileEdit {
 }
 
 /**
- * What an edit of a config makes of a stored user; undefined: it stays. A new password alone gives back no right that a
- * command has taken. Removing `requirepass` does not open a default user that commands have set up.
+ * What an edit of a config makes of a stored user; undefined: it stays. A new password alone gives back no
+ * right that a command has taken. Removing `requirepass` does not open a default user that commands have set
+ * up.
  */
 export function editedUser(stored: StoredUser, { before, after }: FileEdit): User | null | undefined {
   const { name, rules, files } = stored;

@@ -16,7 +16,9 @@ import { largest, smallest } from './extremes.js';
 import { isLive } from './is-live.js';
 import { unionOfArrays } from './json-union.js';
 
-/** Makes one value of several, newest first, the same in whatever order they came about; null when it cannot. */
+/**
+ * Makes one value of several, newest first, the same in whatever order they came about; null when it cannot.
+ */
 export type MergeFunction = (values: readonly string[]) => string | null;
 
 /** A rule of the table, ready to be used. */
@@ -52,22 +54,28 @@ export function ownPolicy(rule: PolicyRule): ConflictPolicy {
 }
 
 /**
- * What a plain client sees of a key with concurrent versions: decided on every read by the key's policy, the first in the table whose
- * pattern fits. Nothing is written by it; the next write of the key takes the place of all that was read.
+ * What a plain client sees of a key with concurrent versions: decided on every read by the key's policy, the
+ * first in the table whose pattern fits. Nothing is written by it; the next write of the key takes the place
+ * of all that was read.
  *
- * A version that was deleted, or has expired, takes no part in a merge, so what was written meanwhile on the other side of a partition is
- * there again after it (as in the Dynamo paper). Under `siblings` it counts: written and deleted at once is a conflict as well.
+ * A version that was deleted, or has expired, takes no part in a merge, so what was written meanwhile on the
+ * other side of a partition is there again after it (as in the Dynamo paper). Under `siblings` it counts:
+ * written and deleted at once is a conflict as well.
  *
- * A key that was counted on any side is merged as a counter, collections element by element and HyperLogLogs register by register, whatever the policy (`storage/values/visible.ts`).
+ * A key that was counted on any side is merged as a counter, collections element by element and HyperLogLogs
+ * register by register, whatever the policy (`storage/values/visible.ts`).
  *
- * DBSIZE counts keys without reading them: it goes by the newest version, whatever the policy. SCAN and KEYS list what GET shows.
+ * DBSIZE counts keys without reading them: it goes by the newest version, whatever the policy. SCAN and KEYS
+ * list what GET shows.
  */
 export class ConflictPolicies {
   readonly counters = { merged: 0, conflicts: 0, failedMerges: 0, refusedPuts: 0 };
 
   constructor(
     private readonly policies: readonly ConflictPolicy[],
-    /** An operator's merge function has thrown, has answered what is no string of bytes, or has taken long. */
+    /**
+     * An operator's merge function has thrown, has answered what is no string of bytes, or has taken long.
+     */
     private readonly onTrouble: (rule: PolicyRule, text: string, facts: object) => void,
     private readonly preciseNow: () => number,
   ) {}
@@ -79,7 +87,10 @@ export class ConflictPolicies {
     return null;
   }
 
-  /** What is done about the concurrent versions of a record; null when there are none, the newest counts, or somebody has counted. */
+  /**
+   * What is done about the concurrent versions of a record; null when there are none, the newest counts, or
+   * somebody has counted.
+   */
   ofRecord(db: number, key: string, record: KeyRecord | null): ConflictPolicy | null {
     return record !== null && hasRivals(record) ? this.of(db, key) : null;
   }
@@ -113,7 +124,10 @@ export class ConflictPolicies {
     return { type: STRING, payload, expireAt: longestLife(live) };
   }
 
-  /** For a backup, which has no client to refuse and counts no reads: where no value can be made, the newest that is alive. */
+  /**
+   * For a backup, which has no client to refuse and counts no reads: where no value can be made, the newest
+   * that is alive.
+   */
   resolveOrNewest(
     policy: ConflictPolicy,
     versions: readonly Version[],

@@ -1,6 +1,6 @@
 /**
- * `max` and `min` of values that are numbers. The order is total, so that every node picks the same value: what is no number is less
- * wanted than any number, equal numbers differ by how they are written.
+ * `max` and `min` of values that are numbers. The order is total, so that every node picks the same value:
+ * what is no number is less wanted than any number, equal numbers differ by how they are written.
  */
 export function largest(values: readonly string[]): string {
   return values.reduce((best, value) => (precedes(best, value, 1) ? value : best));
@@ -26,7 +26,10 @@ function numberOf(text: string): number {
   return Number.isFinite(value) ? value : Number.NaN;
 }
 
-/** Of values that are the same as doubles, or no numbers: whole numbers to their last digit, then by how they are written. */
+/**
+ * Of values that are the same as doubles, or no numbers: whole numbers to their last digit, then by how they
+ * are written.
+ */
 function compareAlike(a: string, b: string): -1 | 0 | 1 {
   const whole = [INTEGER.test(a), INTEGER.test(b)];
   if (whole[0] !== whole[1]) return whole[0] ? 1 : -1;

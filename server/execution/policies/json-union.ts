@@ -1,6 +1,7 @@
 /**
- * The union of JSON arrays: every element of any of them once, in the order in which they came, oldest version first. Elements keep
- * their text, so no number loses a digit; two are the same when they are written the same but for blanks. Null when a value is no array.
+ * The union of JSON arrays: every element of any of them once, in the order in which they came, oldest
+ * version first. Elements keep their text, so no number loses a digit; two are the same when they are written
+ * the same but for blanks. Null when a value is no array.
  */
 export function unionOfArrays(newestFirst: readonly string[]): string | null {
   const elements = new Set<string>();

@@ -17,7 +17,10 @@ export function loadPolicies(rules: readonly PolicyRule[]): Promise<ConflictPoli
   );
 }
 
-/** The text of each module in the table: what one path names may differ from node to node. What a module imports is not looked at. */
+/**
+ * The text of each module in the table: what one path names may differ from node to node. What a module
+ * imports is not looked at.
+ */
 export function readModules(rules: readonly PolicyRule[]): Promise<string[]> {
   const modules = rules.filter(({ policy }) => policy.startsWith(MODULE));
   return Promise.all(modules.map(({ policy }) => readFile(resolve(policy.slice(MODULE.length)), 'utf8')));

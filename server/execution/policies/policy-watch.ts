@@ -3,8 +3,9 @@ import type { Log } from '../../../cluster/environment.js';
 import type { MemberView } from '../../../cluster/membership/index.js';
 
 /**
- * Says so when a member goes by other conflict policies than this node: what clients see, and what writes that read first supersede, depends on
- * who coordinates then. It is no reason to refuse each other: policies are changed node by node.
+ * Says so when a member goes by other conflict policies than this node: what clients see, and what writes
+ * that read first supersede, depends on who coordinates then. It is no reason to refuse each other: policies
+ * are changed node by node.
  */
 export class PolicyWatch {
   /** Short, for others to compare. */

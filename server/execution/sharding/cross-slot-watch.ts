@@ -21,7 +21,10 @@ interface RanStep {
   readonly needs: { readonly keys: readonly KeyRef[] };
 }
 
-/** Holds what clients do against the rules of a sharded cluster. `compat-tests/sim/scenarios/ring/growing.test.ts` compares it with such a cluster. */
+/**
+ * Holds what clients do against the rules of a sharded cluster.
+ * `compat-tests/sim/scenarios/ring/growing.test.ts` compares it with such a cluster.
+ */
 export class CrossSlotWatch {
   constructor(
     readonly uses: Pick<CrossSlotUses, 'all' | 'areKept' | 'note'>,

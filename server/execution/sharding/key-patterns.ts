@@ -23,7 +23,10 @@ export function patternsOf(keys: readonly string[]): Omit<CrossSlotUse, 'command
   return { keys: [...starts].sort().join(' '), prefix: '' };
 }
 
-/** The value of `slot-prefixes` that keeps each of these uses in one slot, as far as any does. `given`: the present one. */
+/**
+ * The value of `slot-prefixes` that keeps each of these uses in one slot, as far as any does. `given`: the
+ * present one.
+ */
 export function prefixesFor(uses: readonly CrossSlotUse[], given: string): string {
   const wanted = [...new Set(uses.map(({ prefix }) => prefix).filter((prefix) => prefix !== ''))].sort();
   // The first pattern that fits a key counts.

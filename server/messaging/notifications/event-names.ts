@@ -2,7 +2,10 @@ import type { CommandRow } from '../../execution/table/index.js';
 import { parseInteger } from '../../formats/index.js';
 import type { EventClass } from '../../settings/config/index.js';
 
-/** What a command does to its keys, in the order in which they stand in its arguments; of the last name are all that follow. */
+/**
+ * What a command does to its keys, in the order in which they stand in its arguments; of the last name are
+ * all that follow.
+ */
 type Names = readonly string[];
 
 /** Commands whose event is not called as they are, as `redis-server` tells them. */

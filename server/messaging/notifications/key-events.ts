@@ -9,7 +9,10 @@ import type { Subscribers } from '../pubsub/index.js';
 import { classOf, eventsOf, MAKES_ANEW, TELLS_LAST_FIRST, tellsOfNothing } from './event-names.js';
 import { streamEvents } from './stream-events.js';
 
-/** What of a call writes a key, its first argument, and where the database stands behind that; -1: always the call's. */
+/**
+ * What of a call writes a key, its first argument, and where the database stands behind that; -1: always the
+ * call's.
+ */
 const WRITES: Readonly<Record<string, number>> = {
   write: 2,
   increment: 1,
@@ -45,8 +48,9 @@ interface Touched {
 }
 
 /**
- * Keyspace notifications (https://redis.io/docs/latest/develop/use/keyspace-notifications/): the node that runs a write publishes what it did,
- * once enough replicas have it. It does so as soon as one node of the cluster has `notify-keyspace-events`.
+ * Keyspace notifications (https://redis.io/docs/latest/develop/use/keyspace-notifications/): the node that
+ * runs a write publishes what it did, once enough replicas have it. It does so as soon as one node of the
+ * cluster has `notify-keyspace-events`.
  */
 export class KeyEvents implements CallWatcher {
   /** Of each node that wants any. */

@@ -12,7 +12,10 @@ const SILENT: ReadonlySet<string> = new Set([
   'xidmprecord',
 ]);
 
-/** The events of a command that changes the stream so, which cannot be told by the command's name. `isCut`: entries go that the edits do not name. */
+/**
+ * The events of a command that changes the stream so, which cannot be told by the command's name. `isCut`:
+ * entries go that the edits do not name.
+ */
 export function streamEvents(
   command: string,
   before: Elements,

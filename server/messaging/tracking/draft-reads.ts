@@ -2,8 +2,9 @@ import type { Operation } from '../../../cluster/replication/index.js';
 import type { KeyRecord } from '../../../storage/values/index.js';
 
 /**
- * What a client with CLIENT TRACKING has read in a draft. A draft's writes all come at its end, and each takes its key out of the tracking table.
- * So a key that was read after its last write has to be remembered after them.
+ * What a client with CLIENT TRACKING has read in a draft. A draft's writes all come at its end, and each
+ * takes its key out of the tracking table. So a key that was read after its last write has to be remembered
+ * after them.
  */
 export class DraftReads {
   private readonly reads: { readonly place: number; readonly record: KeyRecord | null }[] = [];
@@ -19,7 +20,10 @@ export class DraftReads {
     this.reads.push({ place, record: this.operation.record(place) });
   }
 
-  /** The draft is complete. What it has changed since it was read is remembered now, so that its writes invalidate it. */
+  /**
+   * The draft is complete. What it has changed since it was read is remembered now, so that its writes
+   * invalidate it.
+   */
   beforeWrites(): void {
     for (const { place, record } of this.reads) {
       if (record === this.operation.record(place)) this.last.push(place);

@@ -4,7 +4,10 @@ import { type ReplyBytes, ReplyWriter } from '../../connections/resp/index.js';
 /** The channel by which connections that speak RESP2 get what others push. */
 const INVALIDATE_CHANNEL = '__redis__:invalidate';
 
-/** As the connection that gets it understands it; null: it has no way to understand any. `keys` null: everything. */
+/**
+ * As the connection that gets it understands it; null: it has no way to understand any. `keys` null:
+ * everything.
+ */
 export function invalidation(
   to: ClientState,
   isRedirected: boolean,

@@ -7,8 +7,8 @@ const MOST_KEYS = 100_000;
 type Counts = readonly [Map<string, number>, Map<string, number>];
 
 /**
- * In an unsharded cluster every replica reports the keys of a step. A broadcast should name them once and together,
- * which it does when this node applies the step. That change cancels one report of each peer.
+ * In an unsharded cluster every replica reports the keys of a step. A broadcast should name them once and
+ * together, which it does when this node applies the step. That change cancels one report of each peer.
  */
 export class PeerEchoes {
   private expected: Counts = [new Map(), new Map()];

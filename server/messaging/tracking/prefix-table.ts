@@ -1,6 +1,9 @@
 import type { ClientState } from '../../connections/client/index.js';
 
-/** Changed keys kept for one message to broadcasting clients; beyond it they are told that anything may have changed. */
+/**
+ * Changed keys kept for one message to broadcasting clients; beyond it they are told that anything may have
+ * changed.
+ */
 const MAX_BROADCAST_KEYS = 10_000;
 
 /** Who wants to hear of keys that begin so, and what there is to tell at the end of this turn. */
@@ -36,7 +39,10 @@ export class PrefixTable {
       if (key.startsWith(text) && changed.size <= MAX_BROADCAST_KEYS) changed.set(key, by);
   }
 
-  /** What each client is to be told, prefix by prefix and key by key in the order of their bytes; null: too much to be named. */
+  /**
+   * What each client is to be told, prefix by prefix and key by key in the order of their bytes; null: too
+   * much to be named.
+   */
   take(tell: (client: ClientState, keys: readonly string[] | null) => void): void {
     const inOrder = [...this.prefixes]
       .filter(([, { changed }]) => changed.size > 0)

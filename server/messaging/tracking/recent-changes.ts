@@ -2,8 +2,8 @@
 const MAX_KEYS = 10_000;
 
 /**
- * The keys that have changed while scripts of tracking clients are under way in a cluster. A script's reads are known only when it has ended, and the
- * news of a change may be here before that.
+ * The keys that have changed while scripts of tracking clients are under way in a cluster. A script's reads
+ * are known only when it has ended, and the news of a change may be here before that.
  */
 export class RecentChanges {
   /** Counts changes. */

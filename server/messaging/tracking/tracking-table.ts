@@ -7,8 +7,8 @@ const CROWD = 64;
 type Ids = number | Set<number>;
 
 /**
- * Which clients may hold which keys, by slot: Redis's tracking table (`src/tracking.c`). Like there, databases make no difference, and
- * a client that has gone is only noticed when its key comes up.
+ * Which clients may hold which keys, by slot: Redis's tracking table (`src/tracking.c`). Like there,
+ * databases make no difference, and a client that has gone is only noticed when its key comes up.
  */
 export class TrackingTable {
   /** Keys, and clients of all keys together. */

@@ -24,15 +24,20 @@ export interface TrackingHost {
   };
 }
 
-/** Where it is not known what has changed so many keys are named; if it may be more, clients are told to forget everything. */
+/**
+ * Where it is not known what has changed so many keys are named; if it may be more, clients are told to
+ * forget everything.
+ */
 const MAX_NAMED = 1000;
 
 /**
- * CLIENT TRACKING: server-assisted caching in clients (https://redis.io/docs/latest/develop/reference/client-side-caching/).
+ * CLIENT TRACKING: server-assisted caching in clients
+ * (https://redis.io/docs/latest/develop/reference/client-side-caching/).
  *
- * Promise: a client is told after it has read a key, at the latest when any replica that answered it knows of a change; a message is never
- * in front of the reply that it takes back. It may be told more often than there was a change: each replica tells of it when
- * it comes there, since a read at a low level may have had the older value in between.
+ * Promise: a client is told after it has read a key, at the latest when any replica that answered it knows of
+ * a change; a message is never in front of the reply that it takes back. It may be told more often than there
+ * was a change: each replica tells of it when it comes there, since a read at a low level may have had the
+ * older value in between.
  */
 export class Tracking implements ChangeListener {
   readonly table = new TrackingTable((id) => this.host.client(id) !== undefined);
@@ -44,7 +49,9 @@ export class Tracking implements ChangeListener {
   private readonly clients = new Set<ClientState>();
   private broadcasting = 0;
   private readonly echoes = new PeerEchoes();
-  /** `readsEveryStep` holds for all clients; undefined: not asked since the last tick or the last new client. */
+  /**
+   * `readsEveryStep` holds for all clients; undefined: not asked since the last tick or the last new client.
+   */
   private dropsEchoes: boolean | undefined;
 
   constructor(private readonly host: TrackingHost) {}
@@ -97,8 +104,8 @@ export class Tracking implements ChangeListener {
   }
 
   /**
-   * Before a script runs in a cluster. `slots`: where it can read; null: anywhere. The result must be called once, with the keys that the script has
-   * read, and before the client is answered.
+   * Before a script runs in a cluster. `slots`: where it can read; null: anywhere. The result must be called
+   * once, with the keys that the script has read, and before the client is answered.
    */
   expectScript(client: ClientState, slots: readonly number[] | null): (keys: readonly string[]) => void {
     if (slots === null) this.host.changes.followAll();
@@ -133,7 +140,9 @@ export class Tracking implements ChangeListener {
     }
   }
 
-  /** The changes that `work` makes are a script's. As in Redis, NOLOOP does not keep them out of a broadcast. */
+  /**
+   * The changes that `work` makes are a script's. As in Redis, NOLOOP does not keep them out of a broadcast.
+   */
   scripted<Result>(work: () => Result): Result {
     const before = this.isInScript;
     this.isInScript = true;

@@ -14,7 +14,10 @@ const LEAST_PER_SECOND = 10;
 type Facts = Omit<ClusterView, 'advice' | 'state'>;
 type Rule = (facts: Facts) => Advice | undefined;
 
-/** What somebody should know and do, the gravest first. The same as `docs/monitoring.md`, for this very cluster. */
+/**
+ * What somebody should know and do, the gravest first. The same as `docs/monitoring.md`, for this very
+ * cluster.
+ */
 export function adviceOn(facts: Facts): Advice[] {
   const all = RULES.flatMap((rule) => rule(facts) ?? []);
   const order = ['critical', 'warning', 'info'];

@@ -18,7 +18,10 @@ const HOT_KEYS = 10;
 
 type Reports = readonly (NodeReport | undefined)[];
 
-/** The whole cluster at a glance, from any node of it: what the ring is, and what its members tell of themselves. */
+/**
+ * The whole cluster at a glance, from any node of it: what the ring is, and what its members tell of
+ * themselves.
+ */
 export class ClusterOverview {
   private latest: Promise<ClusterView> | undefined;
   private lookedAt = 0;
@@ -122,7 +125,10 @@ export class ClusterOverview {
   }
 }
 
-/** People know a node by the address that clients use. Who is no member any more has only its name in the ring. */
+/**
+ * People know a node by the address that clients use. Who is no member any more has only its name in the
+ * ring.
+ */
 function calledIn({ members }: RingView, name: string): string {
   return members.find(({ bus }) => bus === name)?.address ?? name;
 }

@@ -3,7 +3,10 @@ import { type CommandRow, usecOf } from '../../execution/table/index.js';
 import { isTimed, KINDS, type Kind, kindOf, percentilesMs } from '../observe/index.js';
 import type { Metric } from './exposition.js';
 
-/** Boundaries are powers of two of a microsecond: buckets can be added up over nodes, and there are few of them. */
+/**
+ * Boundaries are powers of two of a microsecond: buckets can be added up over nodes, and there are few of
+ * them.
+ */
 const POWERS = 32;
 const QUANTILES = ['0.5', '0.99', '0.999'];
 

@@ -3,7 +3,10 @@ import { prometheusContentType, Registry } from 'prom-client';
 /** One series: what tells it from the others of its name, and its value. */
 export type Sample = readonly [labels: Readonly<Record<string, string>>, value: number];
 
-/** What the node has counted by itself: the library's own counters and histograms would be work for each request. */
+/**
+ * What the node has counted by itself: the library's own counters and histograms would be work for each
+ * request.
+ */
 export interface Metric {
   readonly name: string;
   readonly help: string;

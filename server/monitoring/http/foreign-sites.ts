@@ -12,8 +12,9 @@ const FORWARDING = ['forwarded', 'x-forwarded-for', 'x-forwarded-host', 'x-forwa
 const PRIVATE = /\.(internal|localdomain)$/;
 
 /**
- * Without a password only loopback protects the port, and the user's browser is on loopback too. Refuses what it sends for another site's page: that
- * site is named in `Origin`, or in `Host` if it has pointed its own name at 127.0.0.1 (DNS rebinding). `isOpen`: the default user needs no password.
+ * Without a password only loopback protects the port, and the user's browser is on loopback too. Refuses what
+ * it sends for another site's page: that site is named in `Origin`, or in `Host` if it has pointed its own
+ * name at 127.0.0.1 (DNS rebinding). `isOpen`: the default user needs no password.
  */
 export function refuseForeignSites(request: IncomingMessage, values: Values, isOpen: boolean): void {
   if (!isOpen || !isLoopback(values.httpHost)) return;
@@ -48,7 +49,10 @@ function isLocal(name: string): boolean {
   return isIP(name) === 0 ? /(^|\.)localhost$/.test(name) : isLoopback(name);
 }
 
-/** Nobody on the internet decides where an address leads, a name without a dot, or a private one such as `host.docker.internal`. */
+/**
+ * Nobody on the internet decides where an address leads, a name without a dot, or a private one such as
+ * `host.docker.internal`.
+ */
 function isOfNoSite(name: string): boolean {
   return isIP(name) !== 0 || !name.includes('.') || PRIVATE.test(name) || isLocal(name);
 }

@@ -21,8 +21,9 @@ export interface HttpHost {
 export type Deed = readonly (string | Buffer)[];
 
 /**
- * A connection's commands run as a client's of their own, one for each level that its requests ask for. A request needs
- * the right to the command that it stands for (`need`). The commands that carry it out, such as MULTI, need none.
+ * A connection's commands run as a client's of their own, one for each level that its requests ask for. A
+ * request needs the right to the command that it stands for (`need`). The commands that carry it out, such as
+ * MULTI, need none.
  */
 export class Visitor {
   private static readonly all = new WeakMap<Socket, Visitor>();
@@ -77,7 +78,10 @@ export class Visitor {
     }
   }
 
-  /** After `admit`. The port for clients demands a certificate, and this client has shown neither one nor a password. */
+  /**
+   * After `admit`. The port for clients demands a certificate, and this client has shown neither one nor a
+   * password.
+   */
   get lacksCertificate(): boolean {
     const { tls, tlsAuthClients } = this.host.server.settings.values;
     if (tls !== 'yes' || !tlsAuthClients || this.user?.login.takesAnyPassword === false) return false;

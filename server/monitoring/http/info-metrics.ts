@@ -10,7 +10,10 @@ type Source = readonly [
   scale?: number,
 ];
 
-/** INFO's figures as metrics: what it adds up is a counter, what is so at this moment a gauge. In seconds and bytes, as Prometheus has it. */
+/**
+ * INFO's figures as metrics: what it adds up is a counter, what is so at this moment a gauge. In seconds and
+ * bytes, as Prometheus has it.
+ */
 const FROM_INFO: readonly Source[] = [
   ['ringkv_uptime_seconds', 'gauge', 'Server', 'uptime_in_seconds', 'Time since the node started.'],
   ['ringkv_connected_clients', 'gauge', 'Clients', 'connected_clients', 'Clients connected.'],

@@ -7,7 +7,10 @@ import { innerSockets } from '../../connections/net/index.js';
 /** A reply in the shape of RESP2; an error is a value here, since in a transaction it is one of several. */
 export type Reply = Buffer | number | null | Error | readonly Reply[];
 
-/** Where HTTP requests become commands: a client of this node like others, with its order and limits, but without a wire. */
+/**
+ * Where HTTP requests become commands: a client of this node like others, with its order and limits, but
+ * without a wire.
+ */
 export class InnerClient {
   /** undefined: the node has turned it away. */
   readonly state: ClientState | undefined;

@@ -5,7 +5,9 @@ export type Method = 'GET' | 'PUT' | 'DELETE';
 type Place = 'query' | 'body';
 
 interface Option {
-  /** Names that mean it, in lower case and without `-` and `_`: those of Redis, of other stores, and slips. */
+  /**
+   * Names that mean it, in lower case and without `-` and `_`: those of Redis, of other stores, and slips.
+   */
   readonly like: RegExp;
   /** What to write instead. */
   readonly advice: string;
@@ -48,7 +50,10 @@ const OPTIONS: readonly Option[] = [
   },
 ];
 
-/** Values with which such names ask for nothing else than is done. A long number in `r` is a random one, against caches. */
+/**
+ * Values with which such names ask for nothing else than is done. A long number in `r` is a random one,
+ * against caches.
+ */
 const IDLE: ReadonlyMap<string, RegExp> = new Map([
   ['db', /^0$/],
   ['format', /^json$/],
@@ -59,7 +64,10 @@ const IDLE: ReadonlyMap<string, RegExp> = new Map([
 /** What GET has told beside the value. A program may send all of it back with another value. */
 const TOLD = ['key', 'version', 'timestamp'];
 
-/** Refuses an option that would have no effect: the request would do something else than it says. Names that look like no option are ignored. */
+/**
+ * Refuses an option that would have no effect: the request would do something else than it says. Names that
+ * look like no option are ignored.
+ */
 export function checkOptions(method: Method, place: Place, given: Readonly<Record<string, unknown>>): void {
   const taken = TAKEN[method][place];
   const told = place === 'body' && TOLD.every((name) => name in given) ? TOLD : ['key'];

@@ -13,7 +13,10 @@ export interface HttpEnv {
 export type KeyRequest = Context<HttpEnv>;
 
 export const RAW = 'application/octet-stream';
-/** Ends the ETag of a value's bytes. That of its JSON is the version alone: a cache must not take one for the other. */
+/**
+ * Ends the ETag of a value's bytes. That of its JSON is the version alone: a cache must not take one for the
+ * other.
+ */
 const RAW_TAG = '.raw';
 /** What JSON may add to a value in base64. */
 const JSON_OVERHEAD = 4096;
@@ -134,7 +137,10 @@ export function keyOf({ env }: KeyRequest): Buffer {
   return Buffer.from(bytes, 'latin1');
 }
 
-/** The versions that a header names, or `*`; undefined: there is no such header. Proxies that compress make tags weak. */
+/**
+ * The versions that a header names, or `*`; undefined: there is no such header. Proxies that compress make
+ * tags weak.
+ */
 export function tagsOf({ req }: KeyRequest, name: 'if-match' | 'if-none-match'): string[] | undefined {
   const tags = req.header(name);
   if (tags === undefined) return undefined;

@@ -137,7 +137,9 @@ function asVersion({ oneOf, noneOf }: Conditions): Put['ifVersion'] {
   return oneOf[0] === '*' || isVersionText(oneOf[0]) ? oneOf[0] : undefined;
 }
 
-/** Refuses unless the conditions hold. The client's next transaction runs only if nobody has written since. */
+/**
+ * Refuses unless the conditions hold. The client's next transaction runs only if nobody has written since.
+ */
 async function watch(client: InnerClient, key: Buffer, { oneOf, noneOf }: Conditions): Promise<void> {
   sound(await client.command('WATCH', key));
   try {

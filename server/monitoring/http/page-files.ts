@@ -7,7 +7,10 @@ const FOLDER = 'server/page/';
 const ENTRY = `${FOLDER}main.js`;
 const PACKAGES = 'packages/';
 
-/** Nothing from elsewhere, and no code or style but from these files: whatever a key or a node is called, it stays text. */
+/**
+ * Nothing from elsewhere, and no code or style but from these files: whatever a key or a node is called, it
+ * stays text.
+ */
 const POLICY = [
   "default-src 'none'",
   ...["script-src 'self'", "style-src 'self'", "img-src 'self'", "connect-src 'self'"],
@@ -25,7 +28,10 @@ interface PageFile {
   readonly text: string;
 }
 
-/** The page's files by their paths: its own, and the modules of the program that its code imports, the ring's among them. No others can be asked for. */
+/**
+ * The page's files by their paths: its own, and the modules of the program that its code imports, the ring's
+ * among them. No others can be asked for.
+ */
 export function pageFiles(): ReadonlyMap<string, PageFile> {
   const files = new Map<string, PageFile>();
   const add = (path: string, type: string, text: string): void => void files.set(path, { type, text });

@@ -15,7 +15,10 @@ import type { Metrics } from './metrics.js';
 import { openApi } from './openapi.js';
 import { PAGE_HEADERS, pageFiles } from './page-files.js';
 
-/** What is at which path. Load balancers ask `/health` and `/ready` without a password; all the rest is for users who may run the command that it stands for. */
+/**
+ * What is at which path. Load balancers ask `/health` and `/ready` without a password; all the rest is for
+ * users who may run the command that it stands for.
+ */
 export function routes(host: HttpHost, metrics: Metrics): Hono<HttpEnv> {
   const { server } = host;
   const overview = new ClusterOverview(server);

@@ -52,7 +52,10 @@ export interface InfoSources {
 
 export type InfoSections = Readonly<Record<string, InfoFields>>;
 
-/** INFO's sections in their order (https://redis.io/docs/latest/commands/info/): Redis's names where they have a meaning here. */
+/**
+ * INFO's sections in their order (https://redis.io/docs/latest/commands/info/): Redis's names where they have
+ * a meaning here.
+ */
 export function infoSections(sources: InfoSources): InfoSections {
   return workedOutWhenRead({
     Server: () => serverSection(sources),
@@ -181,7 +184,10 @@ function stats({ server, sweeper, transport }: InfoSources): InfoFields {
   };
 }
 
-/** Every node takes writes, so each is a master without slaves of its own: what Redis tools expect of one to talk to. */
+/**
+ * Every node takes writes, so each is a master without slaves of its own: what Redis tools expect of one to
+ * talk to.
+ */
 function replication({ server }: InfoSources): InfoFields {
   return {
     role: 'master',
@@ -224,15 +230,18 @@ function latencyStats({ server }: InfoSources): InfoFields {
 }
 
 /**
- * Whether a client may use its cluster mode: redis-py and redis-cli --cluster ask this before anything else. Clients that know
- * nothing of clusters do not look at it; those that choose their way by a server's mode are told `standalone` (`redis_mode` and
- * HELLO), as long as they need not know of the slots.
+ * Whether a client may use its cluster mode: redis-py and redis-cli --cluster ask this before anything else.
+ * Clients that know nothing of clusters do not look at it; those that choose their way by a server's mode are
+ * told `standalone` (`redis_mode` and HELLO), as long as they need not know of the slots.
  */
 function cluster({ server }: InfoSources): InfoFields {
   return { cluster_enabled: server.settings.values.clusterRedirects === 'no' ? 0 : 1 };
 }
 
-/** Where a change of the ring is, while one is under way, and what changes have brought this node since its start. */
+/**
+ * Where a change of the ring is, while one is under way, and what changes have brought this node since its
+ * start.
+ */
 function ring({ server, repair, pace }: InfoSources): InfoFields {
   const figures = server.ringFigures();
   if (figures === null) return { ring_phase: 'forming' };

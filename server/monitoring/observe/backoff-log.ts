@@ -1,6 +1,9 @@
 import type { Clock, Log } from '../../../cluster/environment.js';
 
-/** Between a line and the same again: at first, and at most. Who looks at the end of the log is to find what is wrong today. */
+/**
+ * Between a line and the same again: at first, and at most. Who looks at the end of the log is to find what
+ * is wrong today.
+ */
 const FIRST_PAUSE_MS = 1000;
 const LONGEST_PAUSE_MS = 600_000;
 /** After so long without it a line is news again, ms. */
@@ -17,12 +20,15 @@ interface Said {
 }
 
 /**
- * What goes wrong for weeks is said for weeks, but not each second: a member that is away is dialled every other second, and a record from a clock that
- * was ahead is refused with each repair. The same line comes again after pauses that double, with the number of those left out.
+ * What goes wrong for weeks is said for weeks, but not each second: a member that is away is dialled every
+ * other second, and a record from a clock that was ahead is refused with each repair. The same line comes
+ * again after pauses that double, with the number of those left out.
  *
- * What strangers can cause at will is bounded by its kind before it comes here (`cluster/transport/rate-limited-log.ts`): they could make each line another one.
+ * What strangers can cause at will is bounded by its kind before it comes here
+ * (`cluster/transport/rate-limited-log.ts`): they could make each line another one.
  *
- * Lines are the same if their text is, and the facts that are texts or errors: numbers, and the one example of many, differ with each.
+ * Lines are the same if their text is, and the facts that are texts or errors: numbers, and the one example
+ * of many, differ with each.
  */
 export class BackoffLog implements Log {
   private readonly said = new Map<string, Said>();

@@ -7,7 +7,10 @@ export interface LatencySample {
   ms: number;
 }
 
-/** The latency monitor (https://redis.io/docs/latest/operate/oss_and_stack/management/optimization/latency-monitor/). */
+/**
+ * The latency monitor
+ * (https://redis.io/docs/latest/operate/oss_and_stack/management/optimization/latency-monitor/).
+ */
 export class LatencyEvents {
   readonly events = new Map<string, { samples: LatencySample[]; max: number }>();
 

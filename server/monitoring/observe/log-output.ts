@@ -6,8 +6,8 @@ const AGAIN_MS = 50;
 const NEWLINE = Buffer.from('\n');
 
 /**
- * Where log lines go. They may not hold the node up: what cannot be written, since the disk is full or nobody reads any more, is dropped; what a
- * reader is too slow for waits.
+ * Where log lines go. They may not hold the node up: what cannot be written, since the disk is full or nobody
+ * reads any more, is dropped; what a reader is too slow for waits.
  */
 export class LogOutput {
   private readonly waiting: Buffer[] = [];

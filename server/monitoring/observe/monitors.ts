@@ -7,8 +7,8 @@ const MAX_ARGUMENTS = 1024;
 const MAX_CHARS = 8192;
 
 /**
- * MONITOR (https://redis.io/docs/latest/commands/monitor/): who watches is told of every command that a client of this node has run, wherever
- * its keys are.
+ * MONITOR (https://redis.io/docs/latest/commands/monitor/): who watches is told of every command that a
+ * client of this node has run, wherever its keys are.
  */
 export class Monitors {
   private readonly clients = new Set<ClientState>();

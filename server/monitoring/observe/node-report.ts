@@ -48,7 +48,10 @@ export function parseReport(answer: string | null): NodeReport | undefined {
   }
 }
 
-/** Asks the members of the ring for theirs; `done` gets them by the members' numbers, undefined where nobody answered in time. */
+/**
+ * Asks the members of the ring for theirs; `done` gets them by the members' numbers, undefined where nobody
+ * answered in time.
+ */
 export function askReports(
   node: Reachable,
   own: NodeReport,

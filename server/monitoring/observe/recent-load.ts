@@ -15,7 +15,9 @@ const RATE_SAMPLES = 2;
 export const KINDS = ['read', 'write'] as const;
 export type Kind = (typeof KINDS)[number];
 
-/** Of commands with keys that do not wait for elements, as their clients felt it: waits for replicas included. */
+/**
+ * Of commands with keys that do not wait for elements, as their clients felt it: waits for replicas included.
+ */
 export interface Work {
   readonly perSecond: number;
   readonly histogram: LatencyHistogram;
@@ -27,7 +29,10 @@ interface Sample {
   readonly histograms: Readonly<Record<Kind, LatencyHistogram>>;
 }
 
-/** What the clients of this node have asked for lately. The hot path only counts; this looks at the counts once a second. */
+/**
+ * What the clients of this node have asked for lately. The hot path only counts; this looks at the counts
+ * once a second.
+ */
 export class RecentLoad {
   private samples: Sample[] = [];
 

@@ -15,7 +15,10 @@ export function errorName(reply: string): string {
   return end > 0 && end <= MOST_ERROR_CHARS ? reply.slice(1, end) : 'ERR';
 }
 
-/** The calls of one run of a script. A run may be thrown away, so the statistics get them only when it has taken place. */
+/**
+ * The calls of one run of a script. A run may be thrown away, so the statistics get them only when it has
+ * taken place.
+ */
 export class ScriptCounts {
   readonly rows = new Map<CommandRow, RowCounts>();
   /** By name. */

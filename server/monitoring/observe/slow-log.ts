@@ -12,7 +12,10 @@ export interface SlowEntry {
   readonly name: string;
 }
 
-/** SLOWLOG (https://redis.io/docs/latest/commands/slowlog/): the newest slow commands, a bounded number of them. */
+/**
+ * SLOWLOG (https://redis.io/docs/latest/commands/slowlog/): the newest slow commands, a bounded number of
+ * them.
+ */
 export class SlowLog {
   /** Oldest first. Under load every command may be slow, so old entries are dropped in bulk. */
   private all: SlowEntry[] = [];

@@ -52,7 +52,10 @@ export class Stats {
   slow = { count: 0, usec: 0, mostUsec: 0 };
   hits = 0;
   misses = 0;
-  /** The work of scripts: their calls as they are run, also in runs that are thrown away. Joined calls count as one. */
+  /**
+   * The work of scripts: their calls as they are run, also in runs that are thrown away. Joined calls count
+   * as one.
+   */
   scriptCallsRun = 0;
   errorReplies = 0;
   /** Of these replies, by their first word. */
@@ -95,7 +98,9 @@ export class Stats {
     this.countErrors(errorName(reply), 1);
   }
 
-  /** A script has run on this node, for a client of any node. The time of its calls counts as the script's. */
+  /**
+   * A script has run on this node, for a client of any node. The time of its calls counts as the script's.
+   */
   ranScript({ rows, errors }: ScriptCounts, levels: Levels & { readonly serial: boolean }): void {
     for (const [row, { ok, failed, rejected }] of rows) {
       row.ran.add(levelOf(row, levels), false, ok);
@@ -107,7 +112,10 @@ export class Stats {
       for (const [name, count] of errors) if (count > 0) this.countErrors(name, count);
   }
 
-  /** What an EXEC has run: each took as long as the whole, which is one step. `outcome`: their replies, or why there are none. Of a long one a part at a time. */
+  /**
+   * What an EXEC has run: each took as long as the whole, which is one step. `outcome`: their replies, or why
+   * there are none. Of a long one a part at a time.
+   */
   finishedTogether(
     commands: readonly QueuedCommand[],
     exec: TimedCall,

@@ -1,4 +1,5 @@
-// How Redis on x86-64 turns Lua's numbers into integers. C leaves it open for numbers that do not fit; the processor gives the least integer.
+// How Redis on x86-64 turns Lua's numbers into integers. C leaves it open for numbers that do not fit; the
+// processor gives the least integer.
 
 const LONG_MIN = -(2n ** 63n);
 export const INT_MIN = -(2 ** 31);

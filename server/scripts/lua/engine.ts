@@ -18,7 +18,9 @@ const MAX_BYTES = 256 << 20;
 const KEPT_BYTES = 64 << 20;
 /** Functions it keeps; with more, those of scripts that are made anew with each call, it begins afresh. */
 const MAX_FUNCTIONS = 10_000;
-/** Instructions between two looks at the clock. Some take long: `table.insert` may move a million elements. */
+/**
+ * Instructions between two looks at the clock. Some take long: `table.insert` may move a million elements.
+ */
 const LOOK_EVERY = 1000;
 
 /** After one of these Lua itself cannot be trusted any more. */
@@ -84,7 +86,8 @@ export class LuaEngine {
   }
 
   /**
-   * Runs it and writes its one reply. What `calls` throws comes through, and so does `ScriptTimeout`: the script has ended then wherever it was.
+   * Runs it and writes its one reply. What `calls` throws comes through, and so does `ScriptTimeout`: the
+   * script has ended then wherever it was.
    */
   run(script: Script, { keys, args }: ScriptInput, calls: ScriptCalls, reply: ReplyWriter): void {
     const loaded = this.load();
@@ -285,7 +288,10 @@ function loadLibrary(state: LuaState, L: Pointer, code: string): string | null {
   return `ERR Error registering functions: ${isTable ? '' : 'ERR '}${state.text(L, -1)}`;
 }
 
-/** The error line for what is on top of the stack: the error handler has made a table of it, unless memory was lacking for that too. */
+/**
+ * The error line for what is on top of the stack: the error handler has made a table of it, unless memory was
+ * lacking for that too.
+ */
 function failureOf(state: LuaState, L: Pointer, name: string): string {
   const { api } = state;
   if (api.lua_type(L, -1) !== LuaType.table) {

@@ -1,4 +1,7 @@
-/** What the WebAssembly of Lua needs of its surroundings: memory, and C's `setjmp`. There are no files, no environment and no exit. */
+/**
+ * What the WebAssembly of Lua needs of its surroundings: memory, and C's `setjmp`. There are no files, no
+ * environment and no exit.
+ */
 
 declare global {
   /** Of the JavaScript interface what is used here: TypeScript has it only beside all that browsers have. */
@@ -39,10 +42,15 @@ interface Surroundings {
   setThrew(threw: number, value: number): void;
 }
 
-/** What Emscripten throws for a `longjmp`: any number. Everything else passes through Lua's protected calls. */
+/**
+ * What Emscripten throws for a `longjmp`: any number. Everything else passes through Lua's protected calls.
+ */
 const LONGJMP = Number.POSITIVE_INFINITY;
 
-/** `module` names what it wants; `surroundings` is asked when it runs. `maxBytes`: no more memory is given. `copied` is told of longer copies. */
+/**
+ * `module` names what it wants; `surroundings` is asked when it runs. `maxBytes`: no more memory is given.
+ * `copied` is told of longer copies.
+ */
 export function importsOf(
   module: WebAssembly.Module,
   surroundings: () => Surroundings,
@@ -101,7 +109,10 @@ function grow(memory: WebAssembly.Memory, wanted: number, maxBytes: number): boo
 
 const I32 = 0x7f;
 
-/** A JavaScript function as WebAssembly can call it through its table: of `args` integers, with an integer as its result or none. */
+/**
+ * A JavaScript function as WebAssembly can call it through its table: of `args` integers, with an integer as
+ * its result or none.
+ */
 export function asWasm(run: (...args: number[]) => unknown, args: number, hasResult: boolean): unknown {
   const type = [0x60, args, ...Array<number>(args).fill(I32), ...(hasResult ? [1, I32] : [0])];
   const bytes = new Uint8Array([

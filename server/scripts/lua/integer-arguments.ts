@@ -12,8 +12,8 @@ const FAR = 2 ** 30;
 const ULONG_MAX = 2n ** 64n - 1n;
 
 /**
- * Lua's functions that need help with large integers, by their library. In WebAssembly `long` and `ptrdiff_t` have 32 bits, and in Redis 64. Functions that
- * take an `int` are right by a patch (`lua-module.ts`).
+ * Lua's functions that need help with large integers, by their library. In WebAssembly `long` and `ptrdiff_t`
+ * have 32 bits, and in Redis 64. Functions that take an `int` are right by a patch (`lua-module.ts`).
  */
 export function integerWrappers(state: LuaState): Record<string, Record<string, Wrapper>> {
   const withPositions: Wrapper = (L, original) => {
@@ -92,7 +92,10 @@ function repeat(state: LuaState, L: Pointer): number {
   return 1;
 }
 
-/** `table.insert` moves every place from its position on, also billions of empty ones below 0. Here the clock is looked at meanwhile. */
+/**
+ * `table.insert` moves every place from its position on, also billions of empty ones below 0. Here the clock
+ * is looked at meanwhile.
+ */
 function insertFarBelow(state: LuaState, L: Pointer): boolean {
   const { api } = state;
   if (api.lua_gettop(L) !== 3 || api.lua_type(L, 1) !== LuaType.table) return false;

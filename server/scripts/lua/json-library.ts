@@ -4,7 +4,10 @@ import { type EncodingOptions, JsonEncoding } from './json-encoding.js';
 import type { Library } from './sandbox.js';
 import { type LuaState, LuaType, type Pointer } from './state.js';
 
-/** `cjson` (https://kyne.au/~mark/software/lua-cjson-manual.html). What a script sets holds for those after it, as in Redis. */
+/**
+ * `cjson` (https://kyne.au/~mark/software/lua-cjson-manual.html). What a script sets holds for those after
+ * it, as in Redis.
+ */
 export function jsonLibrary(state: LuaState): Library {
   const { api } = state;
   const encoding: EncodingOptions = {

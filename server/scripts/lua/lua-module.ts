@@ -3,7 +3,10 @@ import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 
-/** The binary in its npm package, and in `ringkv`. The build copies it, since that package would bring a thousand files. */
+/**
+ * The binary in its npm package, and in `ringkv`. The build copies it, since that package would bring a
+ * thousand files.
+ */
 const PLACES = ['node_modules/wasmoon-lua5.1/dist/liblua5.1.wasm', 'dist/lua/liblua5.1.wasm'];
 /** The offsets in this file hold for this binary alone. `wasm-objdump -d` shows them. */
 const SHA256 = 'cba969b97e8a319eba8996b5df488aed5cdd22a56f2de53b42598e474014e610';
@@ -20,7 +23,10 @@ interface Patch {
   readonly code: readonly number[];
 }
 
-/** `luaS_newlstr` hashes every `(length >> 5) + 1`th byte, so long strings that differ in a few bytes collide. Redis hashes all. */
+/**
+ * `luaS_newlstr` hashes every `(length >> 5) + 1`th byte, so long strings that differ in a few bytes collide.
+ * Redis hashes all.
+ */
 const HASH_EVERY_BYTE: Patch = {
   start: 0x1a774,
   end: 0x1a776,
@@ -28,8 +34,9 @@ const HASH_EVERY_BYTE: Patch = {
 };
 
 /**
- * `lua_tointeger` gives the lower 32 bits of a 64-bit integer, as `luaL_checkint` does on a 64-bit machine. In the binary `long` and `ptrdiff_t`
- * have 32 bits, so `integer-arguments.ts` and `string-format.ts` also convert as on x86-64.
+ * `lua_tointeger` gives the lower 32 bits of a 64-bit integer, as `luaL_checkint` does on a 64-bit machine.
+ * In the binary `long` and `ptrdiff_t` have 32 bits, so `integer-arguments.ts` and `string-format.ts` also
+ * convert as on x86-64.
  */
 const LOWER_BITS: Patch = {
   start: 0x2487,

@@ -109,7 +109,10 @@ function packText(text: string): string {
   return packLength(length, 0xa0, 31, 0xda) + text;
 }
 
-/** `short`: the type of up to `most` elements, whose number is a part of it; `long` that of more, in 16 bits, and the next that of 32. */
+/**
+ * `short`: the type of up to `most` elements, whose number is a part of it; `long` that of more, in 16 bits,
+ * and the next that of 32.
+ */
 function packLength(length: number, short: number, most: number, long: number): string {
   if (length <= most) return String.fromCharCode(short | length);
   return length <= 0xffff ? packBits(long, 2, length) : packBits(long + 1, 4, length);

@@ -4,7 +4,10 @@ const MULTIPLIER_LOW = 0xece66d;
 const INCREMENT = 0xb;
 const MOST = 2 ** 31 - 1;
 
-/** The numbers of `math.random`: those of C's `lrand48`, as in Redis, so that scripts see the same for the same seed everywhere. */
+/**
+ * The numbers of `math.random`: those of C's `lrand48`, as in Redis, so that scripts see the same for the
+ * same seed everywhere.
+ */
 export class NumberSequence {
   /** 48 bits in halves: products have to be exact. */
   private high = 0x1234ab;

@@ -40,8 +40,9 @@ const BITS = Uint16Array.from({ length: 256 }, (_, byte) => {
 class Malformed extends Error {}
 
 /**
- * Goes through a search for a Lua pattern with the very steps that Lua takes (https://www.lua.org/manual/5.1/manual.html#5.4.1), and finds
- * nothing but that it ends. Lua itself cannot be interrupted within a search, and one that tries all ways to match may take years.
+ * Goes through a search for a Lua pattern with the very steps that Lua takes
+ * (https://www.lua.org/manual/5.1/manual.html#5.4.1), and finds nothing but that it ends. Lua itself cannot
+ * be interrupted within a search, and one that tries all ways to match may take years.
  */
 export class PatternSteps {
   private steps = 0;

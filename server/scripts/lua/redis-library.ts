@@ -12,7 +12,10 @@ export interface ScriptCalls {
   resp: 2 | 3;
   /** Runs a command; its reply. Whatever it throws ends the script, past every `pcall`. */
   command(argv: string[]): string;
-  /** Takes a `redis.call` whose result the script does not look at. It may run later, but before the next `command`. */
+  /**
+   * Takes a `redis.call` whose result the script does not look at. It may run later, but before the next
+   * `command`.
+   */
   send?(argv: string[]): void;
   /** `redis.acl_check_cmd`: `ALLOWED`, '' if it is not, or why the question is wrong. */
   check(argv: string[]): string;
@@ -42,7 +45,10 @@ const CONSTANTS = {
   REDIS_VERSION_NUM: VERSION_NUMBER,
 };
 
-/** The table `redis` of scripts (https://redis.io/docs/latest/develop/programmability/lua-api/). `running`: the script that runs. */
+/**
+ * The table `redis` of scripts (https://redis.io/docs/latest/develop/programmability/lua-api/). `running`:
+ * the script that runs.
+ */
 export function redisLibrary(state: LuaState, running: () => ScriptCalls): Library {
   const { api } = state;
   const fail = (L: Pointer, message: string): never => {

@@ -26,7 +26,10 @@ export function nameObjection(name: string): string | null {
   return /^\w+$/.test(name) ? null : ODD_NAME;
 }
 
-/** `redis.register_function`, with the errors of Redis's. `found`: what the library has registered so far; undefined: none is being loaded. */
+/**
+ * `redis.register_function`, with the errors of Redis's. `found`: what the library has registered so far;
+ * undefined: none is being loaded.
+ */
 export function registerFunction(
   state: LuaState,
   found: () => Map<string, LuaFunction> | undefined,

@@ -8,7 +8,10 @@ const STACK_PLACES = 6;
 /** The same for a script's result. With this number its depth ends where it does in Redis. */
 const VALUE_PLACES = 4;
 
-/** Pushes a command's reply as Lua sees it (https://redis.io/docs/latest/develop/programmability/lua-api/#data-type-conversion). */
+/**
+ * Pushes a command's reply as Lua sees it
+ * (https://redis.io/docs/latest/develop/programmability/lua-api/#data-type-conversion).
+ */
 export function pushReply(state: LuaState, L: Pointer, reply: string): void {
   new ReplyReader(state, L, reply).push();
 }
@@ -129,12 +132,19 @@ export function pushError(state: LuaState, L: Pointer, message: string, isCounte
   state.setField(L, -2, 'ignore_error_stats_update');
 }
 
-/** Pushes the next value of a table that is being written. False: there is none, and the table is taken off the stack. */
+/**
+ * Pushes the next value of a table that is being written. False: there is none, and the table is taken off
+ * the stack.
+ */
 type PushNext = () => boolean;
 
-/** Writes the value on top of the stack as the reply to a client, and takes it away. `resp`: what the script has set. */
+/**
+ * Writes the value on top of the stack as the reply to a client, and takes it away. `resp`: what the script
+ * has set.
+ */
 export function writeValue(state: LuaState, L: Pointer, reply: ReplyWriter, resp: number): void {
-  // No recursion: a table that contains itself goes on until Lua's stack is full, which is deeper than JavaScript's.
+  // No recursion: a table that contains itself goes on until Lua's stack is full, which is deeper than
+  // JavaScript's.
   const open: PushNext[] = [];
   do {
     const pushNext = beginValue(state, L, reply, resp);

@@ -18,8 +18,8 @@ const REMOVED = [
 const READ_ONLY = 'Attempt to modify a readonly table';
 
 /**
- * Tells where an error was made, as Redis does. `debug` is captured here, and scripts do not see it. Errors of C functions count as made by
- * who called these.
+ * Tells where an error was made, as Redis does. `debug` is captured here, and scripts do not see it. Errors
+ * of C functions count as made by who called these.
  */
 const ERROR_HANDLER = `local getinfo = debug.getinfo
 return function(err)
@@ -34,8 +34,9 @@ return function(err)
 end`;
 
 /**
- * Makes of the reader that `load` is given one that does what `asSource` does. It also ends a source that is longer than Lua's memory: the lexer counts
- * lines and the signs of a long bracket in an `int` (CVE-2025-46819).
+ * Makes of the reader that `load` is given one that does what `asSource` does. It also ends a source that is
+ * longer than Lua's memory: the lexer counts lines and the signs of a long bracket in an `int`
+ * (CVE-2025-46819).
  */
 const SOURCE_READER = `local read, most = ...
 local bytes = 0
@@ -53,8 +54,9 @@ end`;
 export type Library = Readonly<Record<string, number | string | null | ((L: Pointer) => number)>>;
 
 /**
- * The globals of scripts: Lua's own without a way out, and libraries. None of them can be changed, so no script finds what another has left. Redis
- * has patched its Lua for read-only tables; here scripts see an empty table in front of each.
+ * The globals of scripts: Lua's own without a way out, and libraries. None of them can be changed, so no
+ * script finds what another has left. Redis has patched its Lua for read-only tables; here scripts see an
+ * empty table in front of each.
  */
 export class Sandbox {
   /** In Lua's registry. */
@@ -181,7 +183,10 @@ export class Sandbox {
     state.pop(L, 2);
   }
 
-  /** `tostring(cjson.null)` is what the C library of Linux makes of a null pointer; the one that Lua was compiled with writes 0. */
+  /**
+   * `tostring(cjson.null)` is what the C library of Linux makes of a null pointer; the one that Lua was
+   * compiled with writes 0.
+   */
   private nameNull(L: Pointer): void {
     const { api, state } = this;
     api.lua_pushlightuserdata(L, 0);
@@ -237,7 +242,10 @@ export class Sandbox {
     }
   }
 
-  /** Functions that look at tables past their metatables, and `pcall`, which returns the text of an error of Redis's. */
+  /**
+   * Functions that look at tables past their metatables, and `pcall`, which returns the text of an error of
+   * Redis's.
+   */
   private wrapFunctions(L: Pointer): void {
     const { api, state } = this;
     const change = (caller: Pointer, original: (L: Pointer) => number): number => {
@@ -291,7 +299,8 @@ export class Sandbox {
     const reader = api.luaL_ref(L, REGISTRY);
     this.wrap(L, 'load', (caller, original) => {
       api.luaL_checktype(caller, 1, LuaType.function);
-      // CVE-2025-49844: the parser does not keep the chunk's name from the collector while the reader runs. On the stack it is safe.
+      // CVE-2025-49844: the parser does not keep the chunk's name from the collector while the reader runs.
+      // On the stack it is safe.
       const name = api.lua_type(caller, 2) <= LuaType.nil ? '=(load)' : state.argument(caller, 2);
       api.lua_settop(caller, 1);
       state.pushText(caller, name.split('\0', 1)[0]);

@@ -87,14 +87,20 @@ const MASK_COUNT = 8;
 const SCRATCH_BYTES = 64 * 1024;
 /** Up to so many bytes a loop is quicker than a call into Node.js. */
 const SHORT_BYTES = 48;
-/** Short texts that were read last, by their places: Lua keeps one copy of a name, and a script passes it again and again. */
+/**
+ * Short texts that were read last, by their places: Lua keeps one copy of a name, and a script passes it
+ * again and again.
+ */
 const SEEN_TEXTS = 1024;
 /** Steps of a library between two looks at the clock, about a millisecond. */
 const STEPS_PER_LOOK = 4096;
 /** An instruction that copies so many bytes takes as long as thousands of others. */
 const LONG_COPY_BYTES = 64 * 1024;
 
-/** Lua takes a chunk that begins with ESC for compiled code, and does not check that. Behind a space it is a syntax error, as in Redis. */
+/**
+ * Lua takes a chunk that begins with ESC for compiled code, and does not check that. Behind a space it is a
+ * syntax error, as in Redis.
+ */
 export function asSource(code: string): string {
   return code.startsWith('\x1b') ? ` ${code}` : code;
 }
@@ -243,7 +249,10 @@ export class LuaState {
 
   // --- functions ---
 
-  /** Loads a chunk and leaves it on the stack; its error line when it is no Lua. `name` as Lua has it: `@file` or `=what`. */
+  /**
+   * Loads a chunk and leaves it on the stack; its error line when it is no Lua. `name` as Lua has it: `@file`
+   * or `=what`.
+   */
   load(L: Pointer, given: string, name: string): string | null {
     const { api } = this;
     const code = asSource(given);
@@ -262,7 +271,10 @@ export class LuaState {
     this.api.lua_pushcclosure(L, this.tabled(asWasm(run, 1, true)), 0);
   }
 
-  /** Returns what makes a thread, and those that it begins, look at the clock after each `count` instructions. 0: no thread runs. */
+  /**
+   * Returns what makes a thread, and those that it begins, look at the clock after each `count` instructions.
+   * 0: no thread runs.
+   */
   watcher(count: number): (L: Pointer) => void {
     const { api } = this;
     const look = (L: Pointer): void => {

@@ -5,7 +5,10 @@ import { type LuaState, LuaType, type Pointer } from './state.js';
 const SPECIFIER = /%%|%([-+ #0]{0,5})([1-9]\d?)?(?:\.(\d{0,2}))?(.?)/gs;
 const BASES: Readonly<Record<string, number>> = { d: 10, i: 10, u: 10, o: 8, x: 16, X: 16 };
 
-/** With the arguments of `string.format` on the stack: turns integers that need a `long` of 64 bits into texts for `%s`. */
+/**
+ * With the arguments of `string.format` on the stack: turns integers that need a `long` of 64 bits into texts
+ * for `%s`.
+ */
 export function formatLongs(state: LuaState, L: Pointer): void {
   const { api } = state;
   const count = api.lua_gettop(L);

@@ -11,13 +11,19 @@ export function ruleContext({ values }: Settings, table: CommandTable | null): R
   return { table, allChannels: values.aclPubsubDefault === 'allchannels' };
 }
 
-/** The users that a node starts with. From here on CONFIG SET refuses `user` lines with wrong rules. Throws SettingError. */
+/**
+ * The users that a node starts with. From here on CONFIG SET refuses `user` lines with wrong rules. Throws
+ * SettingError.
+ */
 export function usersOf(settings: Settings, table: CommandTable): Users {
   settings.onSet(['user'], () => void usersOfLines(settings, table));
   return new Users(configuredUsers(settings, table));
 }
 
-/** The users of `requirepass`, and of the `user` lines or of `aclfile`; `default` is among them. Throws SettingError. */
+/**
+ * The users of `requirepass`, and of the `user` lines or of `aclfile`; `default` is among them. Throws
+ * SettingError.
+ */
 export function configuredUsers(settings: Settings, table: CommandTable): User[] {
   const { aclfile, requirepass } = settings.values;
   const users =
@@ -69,8 +75,8 @@ export function replacing(present: ReadonlyMap<string, User>, users: readonly Us
 }
 
 /**
- * Makes `requirepass` and `user` tell the users as they are, for CONFIG GET and CONFIG REWRITE. A line that still holds stays as it was written. False: some
- * user cannot be written as a line.
+ * Makes `requirepass` and `user` tell the users as they are, for CONFIG GET and CONFIG REWRITE. A line that
+ * still holds stays as it was written. False: some user cannot be written as a line.
  */
 export function showInSettings(users: Users, settings: Settings): boolean {
   const { values } = settings;

@@ -1,6 +1,8 @@
 import { partOf } from '../../../storage/values/index.js';
 
-/** A denial is added to an entry for the same thing among the newest so many, if that is no older than this. */
+/**
+ * A denial is added to an entry for the same thing among the newest so many, if that is no older than this.
+ */
 const MERGED_AMONG = 10;
 const MERGED_WITHIN_MS = 60_000;
 /** Of a longer key, channel or user name the log keeps only the beginning. */

@@ -1,6 +1,9 @@
 /** Why a user may not run a command. */
 export interface Denial {
-  /** `pattern`: SORT with BY or GET, by a user that may not read every key. Redis counts that as an error of SORT itself, and does not log it. */
+  /**
+   * `pattern`: SORT with BY or GET, by a user that may not read every key. Redis counts that as an error of
+   * SORT itself, and does not log it.
+   */
   readonly reason: 'command' | 'key' | 'channel' | 'pattern';
   /** The command's name, the key, the channel, or the option of SORT. */
   readonly object: string;

@@ -21,7 +21,8 @@ export function neededKeys(row: CommandRow, specs: readonly KeySpec[], argv: rea
   });
   const last = specs.at(-1);
   if (last?.behind === undefined) return needed;
-  // A key spec finds the first STORE, and the command obeys the last. The first key is the one that is searched.
+  // A key spec finds the first STORE, and the command obeys the last. The first key is the one that is
+  // searched.
   const access = accessOf(last.flags);
   const named = new Set(needed.filter((one) => one.access === access).map(({ key }) => key));
   const used = row.keysOf(argv, 0).slice(row.spec.keys.first > 0 ? 1 : 0);
@@ -37,13 +38,19 @@ function migratedKeys(argv: readonly string[]): readonly string[] {
   return [argv[3]];
 }
 
-/** The channels that a command names; those of PSUBSCRIBE are patterns. Unsubscribing needs no right to a channel. */
+/**
+ * The channels that a command names; those of PSUBSCRIBE are patterns. Unsubscribing needs no right to a
+ * channel.
+ */
 export function neededChannels({ spec }: CommandRow, argv: readonly string[]): readonly string[] {
   if (/^s?publish$/.test(spec.name)) return [argv[1]];
   return /^[ps]?subscribe$/.test(spec.name) ? argv.slice(1) : [];
 }
 
-/** The first option of a SORT that reads keys which the command does not name. None behind an option that SORT will refuse. */
+/**
+ * The first option of a SORT that reads keys which the command does not name. None behind an option that SORT
+ * will refuse.
+ */
 export function patternOption({ spec }: CommandRow, argv: readonly string[]): 'BY' | 'GET' | null {
   for (let i = 2; i < argv.length - 1; i++) {
     const option = argv[i].toLowerCase();

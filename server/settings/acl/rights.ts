@@ -55,7 +55,10 @@ export class Rights {
     this.grants = selectors.map(grantOf);
   }
 
-  /** Null: the command is allowed. `argv` fits the row's arity. The command inside a KV.AT needs a check of its own. */
+  /**
+   * Null: the command is allowed. `argv` fits the row's arity. The command inside a KV.AT needs a check of
+   * its own.
+   */
   denial(row: CommandRow, argv: readonly string[]): Denial | null {
     if (this.isAll) return null;
     const plan = this.plans.get(row.spec.name) ?? this.planFor(row);

@@ -1,12 +1,18 @@
 import { CATEGORIES, type CommandTable, isAbsent } from '../../execution/table/index.js';
 import { READ, type Selector, WRITE } from './selector.js';
 
-/** A rule that cannot be applied. The message is Redis's, and never quotes the rule, which may hold a password. */
+/**
+ * A rule that cannot be applied. The message is Redis's, and never quotes the rule, which may hold a
+ * password.
+ */
 export class RuleError extends Error {}
 
 /** What rules depend on, beside the user that they change. */
 export interface RuleContext {
-  /** The commands that rules may name; null: the rules have been checked before, perhaps by a node that knows more commands. */
+  /**
+   * The commands that rules may name; null: the rules have been checked before, perhaps by a node that knows
+   * more commands.
+   */
   readonly table: CommandTable | null;
   /** `acl-pubsub-default allchannels`. */
   readonly allChannels: boolean;
@@ -103,7 +109,9 @@ function withCommands(selector: Selector, rule: string): Selector {
   return { ...selector, commands: [...kept, rule] };
 }
 
-/** Commands of Redis that RingKV lacks may be named, so that rules written for Redis can be used as they are. */
+/**
+ * Commands of Redis that RingKV lacks may be named, so that rules written for Redis can be used as they are.
+ */
 function checkCommandRule(rule: string, table: CommandTable): void {
   const name = rule.slice(1);
   const isKnown = (command: string): boolean =>

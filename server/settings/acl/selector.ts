@@ -1,7 +1,10 @@
 import { type CommandRow, categoriesOf } from '../../execution/table/index.js';
 import { globMatch } from '../../formats/index.js';
 
-/** What a command needs of a key, and what a pattern grants. A command such as EXISTS needs neither, but some pattern must match. */
+/**
+ * What a command needs of a key, and what a pattern grants. A command such as EXISTS needs neither, but some
+ * pattern must match.
+ */
 export const READ = 1;
 export const WRITE = 2;
 
@@ -10,7 +13,9 @@ export interface KeyPattern {
   readonly access: number;
 }
 
-/** One set of commands, keys and channels. A command is allowed if a single selector allows all that it needs. */
+/**
+ * One set of commands, keys and channels. A command is allowed if a single selector allows all that it needs.
+ */
 export interface Selector {
   /** In lower case and in their order; the first is `+@all` or `-@all`. */
   readonly commands: readonly string[];

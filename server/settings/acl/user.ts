@@ -25,9 +25,15 @@ export const NO_LOGIN: Login = {
   write: DEFAULT,
 };
 
-/** A user of Redis's ACL. Immutable: a change makes another. Name and rules are latin1 strings, as commands carry them. */
+/**
+ * A user of Redis's ACL. Immutable: a change makes another. Name and rules are latin1 strings, as commands
+ * carry them.
+ */
 export class User {
-  /** Canonical rules, as ACL LIST prints them behind the name: `userFrom` reads them back. Passwords are hashed. */
+  /**
+   * Canonical rules, as ACL LIST prints them behind the name: `userFrom` reads them back. Passwords are
+   * hashed.
+   */
   readonly text: string;
 
   constructor(

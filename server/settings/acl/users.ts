@@ -3,7 +3,10 @@ import { OPEN_DEFAULT, type User } from './user.js';
 /** By name: the user as it is to be, or null if it is deleted. */
 export type UserChanges = ReadonlyMap<string, User | null>;
 
-/** Works out changes from the users as they are, or gives an error line. It changes nothing itself, and may be called again. */
+/**
+ * Works out changes from the users as they are, or gives an error line. It changes nothing itself, and may be
+ * called again.
+ */
 export type UserEdit = (users: ReadonlyMap<string, User>) => UserChanges | string;
 
 /** Gets an error line, or null and the nodes that have yet to confirm the change. */
@@ -14,7 +17,10 @@ export type ChangeSource = 'command' | 'file' | 'setting';
 
 /** Decides on changes and keeps them. */
 export interface UserStore {
-  /** Calls `Users.apply` with what is decided, and then `done`. The last call of `edit` is the one that counts. */
+  /**
+   * Calls `Users.apply` with what is decided, and then `done`. The last call of `edit` is the one that
+   * counts.
+   */
   change(edit: UserEdit, done: ChangeDone, source: ChangeSource): void;
   /** The users have been written to this node's config or ACL file. */
   saved(): void;
@@ -60,7 +66,10 @@ export class Users {
     this.store.change(edit, done, source);
   }
 
-  /** For the store: puts changes into force, wherever they were made. Listeners hear only of users that differ. */
+  /**
+   * For the store: puts changes into force, wherever they were made. Listeners hear only of users that
+   * differ.
+   */
   apply(changes: UserChanges): void {
     const made = new Map<string, User | null>();
     for (const [name, wanted] of changes) {

@@ -11,7 +11,10 @@ const unless = (harmless: string, reason: string): BrokenPromise => ({
   isMade: (value) => value !== harmless,
 });
 
-/** Settings without effect of which some values promise safety. CONFIG SET refuses those, and a start warns of them. */
+/**
+ * Settings without effect of which some values promise safety. CONFIG SET refuses those, and a start warns of
+ * them.
+ */
 export const BROKEN_PROMISES: Readonly<Record<string, BrokenPromise>> = {
   'tls-replication': {
     reason: 'traffic between nodes is encrypted only with tls-cluster yes',

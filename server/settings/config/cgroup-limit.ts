@@ -1,12 +1,16 @@
 import { readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 
-/** Above `memory.high` the kernel nearly stops a process. The soft limit of version 1 only says whose pages go first when the machine runs short. */
+/**
+ * Above `memory.high` the kernel nearly stops a process. The soft limit of version 1 only says whose pages go
+ * first when the machine runs short.
+ */
 const LIMIT_FILES = { cgroup2: ['memory.max', 'memory.high'], cgroup: ['memory.limit_in_bytes'] } as const;
 
 /**
- * The lowest memory limit of this process's control group and of those above it (cgroups(7)), bytes; infinite: there is none.
- * `process.constrainedMemory()` looks at no parent, such as a systemd slice, and takes the soft limit for a limit.
+ * The lowest memory limit of this process's control group and of those above it (cgroups(7)), bytes;
+ * infinite: there is none. `process.constrainedMemory()` looks at no parent, such as a systemd slice, and
+ * takes the soft limit for a limit.
  */
 export function cgroupLimit(root = '/'): number {
   const groups = textOf(root, 'proc/self/cgroup');

@@ -12,7 +12,10 @@ export const STANDARD_INPUT = '-';
 /** Standard input can be read only once, and CONFIG REWRITE reads the settings again. */
 let input: Buffer | undefined;
 
-/** The lines of a config file, and of those that it includes in their place. What cannot be read is added to `wrong`. */
+/**
+ * The lines of a config file, and of those that it includes in their place. What cannot be read is added to
+ * `wrong`.
+ */
 export function readConfigFile(path: string, wrong: string[], within: readonly string[] = []): ConfigLine[] {
   const attempt = <T>(read: () => readonly T[]): readonly T[] => {
     try {
@@ -63,8 +66,9 @@ function filesLike(pattern: string): string[] {
 }
 
 /**
- * Puts lines into a config file, by the settings that they set: where the file sets one of these (`settingOf` says which a line sets), the new line takes
- * its place, and others go to the end. `check`: see `replaceFile`.
+ * Puts lines into a config file, by the settings that they set: where the file sets one of these (`settingOf`
+ * says which a line sets), the new line takes its place, and others go to the end. `check`: see
+ * `replaceFile`.
  */
 export function rewriteConfigFile(
   given: string,

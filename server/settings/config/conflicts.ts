@@ -68,7 +68,8 @@ export function conflictsIn(values: SettingValues): string[] {
 /** Redis's protected mode: without a password only this machine may come in, unless told otherwise. */
 export function unprotectedHosts(values: SettingValues): string[] {
   const { host, httpHost, httpPort, requirepass, protectedMode } = values;
-  // The ACL file is not read here. If it leaves the default user open, connections from elsewhere are refused one by one.
+  // The ACL file is not read here. If it leaves the default user open, connections from elsewhere are refused
+  // one by one.
   if (!protectedMode || requirepass !== '' || values.aclfile !== '' || !leavesDefaultOpen(values.user))
     return [];
   const hosts = { ...(hasTcpPort(values) && { host }), ...(httpPort >= 0 && { 'http-host': httpHost }) };

@@ -1,7 +1,10 @@
 import { z } from 'zod';
 import type { Kind } from './kinds.js';
 
-/** Classes of events by their letters in `notify-keyspace-events`, in Redis's order. `A` stands for those that are `true`. */
+/**
+ * Classes of events by their letters in `notify-keyspace-events`, in Redis's order. `A` stands for those that
+ * are `true`.
+ */
 const CLASSES = {
   g: true,
   $: true,

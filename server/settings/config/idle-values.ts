@@ -29,7 +29,10 @@ export class IdleValues {
     this.texts.set(name, text);
   }
 
-  /** Takes the lines of a config file, and returns what the log should say. No value stops the start, since Valkey allows others than Redis. */
+  /**
+   * Takes the lines of a config file, and returns what the log should say. No value stops the start, since
+   * Valkey allows others than Redis.
+   */
   load(lines: readonly GivenSetting[], values: SettingValues): string[] {
     const names = new Set(lines.map(({ name }) => name));
     const notes = [`settings of Redis without effect here: ${[...names].join(', ')}`];

@@ -4,7 +4,10 @@ import { parseRenames, RENAMES_ALLOWED, type Rename } from './renames.js';
 import { parseUsers, printUsers, USERS_ALLOWED, type UserLine } from './users.js';
 import { printWords } from './words.js';
 
-/** The kinds of settings: text in (from a flag, a file, the environment or CONFIG SET), a typed value out, text back. */
+/**
+ * The kinds of settings: text in (from a flag, a file, the environment or CONFIG SET), a typed value out,
+ * text back.
+ */
 export interface Kind<T> {
   readonly schema: z.ZodType<T>;
   /** What is allowed, for error messages and the reference page. */

@@ -6,7 +6,10 @@ import { LEAST_MEMORY_BYTES } from './topics/memory.js';
 
 const MB = 2 ** 20;
 const GB = 2 ** 30;
-/** What a node under load takes before it caches anything: Node.js, compiled code, young objects, RocksDB's threads. */
+/**
+ * What a node under load takes before it caches anything: Node.js, compiled code, young objects, RocksDB's
+ * threads.
+ */
 const BASE_BYTES = 256 * MB;
 /** More decoded records would make the garbage collector's pauses long; the row cache takes the rest. */
 const MOST_CACHE_BYTES = 512 * MB;
@@ -14,7 +17,10 @@ const MOST_CACHE_BYTES = 512 * MB;
 const LEAST_COMMAND_BYTES = 128 * MB;
 /** Of the machine, or what its container may take. */
 const MACHINE_BYTES = Math.min(totalmem(), cgroupLimit());
-/** V8 ends the process at this limit, and fixes it before any of our code runs: by default about half of the memory, and 4 GB at most. */
+/**
+ * V8 ends the process at this limit, and fixes it before any of our code runs: by default about half of the
+ * memory, and 4 GB at most.
+ */
 const HEAP_BYTES = heapLimit();
 /** Of the heap, for the program and its requests. */
 const BASE_HEAP_BYTES = 64 * MB;
@@ -27,7 +33,9 @@ const LONG_RECORD_BYTES = 6 * 256 * 1024;
 
 type Limit = Pick<SettingValues, 'memoryLimit'>;
 
-/** Where old objects are limited by a flag, V8's figure has up to 192 MB more that only young ones may use. */
+/**
+ * Where old objects are limited by a flag, V8's figure has up to 192 MB more that only young ones may use.
+ */
 function heapLimit(): number {
   const flags = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ');
   const given = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1];
@@ -52,7 +60,10 @@ export function defaultsWithin(limit: number): Partial<Record<SettingName, strin
   };
 }
 
-/** What the record cache may take: `cache-size`, up to half of the heap's rest. Values may fill V8's pages to two thirds only, and garbage needs room. */
+/**
+ * What the record cache may take: `cache-size`, up to half of the heap's rest. Values may fill V8's pages to
+ * two thirds only, and garbage needs room.
+ */
 export function cacheBytes({ cacheSize }: Pick<SettingValues, 'cacheSize'>): number {
   return Math.min(cacheSize, Math.max(MB, (HEAP_BYTES - BASE_HEAP_BYTES) / 2));
 }
@@ -67,7 +78,10 @@ export function heapRoomBytes(values: Pick<SettingValues, 'cacheSize'>): number 
   return Math.floor(HEAP_BYTES - BASE_HEAP_BYTES - cacheBytes(values));
 }
 
-/** So many keys fit into one request even if their values are long. The values of more keys are measured before they are loaded together. */
+/**
+ * So many keys fit into one request even if their values are long. The values of more keys are measured
+ * before they are loaded together.
+ */
 export function unmeasuredKeys(values: Limit): number {
   return Math.min(SMALL_STEP_KEYS, Math.floor(requestBytes(values) / LONG_RECORD_BYTES));
 }
@@ -84,7 +98,10 @@ export function rowCacheBytes(values: Limit & Pick<SettingValues, 'rowCacheSize'
   return values.rowCacheSize === 'auto' ? Math.max(0, memoryLimitOf(values) - GB) / 8 : values.rowCacheSize;
 }
 
-/** By how much the heap may grow before its garbage is collected, percent; undefined: V8's own choice fits, which is up to 300. */
+/**
+ * By how much the heap may grow before its garbage is collected, percent; undefined: V8's own choice fits,
+ * which is up to 300.
+ */
 export function heapGrowthWithin(limit: number): number | undefined {
   return limit >= 4 * GB ? undefined : Math.round((60 * limit) / GB);
 }

@@ -1,14 +1,18 @@
 import { z } from 'zod';
 import { type Kind, parseBytes } from './kinds.js';
 
-/** Bytes that a client may leave unread: `hard` at no time, `soft` for no longer than `seconds`; 0 = no limit. */
+/**
+ * Bytes that a client may leave unread: `hard` at no time, `soft` for no longer than `seconds`; 0 = no limit.
+ */
 export interface OutputLimit {
   readonly hard: number;
   readonly soft: number;
   readonly seconds: number;
 }
 
-/** By Redis's classes of clients. There are no replicas among them here: what is set for these has no effect. */
+/**
+ * By Redis's classes of clients. There are no replicas among them here: what is set for these has no effect.
+ */
 export interface OutputLimits {
   readonly normal: OutputLimit;
   readonly slave: OutputLimit;
@@ -27,7 +31,10 @@ const WRONG_COUNT = 'Wrong number of arguments in buffer limit configuration.';
 const WRONG_CLASS = 'Invalid client class specified in buffer limit configuration.';
 const WRONG_LIMIT = 'Error in hard, soft or soft_seconds setting in buffer limit configuration.';
 
-/** The limits, of several for one class the last; or what is wrong, in Redis's words. One size alone is the hard limit of normal clients. */
+/**
+ * The limits, of several for one class the last; or what is wrong, in Redis's words. One size alone is the
+ * hard limit of normal clients.
+ */
 function parse(text: string): OutputLimits | string {
   const words = text.split(/\s+/).filter((word) => word !== '');
   const limits = { normal: NO_LIMIT, slave: NO_LIMIT, pubsub: NO_LIMIT };

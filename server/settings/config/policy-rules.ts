@@ -5,7 +5,10 @@ import { wordsOf } from './words.js';
 const POLICIES = ['lww', 'siblings', 'max', 'min', 'union'] as const;
 export type PolicyName = (typeof POLICIES)[number];
 
-/** One line of the table of conflict policies: which keys it is for, and what is done about their concurrent versions. */
+/**
+ * One line of the table of conflict policies: which keys it is for, and what is done about their concurrent
+ * versions.
+ */
 export interface PolicyRule {
   /** The database as clients number it; null: every one. */
   readonly db: number | null;
@@ -21,7 +24,10 @@ export interface PolicyRule {
 export const RULES_ALLOWED =
   'pairs of pattern and policy, such as: cart:* union @3 siblings; a pattern is a key, a prefix ending in *, @db or @db/pattern, a policy is lww, siblings, max, min, union or module:/path.mjs';
 
-/** undefined when the text is no table of policies. Words stand between blanks; one with blanks in it stands in double quotes. */
+/**
+ * undefined when the text is no table of policies. Words stand between blanks; one with blanks in it stands
+ * in double quotes.
+ */
 export function parseRules(text: string): PolicyRule[] | undefined {
   const words = wordsOf(text);
   if (words === undefined || words.length % 2 !== 0) return undefined;

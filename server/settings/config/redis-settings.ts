@@ -10,11 +10,15 @@ export interface RedisSetting {
   /** For the reference page. */
   readonly doc: string;
   /**
-   * The text for that setting; undefined: nothing has to be done. Some mean something only together, so `given` tells the others of the file. Throws with
-   * what to do instead when the data, or who may have it, would fare otherwise than with Redis.
+   * The text for that setting; undefined: nothing has to be done. Some mean something only together, so
+   * `given` tells the others of the file. Throws with what to do instead when the data, or who may have it,
+   * would fare otherwise than with Redis.
    */
   read(value: string, given: (name: string) => string | undefined): string | undefined;
-  /** Of another name for a setting: its value as Redis would show it. CONFIG GET and CONFIG SET know only the names that have this. */
+  /**
+   * Of another name for a setting: its value as Redis would show it. CONFIG GET and CONFIG SET know only the
+   * names that have this.
+   */
   show?(text: string, values: SettingValues): string;
 }
 
@@ -39,7 +43,10 @@ function refused(instead: string, isHarmless: (...line: Parameters<Read>) => boo
   };
 }
 
-/** CONFIG REWRITE of Redis writes a line for the default user that only repeats `requirepass`. It must not undo one from the environment. */
+/**
+ * CONFIG REWRITE of Redis writes a line for the default user that only repeats `requirepass`. It must not
+ * undo one from the environment.
+ */
 const readUser: Read = (value, given) => {
   const [name, ...rules] = wordsOf(value) ?? [];
   const password = given('requirepass') ?? '';

@@ -16,12 +16,15 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-/** The folder may not be written; or the file is mounted by itself, as containers have it, and no other can take its place. */
+/**
+ * The folder may not be written; or the file is mounted by itself, as containers have it, and no other can
+ * take its place.
+ */
 const NOT_BESIDE = new Set(['EACCES', 'EPERM', 'EROFS', 'EBUSY', 'EXDEV']);
 
 /**
- * Gives a config file a new text. `check` is called with the path of a draft before: if it throws, the file stays as it is. Atomic where the folder may be
- * written; who may read the file, may read the new one.
+ * Gives a config file a new text. `check` is called with the path of a draft before: if it throws, the file
+ * stays as it is. Atomic where the folder may be written; who may read the file, may read the new one.
  */
 export function replaceFile(path: string, text: string | Buffer, check: (path: string) => void): void {
   try {
@@ -57,7 +60,10 @@ function renameFresh(path: string, text: string | Buffer, check: (path: string) 
   }
 }
 
-/** As Redis did up to version 6: in one write, so that the file is whole at any moment. What may be left of a longer text is a comment until it is cut off. */
+/**
+ * As Redis did up to version 6: in one write, so that the file is whole at any moment. What may be left of a
+ * longer text is a comment until it is cut off.
+ */
 function overwrite(path: string, text: string | Buffer): void {
   const old = readFileSync(path);
   const bytes = Buffer.from(text);

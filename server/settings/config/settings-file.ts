@@ -30,7 +30,10 @@ export function isOnlyOfRedis(name: string): boolean {
   return !Object.hasOwn(ROWS, name) && (Object.hasOwn(REDIS_SETTINGS, name) || hasNoEffect(name));
 }
 
-/** Reads a config file of RingKV, Redis or Valkey, if there is a path, and as Redis does `flags` as its last lines. */
+/**
+ * Reads a config file of RingKV, Redis or Valkey, if there is a path, and as Redis does `flags` as its last
+ * lines.
+ */
 export function readSettingsFile(path: string, flags: readonly GivenSetting[]): SettingsFile {
   const wrong: string[] = [];
   const lines = [
@@ -70,7 +73,10 @@ export function readSettingsFile(path: string, flags: readonly GivenSetting[]): 
   };
 }
 
-/** `port 0` beside a `tls-port` becomes that port with `tls yes`. So a `port` that overrides it speaks TLS too. */
+/**
+ * `port 0` beside a `tls-port` becomes that port with `tls yes`. So a `port` that overrides it speaks TLS
+ * too.
+ */
 export function withOnlyTls(settings: readonly GivenSetting[]): readonly GivenSetting[] {
   const [port, tlsPort] = ['port', 'tls-port'].map((name) => settings.findLast((one) => one.name === name));
   if (port?.value !== '0' || tlsPort === undefined || tlsPort.value === '0') return settings;
@@ -97,7 +103,9 @@ function textOf({ name, words, whole }: ConfigLine): string {
   return ROWS[name] !== undefined && ROWS[name].lines === undefined ? whole : printWords(words);
 }
 
-/** The lines of a table as one, where its last stands; if they are none together, those that are wrong alone. */
+/**
+ * The lines of a table as one, where its last stands; if they are none together, those that are wrong alone.
+ */
 function wholeTables(settings: readonly GivenSetting[]): GivenSetting[] {
   return settings.flatMap((one, i) => {
     const { kind, lines: between } = ROWS[one.name];

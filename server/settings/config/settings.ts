@@ -15,7 +15,10 @@ import { SETTINGS, type SettingName, type SettingValues } from './table.js';
 import { readingsOf } from './users.js';
 import { wordsOf } from './words.js';
 
-/** Settings that cannot be taken, each on a line: names the setting, the value, where it came from and what is allowed. */
+/**
+ * Settings that cannot be taken, each on a line: names the setting, the value, where it came from and what is
+ * allowed.
+ */
 export class SettingError extends Error {}
 
 const FLAG = 'the flag --';
@@ -97,7 +100,10 @@ export class Settings {
     return settings;
   }
 
-  /** `REDIS_PASSWORD` counts only where the node would refuse to start. Elsewhere it may be meant for another server. */
+  /**
+   * `REDIS_PASSWORD` counts only where the node would refuse to start. Elsewhere it may be meant for another
+   * server.
+   */
   private takeImagePassword(): string[] {
     if (unprotectedHosts(this.values).length === 0) return [];
     try {
@@ -130,7 +136,10 @@ export class Settings {
     );
   }
 
-  /** The `maxmemory` of a Redis that never evicted tells the size of its machine, which the data may outgrow here. */
+  /**
+   * The `maxmemory` of a Redis that never evicted tells the size of its machine, which the data may outgrow
+   * here.
+   */
   private dropIdleBound(): void {
     const { maxmemory, maxmemoryPolicy, maxmemoryEnforce } = this.values;
     if (maxmemory === 0 || maxmemoryPolicy !== 'noeviction' || maxmemoryEnforce) return;
@@ -149,14 +158,20 @@ export class Settings {
     this.changed.add('maxmemory-enforce');
   }
 
-  /** Without a password only this machine may come in, unless told otherwise (Redis's protected mode): from here on. Throws SettingError. */
+  /**
+   * Without a password only this machine may come in, unless told otherwise (Redis's protected mode): from
+   * here on. Throws SettingError.
+   */
   protect(): void {
     this.isProtected = true;
     const [wrong] = unprotectedHosts(this.values);
     if (wrong !== undefined) throw new SettingError(wrong);
   }
 
-  /** All settings whose name `matches`, as text, in the order of their names. A hidden one matches only by its whole name. */
+  /**
+   * All settings whose name `matches`, as text, in the order of their names. A hidden one matches only by its
+   * whole name.
+   */
   get(matches: (name: string, isHidden: boolean) => boolean): [name: string, value: string][] {
     return [...NAMES]
       .filter((name) => matches(name, IDLE_SETTINGS.get(name)?.hidden === true))
@@ -214,7 +229,8 @@ export class Settings {
 
   /** Null or what is wrong; some may be put by then. */
   private putAll(changes: ReadonlyMap<string, string>, names: ReadonlySet<string>): string | null {
-    // The ring may have lowered `replicas` below a quorum of the config file. That must not block other settings.
+    // The ring may have lowered `replicas` below a quorum of the config file. That must not block other
+    // settings.
     const known = conflictsIn(this.values);
     for (const [name, value] of changes) {
       try {
@@ -241,8 +257,8 @@ export class Settings {
   }
 
   /**
-   * Calls `take` once for each CONFIG SET that names any of these settings, also if they stay the same. All of its values are there by then, and
-   * taken back if it throws.
+   * Calls `take` once for each CONFIG SET that names any of these settings, also if they stay the same. All
+   * of its values are there by then, and taken back if it throws.
    */
   onSet(names: readonly SettingName[], take: () => void): void {
     this.takers.push({ names: new Set(names), take });
@@ -284,7 +300,10 @@ export class Settings {
     return `ERR the file is rewritten, but at the next start the environment, the command line or an included file undoes it: ${undone.join(', ')}`;
   }
 
-  /** A command other than CONFIG SET has changed what the setting stands for. False: it may not have this value. */
+  /**
+   * A command other than CONFIG SET has changed what the setting stands for. False: it may not have this
+   * value.
+   */
   adopt(name: SettingName, value: string): boolean {
     this.changed.add(name);
     return this.put(name, value);

@@ -8,7 +8,10 @@ export interface UserLine {
   readonly words: readonly string[];
   /** What that means, in rules of ACL SETUSER. */
   readonly rules: readonly string[];
-  /** One password, all keys and all commands. Such a user has all channels too, unless a rule or `acl-pubsub-default` says otherwise. */
+  /**
+   * One password, all keys and all commands. Such a user has all channels too, unless a rule or
+   * `acl-pubsub-default` says otherwise.
+   */
   readonly hasAllRights: boolean;
 }
 
@@ -83,7 +86,10 @@ export function readingsOf(lines: readonly UserLine[]): string[] {
   });
 }
 
-/** The rule that gives its password to a user with all keys and commands. undefined: it has limits, or several passwords. */
+/**
+ * The rule that gives its password to a user with all keys and commands. undefined: it has limits, or several
+ * passwords.
+ */
 export function passwordRule(rules: readonly string[]): string | undefined {
   const counted = rules.filter((rule) => !OTHER_RULES.test(rule) && !ALL_DATABASES.test(rule));
   const left = counted.filter((rule) => !ALL_RIGHTS.some((right) => right.test(rule)));

@@ -1,8 +1,9 @@
 import { fromWire, splitArguments, toWire } from '../../connections/resp/index.js';
 
 /**
- * Words stand between blanks; one with blanks in it, or none at all, stands in double quotes. Text that is not of this form is split as Redis
- * splits the lines of its config file. undefined: the quotes do not balance.
+ * Words stand between blanks; one with blanks in it, or none at all, stands in double quotes. Text that is
+ * not of this form is split as Redis splits the lines of its config file. undefined: the quotes do not
+ * balance.
  */
 export function wordsOf(text: string): string[] | undefined {
   return plainWordsOf(text) ?? redisWordsOf(text);
@@ -26,7 +27,8 @@ export function redisWordsOf(text: string): string[] | undefined {
 
 /** The text that `wordsOf` reads these words of. */
 export function printWords(words: readonly string[]): string {
-  // A plain reader stops at a quote with a backslash in front of it, so that the text is not taken for plain words.
+  // A plain reader stops at a quote with a backslash in front of it, so that the text is not taken for plain
+  // words.
   const print = words.some((word) => word.includes('"')) ? escaped : printWord;
   return words.map(print).join(' ');
 }

@@ -6,7 +6,10 @@ import { size } from '../../formats/index.js';
 import { isOwnBackup } from '../rdb/index.js';
 import type { Backup } from './backup.js';
 
-/** A backup leaves so much of a disk to the database, or this share of a small disk. It fails rather than take that. */
+/**
+ * A backup leaves so much of a disk to the database, or this share of a small disk. It fails rather than take
+ * that.
+ */
 const RESERVE_BYTES = 256 << 20;
 const RESERVE_SHARE = 0.1;
 
@@ -26,8 +29,8 @@ export async function writeBackup(backup: Backup, path: string): Promise<void> {
 }
 
 /**
- * Gives a file that RingKV has not written a second name, before a backup takes its place. It is the user's way back to Redis, and may hold what was
- * left out when it was loaded.
+ * Gives a file that RingKV has not written a second name, before a backup takes its place. It is the user's
+ * way back to Redis, and may hold what was left out when it was loaded.
  */
 export async function keepOriginal(path: string): Promise<void> {
   const file = await stat(path).catch(() => undefined);

@@ -31,7 +31,9 @@ export class Backup {
   private snapshot: Snapshot | undefined;
   private writer: KeyWriter | undefined;
   private cancelled: Error | undefined;
-  /** Ends the wait for the snapshot. A node that stops would wait for ever for a member that does not answer. */
+  /**
+   * Ends the wait for the snapshot. A node that stops would wait for ever for a member that does not answer.
+   */
   private stopWaiting: ((reason: Error) => void) | undefined;
 
   constructor(

@@ -10,7 +10,10 @@ import { Schedule } from './schedule.js';
 
 /** So many clients may read backups at once: each holds a snapshot on every node. Another gets an error. */
 const MOST_READERS = 8;
-/** KV.BACKUP NEXT is answered within this time, without bytes if need be, so that its client can tell a slow node from a dead one, ms. */
+/**
+ * KV.BACKUP NEXT is answered within this time, without bytes if need be, so that its client can tell a slow
+ * node from a dead one, ms.
+ */
 const ANSWER_MS = 1000;
 const NO_BYTES = Buffer.alloc(0);
 const STOPPING = 'the node is stopping';

@@ -15,7 +15,10 @@ import { type ConflictPolicies, hasRivals, isLive } from '../../execution/polici
 import { CollectionView } from '../../execution/table/index.js';
 import { type RdbWriter, type Sibling, UnexpiredFields } from '../rdb/index.js';
 
-/** Writes records as a plain client would read them at one moment, and beside that the versions that nothing has merged. */
+/**
+ * Writes records as a plain client would read them at one moment, and beside that the versions that nothing
+ * has merged.
+ */
 export class KeyWriter {
   keys = 0;
   withSiblings = 0;

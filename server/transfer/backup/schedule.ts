@@ -20,11 +20,11 @@ export interface ScheduleHost {
 }
 
 /**
- * One backup in each period of `backup-interval`. The names of the files are its only memory, so a restart neither skips a
- * backup nor adds one. It knows only files with this node's id, so nodes may share a folder.
+ * One backup in each period of `backup-interval`. The names of the files are its only memory, so a restart
+ * neither skips a backup nor adds one. It knows only files with this node's id, so nodes may share a folder.
  *
- * It deletes no file that is older than the data folder. A node with a fixed `node-id` may have lost its disk: then those
- * files are all that is left of its data, and its new ones are empty.
+ * It deletes no file that is older than the data folder. A node with a fixed `node-id` may have lost its
+ * disk: then those files are all that is left of its data, and its new ones are empty.
  */
 export class Schedule {
   /** When the newest file that it has seen was begun, Unix ms; 0: there is none. */

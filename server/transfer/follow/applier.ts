@@ -25,8 +25,9 @@ export interface ApplierWorld {
  * Applies one shard's stream, each write once.
  *
  * - On a single node and in an unsharded cluster, a batch and the move of the position are one transaction.
- * - In a sharded cluster each slot's part of a batch moves a mark in that slot, and the position follows when all have. After a restart, a slot's mark
- *   tells which writes behind the position it has already. A transaction of the source stays whole within each slot.
+ * - In a sharded cluster each slot's part of a batch moves a mark in that slot, and the position follows when
+ *   all have. After a restart, a slot's mark tells which writes behind the position it has already. A
+ *   transaction of the source stays whole within each slot.
  * - Commands without keys, and transactions beyond `MOST_KEYS`, run while the position is marked as in doubt.
  */
 export class Applier {
@@ -99,7 +100,8 @@ export class Applier {
   private async alone({ db, argv }: StreamWrite): Promise<void> {
     const name = argv[0].toUpperCase();
     const isOneOfSeveral = this.world.shards > 1;
-    // No command deletes exactly one master's keys: a walk would miss those that have expired, and those that a replica lacks.
+    // No command deletes exactly one master's keys: a walk would miss those that have expired, and those that
+    // a replica lacks.
     if (isOneOfSeveral && name.startsWith('FLUSH'))
       throw new NewCopyNeeded('a master of the source was flushed');
     if (name.startsWith('FLUSH') && !(await this.marks.target.has(name)))

@@ -30,7 +30,10 @@ export interface AttemptWorld extends ReplicaWorld {
   readonly target: NodeAddress;
 }
 
-/** One stretch of following all shards: from their positions or from a full copy, up to the first fault that no new connection mends. */
+/**
+ * One stretch of following all shards: from their positions or from a full copy, up to the first fault that
+ * no new connection mends.
+ */
 export class Attempt {
   readonly replicas: readonly Replica[];
   phase: 'asking' | 'receiving' | 'loading' | 'following' = 'asking';
@@ -57,7 +60,9 @@ export class Attempt {
     this.failed.catch(() => {});
   }
 
-  /** Asks for the streams behind the positions. Resolves with why full copies come instead; null: they do not. */
+  /**
+   * Asks for the streams behind the positions. Resolves with why full copies come instead; null: they do not.
+   */
   async resume(positions: readonly Position[]): Promise<string | null> {
     await Promise.all(this.replicas.map((replica, i) => replica.open(positions[i])));
     const full = this.replicas.find(({ start }) => start.isFull);
@@ -66,7 +71,10 @@ export class Attempt {
     return null;
   }
 
-  /** Spools the full copies, and rejects if they hold anything that the target cannot take. Nothing is written. */
+  /**
+   * Spools the full copies, and rejects if they hold anything that the target cannot take. Nothing is
+   * written.
+   */
   async receiveCopies(target: Target): Promise<void> {
     await this.mustBeSettled();
     await Promise.all(

@@ -11,7 +11,10 @@ const ELEMENTS = 100;
 const BYTES = 65_536;
 /** A key that expires within so many ms is left out: the two clocks may disagree about it. */
 const EXPIRES_SOON_MS = 10_000;
-/** A field may expire between two reads, and a replica may be asked for its count before it has the last write. */
+/**
+ * A field may expire between two reads, and a replica may be asked for its count before it has the last
+ * write.
+ */
 const TRIES = 4;
 const TRY_AGAIN_AFTER_MS = 250;
 
@@ -22,7 +25,10 @@ export interface Compared {
   readonly sampled: number;
 }
 
-/** Compares the number of keys in each database, and about `sample` keys. Throws at the first difference. The masters must take no writes. */
+/**
+ * Compares the number of keys in each database, and about `sample` keys. Throws at the first difference. The
+ * masters must take no writes.
+ */
 export async function compare(
   masters: readonly SourceLink[],
   target: Target,

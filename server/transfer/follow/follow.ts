@@ -29,10 +29,12 @@ export interface FollowOptions {
 }
 
 /**
- * `ringkv import redis://host --follow`: a full copy, and then the replication stream, until `ringkv switch` ends the import.
+ * `ringkv import redis://host --follow`: a full copy, and then the replication stream, until `ringkv switch`
+ * ends the import.
  *
- * Promise: whatever dies, the target holds each of the source's writes once, or it is copied anew. All state is in the target (`marks.ts`), so any
- * importer can take over. A new copy is always of all shards: `FLUSHALL` is the one sure way to delete what the source has deleted meanwhile.
+ * Promise: whatever dies, the target holds each of the source's writes once, or it is copied anew. All state
+ * is in the target (`marks.ts`), so any importer can take over. A new copy is always of all shards:
+ * `FLUSHALL` is the one sure way to delete what the source has deleted meanwhile.
  */
 export class Follow {
   private readonly source: Source;

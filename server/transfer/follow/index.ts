@@ -1,4 +1,5 @@
-// Moves in from a running Redis, as its replica: `ringkv import redis://host`, `--follow` and `ringkv switch`. Start at `follow.ts`.
+// Moves in from a running Redis, as its replica: `ringkv import redis://host`, `--follow` and
+// `ringkv switch`. Start at `follow.ts`.
 
 export type { SwitchGiven } from './run.js';
 export type { SourceGiven } from './source-address.js';

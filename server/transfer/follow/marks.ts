@@ -16,7 +16,10 @@ export interface Position extends StreamPlace {
   readonly db: number;
   /** The target is or was sharded: slots may be further, and have marks of their own. */
   readonly bySlot?: true;
-  /** Writes are under way that no mark guards. After a fault only a new copy can tell what the target should hold. */
+  /**
+   * Writes are under way that no mark guards. After a fault only a new copy can tell what the target should
+   * hold.
+   */
   readonly doubt?: number | undefined;
 }
 
@@ -49,7 +52,10 @@ export function joinImport(address: NodeAddress, run: number): Promise<Target> {
   return Target.open(address, [['KV.FOLLOW', 'JOIN', String(run)]]);
 }
 
-/** The importer's marks in the target (`commands/ringkv/follow.ts`). It waits for a target that is away for as long as that takes. */
+/**
+ * The importer's marks in the target (`commands/ringkv/follow.ts`). It waits for a target that is away for as
+ * long as that takes.
+ */
 export class Marks {
   /** `target` has joined the import. `notice` is told of faults that are being mended. */
   constructor(
@@ -64,7 +70,9 @@ export class Marks {
     return String(outcome[0]);
   }
 
-  /** Applies the writes and moves the mark, both or neither, and only once however often it has to be sent. */
+  /**
+   * Applies the writes and moves the mark, both or neither, and only once however often it has to be sent.
+   */
   async move(name: string, from: string, to: string, writes: readonly Write[] = []): Promise<void> {
     const outcome = await this.run([name, from, to], writes);
     if (!(outcome instanceof Error)) return;

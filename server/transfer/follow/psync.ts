@@ -3,7 +3,10 @@ import { call, commandBytes, type NodeAddress, Unreachable } from '../../cli/ope
 import { nameOf, sourceError } from './source-address.js';
 import { asking } from './source-link.js';
 
-/** A source sends a newline every second while it makes the copy, and a PING every ten afterwards. This is Redis's `repl-timeout`. */
+/**
+ * A source sends a newline every second while it makes the copy, and a PING every ten afterwards. This is
+ * Redis's `repl-timeout`.
+ */
 const SILENCE_MS = 60_000;
 const LONGEST_LINE = 64 << 10;
 const EOF_MARK = /^\$EOF:(.{40})$/s;
@@ -25,8 +28,9 @@ export interface Granted extends StreamPlace {
 }
 
 /**
- * One connection as a replica (https://redis.io/docs/latest/operate/oss_and_stack/management/replication/). It announces no port, so no Sentinel
- * can promote it. Whatever a new connection may mend is an `Unreachable`.
+ * One connection as a replica (https://redis.io/docs/latest/operate/oss_and_stack/management/replication/).
+ * It announces no port, so no Sentinel can promote it. Whatever a new connection may mend is an
+ * `Unreachable`.
  */
 export class PsyncLink {
   private readonly socket: Socket;
@@ -65,7 +69,10 @@ export class PsyncLink {
     );
   }
 
-  /** The bytes of the RDB file. Its length comes first, or, if the source writes it straight to the socket, a mark that also ends it. */
+  /**
+   * The bytes of the RDB file. Its length comes first, or, if the source writes it straight to the socket, a
+   * mark that also ends it.
+   */
   async *copy(): AsyncGenerator<Buffer, void> {
     const head = await this.line();
     const mark = EOF_MARK.exec(head)?.[1];
@@ -88,15 +95,18 @@ export class PsyncLink {
   }
 
   /**
-   * FAILOVER promotes the first replica that has acknowledged exactly the master's offset, so this stays a byte
-   * short of it. WAIT still counts the importer, because it sends a GETACK behind the write that it waits for.
+   * FAILOVER promotes the first replica that has acknowledged exactly the master's offset, so this stays a
+   * byte short of it. WAIT still counts the importer, because it sends a GETACK behind the write that it
+   * waits for.
    */
   acknowledge(offset: number): void {
     const told = this.isShuttingDown ? offset : Math.max(1, offset - 1);
     this.socket.write(commandBytes(['REPLCONF', 'ACK', String(told)]));
   }
 
-  /** To be called about once a second. A source that shuts down sends GETACK, and waits for its exact offset. */
+  /**
+   * To be called about once a second. A source that shuts down sends GETACK, and waits for its exact offset.
+   */
   async lookForShutdown(): Promise<void> {
     if (!this.wasAsked && !this.isShuttingDown) return;
     this.wasAsked = false;

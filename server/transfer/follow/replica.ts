@@ -56,7 +56,10 @@ export class Replica {
     return this.arrivals.find(({ end }) => end >= offset)?.atMs ?? Date.now();
   }
 
-  /** Asks for the stream behind `from`, or for a full copy. It may be called again, until anything is received. */
+  /**
+   * Asks for the stream behind `from`, or for a full copy. It may be called again, until anything is
+   * received.
+   */
   async open(from: StreamPlace | undefined, isCopyOnly = false): Promise<void> {
     this.start = await this.connect(this.shard).handshake(from, isCopyOnly);
     this.id = this.start.id;
@@ -98,7 +101,10 @@ export class Replica {
     }
   }
 
-  /** The target has everything before this offset. The source is told at once, which also answers a GETACK, so WAIT counts the target. */
+  /**
+   * The target has everything before this offset. The source is told at once, which also answers a GETACK, so
+   * WAIT counts the target.
+   */
   noteApplied(offset: number): void {
     this.applied = offset;
     const first = this.arrivals.findIndex(({ end }) => end > offset);

@@ -74,7 +74,10 @@ export function titleOf(source: SourceAddress): string {
   return source.masterName === undefined ? nameOf(source) : `${nameOf(source)}/${source.masterName}`;
 }
 
-/** An error reply of the source, for the user. One to AUTH may repeat the password, so of that only the code is shown. */
+/**
+ * An error reply of the source, for the user. One to AUTH may repeat the password, so of that only the code
+ * is shown.
+ */
 export function sourceError(address: NodeAddress, command: string, line: string): Error {
   const name = nameOf(address);
   if (command !== 'AUTH' && !line.startsWith('NOAUTH'))

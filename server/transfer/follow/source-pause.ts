@@ -6,7 +6,10 @@ import { nameOf } from './source-address.js';
 import { asking, SourceLink } from './source-link.js';
 
 const LOOK_EVERY_MS = 10;
-/** Replicas get so many looks to take their master's last writes before they pause: the importer may follow one. */
+/**
+ * Replicas get so many looks to take their master's last writes before they pause: the importer may follow
+ * one.
+ */
 const MOST_LOOKS = 30;
 const WITHOUT_SENTINELS =
   'Stop the Sentinels, or send each SENTINEL REMOVE with the name of the master. Then give the master as the source';
@@ -18,8 +21,8 @@ interface Standby {
 }
 
 /**
- * Holds the writers of the source. Sentinels take a paused master for dead, and a Redis Cluster replaces a master that
- * is shut down. So in both, the replicas pause too: a pause outlasts a promotion.
+ * Holds the writers of the source. Sentinels take a paused master for dead, and a Redis Cluster replaces a
+ * master that is shut down. So in both, the replicas pause too: a pause outlasts a promotion.
  */
 export class SourcePause {
   private constructor(

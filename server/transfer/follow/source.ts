@@ -66,12 +66,18 @@ export class Source {
     throw failure;
   }
 
-  /** After `shards`. The servers that the cluster or the Sentinels know of, even if no master has them as replicas. */
+  /**
+   * After `shards`. The servers that the cluster or the Sentinels know of, even if no master has them as
+   * replicas.
+   */
   async members(): Promise<readonly NodeAddress[]> {
     return this.isCluster ? this.others : (this.sentinels ?? (await sentinelsOf(this.address))).replicas();
   }
 
-  /** Whether these are still the shards, and no slot moves between them. Only its two masters know of a slot that moves. */
+  /**
+   * Whether these are still the shards, and no slot moves between them. Only its two masters know of a slot
+   * that moves.
+   */
   async isSettled(shards: readonly Shard[]): Promise<boolean> {
     if (!this.isCluster) return true;
     for (const { address } of shards) {

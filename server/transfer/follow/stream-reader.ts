@@ -59,7 +59,8 @@ export class StreamReader {
   private add(name: string, argv: Argv, end: number): void {
     const { slots } = this;
     if (OF_RESHARDING.has(name)) throw new NewCopyNeeded(RESHARDING);
-    // Redis 6.2 sends expiries as its clients have written them. They count from their arrival, as on its replicas.
+    // Redis 6.2 sends expiries as its clients have written them. They count from their arrival, as on its
+    // replicas.
     const arrival = (): number => this.arrivalOf(end);
     const found = this.log.translate(withMappedExpiry(name, argv, (time) => time, arrival));
     if (typeof found === 'string') throw new CannotApply(`${name.slice(0, 64).toUpperCase()}: ${found}`);

@@ -26,7 +26,10 @@ export interface SwitchOptions {
   say(line: string): void;
 }
 
-/** `ringkv switch`. Promise: it either ends the import while the target has every write of a paused source, or lifts the pause and rejects. */
+/**
+ * `ringkv switch`. Promise: it either ends the import while the target has every write of a paused source, or
+ * lifts the pause and rejects.
+ */
 export async function switchOver(options: SwitchOptions): Promise<void> {
   const { timeoutMs, pauseMs, say } = options;
   const target = await Target.open(options.target);

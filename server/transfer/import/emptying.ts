@@ -16,7 +16,9 @@ export async function emptyingCommands(target: Target): Promise<readonly Argv[]>
   return (await target.has('FUNCTION')) ? [...forKeys, ['FUNCTION', 'FLUSH']] : forKeys;
 }
 
-/** Deletes all keys and function libraries. Many config files take FLUSHALL away, and then it takes a walk. */
+/**
+ * Deletes all keys and function libraries. Many config files take FLUSHALL away, and then it takes a walk.
+ */
 export async function empty(target: Target): Promise<void> {
   if (await target.has('FLUSHALL')) await target.ask(0, 'FLUSHALL');
   else for (let db = 0; db < target.limits.databases; db++) await deleteKeys(target, db);

@@ -3,7 +3,10 @@ import type { Target } from './target.js';
 /** Of each member that answers KV.IMPORT EVICTIONS. */
 type Member = readonly [runId: string, evicted: number, isEvicting: number];
 
-/** Tells whether `maxmemory` has cost the target keys. An evicting node acknowledges each write, so no reply shows that. */
+/**
+ * Tells whether `maxmemory` has cost the target keys. An evicting node acknowledges each write, so no reply
+ * shows that.
+ */
 export class Evictions {
   private constructor(
     private readonly target: Target,

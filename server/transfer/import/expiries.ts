@@ -1,5 +1,6 @@
-// A log of commands is replayed later than it was written. A key must not expire meanwhile, since a later command may renew or
-// change it. So each expiry is held: moved far into the future, in the same order, and moved back when the log has ended.
+// A log of commands is replayed later than it was written. A key must not expire meanwhile, since a later
+// command may renew or change it. So each expiry is held: moved far into the future, in the same order, and
+// moved back when the log has ended.
 
 import { commandTable, parseExpireOptions } from '../../commands/index.js';
 import type { CommandTable } from '../../execution/table/index.js';
@@ -16,11 +17,15 @@ const HELD_BY = 2 ** 46 - HELD_BELOW;
 
 export function heldExpiry(expireAt: number): number {
   if (expireAt < HELD_BELOW) return Math.max(1, expireAt) + HELD_BY;
-  // A true time among the held ones would be released, perhaps into the past. It becomes the last one before them.
+  // A true time among the held ones would be released, perhaps into the past. It becomes the last one before
+  // them.
   return releasedExpiry(expireAt) === expireAt ? expireAt : HELD_BY - 1;
 }
 
-/** False: this expiry is later than held ones, and is written as an earlier one. GT and LT would then compare wrongly. */
+/**
+ * False: this expiry is later than held ones, and is written as an earlier one. GT and LT would then compare
+ * wrongly.
+ */
 export function isHeldInOrder(expireAt: number): boolean {
   return expireAt < HELD_BELOW || expireAt >= HELD_BY + HELD_BELOW;
 }
@@ -49,8 +54,8 @@ for i = 4, #ARGV do
 end`;
 
 /**
- * A result of `withMappedExpiry` in a form that needs no order of the written times. The condition cannot just be dropped: Valkey also logs the fields
- * for which it was false.
+ * A result of `withMappedExpiry` in a form that needs no order of the written times. The condition cannot
+ * just be dropped: Valkey also logs the fields for which it was false.
  */
 export function comparingTrueTimes(argv: Argv): Argv {
   const [name, key, time] = argv;
@@ -88,7 +93,10 @@ const UNITS: Readonly<Record<string, { readonly ms: number; readonly isRelative:
 /** Made on first use. */
 let table: CommandTable | undefined;
 
-/** The command with its expiry, if it has one, as an absolute time that went through `map`. `name` is in lower case. */
+/**
+ * The command with its expiry, if it has one, as an absolute time that went through `map`. `name` is in lower
+ * case.
+ */
 export function withMappedExpiry(
   name: string,
   argv: Argv,
@@ -123,8 +131,8 @@ export function withMappedExpiry(
 }
 
 /**
- * Gives the held expiries in the target their true time, by a walk over all keys; keys whose time has passed are deleted. It may
- * run again after a failure. `ofFields`: fields of hashes may have held expiries too.
+ * Gives the held expiries in the target their true time, by a walk over all keys; keys whose time has passed
+ * are deleted. It may run again after a failure. `ofFields`: fields of hashes may have held expiries too.
  */
 export async function releaseEverywhere(target: Target, ofFields: boolean): Promise<void> {
   for (let db = 0; db < target.limits.databases; db++) {

@@ -21,8 +21,8 @@ const KEYS_AT_ONCE = 1000;
 /**
  * Writes an AOF with held expiries (`expiries.ts`), and releases them at its end.
  *
- * A walk finds the held keys. In a sharded cluster it asks one replica of each slot, which may lack acknowledged writes. So there the keys that may be
- * held are also noted, and read by name, at a quorum.
+ * A walk finds the held keys. In a sharded cluster it asks one replica of each slot, which may lack
+ * acknowledged writes. So there the keys that may be held are also noted, and read by name, at a quorum.
  */
 export class HoldingWriter implements Writer {
   private readonly writer: Writer;

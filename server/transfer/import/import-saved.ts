@@ -32,7 +32,10 @@ export interface ImportOptions {
   ) => Promise<{ port: number; close(): Promise<void> }>;
 }
 
-/** `ringkv import` and `ringkv restore` of a file or folder. It ends the process: with 0 only if all is acknowledged, and nothing evicted. */
+/**
+ * `ringkv import` and `ringkv restore` of a file or folder. It ends the process: with 0 only if all is
+ * acknowledged, and nothing evicted.
+ */
 export async function importSaved(options: ImportOptions): Promise<never> {
   const run = new SavedImport(options);
   for (const signal of ['SIGHUP', 'SIGINT', 'SIGTERM'] as const)

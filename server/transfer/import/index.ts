@@ -1,4 +1,5 @@
-// Writes RDB files, AOFs and replication streams to a node, as a client of it: `ringkv import` and `ringkv restore`.
+// Writes RDB files, AOFs and replication streams to a node, as a client of it: `ringkv import` and
+// `ringkv restore`.
 
 export { empty } from './emptying.js';
 export { Evictions } from './evictions.js';

@@ -11,7 +11,10 @@ import {
 import type { Replacement } from './key-writes.js';
 import type { Argv } from './target.js';
 
-/** A collection with no more is written by one RESTORE, and a larger one in pieces of this size: each takes a node a few milliseconds. */
+/**
+ * A collection with no more is written by one RESTORE, and a larger one in pieces of this size: each takes a
+ * node a few milliseconds.
+ */
 const PIECE_ELEMENTS = 1000;
 const PIECE_BYTES = 256 * 1024;
 /** Each entry of a stream takes a command. */

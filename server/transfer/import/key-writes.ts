@@ -1,12 +1,18 @@
 import { patiently } from '../../cli/operator/index.js';
 import { type Argv, explained, isOfItem, passes, type Skip, type Target } from './target.js';
 
-/** A batch is sent when it has so many keys or bytes, and so many batches are under way at most. A longer MSET would run in pieces. */
+/**
+ * A batch is sent when it has so many keys or bytes, and so many batches are under way at most. A longer MSET
+ * would run in pieces.
+ */
 const BATCH_KEYS = 1000;
 const BATCH_BYTES = 512 * 1024;
 const BATCHES_AT_ONCE = 3;
 
-/** Commands that replace a key, whatever it holds: they may run twice, and before or after those of other keys. */
+/**
+ * Commands that replace a key, whatever it holds: they may run twice, and before or after those of other
+ * keys.
+ */
 export type Replacement = readonly Argv[];
 
 export function bytesOf(commands: readonly Argv[]): number {

@@ -51,7 +51,9 @@ export async function checkSaved(
   return { ...loaded, bytes, users, isStandalone, rehearsal };
 }
 
-/** Writes the data, except for users. `hasCommands`: it may be an AOF, whose expiries are held until its end. */
+/**
+ * Writes the data, except for users. `hasCommands`: it may be an AOF, whose expiries are held until its end.
+ */
 export async function loadSaved(
   data: SavedData,
   target: Target,

@@ -29,7 +29,10 @@ import type { Writer } from './writer.js';
 const ALWAYS_BYTES = 1 << 20;
 /** A collection that takes more memory is written in parts. */
 const PART_BYTES = 2 << 20;
-/** A part may be as large as all before it, up to this: the target rewrites most pages of the collection for each. */
+/**
+ * A part may be as large as all before it, up to this: the target rewrites most pages of the collection for
+ * each.
+ */
 const MOST_PART_BYTES = Math.min(96 << 20, getHeapStatistics().heap_size_limit / 8);
 /** A stream cannot be: its groups are written first, and come last. */
 const MOST_STREAM_BYTES = getHeapStatistics().heap_size_limit / 2;
@@ -41,7 +44,9 @@ export interface LoaderOptions {
   readonly expiry?: ExpiryMap | undefined;
   /** Told of what the target cannot take, in a sentence. Without it, the first such thing fails the load. */
   readonly leftOut?: ((problem: string) => void) | undefined;
-  /** The memory for a part of a collection, where it is scarce. The process takes about three times as much. */
+  /**
+   * The memory for a part of a collection, where it is scarce. The process takes about three times as much.
+   */
   readonly partBytes?: number;
 }
 
@@ -55,20 +60,25 @@ export interface Loaded {
   /** Whether an expiry went through the map: of a key or a field, and of a field. */
   hasExpiries: boolean;
   hasFieldExpiries: boolean;
-  /** Whether the data says that its server answered CLUSTER commands. The files of Redis before 7.4 never do. */
+  /**
+   * Whether the data says that its server answered CLUSTER commands. The files of Redis before 7.4 never do.
+   */
   isOfCluster: boolean;
 }
 
 /**
- * Takes the items of RDB files and the commands of logs, and hands a writer what the target can take. A key replaces the one of its name.
- * It holds one stream, or a part of another collection, at a time.
+ * Takes the items of RDB files and the commands of logs, and hands a writer what the target can take. A key
+ * replaces the one of its name. It holds one stream, or a part of another collection, at a time.
  */
 export class Loader {
   readonly loaded: Loaded = {
     ...{ keys: 0, expired: 0, commands: 0, libraries: 0, leftOut: 0 },
     ...{ hasExpiries: false, hasFieldExpiries: false, isOfCluster: false },
   };
-  /** The ACL SETUSER commands of a backup. They are left to the caller, since they may lock out its connection. */
+  /**
+   * The ACL SETUSER commands of a backup. They are left to the caller, since they may lock out its
+   * connection.
+   */
   readonly users: Argv[] = [];
   private readonly expiry: ExpiryMap | undefined;
   private log: LogWrites | undefined;
@@ -96,7 +106,10 @@ export class Loader {
       });
   }
 
-  /** Resolves when there is room for more, and must not be called before. Rejects if a write has failed, of these items or of earlier ones. */
+  /**
+   * Resolves when there is room for more, and must not be called before. Rejects if a write has failed, of
+   * these items or of earlier ones.
+   */
   async take(items: readonly AofItem[]): Promise<void> {
     for (const item of items) {
       const writing = this.item(item);

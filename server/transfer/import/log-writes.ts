@@ -32,7 +32,10 @@ export interface Translated {
 
 const NOTHING: Translated = { keys: [], overwrites: false, writes: [] };
 
-/** Makes writes for the target of the commands of an AOF or a replication stream. MULTI and EXEC are the caller's. */
+/**
+ * Makes writes for the target of the commands of an AOF or a replication stream. MULTI and EXEC are the
+ * caller's.
+ */
 export class LogWrites {
   db = 0;
   /** The target takes an XADD with both an id and a producer, as it does after KV.FOLLOW JOIN. */
@@ -81,7 +84,10 @@ export class LogWrites {
     return typeof writes === 'string' ? writes : { keys, overwrites, writes };
   }
 
-  /** The command in a form that depends on nothing but the data, empty if it has changed nothing; or an objection. */
+  /**
+   * The command in a form that depends on nothing but the data, empty if it has changed nothing; or an
+   * objection.
+   */
   private plain(name: string, argv: Argv): Argv | string {
     switch (name) {
       case 'eval':

@@ -5,7 +5,10 @@ import { countedBytes, KeySample } from './room.js';
 import { type Argv, explained, type Limits, passes, type Target } from './target.js';
 import type { Writer } from './writer.js';
 
-/** Of a longer argument a sample keeps so much: the target only has to know the command, and let the user run it. */
+/**
+ * Of a longer argument a sample keeps so much: the target only has to know the command, and let the user run
+ * it.
+ */
 const SAMPLE_BYTES = 256;
 const MOST_ARGUMENTS = 16;
 /** The commands whose rights depend on their first argument. */
@@ -64,8 +67,8 @@ export class Rehearsal implements Writer {
   }
 
   /**
-   * Rejects if the target lacks one of the commands, or forbids it. The target checks a command when it queues it, and the transaction
-   * ends with its connection, without EXEC.
+   * Rejects if the target lacks one of the commands, or forbids it. The target checks a command when it
+   * queues it, and the transaction ends with its connection, without EXEC.
    */
   async tryOn(target: Target): Promise<void> {
     const samples = [...this.samples.values()];

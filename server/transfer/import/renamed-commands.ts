@@ -7,8 +7,8 @@ import type { Argv, Target } from './target.js';
 const MOST_NAMES = 1000;
 
 /**
- * An AOF or a replication stream has commands by the names that `rename-command` gave them. COMMAND INFO tells the
- * own name behind such a name, at the source or at a target with the same config file.
+ * An AOF or a replication stream has commands by the names that `rename-command` gave them. COMMAND INFO
+ * tells the own name behind such a name, at the source or at a target with the same config file.
  */
 export class RenamedCommands {
   private readonly table = commandTable();

@@ -28,8 +28,9 @@ export interface Write {
 }
 
 /**
- * Runs writes in their order, each once. A pipeline would go on behind a write that was turned down, so they go as transactions,
- * one at a time. What was certainly not applied is sent again; what may have been applied only if it is idempotent.
+ * Runs writes in their order, each once. A pipeline would go on behind a write that was turned down, so they
+ * go as transactions, one at a time. What was certainly not applied is sent again; what may have been applied
+ * only if it is idempotent.
  */
 export class Replay {
   private batch: Write[] = [];

@@ -15,8 +15,9 @@ interface SpoolFile {
 }
 
 /**
- * A queue of bytes on the disk, for one reader at a time. A source drops a replica that reads slowly, so everything is taken as fast as it comes.
- * The files have no names: they hold the user's data, and vanish with the process, however it ends.
+ * A queue of bytes on the disk, for one reader at a time. A source drops a replica that reads slowly, so
+ * everything is taken as fast as it comes. The files have no names: they hold the user's data, and vanish
+ * with the process, however it ends.
  */
 export class Spool {
   /** Bytes that were written so far. */

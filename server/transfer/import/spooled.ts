@@ -9,7 +9,9 @@ export interface Input {
   readonly name: string;
 }
 
-/** Standard input (`-`) and pipes are copied to a temporary folder, which is removed when the process exits. */
+/**
+ * Standard input (`-`) and pipes are copied to a temporary folder, which is removed when the process exits.
+ */
 export async function spooled(source: string): Promise<Input> {
   const isStandardInput = source === '-';
   const found = isStandardInput ? undefined : statSync(source, { throwIfNoEntry: false });

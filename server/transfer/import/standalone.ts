@@ -12,8 +12,9 @@ export async function keysIn(target: Target): Promise<number> {
 }
 
 /**
- * Before the data of a Redis without cluster support is written: an empty target will answer as that did. One with keys may have cluster clients,
- * and stays as it is. Resolves with a line for the user, if there is news.
+ * Before the data of a Redis without cluster support is written: an empty target will answer as that did. One
+ * with keys may have cluster clients, and stays as it is. Resolves with a line for the user, if there is
+ * news.
  */
 export async function answerAsStandalone(target: Target): Promise<string | undefined> {
   try {

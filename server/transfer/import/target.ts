@@ -54,8 +54,8 @@ export function explained(error: Error, [name]: Argv): Error {
 }
 
 /**
- * The cluster that is written to, through one of its nodes, and through another if that one is lost. Each database has its
- * own connection, so that no write follows a SELECT that failed.
+ * The cluster that is written to, through one of its nodes, and through another if that one is lost. Each
+ * database has its own connection, so that no write follows a SELECT that failed.
  */
 export class Target {
   limits!: Limits;
@@ -68,7 +68,10 @@ export class Target {
     private readonly greeting: readonly Argv[],
   ) {}
 
-  /** Rejects if the node cannot be reached, refuses the login, or is no RingKV that can import. Each connection begins with `greeting`. */
+  /**
+   * Rejects if the node cannot be reached, refuses the login, or is no RingKV that can import. Each
+   * connection begins with `greeting`.
+   */
   static async open(address: TargetAddress, greeting: readonly Argv[] = []): Promise<Target> {
     const target = new Target(address, greeting);
     await patiently(() => target.linkTo(0));
@@ -101,12 +104,18 @@ export class Target {
       : commands;
   }
 
-  /** Sends the commands once. It rejects only if nothing was sent. A SELECT among them must be undone among them. */
+  /**
+   * Sends the commands once. It rejects only if nothing was sent. A SELECT among them must be undone among
+   * them.
+   */
   async send(db: number, commands: readonly Argv[]): Promise<readonly Answer[]> {
     return (await patiently(() => this.linkTo(db), passes)).pipeline(this.named(commands));
   }
 
-  /** The replies to commands that may run twice. They are all sent again while one fails for a reason that passes. */
+  /**
+   * The replies to commands that may run twice. They are all sent again while one fails for a reason that
+   * passes.
+   */
   repeat(db: number, commands: readonly Argv[]): Promise<readonly Reply[]> {
     return patiently(async () => {
       const answers = await (await this.linkTo(db)).pipeline(this.named(commands));

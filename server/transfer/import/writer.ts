@@ -5,7 +5,9 @@ import { KeyWrites } from './key-writes.js';
 import { Replay, type Write } from './replay.js';
 import { type Argv, type Limits, passes, type Skip, type Target } from './target.js';
 
-/** Where a `Loader` puts what can be taken. No call begins before the promise of the one before has resolved. */
+/**
+ * Where a `Loader` puts what can be taken. No call begins before the promise of the one before has resolved.
+ */
 export interface Writer {
   readonly limits: Limits;
   /** undefined: there is nothing to wait for, as with most keys. */

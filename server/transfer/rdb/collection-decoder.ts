@@ -89,7 +89,10 @@ export function collectionTypeOf(rdbType: number): CollectionType | undefined {
   return STREAM_TYPES.has(rdbType) ? STREAM : (PACKED[rdbType] ?? ONE_BY_ONE[rdbType])?.type;
 }
 
-/** Yields the elements of a value that has a `collectionTypeOf`. Once `reader.isTooLarge` is set, they are of no use. */
+/**
+ * Yields the elements of a value that has a `collectionTypeOf`. Once `reader.isTooLarge` is set, they are of
+ * no use.
+ */
 export function elementsOf(reader: Reader, rdbType: number): Reading<void, DumpedElement> {
   if (STREAM_TYPES.has(rdbType)) return streamElements(reader, rdbType);
   if (rdbType === QUICKLIST || rdbType === QUICKLIST_2) return quicklist(reader, rdbType);

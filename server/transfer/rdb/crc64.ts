@@ -2,7 +2,10 @@
 const POLYNOMIAL_LOW = 0xac4bc9b5;
 const POLYNOMIAL_HIGH = 0x95ac9329;
 
-/** "Slicing by 8": what a byte does to the sum when so many others follow it, so that eight are taken in one step. */
+/**
+ * "Slicing by 8": what a byte does to the sum when so many others follow it, so that eight are taken in one
+ * step.
+ */
 const STEP = 8;
 const LOW = new Int32Array(STEP * 256);
 const HIGH = new Int32Array(STEP * 256);

@@ -53,7 +53,10 @@ export function encodeCollectionDump(type: CollectionType, elements: Elements): 
   return framed(...packed((out) => writeCollection(out, undefined, type, elements, 'oldest')));
 }
 
-/** The same in parts, none of which takes long: first its length, which takes a pass of its own, then its bytes. '': a pause. */
+/**
+ * The same in parts, none of which takes long: first its length, which takes a pass of its own, then its
+ * bytes. '': a pause.
+ */
 export function* collectionDumpParts(type: CollectionType, elements: Elements): Iterable<string | number> {
   let length = CHECKSUM_BYTES;
   for (const part of unframed(type, elements)) {
@@ -83,8 +86,9 @@ function* unframed(type: CollectionType, elements: Elements): Iterable<Buffer> {
 }
 
 /**
- * One of our dumps for a server that refuses it; undefined: there is no other way to write it. Valkey has a format of its own for hashes with
- * fields that expire. Valkey, and Redis before 8.6, know no producers of streams.
+ * One of our dumps for a server that refuses it; undefined: there is no other way to write it. Valkey has a
+ * format of its own for hashes with fields that expire. Valkey, and Redis before 8.6, know no producers of
+ * streams.
  */
 export function otherDump(dump: string): string | undefined {
   const value = Buffer.from(dump.slice(0, -FOOTER_BYTES), 'latin1');
@@ -102,8 +106,8 @@ export function otherDump(dump: string): string | undefined {
 export type Dumped = { readonly payload: string } | DumpedCollection;
 
 /**
- * Our dump or Redis's; 'damaged': the checksum is wrong, 'other': of a type there is not here, 'too long': a string would be longer than
- * `maxBytes`, which a compressed one can be however short it is.
+ * Our dump or Redis's; 'damaged': the checksum is wrong, 'other': of a type there is not here, 'too long': a
+ * string would be longer than `maxBytes`, which a compressed one can be however short it is.
  */
 export function decodeDump(dump: string, maxBytes: number): Dumped | 'damaged' | 'other' | 'too long' {
   const bytes = Buffer.from(dump, 'latin1');
@@ -117,7 +121,10 @@ export function decodeDump(dump: string, maxBytes: number): Dumped | 'damaged' |
   return found === 'too long' ? found : { payload: found.text };
 }
 
-/** Until it spoke Redis's format RingKV gave out a byte 1, the value, and CRC-32 over both. Such dumps may be kept for years. */
+/**
+ * Until it spoke Redis's format RingKV gave out a byte 1, the value, and CRC-32 over both. Such dumps may be
+ * kept for years.
+ */
 function formerly(bytes: Buffer): Dumped | 'damaged' {
   const end = bytes.length - 4;
   if (end < 1 || bytes[0] !== 1 || zlib.crc32(bytes.subarray(0, end)) !== bytes.readUInt32BE(end))

@@ -3,7 +3,10 @@ import { crc64 } from './crc64.js';
 export const CHECKSUM_BYTES = 8;
 export const FOOTER_BYTES = 2 + CHECKSUM_BYTES;
 
-/** A value as DUMP gives it out, for our RESTORE or Redis's: that of an RDB file, the format's version, CRC-64 over both. */
+/**
+ * A value as DUMP gives it out, for our RESTORE or Redis's: that of an RDB file, the format's version, CRC-64
+ * over both.
+ */
 export function framed(parts: readonly Buffer[], formatVersion: number): string {
   const version = Buffer.alloc(2);
   version.writeUInt16LE(formatVersion);

@@ -8,12 +8,15 @@ const SLICE_BYTES = 1024 * 1024;
 const SHORT_BYTES = 24;
 
 /**
- * Who reads it. `oldest`: as old a Redis as the value allows. `redis-8`: any since 7.4, and 8.6 for producers of streams.
- * `redis-7`: Redis 7.0 and Valkey, so field expiries and producers are left out.
+ * Who reads it. `oldest`: as old a Redis as the value allows. `redis-8`: any since 7.4, and 8.6 for producers
+ * of streams. `redis-7`: Redis 7.0 and Valkey, so field expiries and producers are left out.
  */
 export type Audience = 'oldest' | 'redis-8' | 'redis-7';
 
-/** Writes a value, and pauses whenever the output is full. Returns the first version of the RDB format that has all it wrote. */
+/**
+ * Writes a value, and pauses whenever the output is full. Returns the first version of the RDB format that
+ * has all it wrote.
+ */
 export type Encoding = Generator<void, number>;
 
 /** The bytes of an RDB file or of a dump, until somebody takes them. */

@@ -1,8 +1,9 @@
 import { packStrings, unpackStrings } from '../../../storage/values/index.js';
 
-// What a backup holds that Redis has no place for. It goes into AUX fields, which Redis and Valkey skip with a line at
-// the log level `debug` (only names that begin with `%` are logged by default). A field about a key follows that key.
-// Names and layouts are in users' backups: frozen. Each value is a list of strings (`packStrings`).
+// What a backup holds that Redis has no place for. It goes into AUX fields, which Redis and Valkey skip with
+// a line at the log level `debug` (only names that begin with `%` are logged by default). A field about a key
+// follows that key. Names and layouts are in users' backups: frozen. Each value is a list of strings
+// (`packStrings`).
 
 /** One of a key's concurrent versions. */
 export interface Sibling {
@@ -71,8 +72,8 @@ function textsOf(field: OwnField): readonly string[] {
 }
 
 /**
- * undefined: it is Redis's or somebody else's. 'unreadable': it is RingKV's, and damaged or of a later version; skipping it
- * would lose data.
+ * undefined: it is Redis's or somebody else's. 'unreadable': it is RingKV's, and damaged or of a later
+ * version; skipping it would lose data.
  */
 export function decodeOwnField(name: string, value: string): OwnField | 'unreadable' | undefined {
   if (!name.startsWith(PREFIX)) return undefined;
@@ -116,7 +117,10 @@ function inGroups<Group extends string[]>(texts: readonly string[], size: number
   );
 }
 
-/** The commands that bring it back. Those about a key run in its database, in this order, after the key was written. */
+/**
+ * The commands that bring it back. Those about a key run in its database, in this order, after the key was
+ * written.
+ */
 export function commandsOfOwnField(field: OwnField): readonly (readonly string[])[] {
   switch (field.kind) {
     case 'version':
@@ -136,7 +140,10 @@ export function commandsOfOwnField(field: OwnField): readonly (readonly string[]
   }
 }
 
-/** SET takes the place of all that is there, and KV.PUT without a context of nothing. A version that has expired counts as a delete. */
+/**
+ * SET takes the place of all that is there, and KV.PUT without a context of nothing. A version that has
+ * expired counts as a delete.
+ */
 function siblingCommands(
   key: string,
   [oldest, ...newer]: readonly Sibling[],

@@ -1,8 +1,8 @@
 import { Damage } from './reader.js';
 
 /**
- * How Redis writes small collections in an RDB file: as one string, in which the elements follow each other. They are unpacked one by one, since two
- * bytes can stand for an element that takes fifty in memory.
+ * How Redis writes small collections in an RDB file: as one string, in which the elements follow each other.
+ * They are unpacked one by one, since two bytes can stand for an element that takes fifty in memory.
  */
 export type Unpack = (bytes: Buffer) => Generator<string, void>;
 
@@ -25,7 +25,9 @@ function integerAt(bytes: Buffer, at: number, size: number): string {
 const LISTPACK_INTEGERS = [2, 3, 4, 8];
 const END = 0xff;
 
-/** Redis `listpack.c`: u32 bytes, u16 count, per entry its kind, what it holds and its length once more, 0xff. */
+/**
+ * Redis `listpack.c`: u32 bytes, u16 count, per entry its kind, what it holds and its length once more, 0xff.
+ */
 export function* listpack(bytes: Buffer): Generator<string, void> {
   let at = 6;
   while (at < bytes.length && bytes[at] !== END) {
@@ -67,7 +69,10 @@ function lengthBytes(length: number): number {
   return bytes;
 }
 
-/** Whether this length of an entry, told once more behind it, takes a byte more in Redis up to 8.6 than in Redis 8.8 and Valkey 9. */
+/**
+ * Whether this length of an entry, told once more behind it, takes a byte more in Redis up to 8.6 than in
+ * Redis 8.8 and Valkey 9.
+ */
 export function isDisputed(length: number): boolean {
   return length === 2 ** 14 - 1 || length === 2 ** 21 - 1 || length === 2 ** 28 - 1;
 }
@@ -75,7 +80,10 @@ export function isDisputed(length: number): boolean {
 /** Bytes of a ziplist's integers, by their kind. */
 const ZIPLIST_INTEGERS: Readonly<Record<number, number>> = { 192: 2, 208: 4, 224: 8, 240: 3, 254: 1 };
 
-/** Redis `ziplist.c`, until 7.0: u32 bytes, u32 place of the last entry, u16 count, entries behind the length of the one before, 0xff. */
+/**
+ * Redis `ziplist.c`, until 7.0: u32 bytes, u32 place of the last entry, u16 count, entries behind the length
+ * of the one before, 0xff.
+ */
 export function* ziplist(bytes: Buffer): Generator<string, void> {
   let at = 10;
   while (at < bytes.length && bytes[at] !== END) {
@@ -105,7 +113,10 @@ export function* ziplist(bytes: Buffer): Generator<string, void> {
 /** In a zipmap: a length in 32 bits follows. */
 const LONG = 0xfe;
 
-/** Redis `zipmap.c`, until 2.4: a count, per field its length and name, the value's length, a count of unused bytes, the value and those, 0xff. */
+/**
+ * Redis `zipmap.c`, until 2.4: a count, per field its length and name, the value's length, a count of unused
+ * bytes, the value and those, 0xff.
+ */
 export function* zipmap(bytes: Buffer): Generator<string, void> {
   let at = 1;
   for (let isValue = false; isValue || bytes[at] !== END; isValue = !isValue) {

@@ -19,8 +19,8 @@ import {
 export type RdbFormat = 'redis-8' | 'redis-7';
 
 /**
- * The header is written before any key is known. Redis goes by the type of a value, not by this number: so a file loads in
- * Redis 7.4 and 8.0 too, unless a stream has producers.
+ * The header is written before any key is known. Redis goes by the type of a value, not by this number: so a
+ * file loads in Redis 7.4 and 8.0 too, unless a stream has producers.
  */
 const VERSIONS = { 'redis-8': VERSION_WITH_FIELD_EXPIRY, 'redis-7': VERSION_WITH_STREAMS } as const;
 

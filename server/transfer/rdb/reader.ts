@@ -24,8 +24,8 @@ export interface DumpedCollection {
 }
 
 /**
- * A decoder at work. It yields what it finds on the way, and `undefined` when it waits for the reader to be fed. So one decoder serves a dump, which
- * is there whole, and a file, which comes in chunks.
+ * A decoder at work. It yields what it finds on the way, and `undefined` when it waits for the reader to be
+ * fed. So one decoder serves a dump, which is there whole, and a file, which comes in chunks.
  */
 export type Reading<Result, Found = never> = Generator<Found | undefined, Result, void>;
 
@@ -153,7 +153,10 @@ export class Reader {
     return (yield* this.take(9)).readBigUInt64BE(1);
   }
 
-  /** As `string`, without the cost of a generator; undefined: it is not short, plain and at hand, and stays unread. */
+  /**
+   * As `string`, without the cost of a generator; undefined: it is not short, plain and at hand, and stays
+   * unread.
+   */
   shortString(): string | undefined {
     const { bytes, at } = this;
     if (at + 2 > bytes.length || bytes[at] >= LENGTH_32) return undefined;

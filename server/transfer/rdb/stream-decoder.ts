@@ -37,8 +37,8 @@ export const STREAM_TYPES: ReadonlySet<number> = new Set([
 ]);
 
 /**
- * A group is held whole, since its consumers follow its pending entries; so are the producers, and one entry. With more bytes than this in memory,
- * the stream is too large.
+ * A group is held whole, since its consumers follow its pending entries; so are the producers, and one entry.
+ * With more bytes than this in memory, the stream is too large.
  */
 const MOST_HELD_BYTES = 512 << 20;
 /** About what each thing that is held takes beside its text. */
@@ -46,7 +46,10 @@ const HELD_OVERHEAD_BYTES = 128;
 
 type Part = readonly [name: string, value: string];
 
-/** Yields the entries in the order of their ids, the facts, each group with its consumers and pending entries, and the producers. */
+/**
+ * Yields the entries in the order of their ids, the facts, each group with its consumers and pending entries,
+ * and the producers.
+ */
 export function* streamElements(reader: Reader, rdbType: number): Reading<void, Part> {
   const { length, lastId, maxDeleted, added } = yield* entriesAndFacts(reader, rdbType);
   yield [FACTS, encodeFacts({ lastId, maxDeleted, removed: Math.max(0, added - length) })];
@@ -104,7 +107,10 @@ export function* entriesAndFacts(reader: Reader, rdbType: number): Reading<Facts
   return { length, lastId, maxDeleted: yield* idAt(reader), added: yield* reader.length() };
 }
 
-/** One node of Redis's tree: entries whose ids are told from the first, which may share its fields. Returns their number. */
+/**
+ * One node of Redis's tree: entries whose ids are told from the first, which may share its fields. Returns
+ * their number.
+ */
 function* entriesIn(reader: Reader, key: string, packed: string): Generator<Part, number> {
   if (key.length !== FIRST_ID.length) throw new Damage('a node of a stream has no id');
   const texts = listpack(Buffer.from(packed, 'latin1'));

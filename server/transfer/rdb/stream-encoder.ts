@@ -192,7 +192,8 @@ function difference(a: bigint, b: bigint): bigint {
 
 function packedItem(item: string | bigint): Buffer {
   const body = typeof item === 'string' ? packedText(item) : packedInteger(item);
-  // Its length once more, to be read from behind: 7 bits in each byte, of which all but the first have the highest bit.
+  // Its length once more, to be read from behind: 7 bits in each byte, of which all but the first have the
+  // highest bit.
   const back: number[] = [];
   let left = body.length;
   for (; left > 0x7f; left >>>= 7) back.unshift((left & 0x7f) | 0x80);

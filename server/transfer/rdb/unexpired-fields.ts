@@ -4,7 +4,10 @@ import { CollectionView, portionOf } from '../../execution/table/index.js';
 /** `expireAt`: Unix ms, or 0 for never. */
 export type Field = readonly [name: string, value: string, expireAt: number];
 
-/** The fields of a large hash that are alive at one moment. Only one portion of the hash is in memory at a time. */
+/**
+ * The fields of a large hash that are alive at one moment. Only one portion of the hash is in memory at a
+ * time.
+ */
 export class UnexpiredFields {
   size = 0;
   /** When the first of them expires; 0: none does. */

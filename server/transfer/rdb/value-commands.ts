@@ -23,7 +23,10 @@ import { writeCollection } from './value-encoders.js';
 
 type Element = DumpedCollection['elements'][number];
 
-/** The commands of a type: `add` takes `argumentsOf` each element, and `count` counts them. XADD takes one entry only. */
+/**
+ * The commands of a type: `add` takes `argumentsOf` each element, and `count` counts them. XADD takes one
+ * entry only.
+ */
 export interface TypeCommands {
   readonly add: string;
   readonly argumentsOf: (element: Element) => readonly string[];
@@ -55,7 +58,10 @@ export function dumpOf({ type, elements }: DumpedCollection): string {
   return framed(...packed((out) => writeCollection(out, undefined, type, listed, 'redis-8')));
 }
 
-/** A stream as its entries, a stream that has all else and takes any id, and what XSETID takes once the entries are in it. */
+/**
+ * A stream as its entries, a stream that has all else and takes any id, and what XSETID takes once the
+ * entries are in it.
+ */
 export function streamParts({ elements }: DumpedCollection): {
   readonly entries: readonly Element[];
   readonly rest: DumpedCollection;

@@ -18,7 +18,10 @@ function formed(isPreferred: boolean): SimWorld {
   return world;
 }
 
-/** Each millisecond, for so long, a client of each node but the first begins to increment a counter. Returns what they have been told so far. */
+/**
+ * Each millisecond, for so long, a client of each node but the first begins to increment a counter. Returns
+ * what they have been told so far.
+ */
 function count(world: SimWorld, level: Level, ms: number): Outcome[] {
   const outcomes: Outcome[] = [];
   for (let i = 0; i < ms; i++) {

@@ -35,8 +35,9 @@ export const NO_SYNCS: LogLoad = { batches: 12, diskFills: 0, writeSyncs: 0, syn
 type Row = readonly [key: string, value: string | null];
 
 /**
- * One database and its log, over several runs that end in every way; says where a run does not find what the one before had promised. In a cluster
- * other replicas make up for much of that. `rots`: the log may be damaged when its process is gone, and what that costs must be told.
+ * One database and its log, over several runs that end in every way; says where a run does not find what the
+ * one before had promised. In a cluster other replicas make up for much of that. `rots`: the log may be
+ * damaged when its process is gone, and what that costs must be told.
  */
 export function logRuns(seed: number, rots = false, load = MIXED): string[] {
   const runs = new Runs(new SimRandom(seed), rots, load);
@@ -136,7 +137,10 @@ class Runs {
     if (this.isRotten) disk.rotLog();
   }
 
-  /** All batches up to one that is not before what has to be there, and nothing of the others. Whatever is left, this run has to keep it. */
+  /**
+   * All batches up to one that is not before what has to be there, and nothing of the others. Whatever is
+   * left, this run has to keep it.
+   */
   private takeOver(): void {
     const rows = this.rows();
     const found = Number(rows.get(LAST) ?? 0);

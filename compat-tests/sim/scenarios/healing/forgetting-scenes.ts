@@ -9,7 +9,10 @@ import { AUTO_GRACE, type SimSettings } from '../../world/sim-instance.js';
 import type { SimNode } from '../../world/sim-node.js';
 import { SimWorld } from '../../world/sim-world.js';
 
-/** Clusters with `gc-grace auto`, and the ways on which a deleted key might come back. Each scene says what is wrong at its end. */
+/**
+ * Clusters with `gc-grace auto`, and the ways on which a deleted key might come back. Each scene says what is
+ * wrong at its end.
+ */
 
 const KEYS = Array.from({ length: 12 }, (_, i) => `key${i}`);
 const DELETED = KEYS.slice(0, 8);
@@ -140,7 +143,10 @@ export function onlyCopyStays(seed: number): readonly string[] {
   return scene.wrong;
 }
 
-/** Each folder is copied while keys come and go, and all are put back. Most slots have no replica on the newest. */
+/**
+ * Each folder is copied while keys come and go, and all are put back. Most slots have no replica on the
+ * newest.
+ */
 export function allCopiesReturn(seed: number): readonly string[] {
   const scene = new Forgetting(seed, 5, { replicas: 2 });
   const { nodes } = scene.world;
@@ -211,7 +217,10 @@ export function replacedDiskReturns(seed: number): readonly string[] {
   return scene.end();
 }
 
-/** A node deletes keys without tombstones while it is alone, and its copy of that time returns when it has peers. */
+/**
+ * A node deletes keys without tombstones while it is alone, and its copy of that time returns when it has
+ * peers.
+ */
 export function singleNodeGrows(seed: number): readonly string[] {
   const scene = new Forgetting(seed, 1);
   const { world } = scene;

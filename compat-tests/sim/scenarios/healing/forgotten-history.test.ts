@@ -10,8 +10,8 @@ const ACCEPTED = 35;
 const GRACE_MS = 20_000;
 
 /**
- * A lock was held and given back long ago. Most have forgotten that, and one replica has not: what it knows must not pass for a holder who came after
- * those whom it has not heard of.
+ * A lock was held and given back long ago. Most have forgotten that, and one replica has not: what it knows
+ * must not pass for a holder who came after those whom it has not heard of.
  */
 describe('a lock taken just before its leader is cut off', () => {
   it.each(['flushed', 'collected'])('is not lost to a %s history of its key', (how) => {

@@ -5,8 +5,9 @@ import type { SimNode } from '../../world/sim-node.js';
 import { SimWorld } from '../../world/sim-world.js';
 
 /**
- * Whole clusters in which nodes miss writes: hints alone make all replicas the same. Nobody reads, so no read repairs anything, nor does anti-entropy; and
- * nobody who coordinates a write dies in the middle of it, which hints do not promise to mend.
+ * Whole clusters in which nodes miss writes: hints alone make all replicas the same. Nobody reads, so no read
+ * repairs anything, nor does anti-entropy; and nobody who coordinates a write dies in the middle of it, which
+ * hints do not promise to mend.
  */
 
 const KEYS = 60;

@@ -11,7 +11,10 @@ function twoNodes(): SimWorld {
   return world;
 }
 
-/** Two nodes with the same set, but that one lacks the latest changes. How many bytes it takes to make them equal. */
+/**
+ * Two nodes with the same set, but that one lacks the latest changes. How many bytes it takes to make them
+ * equal.
+ */
 function bytesToRepair(led: 'by the stale one' | 'by the other') {
   const world = twoNodes();
   const [fresh, stale] = world.nodes;

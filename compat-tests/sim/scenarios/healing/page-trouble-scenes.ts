@@ -80,7 +80,10 @@ function play(
   }
 }
 
-/** A leader is cut off with a proposal that only it holds, and its pages rot. `withRow`: so does the proposal's row. */
+/**
+ * A leader is cut off with a proposal that only it holds, and its pages rot. `withRow`: so does the
+ * proposal's row.
+ */
 export function damagedProposal(
   seed: number,
   withRow: boolean,

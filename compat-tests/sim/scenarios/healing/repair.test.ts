@@ -55,7 +55,10 @@ function putOne(node: SimNode, key: string, version: number): void {
 }
 
 describe('two replicas that differ in 100 keys', () => {
-  /** Bytes exchanged to make a cluster equal again in which one node lacks 50 keys of so many and has 50 old ones. */
+  /**
+   * Bytes exchanged to make a cluster equal again in which one node lacks 50 keys of so many and has 50 old
+   * ones.
+   */
   function bytesFor(count: number): number {
     const world = formed(1, 3);
     put(world, world.nodes, keys(0, count));

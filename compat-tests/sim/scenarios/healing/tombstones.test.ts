@@ -11,7 +11,10 @@ import { fnv1a } from '../../../../storage/values/writers.js';
 import type { SimNode } from '../../world/sim-node.js';
 import { SimWorld } from '../../world/sim-world.js';
 
-/** Whole clusters whose deleted keys are forgotten, and what old messages make of them (riak_kv#1094, the doomstone). */
+/**
+ * Whole clusters whose deleted keys are forgotten, and what old messages make of them (riak_kv#1094, the
+ * doomstone).
+ */
 
 const KEY = 'plate';
 const SLOT = slotOf(KEY);
@@ -111,7 +114,8 @@ it('while a node is down it is kept, however long; the node learns of it when it
   expect(first.instance!.store.peek(0, KEY)?.record).toBeTruthy();
   third.start();
   expect(world.runUntil(() => world.whole)).toBe(true);
-  // Its old value holds the tombstone in place until a hint or a read has brought it; then it may go at any time.
+  // Its old value holds the tombstone in place until a hint or a read has brought it; then it may go at any
+  // time.
   world.runFor(COLLECTED_MS);
   expect(
     seen()

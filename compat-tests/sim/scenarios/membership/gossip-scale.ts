@@ -28,7 +28,10 @@ export function knowDeath(nodes: number, seeds: number): DeathReport {
   return { rumour, death };
 }
 
-/** The accused goes on beating, so that nobody finds it silent by itself; it cannot hear, nor answer, what is said of it. */
+/**
+ * The accused goes on beating, so that nobody finds it silent by itself; it cannot hear, nor answer, what is
+ * said of it.
+ */
 function rumourRounds(world: GossipWorld): number {
   const accused = 0;
   world.mute(accused);

@@ -9,7 +9,10 @@ import { SimWorld } from '../../world/sim-world.js';
 const LONG_MS = 8000;
 const KEY = 'plate';
 
-/** Who holds the key, and in a cluster of five the other two, of which the first would stand in before the second. */
+/**
+ * Who holds the key, and in a cluster of five the other two, of which the first would stand in before the
+ * second.
+ */
 function places(world: SimWorld): { replicas: SimNode[]; fallback: SimNode; last: SimNode } {
   const slot = slotOf(KEY);
   const { topology } = world.nodes.find(({ instance }) => instance!.node.topology.isReplica[slot] === 0)!

@@ -22,7 +22,9 @@ interface Work {
   readonly longestMs: number;
 }
 
-/** What the clients of two nodes notice while the third is sick, in a line for each thing that must not be. */
+/**
+ * What the clients of two nodes notice while the third is sick, in a line for each thing that must not be.
+ */
 export function troubleBeside(sickness: string, seed: number): string[] {
   const world = new SimWorld(seed, 3);
   world.form();

@@ -16,7 +16,8 @@ describe('two machines of five that are lost for good', () => {
     world.runFor(15_000);
     const first = world.addNode({ replaces: dead[0].address });
     first.start();
-    // It has copied what there is: from here on the change used to wait for the other dead one, whom nobody could declare lost any more.
+    // It has copied what there is: from here on the change used to wait for the other dead one, whom nobody
+    // could declare lost any more.
     world.runFor(30_000);
     const second = world.addNode({ replaces: dead[1].address });
     second.start();

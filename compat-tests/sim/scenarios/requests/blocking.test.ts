@@ -5,7 +5,9 @@ import { hunt } from '../../mutants/hunt.js';
 import { SimChaos, type Troubles } from '../../world/sim-chaos.js';
 import { SimWorld } from '../../world/sim-world.js';
 
-/** Clients on all nodes that wait for jobs, while whatever coordinates the queue dies, stops, or is cut off. */
+/**
+ * Clients on all nodes that wait for jobs, while whatever coordinates the queue dies, stops, or is cut off.
+ */
 
 const TROUBLES: Troubles = {
   faults: ['partition', 'one-way cut', 'broken connection', 'crash', 'clean stop'],

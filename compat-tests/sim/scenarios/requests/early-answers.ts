@@ -4,8 +4,9 @@ import { SimWorld } from '../../world/sim-world.js';
 const SLOW_MS = 300;
 
 /**
- * A replica forwards a write and is told the answer with the records, while its own disk is slow and the third replica hears of nothing. It dies as
- * soon as its client has the answer, and the coordinator with it: the two others must have the write.
+ * A replica forwards a write and is told the answer with the records, while its own disk is slow and the
+ * third replica hears of nothing. It dies as soon as its client has the answer, and the coordinator with it:
+ * the two others must have the write.
  */
 export function earlyAnswers(seed: number): readonly string[] {
   const world = new SimWorld(seed, 3, { sloppy: false });

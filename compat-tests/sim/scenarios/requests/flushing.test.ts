@@ -9,7 +9,8 @@ const BEFORE = 1000;
 const FOR_MS = 60;
 const PAUSE_MS = 0.3;
 
-// A longer life or an increment writes the old content anew, with a reading above those that the flush has asked for.
+// A longer life or an increment writes the old content anew, with a reading above those that the flush has
+// asked for.
 it.each([
   ...[1, 2, 3, 4, 16, 29].map((seed) => [seed, 'QUORUM', DEFAULT] as const),
   [19, 'SERIAL', SERIAL] as const,
@@ -46,7 +47,8 @@ it.each([
   },
 );
 
-// The leader went on with what was flushed until somebody had passed the mark on, and what it had acknowledged by then went with it.
+// The leader went on with what was flushed until somebody had passed the mark on, and what it had
+// acknowledged by then went with it.
 it.each([1, 2, 3, 4, 5, 6])(
   'seed %i: a lock taken after FLUSHALL has one holder, though its leader could not be told of it directly',
   (seed) => {

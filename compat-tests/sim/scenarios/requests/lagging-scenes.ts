@@ -58,7 +58,10 @@ export interface LaggingPlan {
   readonly byScript?: boolean;
 }
 
-/** A replica is down while a list grows. It returns, and another node dies. Only the list's client may wait for the copy. */
+/**
+ * A replica is down while a list grows. It returns, and another node dies. Only the list's client may wait
+ * for the copy.
+ */
 export function laggingReplica(seed: number, { dies, isHot, byScript }: LaggingPlan): readonly string[] {
   const restorePages = useTinyPages();
   try {
@@ -89,7 +92,9 @@ export function laggingReplica(seed: number, { dies, isHot, byScript }: LaggingP
   }
 }
 
-/** The leader's disk hangs while its main thread answers. Another replica leads, and no client gets an error. */
+/**
+ * The leader's disk hangs while its main thread answers. Another replica leads, and no client gets an error.
+ */
 export function stuckLeaderDisk(seed: number): readonly string[] {
   const scene = new ThreeNodes(seed);
   const clients = scene.world.nodes.map((node, i) => new Repeater(scene, node, ['INCR', `n${i}`], 0));
@@ -101,7 +106,10 @@ export function stuckLeaderDisk(seed: number): readonly string[] {
   return scene.violations;
 }
 
-/** The disks of a majority are full. Reads of several keys still work through every node, and writes resume with room. */
+/**
+ * The disks of a majority are full. Reads of several keys still work through every node, and writes resume
+ * with room.
+ */
 export function readsOnFullDisks(seed: number, fullDisks = 3): readonly string[] {
   const scene = new ThreeNodes(seed, { commitLog: null });
   const { world, first, second, third } = scene;
@@ -129,7 +137,10 @@ export function readsOnFullDisks(seed: number, fullDisks = 3): readonly string[]
   return scene.violations;
 }
 
-/** All disks fill up right behind an acknowledged write, and refuse the next one. The keys of both can be read. */
+/**
+ * All disks fill up right behind an acknowledged write, and refuse the next one. The keys of both can be
+ * read.
+ */
 export function readsOfLastWrites(seed: number, sloppy = true): readonly string[] {
   const scene = new ThreeNodes(seed, { commitLog: null, sloppy });
   const { world, first, second } = scene;

@@ -6,7 +6,9 @@ import { SimWorld } from '../../world/sim-world.js';
 /** Less than a message takes, ms. */
 const MOMENT_MS = 0.05;
 
-/** When the coordinator is stopped: before it has read the write, or while it asks other replicas for the key. */
+/**
+ * When the coordinator is stopped: before it has read the write, or while it asks other replicas for the key.
+ */
 const STOPS: Readonly<Record<string, (world: SimWorld, coordinator: SimNode, write: () => void) => void>> = {
   unread(_, coordinator, write) {
     coordinator.freeze();
@@ -19,7 +21,10 @@ const STOPS: Readonly<Record<string, (world: SimWorld, coordinator: SimNode, wri
   },
 };
 
-/** Of writes that a stopped node had yet to do: those that have taken the place of something newer, in a line each. */
+/**
+ * Of writes that a stopped node had yet to do: those that have taken the place of something newer, in a line
+ * each.
+ */
 export function lateWrites(seed: number): string[] {
   const trouble: string[] = [];
   for (const [when, stop] of Object.entries(STOPS))

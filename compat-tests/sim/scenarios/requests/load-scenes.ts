@@ -83,7 +83,10 @@ export function tooManyRequests(seed: number): string[] {
   return scene.settle();
 }
 
-/** A node is stopped while it holds a conditional write back. Its client may have moved on by the time it resumes. */
+/**
+ * A node is stopped while it holds a conditional write back. Its client may have moved on by the time it
+ * resumes.
+ */
 export function stoppedWhileHeld(seed: number): string[] {
   const scene = new Scene(seed);
   const [node] = scene.replicas;
@@ -163,7 +166,9 @@ export function busyReplicas(seed: number): string[] {
   return scene.trouble;
 }
 
-/** The flushing node, and then another member, is busy while a coordinator waits for the mark with an APPEND. */
+/**
+ * The flushing node, and then another member, is busy while a coordinator waits for the mark with an APPEND.
+ */
 export function busyFlush(seed: number): string[] {
   const scene = new Scene(seed);
   const [coordinator, flusher, other] = scene.replicas;

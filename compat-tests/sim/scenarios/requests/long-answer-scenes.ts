@@ -10,7 +10,9 @@ import { SimWorld } from '../../world/sim-world.js';
 export const LONG_VALUE = 'x'.repeat(2_200_000);
 export const KEY = 'jobs';
 
-/** Three nodes, and a client of a node that neither leads the register of `KEY` nor is the next to lead it. */
+/**
+ * Three nodes, and a client of a node that neither leads the register of `KEY` nor is the next to lead it.
+ */
 export class LongAnswerScene {
   readonly world: SimWorld;
   readonly leader: SimNode;
@@ -39,7 +41,10 @@ export class LongAnswerScene {
     return replies;
   }
 
-  /** The leader runs the commands, and dies before any reply has left it. Returns what is wrong with the replies. */
+  /**
+   * The leader runs the commands, and dies before any reply has left it. Returns what is wrong with the
+   * replies.
+   */
   failOver(commands: readonly Command[], expected: readonly Reply[]): string[] {
     const { world } = this;
     world.network.meddle = (frame) =>

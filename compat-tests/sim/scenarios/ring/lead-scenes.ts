@@ -18,7 +18,9 @@ export class LeadScene extends ThreeNodes {
     return [...new Set(views.map(({ members, firstLive }) => members[firstLive[ONLY_GROUP]].name))].join();
   }
 
-  /** A client of `node` counts for `ms`, and expects every reply to be right. `check` runs after each reply. */
+  /**
+   * A client of `node` counts for `ms`, and expects every reply to be right. `check` runs after each reply.
+   */
   write(node: SimNode, ms: number, check: () => void = () => {}): void {
     for (let spent = 0; spent < ms && this.violations.length === 0; spent += WRITE_EVERY_MS) {
       this.expect('the count', this.ask(node, 'INCR count'), String(++this.count));
@@ -41,7 +43,9 @@ export const ABSENCES = {
   },
 } satisfies Record<string, (scene: LeadScene, node: SimNode) => void>;
 
-/** The leader fails and returns. Its successor keeps the lead, and leaves it to the node that was never away. */
+/**
+ * The leader fails and returns. Its successor keeps the lead, and leaves it to the node that was never away.
+ */
 export function leaderReturns(absence: keyof typeof ABSENCES): Scene {
   return (seed) => {
     const scene = new LeadScene(seed, { handoverMinWrites: 0 });
@@ -60,7 +64,9 @@ export function leaderReturns(absence: keyof typeof ABSENCES): Scene {
   };
 }
 
-/** A follower loses the leader, and then the other follower too. It meets them again in the opposite order. */
+/**
+ * A follower loses the leader, and then the other follower too. It meets them again in the opposite order.
+ */
 export const followerReturns: Scene = (seed) => {
   const scene = new LeadScene(seed);
   const { world, first, second, third } = scene;

@@ -13,7 +13,10 @@ import type { NetworkObserver } from '../../world/sim-network.js';
 import type { SimNode } from '../../world/sim-node.js';
 import { SimWorld } from '../../world/sim-world.js';
 
-/** Nodes 1 to 3 leave a cluster of seven, and some of them hear nothing of it: what they still do, under which mistake. */
+/**
+ * Nodes 1 to 3 leave a cluster of seven, and some of them hear nothing of it: what they still do, under which
+ * mistake.
+ */
 
 /** Of the one change there is. */
 const PHASES: readonly Phase[] = ['copying', 'joint', 'sealed', 'clearing', 'stable'];

@@ -6,7 +6,10 @@ import { replicasDiffer } from '../../checks/replicas.js';
 import type { SimNode } from '../../world/sim-node.js';
 import { SimWorld } from '../../world/sim-world.js';
 
-/** Whole clusters whose slots move: where rows, hints and registers are afterwards. Nobody repairs by the clock. */
+/**
+ * Whole clusters whose slots move: where rows, hints and registers are afterwards. Nobody repairs by the
+ * clock.
+ */
 
 const KEYS = 300;
 const CHANGED_WITHIN_MS = 120_000;
@@ -18,7 +21,10 @@ function formed(seed: number, nodes: number): SimWorld {
   return world;
 }
 
-/** Plain writes and linearizable ones. While a death has not been noticed, these may be lost with their leader. */
+/**
+ * Plain writes and linearizable ones. While a death has not been noticed, these may be lost with their
+ * leader.
+ */
 function write(world: SimWorld, round: string, isQuiet = true): void {
   // A newcomer serves nobody before it knows the ring.
   const running = world.nodes.filter(({ instance }) => instance?.node.ready);
@@ -64,7 +70,10 @@ function changes(world: SimWorld, members: number): void {
   world.runFor(5000);
 }
 
-/** State left behind when replicas change (scylladb#5251): slots of which a node has rows, or remembers registers, and is no replica. */
+/**
+ * State left behind when replicas change (scylladb#5251): slots of which a node has rows, or remembers
+ * registers, and is no replica.
+ */
 function leftBehind(node: SimNode): number[] {
   const { node: own, records, registers } = node.instance!.assembly;
   const { trees } = records;

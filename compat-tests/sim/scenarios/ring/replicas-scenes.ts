@@ -83,7 +83,10 @@ export class Resizing {
   }
 }
 
-/** The replicas that stay have missed a write. The others die as soon as they are replicas no more, before they can push it. */
+/**
+ * The replicas that stay have missed a write. The others die as soon as they are replicas no more, before
+ * they can push it.
+ */
 export function onlyDroppedReplicasHaveIt(
   seed: number,
   from: number,
@@ -127,7 +130,10 @@ export function newReplicasTakeOver(seed: number, from: number, to: number): rea
   return scene.end();
 }
 
-/** A node misses the end of a change, and returns with the founders' setting to nodes that have been given the new one. */
+/**
+ * A node misses the end of a change, and returns with the founders' setting to nodes that have been given the
+ * new one.
+ */
 export function settingsDiffer(seed: number): readonly string[] {
   const scene = new Resizing(seed, 3, { sharding: 'auto' });
   const { world } = scene;

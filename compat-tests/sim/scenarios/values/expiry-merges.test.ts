@@ -98,7 +98,10 @@ function isolate(world: SimWorld, node: SimNode): void {
   for (const other of world.nodes) if (other !== node) world.network.cutBoth(node.address, other.address);
 }
 
-/** The coordinator of a hash that expires is cut off, and takes a field that it never confirms. The majority removes the expiry and adds a field. */
+/**
+ * The coordinator of a hash that expires is cut off, and takes a field that it never confirms. The majority
+ * removes the expiry and adds a field.
+ */
 function apart(world: SimWorld, fields: readonly string[]): void {
   world.form();
   const [first, second] = world.replicasOf(KEY);

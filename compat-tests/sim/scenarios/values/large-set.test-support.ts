@@ -17,7 +17,10 @@ const MEMBERS = 20_000;
 export const BEFORE = Array.from({ length: MEMBERS }, (_, i) => `member ${i}`);
 export const AFTER = [...BEFORE.slice(50), ...Array.from({ length: 50 }, (_, i) => `late ${i}`)];
 
-/** Puts a large set straight into the store of a node; members that are not as before were added by another writer. */
+/**
+ * Puts a large set straight into the store of a node; members that are not as before were added by another
+ * writer.
+ */
 export function put(
   world: SimWorld,
   node: SimNode,

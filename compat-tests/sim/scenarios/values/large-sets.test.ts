@@ -2,7 +2,10 @@ import { expect, it } from 'vitest';
 import { DEFAULT, SERIAL } from '../../../../cluster/ring/levels.js';
 import { playLargeSets } from './play-sets.js';
 
-/** Members in rows of their own, and changes that travel by themselves to replicas which may lack what they build on. */
+/**
+ * Members in rows of their own, and changes that travel by themselves to replicas which may lack what they
+ * build on.
+ */
 it.each([1, 2])(
   'large sets, seed %i: have whoever joined and was not removed, and nobody who was',
   (seed) => {

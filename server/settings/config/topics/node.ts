@@ -4,7 +4,10 @@ import { mutable, row } from '../setting-row.js';
 /** From the port for clients to the one for other nodes, as in Redis Cluster. */
 export const BUS_PORT_OFFSET = 10_000;
 
-/** What a node is known by in the ring: a ring with longer texts would be formed, and read by nobody when the nodes start again (`ring-json.ts`). */
+/**
+ * What a node is known by in the ring: a ring with longer texts would be formed, and read by nobody when the
+ * nodes start again (`ring-json.ts`).
+ */
 export const ringName = text('up to 255 characters', /^.{0,255}$/);
 
 /** Where a node listens, keeps its files and logs. */

@@ -1,10 +1,16 @@
 import { splitArguments } from '../../../connections/resp/index.js';
 import { ReadError } from '../file/read-error.js';
 
-/** Redis's own lines are far shorter, and it drops those of its history after each rewrite. A longer file is no manifest. */
+/**
+ * Redis's own lines are far shorter, and it drops those of its history after each rewrite. A longer file is
+ * no manifest.
+ */
 export const MOST_MANIFEST_BYTES = 1 << 20;
 
-/** Redis `aofLoadManifestFromFile`. The files of a multi-part AOF in the order of loading: the base, then the increments, and none of the history. */
+/**
+ * Redis `aofLoadManifestFromFile`. The files of a multi-part AOF in the order of loading: the base, then the
+ * increments, and none of the history.
+ */
 export function filesOfManifest(bytes: Buffer): string[] {
   let base: string | undefined;
   const increments: string[] = [];

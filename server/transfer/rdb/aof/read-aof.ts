@@ -4,14 +4,18 @@ import { ReadError } from '../file/read-error.js';
 import { HEADER, HEADER_BYTES, RdbParser } from '../file/read-rdb.js';
 import { type LoggedCommand, MOST_HELD_BYTES, readCommands, sizeOfCommand } from './read-commands.js';
 
-/** Hex digits with which a server ends a file that it sends without a length. `redis-cli --rdb -` passes them on. */
+/**
+ * Hex digits with which a server ends a file that it sends without a length. `redis-cli --rdb -` passes them
+ * on.
+ */
 const END_MARK_BYTES = 40;
 
 export type AofItem = RdbItem | LoggedCommand;
 
 /**
- * Yields one file of an AOF in batches: the items of its RDB preamble, if it has one, and then its commands. So it reads a plain RDB file too. The
- * first command is a SELECT, and a transaction comes whole, in one batch, or not at all. An unfinished end throws a `ReadError` of the kind `cut tail`.
+ * Yields one file of an AOF in batches: the items of its RDB preamble, if it has one, and then its commands.
+ * So it reads a plain RDB file too. The first command is a SELECT, and a transaction comes whole, in one
+ * batch, or not at all. An unfinished end throws a `ReadError` of the kind `cut tail`.
  */
 export async function* readAof(
   source: AsyncIterable<Buffer>,

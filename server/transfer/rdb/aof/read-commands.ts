@@ -12,7 +12,9 @@ export interface LoggedCommand {
   readonly argv: string[];
 }
 
-/** A command or transaction that takes more in memory is an error. Redis lets a client send no more either. */
+/**
+ * A command or transaction that takes more in memory is an error. Redis lets a client send no more either.
+ */
 export const MOST_HELD_BYTES = 1 << 30;
 /** About what an argument takes in memory beside its bytes. */
 const OVERHEAD_BYTES = 32;
@@ -24,8 +26,9 @@ const SEARCHED_BYTES = 1 << 20;
 const NEXT_COMMAND = /\r\n\*\d+\r\n\$\d+\r\n[A-Za-z]+\r\n/;
 
 /**
- * Yields commands in RESP in batches, each as soon as it is whole, or throws a `ReadError`. Offsets count from `offset`. Annotations are passed over.
- * The source is left open. Unlike `RequestDecoder`, which forgives what Redis forgives a client, this takes nothing but well-formed arrays.
+ * Yields commands in RESP in batches, each as soon as it is whole, or throws a `ReadError`. Offsets count
+ * from `offset`. Annotations are passed over. The source is left open. Unlike `RequestDecoder`, which
+ * forgives what Redis forgives a client, this takes nothing but well-formed arrays.
  */
 export async function* readCommands(
   source: AsyncIterable<Buffer>,

@@ -6,7 +6,10 @@ import type { ReadError } from './read-error.js';
 const BATCH_BYTES = 256 << 10;
 
 export interface ReadOptions {
-  /** A key with a longer string is passed over and reported; a longer argument of a command is an error. By default V8's longest string. */
+  /**
+   * A key with a longer string is passed over and reported; a longer argument of a command is an error. By
+   * default V8's longest string.
+   */
   readonly maxStringBytes?: number;
 }
 
@@ -27,8 +30,9 @@ export interface Parser<Item> {
 }
 
 /**
- * Feeds a parser, and yields its items without an `await` for each. All items before a fault come before it is thrown. Returns the bytes that were
- * taken from the source and not read. The source is never closed, so that its owner can read on.
+ * Feeds a parser, and yields its items without an `await` for each. All items before a fault come before it
+ * is thrown. Returns the bytes that were taken from the source and not read. The source is never closed, so
+ * that its owner can read on.
  */
 export async function* batchesOf<Item>(
   parser: Parser<Item>,

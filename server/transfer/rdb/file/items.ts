@@ -10,7 +10,10 @@ interface RdbHeader {
   readonly version: number;
 }
 
-/** Such as `redis-ver`, `repl-offset`, or `lua` with a script. Redis's facts on a slot come as Valkey writes them: `slot-info`. */
+/**
+ * Such as `redis-ver`, `repl-offset`, or `lua` with a script. Redis's facts on a slot come as Valkey writes
+ * them: `slot-info`.
+ */
 interface RdbAux {
   readonly kind: 'aux';
   readonly offset: number;
@@ -24,7 +27,10 @@ interface RdbLibrary {
   readonly code: string;
 }
 
-/** A key, or a piece of a large collection. The pieces follow each other, none is empty, and each repeats the key's facts. */
+/**
+ * A key, or a piece of a large collection. The pieces follow each other, none is empty, and each repeats the
+ * key's facts.
+ */
 export interface RdbKey {
   readonly kind: 'key';
   readonly offset: number;
@@ -39,7 +45,9 @@ export interface RdbKey {
   readonly isLast: boolean;
 }
 
-/** Something that was passed over. If pieces of the key came before it, this stands in place of the last one. */
+/**
+ * Something that was passed over. If pieces of the key came before it, this stands in place of the last one.
+ */
 export interface Unsupported {
   readonly kind: 'unsupported';
   readonly offset: number;

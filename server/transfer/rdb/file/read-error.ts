@@ -1,6 +1,7 @@
 /**
  * - `cut`: the bytes end too early.
- * - `cut tail`: so does an AOF, in its last command or transaction. All before `offset` was read and is whole, as after a crash of Redis.
+ * - `cut tail`: so does an AOF, in its last command or transaction. All before `offset` was read and is
+ *   whole, as after a crash of Redis.
  * - `damaged`: the bytes are not what the format says.
  * - `foreign`: it is no such file at all, or holds something unknown that cannot be passed over.
  */

@@ -64,8 +64,9 @@ const OVERHEAD_BYTES = 64;
 const NAMED_BYTES = 128;
 
 /**
- * Yields the items of an RDB file in batches, or throws a `ReadError`. The checksum comes last, so the items before it may be damaged. It asks for no
- * chunk behind the file's end, leaves the source open, and returns what the last chunk held behind the end.
+ * Yields the items of an RDB file in batches, or throws a `ReadError`. The checksum comes last, so the items
+ * before it may be damaged. It asks for no chunk behind the file's end, leaves the source open, and returns
+ * what the last chunk held behind the end.
  */
 export function readRdb(
   source: AsyncIterable<Buffer>,

@@ -46,7 +46,10 @@ function* skipModuleData(reader: Reader): Reading<boolean> {
   return hasText || reader.isTooLarge;
 }
 
-/** What modules attach to the next key, since Redis 8.6. Returns the name of the last class: four letters above a byte of version and flags. */
+/**
+ * What modules attach to the next key, since Redis 8.6. Returns the name of the last class: four letters
+ * above a byte of version and flags.
+ */
 export function* skipKeyMetadata(reader: Reader): Reading<string> {
   let name = '';
   for (let left = yield* reader.length(); left > 0; left--) {

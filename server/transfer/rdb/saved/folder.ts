@@ -22,7 +22,10 @@ export interface Choice {
 const USUAL: FileNames = { rdb: 'dump.rdb', aofFolder: 'appendonlydir', aof: 'appendonly.aof' };
 const FIRST_FIELDS_BYTES = 1024;
 const AOF_PART = /\.\d+\.(base|incr)\.(aof|rdb)$/;
-/** Redis writes its RDB file a moment after the last write to its AOF when it stops, and then both hold the same. */
+/**
+ * Redis writes its RDB file a moment after the last write to its AOF when it stops, and then both hold the
+ * same.
+ */
 const SAME_MOMENT_MS = 2000;
 /** A slow save. The time inside an RDB file is that of its beginning. */
 const SAVED_BYTES_PER_MS = 10_000;
@@ -75,8 +78,9 @@ export async function filesOf(manifest: string): Promise<string[]> {
 }
 
 /**
- * The file to read in a `dir` or an `appendonlydir` whose settings are unknown, and why if there was a choice. An AOF has the writes since the last
- * save, unless it was switched off: then the RDB file is younger.
+ * The file to read in a `dir` or an `appendonlydir` whose settings are unknown, and why if there was a
+ * choice. An AOF has the writes since the last save, unless it was switched off: then the RDB file is
+ * younger.
  */
 export async function chooseIn(folder: string): Promise<Choice> {
   const usual = await savedIn(folder, USUAL);
@@ -122,14 +126,19 @@ async function haveOwnTimes(rdb: string, aof: string, saved: number): Promise<bo
   return mtimeMs <= saved + SAME_MOMENT_MS + size / SAVED_BYTES_PER_MS;
 }
 
-/** The path of the one file with this ending. Parts of an AOF, and the files that Redis is still writing, do not count. */
+/**
+ * The path of the one file with this ending. Parts of an AOF, and the files that Redis is still writing, do
+ * not count.
+ */
 async function onlyIn(folder: string, ending: string): Promise<string | undefined> {
   const isWhole = (name: string): boolean => !AOF_PART.test(name) && !name.startsWith('temp-');
   const found = (await namesIn(folder)).filter((name) => name.endsWith(ending) && isWhole(name));
   return found.length === 1 ? ifFile(join(folder, found[0])) : undefined;
 }
 
-/** Unix ms. A copy of the file has a later time on the disk, so the time inside it counts, where it has one. */
+/**
+ * Unix ms. A copy of the file has a later time on the disk, so the time inside it counts, where it has one.
+ */
 async function savedAt(rdb: string): Promise<number> {
   return (await timeInside(rdb)) || (await stat(rdb)).mtimeMs;
 }

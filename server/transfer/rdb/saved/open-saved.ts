@@ -24,11 +24,17 @@ export interface SavedData {
   readonly hasClusterConfig: boolean;
   /** The file that the offsets of the latest batch belong to. */
   readonly file: string;
-  /** Yields all of it from the beginning, as `readAof` does. A `ReadError` names its file, and only the last file can have a `cut tail`. */
+  /**
+   * Yields all of it from the beginning, as `readAof` does. A `ReadError` names its file, and only the last
+   * file can have a `cut tail`.
+   */
   read(options?: ReadOptions): AsyncGenerator<SavedItem[], void>;
 }
 
-/** Opens a file, a manifest, a folder (Redis's `dir`, or an `appendonlydir`) or a stream, gzipped or not. Throws a `ReadError` if it is none of these. */
+/**
+ * Opens a file, a manifest, a folder (Redis's `dir`, or an `appendonlydir`) or a stream, gzipped or not.
+ * Throws a `ReadError` if it is none of these.
+ */
 export async function openSaved(from: string | AsyncIterable<Buffer>): Promise<SavedData> {
   if (typeof from !== 'string') return openOnce(from, STREAM_NAME);
   const found = await stat(from).catch((error: NodeJS.ErrnoException) => {
