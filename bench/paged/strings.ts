@@ -4,7 +4,7 @@ import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { temporaryFolder } from '../../compat-tests/harness/servers.js';
 import { repairAll } from '../repair-client.js';
-import { below, type Command, elapsed, repeat, sumOf, timeOf, timeOfTool } from './clients.js';
+import { below, type Command, repeat, sumOf, timeOf, timeOfTool } from './clients.js';
 import { inBytes, inMs, type Part, type Trial } from './part.js';
 import { emptied } from './stores.js';
 
@@ -71,9 +71,9 @@ async function wholeString({ store, port, cell }: Trial, bytes: Buffer): Promise
   if (store.ports.length === 1) return;
   await cell(`repair of ${size} on an emptied node`, async () => {
     const node = await emptied(store);
-    const ms = await elapsed(() => repairAll(node));
-    await timeOf(node.port, ['KV.AT', 'ONE', 'STRLEN', 'long'], `:${value.length}\r\n`);
-    return { text: inMs(ms) };
+    const { seconds, sum } = await repairAll(node);
+    if (sum('bytes-received') < value.length) throw new Error('the repair has not copied the string');
+    return { text: inMs(1000 * seconds) };
   });
 }
 

@@ -314,8 +314,8 @@ export class Executor implements ExecHost {
   }
 
   /**
-   * Whether a read has to be forwarded because this node has no current copy of the key. Reading a part of a
-   * collection here would otherwise transfer the whole collection.
+   * Whether a read has to be forwarded because this node is no replica of the key, or is still filling a new
+   * disk. Reading a part of a large value here would otherwise transfer the whole value.
    */
   private mustForwardRead({ row, keys, serial }: CommandCall): boolean {
     // OBJECT FREQ needs a replica too, because only replicas count a key's accesses.
@@ -323,6 +323,6 @@ export class Executor implements ExecHost {
       row.readsParts || (this.server.memory.uses.areCounted && row.spec.name === 'object|freq');
     if (!needsReplica || serial || !keys.inOneSlot) return false;
     const { topology, replica } = this.node;
-    return topology.isReplica[keys.slot] === 0 || replica.bases.copies.isBehind(keys.at(0).key);
+    return !topology.answersAlone(keys.slot) || replica.bases.copies.isBehind(keys.at(0).key);
   }
 }
