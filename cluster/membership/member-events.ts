@@ -24,7 +24,7 @@ export interface MemberEvents {
   says(peer: PeerId, greeting: Pick<Greeting, 'stopping' | 'preferred'>): void;
   /**
    * Called when peers have seen a later state of this node than its data folder has. The node must restart
-   * with a higher start number.
+   * with a start number and an incarnation above those in `by`.
    */
   outlived(by: Outlived): void;
 }

@@ -56,7 +56,7 @@ function slotBy(key: string, usesPrefixes: boolean): number {
   const open = key.indexOf('{');
   if (open >= 0) {
     const close = key.indexOf('}', open + 1);
-    // An empty tag `{}` does not count: the whole key is hashed.
+    // An empty tag `{}` does not count: the key is hashed as if it had no tag.
     if (close > open + 1) {
       start = open + 1;
       end = close;

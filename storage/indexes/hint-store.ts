@@ -86,8 +86,9 @@ interface Changes {
  * must be sent when it returns, oldest first. The record itself stays in its ordinary row, so a hint is small
  * and covers any number of writes to its key.
  *
- * Guarantee: a hint is in the log whenever its write is. If a crash or a disk error brings back a deleted
- * hint, it is delivered again, which is harmless.
+ * A hint that is made with its write is logged with it. A hint for a replica that fails later is logged
+ * later, and a full store refuses new hints. If a crash or a disk error brings back a deleted hint, it is
+ * delivered again, which is harmless.
  */
 export class HintStore {
   readonly counters = { kept: 0, delivered: 0, refused: 0, dropped: 0 };

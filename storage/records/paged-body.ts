@@ -274,7 +274,8 @@ export class PagedBody implements Home {
     if (hasOtherPages || (isScored && this.savedScores === undefined))
       return this.checkpoint(sink, elements, isScored);
     if (this.fork !== undefined || this.reserved > this.pages.next) {
-      // The journal cannot grow, because the fork uses the following rows. So any change needs a checkpoint.
+      // The row numbers after the journal are reserved for a present or former `Fork`, so the journal cannot
+      // grow. A change therefore needs a checkpoint.
       const stays = this.fork?.state === 'open' && differences.length === 0 && !this.isClosing;
       return stays ? this.append(sink, elements, [], journal) : this.checkpoint(sink, elements, isScored);
     }

@@ -396,8 +396,8 @@ export class KeyRead implements LoadWaiter {
   }
 
   /**
-   * Called when no replica is left to ask. Restarts the read if the live members have changed, and otherwise
-   * fails it.
+   * Called when no replica is left to ask. Restarts the read if the live members have changed and it has time
+   * left. Otherwise fails it.
    */
   private giveUp(): void {
     return this.effects.mayRestart(this) ? this.again() : this.fail();

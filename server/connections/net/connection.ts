@@ -240,7 +240,10 @@ export class Connection implements Uploader, Reader {
     return this.unread < (mayBeStuck ? limit : Math.min(limit, BEHIND_BYTES));
   }
 
-  /** Closes the connection after all written replies have been sent. */
+  /**
+   * Closes the connection after all written replies have been sent, or once the client has stalled for
+   * `LINGER_MS`.
+   */
   end(): void {
     if (this.ended) return;
     this.ended = true;

@@ -24,7 +24,10 @@ const PROPOSED_ELEMENT_BYTES = 300;
  * or written. The page cache cannot evict either kind. Throws a `Refusal` at `max-command-memory`.
  */
 export class WorkingSet {
-  /** The memory of a large step's keys, which counts against the same limit. See `step-memory.ts`. */
+  /**
+   * Estimated bytes for the keys of the transaction or script. They also count against `max-command-memory`.
+   * See `step-memory.ts`.
+   */
   ofKeys = 0;
   private read = 0;
   private written = 0;
