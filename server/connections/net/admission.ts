@@ -20,8 +20,8 @@ const SMALL_BYTES = 8 * 1024;
  */
 const OWN_SHARE = 1 / 4;
 /**
- * Commands in progress that weigh this many times `max-pending-write-bytes` are taken to include a long
- * command.
+ * The node assumes that a long command is running once the commands in progress use this many times
+ * `max-pending-write-bytes`.
  */
 const OVERDRAWN = 2;
 
@@ -74,7 +74,10 @@ export class Admission {
      */
     private readonly requests: () => number,
     private readonly stats: Pick<Stats, 'held' | 'heldByLag'>,
-    /** While unread replies fill their budget, only short commands start. */
+    /**
+     * `areFull` is true while clients' unread replies have used up their memory budget. A command then starts
+     * only if its session stays within `SMALL_BYTES`.
+     */
     private readonly readers: { readonly areFull: boolean } = { areFull: false },
   ) {}
 

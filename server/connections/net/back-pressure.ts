@@ -6,8 +6,8 @@ interface Writes {
 }
 
 /**
- * A waiting piece of a long write resumes after RocksDB has taken rows this many times, even if other writes
- * keep it lagging.
+ * A delayed piece of a long write resumes at the latest after this many handovers of logged writes to
+ * RocksDB, even if other writes keep RocksDB lagging.
  */
 const MOST_HANDOVERS = 4;
 

@@ -58,8 +58,8 @@ export function mayWrite({ row, argv, client, server }: CommandCall): boolean {
 }
 
 /**
- * Whether the call is ordered as a step of an unsharded cluster's register. A script without declared keys is
- * not, because it starts on this node.
+ * Whether the register of an unsharded cluster keeps the call in order with its connection's other steps.
+ * Returns false for a script without declared keys, because such a script starts on this node.
  */
 export function isStep(call: CommandCall, executor: Executor): boolean {
   const { row, argv, db } = call;

@@ -18,8 +18,8 @@ const WHOLE_CHUNK_BYTES = 64 * 1024;
 const CHUNKS_IN_A_TURN = 4;
 
 /**
- * A client that reads nothing of a long reply for this long is disconnected, because it keeps the disk from
- * freeing the pages of an old version.
+ * A client that reads nothing of a long reply for this long is disconnected. Until the reply ends, the disk
+ * cannot free the pages of the value that is being sent.
  */
 const STALL_MS = 600_000;
 

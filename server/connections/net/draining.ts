@@ -7,31 +7,34 @@ import { PausingHabit } from './pausing-habit.js';
 // the stop began.
 
 /**
- * Until this time the node only observes its clients. A client that is silent for this long also counts as
- * idle.
+ * For this many ms after the stop began, the node only observes its clients. A client that is silent for this
+ * long also counts as idle.
  */
 const IDLE_MS = 250;
 /**
- * From this time on, a silence of the client's typical length counts as a pause, even if no command predicted
- * it.
+ * From this many ms after the stop began, a silence counts as a pause if its length fits the client's typical
+ * pause, even if the last command does not predict one.
  */
 const GUESSING_MS = 600;
-/** From this time on, a client that has never paused is disconnected right after a reply. */
+/**
+ * From this many ms after the stop began, a client that hardly ever pauses is disconnected right after a
+ * reply.
+ */
 const LAST_REPLY_MS = 1000;
 /**
- * From this time on, a client whose pauses follow no particular command is also disconnected right after a
- * reply.
+ * From this many ms after the stop began, a client that pauses, but after no particular command, is
+ * disconnected right after a reply.
  */
 const LAST_PAUSE_MS = 1750;
 /**
- * From this time on, a connection accepts no more commands, and closes once it has answered the accepted
- * ones.
+ * From this many ms after the stop began, a connection accepts no more commands, and closes once it has
+ * answered the accepted ones.
  */
 const LAST_COMMANDS_MS = 2000;
 
 /**
  * A command predicts a pause once the client has paused after it this many times, and has never continued at
- * once.
+ * once. After `LAST_REPLY_MS`, fewer pauses are enough.
  */
 const ENOUGH_PAUSES = 8;
 /**
@@ -40,8 +43,8 @@ const ENOUGH_PAUSES = 8;
  */
 const LONG_PAUSE_MS = 100;
 /**
- * A client that sends commands slowly is observed until it has sent this many, even beyond the stages, but
- * for at most half of `patienceMs`.
+ * The number of commands that a stopping node wants to observe to learn when a client pauses. An active
+ * client that has sent fewer may go on beyond `LAST_COMMANDS_MS`, until half of `patienceMs` has passed.
  */
 const ENOUGH_COMMANDS = 16;
 

@@ -23,16 +23,20 @@ export interface ListenerHost {
   readonly turn: Turn;
   /** The ID of the first client. Later clients get consecutive IDs. */
   readonly firstClientId: number;
-  /** Whether such a command must wait at the moment, for example during DEBUG SLEEP or while storage lags. */
+  /**
+   * Whether a new write (if `isWrite`) or any other new command must wait, for example during DEBUG SLEEP or
+   * while storage lags.
+   */
   holdUp(isWrite: boolean): boolean;
   holdsKeys(): boolean;
-  /** Whether CLIENT PAUSE currently holds back such a command. */
+  /** Whether CLIENT PAUSE currently holds back writes (if `isWrite`), or commands that do not write. */
   paused(isWrite: boolean): boolean;
   readonly collectGarbage?: (() => void) | undefined;
 }
 
 /**
- * Unread replies may use this share of one request's memory limit. Stalled uploads may use the same share.
+ * The memory budget for unread replies, as a share of one request's memory limit. Long commands whose clients
+ * have stopped sending half-way have a separate budget of equal size.
  */
 const WAITING_SHARE = 1 / 4;
 

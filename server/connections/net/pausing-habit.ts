@@ -15,8 +15,8 @@ interface Silences {
 export class PausingHabit {
   private readonly byCommand = new Map<string, Silences>();
   /**
-   * The lengths of the pauses seen, shortest first. An active client is observed for two seconds, so there
-   * are at most a thousand.
+   * The lengths of the pauses seen, shortest first. The list stays short, because a client that sends many
+   * commands is observed for only about two seconds.
    */
   private readonly pausesMs: number[] = [];
   private totalMs = 0;

@@ -12,8 +12,8 @@ import type { RequestKeys } from '../../../cluster/replication/index.js';
 export type Hold = 'read' | 'write' | 'exclusive' | 'step' | 'slot step';
 
 /**
- * After scripts have queued on a slot, this many scripts still run as steps without any contention, because
- * each may begin a new burst.
+ * After a script has found its slot busy, this many scripts on that slot, including that one, run as a
+ * `slot step`. The later ones may find the slot free, but each may begin a new burst.
  */
 const LONE_SCRIPTS = 4;
 

@@ -56,8 +56,8 @@ export function endStream(call: CommandCall, client: ClientState, owner: CallOwn
 }
 
 /**
- * Replies with a redirection to another node. The call need not wait for earlier commands, because none is in
- * progress inside a transaction.
+ * Replies with a redirection to another node, and fails the client's open transaction, if any. That need not
+ * wait for earlier commands, because commands are only queued while a transaction is open.
  */
 export function redirect(call: CommandCall, line: string): void {
   const { transaction } = call.client;

@@ -44,8 +44,8 @@ export interface SessionHost {
   readonly executor: Executor;
   readonly admission: Admission;
   /**
-   * Whether such a command must wait, for example during DEBUG SLEEP or while storage lags. The session is
-   * woken when that ends.
+   * Whether a new write (if `isWrite`) or any other new command must wait, for example during DEBUG SLEEP or
+   * while storage lags. The session is woken when that ends.
    */
   holdUp(isWrite: boolean): boolean;
   /**
@@ -53,7 +53,7 @@ export interface SessionHost {
    * that ends.
    */
   holdsKeys(): boolean;
-  /** Whether CLIENT PAUSE currently holds back such a command. */
+  /** Whether CLIENT PAUSE currently holds back writes (if `isWrite`), or commands that do not write. */
   paused(isWrite: boolean): boolean;
   /** Schedules the session to start commands and write replies at the end of this turn. */
   wake(session: Session): void;
@@ -68,7 +68,8 @@ const KEPT_CALLS = 32;
 
 /**
  * Runs one client's commands in order. Pipelined commands run concurrently as long as the client cannot
- * notice: replies keep their order, and a command waits until earlier commands on its slot have taken effect.
+ * notice: replies keep their order, and a command waits if it could overtake a conflicting earlier command on
+ * its slot.
  */
 export class Session implements CallOwner, Applicant {
   admittedBytes = 0;
@@ -88,7 +89,7 @@ export class Session implements CallOwner, Applicant {
   private unreadMs = 0;
   private unreadUpTo = 0;
   private readonly slots = new PendingSlots();
-  /** The ring's `membershipVersion` when the oldest command in progress began. */
+  /** The ring's `membershipVersion` when a command last began with no earlier command in progress. */
   private membershipVersion = 0;
   /** The command that is running exclusively, or null. No other command may start until it ends. */
   private alone: CommandCall | null = null;
@@ -183,7 +184,7 @@ export class Session implements CallOwner, Applicant {
     this.unreadUpTo = this.client.bytesIn;
   }
 
-  /** The bytes received for commands that have not started yet. */
+  /** The bytes held for commands that have not started yet, including those queued in an open transaction. */
   get unstartedBytes(): number {
     const waitingBytes = this.waiting === null ? 0 : this.weights.heldBytes;
     return this.decoder.buffered + waitingBytes + this.client.transaction.bytes;

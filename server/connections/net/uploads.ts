@@ -9,8 +9,8 @@ const UPLOAD_BYTES = 256 * 1024;
  */
 const PATIENCE_TICKS = 10;
 /**
- * A stalled upload that is too large to set aside is disconnected after this many ticks, if other uploads
- * wait for it.
+ * A client that has stopped sending half-way through a long command is disconnected after this many ticks, if
+ * the uploads exceed `stalledBytes` and another upload cannot be read.
  */
 const LAST_TICKS = 400;
 
@@ -26,7 +26,10 @@ export interface Uploader {
 export interface UploadLimits {
   /** The byte budget that all uploads except the oldest share. */
   sharedBytes(): number;
-  /** A stalled upload is set aside only while all uploads together hold at most this many bytes. */
+  /**
+   * An upload whose client has stopped sending leaves the queue, and keeps its buffered data, only if all
+   * uploads together hold at most this many bytes.
+   */
   stalledBytes(): number;
   /** Whether a running long command is using the memory that the oldest upload would get. */
   isTaken(): boolean;

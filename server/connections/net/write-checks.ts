@@ -1,6 +1,6 @@
-// Decides which commands `maxmemory`, `min-replicas-to-write` and CLIENT PAUSE WRITE apply to. Only the
-// client's node checks this, before the command begins, so no command, transaction or script is refused
-// half-way.
+// Decides which commands `maxmemory`, `min-replicas-to-write` and CLIENT PAUSE WRITE apply to. The client's
+// node checks this once, before the command begins, so a change of these conditions does not stop a command,
+// transaction or script half-way.
 import { ClusterLevel } from '../../../cluster/ring/index.js';
 import {
   asksForReplicas,
@@ -21,8 +21,8 @@ interface Command {
 const REPLICATED: ReadonlySet<string> = new Set(['publish', 'spublish', 'pfcount']);
 
 /**
- * Whether `maxmemory` refuses the command. One full member is enough, because a script or a cross-slot
- * transaction may write to any member.
+ * Whether `maxmemory` refuses the command. It does so as soon as any one node of the cluster is full, because
+ * a script or a cross-slot transaction may write to any node.
  */
 export function isOutOfMemory(command: Command, client: ClientState, server: ServerContext): boolean {
   if (!server.memory.isOverBound || client.isLoader) return false;
