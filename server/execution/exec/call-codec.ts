@@ -17,7 +17,10 @@ export interface RemoteSettings {
   readonly stage?: Stage | undefined;
   /** True if the client has set CLIENT NO-TOUCH. */
   readonly noTouch?: boolean;
-  /** True if the client is the importer of a followed Redis, which has sent KV.FOLLOW JOIN. */
+  /**
+   * True if the client is `ringkv import --follow`, which replays the writes of a live Redis and has sent
+   * KV.FOLLOW JOIN.
+   */
   readonly isFollower?: boolean;
   /**
    * True if the command is part of a long `SET` whose value is written in pieces. See `pieces/long-set.ts`.
@@ -26,9 +29,10 @@ export interface RemoteSettings {
 }
 
 /**
- * How a forwarded request is to run. The first two apply to one slot's part of a cross-slot transaction.
+ * How a forwarded request is to run. `trial` and `tried` apply to one slot's part of a cross-slot
+ * transaction.
  * - `trial`: run it as a test, and write nothing.
- * - `tried`: all parts have passed their trial, so size limits must not refuse it.
+ * - `tried`: all parts have passed their trial or needed none, so size limits must not refuse it.
  * - `joint`: read or write its keys at one moment (see `joint.ts`).
  */
 export type Stage = 'trial' | 'tried' | 'joint';

@@ -62,7 +62,7 @@ export class CommandCall extends CommandFrame implements Routable {
   isPipelined = false;
   /**
    * True for a script in a sharded cluster that runs as a step of its slot's register. The connection's next
-   * script then need not wait for this one's round.
+   * script on that slot can then be sent before the replicas have agreed on this one.
    */
   isSlotStep = false;
   owner!: CallOwner;
@@ -84,7 +84,8 @@ export class CommandCall extends CommandFrame implements Routable {
   doubtful = false;
   /**
    * When this read of a hot key began, by `Clock.elapsed`, or 0 if its record is not to be cached. `hotStamp`
-   * is the slot's stamp in the hot-key cache at that time.
+   * is the hot-key cache's change counter for the slot at that time. The record is cached only if the counter
+   * has not moved since.
    */
   hotSince = 0;
   hotStamp = 0;
@@ -280,8 +281,8 @@ export class CommandCall extends CommandFrame implements Routable {
   }
 
   /**
-   * Whether the call may be run on made-up records. A blocking command may not, because running it changes
-   * the wait queues.
+   * Whether the register's leader may run the call on placeholder records, to discover which keys will be
+   * needed. A blocking command may not be run that way, because running it changes the wait queues.
    */
   get mayRunDry(): boolean {
     return this.isWrite && this.row.fetchesKeys;
@@ -312,7 +313,7 @@ export class CommandCall extends CommandFrame implements Routable {
   }
 
   answered(answer: string): void {
-    // Discard the reply of a local attempt that the register passed on to another node.
+    // Discard any reply that an attempt on this node wrote before the call was passed on to another node.
     this.reply.take();
     this.notices = null;
     const failure = this.doubtful ? Failure.inReply(answer) : undefined;

@@ -162,8 +162,8 @@ export class CommandFrame extends LargeValues implements ServerCall {
   }
 
   /**
-   * Whether the write must run as a draft, so that it can be undone. A write to a large value can fail after
-   * its first change, on an unreadable page or for lack of memory.
+   * Whether the command's writes must be held back as drafts until it has succeeded. A write to a large value
+   * can fail after its first change, on an unreadable page or for lack of memory.
    */
   private get needsDraft(): boolean {
     if (!this.isWrite || this.operation === null || this.operation.isDraft) return false;

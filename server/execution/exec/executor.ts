@@ -229,8 +229,8 @@ export class Executor implements ExecHost {
   }
 
   /**
-   * Whether a command with very many keys can run as one joint request, which needs all keys in one slot. Its
-   * arguments are only keys, each with the same number of values.
+   * Whether a command with very many keys can be joint: go through one slot's register, so that all keys are
+   * accessed at one moment. The command's arguments must be only keys, each with the same number of values.
    */
   private isLongJoint(call: CommandCall): boolean {
     const { argv } = call;

@@ -77,7 +77,10 @@ export interface Whole {
   readonly isTried?: boolean;
   readonly workingSet: WorkingSet;
   notices: (() => void)[] | null;
-  /** Collects the keys read by a draft run. It is set only for a client with CLIENT TRACKING. */
+  /**
+   * Collects the keys that are read while the writes are still held back as drafts. It is used only for
+   * CLIENT TRACKING.
+   */
   draftReads?: Pick<DraftReads, 'add'> | undefined;
   /**
    * Returns the indexes of these keys among the unit's keys, or null if the unit may not access them. Throws
@@ -92,7 +95,7 @@ export abstract class KeyAccess implements Whole {
   readonly workingSet: WorkingSet;
   isWrite = false;
   now = 0;
-  /** True if the command was replicated from a Redis that `ringkv import --follow` follows. */
+  /** True if the command comes from `ringkv import --follow`, which replays the writes of a live Redis. */
   isFollower = false;
   db = 0;
   row!: CommandRow;
@@ -285,16 +288,16 @@ export abstract class KeyAccess implements Whole {
   }
 
   /**
-   * Checks `max-stored-elements`. Writes of a followed Redis are exempt, because they cannot be sent in
-   * smaller parts.
+   * Checks `max-stored-elements`. Writes that `ringkv import --follow` replays are exempt, because they
+   * cannot be sent in smaller parts.
    */
   private expectStored(key: string, count: number): void {
     if (!this.isFollower) this.whole.workingSet.expectStored(key, count);
   }
 
   /**
-   * Whether the command may stop and continue as a `LongStore`. That requires a standalone command on a
-   * single node that has written nothing yet.
+   * Whether the command may stop, write its long new collection to disk in pieces (`LongStore`), and then run
+   * again. Only `CommandCall` allows that, on a single node and outside transactions and scripts.
    */
   protected get mayStageOnDisk(): boolean {
     return false;

@@ -8,7 +8,10 @@ import { argumentBytes, loadedBytes, registerRefusal, valueMemory, valuesRefusal
 
 /** The most records that are loaded at once to measure a step. */
 const KEYS_AT_ONCE = 512;
-/** If a step needs less than this share of a request's memory limit, the next step need not wait for it. */
+/**
+ * The next queued request need not wait for one that needs less than this share of a request's memory limit
+ * and has at most `SMALL_STEP_KEYS` keys.
+ */
 const LIGHT_SHARE = 1 / 32;
 
 export type Commands = readonly { readonly argv: readonly string[] }[];
@@ -23,11 +26,12 @@ interface LargeStep {
 }
 
 /**
- * Measures the large steps of this node's clients, and starts them one at a time.
+ * Measures the memory of requests with very many keys from this node's clients, and runs the heavy ones one
+ * at a time.
  *
  * Every replica holds all records of a step in memory at once, and the request does not show how long the
  * stored values are. So this node first measures its own copies, a few at a time, while it serves other
- * clients. A step that is refused here has not been sent to any other node.
+ * clients. A request that is refused here has not been sent to any other node.
  */
 export class LargeSteps {
   /** The waiting steps. The first one is being measured or is running. */

@@ -22,8 +22,8 @@ const HELD_ARGUMENT = 100;
 const KEYLESS_BYTE = 3;
 
 /**
- * The first `bytes` of a request cost `copies` extra copies, which are garbage. Beyond that size the garbage
- * collector frees them.
+ * The first `bytes` of a request cost `copies` extra copies, which are no longer used but not yet freed.
+ * Beyond that size the garbage collector frees such copies.
  */
 const GARBAGE = { bytes: 16 << 20, copies: 4 };
 
@@ -156,8 +156,8 @@ function isCutAsNeeded({ spec }: CommandRow): boolean {
 }
 
 /**
- * Whether the client is exempt from size limits. Commands from a loaded file or a followed Redis cannot be
- * sent in smaller parts.
+ * Whether the client is exempt from size limits. Commands that come from a loaded file or from
+ * `ringkv import --follow` cannot be sent in smaller parts.
  */
 export function takesAnySize({ isLoader, followRun }: ClientState): boolean {
   return isLoader || followRun !== 0;

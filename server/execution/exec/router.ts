@@ -31,9 +31,9 @@ export function routeAnySize(host: ExecHost, request: Routable, commands: Comman
 }
 
 /**
- * Whether an unsharded cluster runs an unconditional request as a step of its register. Every write at a
- * majority or more is a step. A read at such a level is a step only if `isJoint`: it must be consistent with
- * other keys or commands.
+ * Whether an unsharded cluster sends a request through its register although the request need not be
+ * linearizable. It does so for every write whose level is a majority or more. It does so for a read at such a
+ * level only if `isJoint`: the read must be consistent with other keys or commands.
  */
 export function becomesStep(
   host: ExecHost,

@@ -75,8 +75,8 @@ export function valuesRefusal(
 }
 
 /**
- * The memory of a step that counts against `max-command-memory`. `textBytes` is the size of its arguments and
- * stored values.
+ * The memory of a step that counts against `max-command-memory`, or 0 if it has at most `SMALL_STEP_KEYS`
+ * keys. `textBytes` is the size of its arguments and stored values.
  */
 export function stepBytes(keys: number, textBytes: number): number {
   return keys <= SMALL_STEP_KEYS ? 0 : Math.ceil(keys * KEY_BYTES + textBytes * TEXT_COPIES);

@@ -99,8 +99,8 @@ export abstract class Step implements Request, Whole {
   }
 
   /**
-   * Whether earlier steps of the slot have writes that are not chosen yet. A keyspace command such as KEYS
-   * would miss those writes.
+   * Whether earlier steps of the slot have writes that the replicas have not agreed on yet. A keyspace
+   * command such as KEYS would miss those writes.
    */
   get isAhead(): boolean {
     return this.operation?.isAhead === true;

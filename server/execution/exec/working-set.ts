@@ -118,7 +118,10 @@ export class WorkingSet {
     this.wrote(db, key, old + added);
   }
 
-  /** Counts the `added` bytes of changed chunks, of a long string that had `length` bytes. */
+  /**
+   * Counts `added` bytes of changed chunks of a long string. Earlier writes to the key count as at most
+   * `length`, the string's size before this change.
+   */
   patch(db: number, key: string, added: number, length: number): void {
     this.wrote(db, key, Math.min(length, this.writtenByKey?.[db]?.get(key) ?? 0) + added);
   }

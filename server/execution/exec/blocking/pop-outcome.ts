@@ -18,8 +18,8 @@ export class PopOutcome {
 
   constructor(call: CommandCall) {
     call.onForward = (forwarded) => {
-      // A joint write (see `joint.ts`) does not wait for its outcome, so that it can fall back to a plain
-      // write.
+      // A joint write uses the register only to change its keys at one moment (see `joint.ts`). The forwarder
+      // does not keep asking for its outcome, so that it can fall back to a plain write.
       forwarded.awaitsOutcome = call.isWrite && call.serial && !call.isJoint;
       forwarded.client = call.client;
       this.forwarded = forwarded;

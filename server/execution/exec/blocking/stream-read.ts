@@ -51,8 +51,9 @@ export class StreamRead {
     const { topology } = node;
     const awaited = awaitedBy(call.row.spec, call.argv)!;
     const isFar = awaited.keys.some((key) => !inOneGroup(topology, slotOf(key), slotOf(awaited.keys[0])));
-    // A write to keys in several groups cannot run atomically, so a blocking XREADGROUP on such keys skips
-    // the first read. It takes from the first stream that has entries.
+    // XREADGROUP is a write, so it cannot run atomically on streams whose slots do not share a register. With
+    // such streams, or with only one, it skips the first read and takes from the first stream that has
+    // entries.
     const readsFirst = awaited.keys.length > 1 && (!isFar || this.reading.neverWaits);
     if (call.row.isWrite && !readsFirst) return commands.start(call, awaited);
     const read = this.partOf(call.row, call, (reply) => {

@@ -8,8 +8,8 @@ import { Step } from '../step.js';
 import { runScript } from './script-run.js';
 
 /**
- * A guess collects at most this many times the number of keys known to be needed, so a wrong guess costs
- * little.
+ * Predicting a script's undeclared keys stops at about this many times the number of keys known to be needed,
+ * so a wrong prediction costs little.
  */
 const GUESS_FACTOR = 8;
 

@@ -51,7 +51,10 @@ export class OptimisticRun extends DryRun {
   private bytes = 0;
   private readonly releases: (() => void)[] = [];
   override readonly draftReads = { add: (place: number): void => this.remember(place) };
-  /** For each key index, the draft that a client with CLIENT TRACKING read last. */
+  /**
+   * For each key index, the unapplied write of this run that the script read last. It is kept only for a
+   * client with CLIENT TRACKING.
+   */
   private readonly draftsRead = new Drafts();
 
   constructor(
@@ -206,9 +209,10 @@ export class OptimisticRun extends DryRun {
   }
 
   /**
-   * The consistency level for fetching keys. The final transaction compares them with a majority's copies.
-   * The local copy is nearly always the same and saves a round trip per key, so the first attempt of a run
-   * with many keys reads at ONE. A stale copy only makes the script run again.
+   * The consistency level for fetching keys. If the run has to be applied on a coordinator, the final
+   * transaction compares the keys with a majority's copies. The local copy is nearly always the same and
+   * saves a round trip per key, so the first attempt reads at ONE once it has many keys. A stale copy only
+   * makes the script run again.
    */
   private get levelOfReads(): Level {
     const { settings, watches } = this.input;

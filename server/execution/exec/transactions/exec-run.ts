@@ -34,8 +34,8 @@ import { Trial } from './trial.js';
  */
 const GUESS_AFTER = 4;
 /**
- * A script becomes a long script once its restarted runs together have taken this many times the limit for
- * one run.
+ * A script is restarted in a worker thread, as a long script, once its attempts together have taken this many
+ * times the limit for one run on the main thread.
  */
 const TURNS = 2;
 /** The outcome of a trial, or of a run that has put its replies directly into `replies`. */
@@ -58,7 +58,10 @@ export class ExecRun extends Step implements Routable {
   hasRun: (aborted: boolean) => void = () => {};
   /** Routes and starts the next attempt, after a script has turned out to need more keys. */
   begin: (run: ExecRun) => void = (run) => run.start();
-  /** The trial that this run is a piece of, or null. In a trial the run writes nothing and has no replies. */
+  /**
+   * The trial that this run is a piece of, or null. A trial only tests whether a command would be refused, so
+   * the run writes nothing and has no replies.
+   */
   trial: Trial | null = null;
   draftReads: DraftReads | undefined;
   readonly isKeyless: boolean;
@@ -109,8 +112,8 @@ export class ExecRun extends Step implements Routable {
   }
 
   /**
-   * Whether the request may be run on made-up records. FCALL may not, because a library could keep made-up
-   * data in its variables.
+   * Whether the register's leader may run the request on placeholder records, to discover which keys will be
+   * needed. FCALL may not be run that way, because a library could keep placeholder data in its variables.
    */
   get mayRunDry(): boolean {
     return !this.input.queued.some(({ row }) => row.spec.name.startsWith('fcall'));
@@ -178,7 +181,7 @@ export class ExecRun extends Step implements Routable {
    * keyless commands here, and merges the replies.
    */
   startWith(remote: readonly ReplyBytes[], reports?: readonly ScriptReport[]): void {
-    // Discard the notifications of a local attempt that the register passed on to another node.
+    // Discard the notifications of any attempt on this node before the request was passed on to another node.
     this.dropEffects();
     this.outcome = remote;
     this.remoteReports = reports;
@@ -219,7 +222,8 @@ export class ExecRun extends Step implements Routable {
    */
   private waitInPlace(operation: Operation, lacks: NotAtHand): void {
     if (!operation.mayWait || lacks === OUT_OF_TIME) return;
-    // A joint read that has reached into another slot does not wait here. It falls back to a plain read.
+    // A read that uses the register only to see its keys at one moment (see `joint.ts`) does not wait here if
+    // it needs a key of another slot. It falls back to a plain read.
     if (this.isJoint && this.needs.keys.some(({ key }) => slotOf(key) !== this.keys.slot)) return;
     for (const ref of this.needs.keys)
       if (!this.has(ref)) operation.addKey(this.physical[ref.db], slotOf(ref.key), ref.key);
@@ -249,8 +253,8 @@ export class ExecRun extends Step implements Routable {
   }
 
   /**
-   * Runs all commands. They write directly only if none can be refused, or a trial has shown that none is.
-   * Otherwise they run as a draft.
+   * Runs all commands. Their writes are held back as drafts if the request is linearizable or has a script or
+   * SORT. If a command may be refused, drafts or an earlier trial run ensure that a refusal leaves no writes.
    */
   private runWhole(): ExecOutcome | NotAtHand {
     const { queued } = this.input;
@@ -285,8 +289,8 @@ export class ExecRun extends Step implements Routable {
     const reply = command.row.isScript ? this.runScript(command) : this.runCommand(command);
     if (typeof reply === 'string') this.workingSet.replied(reply.length);
     else for (const { length } of reply) this.workingSet.replied(length);
-    // The followed Redis ran this command without an error. Refuse the whole batch, so that the importer's
-    // position does not advance past it.
+    // The command comes from `ringkv import --follow`, and the source Redis ran it without an error. Refuse
+    // the whole batch, so that the importer's position does not advance past it.
     if (this.input.settings.isFollower && isError(reply))
       throw new Refusal(`${String(reply).slice(1, -2)} (in ${command.row.spec.name.toUpperCase()})`);
     return reply;
@@ -360,9 +364,9 @@ export class ExecRun extends Step implements Routable {
   }
 
   /**
-   * Whether a slow script may restart as a long script. A piece of a long EXEC may not, because that EXEC has
-   * begun to write and holds locks. Nor may an importer's batch, whose position mark is unknown to other
-   * threads.
+   * Whether a slow script may restart in a worker thread, as a long script. A piece of a long EXEC may not,
+   * because that EXEC has begun to write and holds locks. Nor may a batch of `ringkv import --follow`,
+   * because other threads do not know the internal key that records the importer's position.
    */
   private get mayTakeLong(): boolean {
     const { queued, settings } = this.input;

@@ -224,8 +224,9 @@ export class Transaction implements ClientTransaction {
   }
 
   /**
-   * Whether the command reads a watched key, and only keys of one group. Such a read goes through the
-   * register, as WATCH and EXEC do, so that it never returns a value older than the one that EXEC checks.
+   * Whether the command reads a watched key, and all its keys share one register. Such a read goes through
+   * that register, as WATCH and EXEC do, so that it never returns a value older than the one that EXEC
+   * checks.
    */
   readsWatchedKey(row: CommandRow, argv: readonly string[]): boolean {
     if (row.isWrite || !row.hasKeys) return false;
@@ -333,7 +334,8 @@ export class Transaction implements ClientTransaction {
   ): void {
     const { node, work } = this.executor;
     const atOnce = (): void => this.placeAtOnce(call, queued, watches, done);
-    // Never split an importer's batch: its commands and its position mark must reach the disk together.
+    // Never split a batch of `ringkv import --follow`: its commands must reach the disk together with the key
+    // that records the importer's position.
     if (!node.ready || call.isFollower) return atOnce();
     const isOfLongScript =
       queued[0]?.isOfScript && queued.reduce((sum, { argv }) => sum + argv.length, 0) > LONG_EFFECTS;
@@ -393,8 +395,8 @@ export class Transaction implements ClientTransaction {
     }
     this.expectChanges(queued);
     run.serial ||= becomesStep(executor, { ...input.settings, isWrite: run.repeatable === 'no' }, true);
-    // A part of a cross-slot transaction is not made joint. Such a transaction is not atomic anyway, and
-    // would need a round in each slot.
+    // Do not send a part of a cross-slot transaction through the register only to access its keys at one
+    // moment. Such a transaction is not atomic anyway, and would need a consensus round in each slot.
     if (run.mayBeJoint && part === undefined) run.makeJoint();
     run.begin = (next) => {
       if (!next.mayBeJoint) return next.start();
@@ -464,8 +466,8 @@ function isFlush({ row }: QueuedCommand): boolean {
 }
 
 /**
- * Whether the transaction has both a flush and a script or SORT. Those run in one draft, with keyless
- * commands afterwards, which would put the flush out of order.
+ * Whether the transaction has both a flush and a script or SORT. Such a transaction runs its commands with
+ * keys first and its keyless commands afterwards, which would put the flush out of order.
  */
 function flushesBesideDrafts(queued: readonly QueuedCommand[]): boolean {
   return queued.some(isFlush) && queued.some(({ row }) => row.reaches);

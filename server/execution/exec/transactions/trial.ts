@@ -4,8 +4,8 @@ import type { WorkingSet } from '../working-set.js';
 
 /**
  * Holds the records of a trial run, which shows whether RingKV would refuse a command of a transaction. A
- * trial is needed if the transaction cannot run as one draft: it runs in pieces, or has keyless commands,
- * which act at once and see earlier writes.
+ * trial is needed if the transaction's writes cannot all be held back until its end: it runs in pieces, or
+ * has keyless commands, which act at once and see earlier writes.
  */
 export class Trial {
   /** The memory used by all pieces of the trial together. */

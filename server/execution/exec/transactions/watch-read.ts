@@ -23,7 +23,8 @@ export function fingerprint(record: KeyRecord | null, now: number, writers: Writ
   const dots = written(record.siblings)
     .map((version) => `${writers.id(version.writer)}:${version.hlc}`)
     .join();
-  // The record was left by a transaction that only read a missing key. In Redis that is not a change.
+  // A record without any written version is left by a transaction that only read a missing key. In Redis that
+  // is not a change.
   if (dots === '') return '';
   try {
     return (visible(record, now, writers) === undefined ? GONE : ALIVE) + dots;
