@@ -60,8 +60,8 @@ export class Followers {
     if (how === How.OnlyThese) this.forget(peer);
     let follower = this.followers.get(peer);
     if (follower === undefined) {
-      // Ignore an update for an unknown session, whose first message was lost. The peer notices that it gets
-      // no pulses and starts again.
+      // Ignore an update for an unknown session, whose first message was lost. The peer then gets no pulses
+      // (the heartbeats of a subscription), and subscribes again.
       if (how !== How.OnlyThese || ranges.length === 0) return true;
       follower = { session, slots: new SlotSet(), number: 0, lost: false };
       this.followers.set(peer, follower);

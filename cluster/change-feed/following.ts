@@ -9,8 +9,8 @@ import { type SlotRange, SlotSet } from './slot-set.js';
  */
 const SILENCE_MS = 5000;
 /**
- * For this long after a subscription update, a pulse with the wrong slot count is tolerated, because the two
- * messages might have crossed, in ms.
+ * A peer's heartbeat (pulse) says how many slots this node follows there. A wrong count is tolerated for this
+ * many ms after a subscription update, because the two messages might have crossed.
  */
 const CROSSING_MS = 2000;
 

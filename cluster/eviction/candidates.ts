@@ -23,8 +23,8 @@ export interface Candidate extends ListedKey {
 }
 
 /**
- * Number of keys in a window, whose coldest are chosen for eviction. A window has fewer keys if their rows
- * exceed `WINDOW_BYTES`, but at least `maxmemory-samples`.
+ * Approximate number of keys that are examined together (a *window*) to choose some for eviction. A window
+ * read from disk ends early if its rows exceed `WINDOW_BYTES`, once it has `maxmemory-samples` keys.
  */
 const WINDOW_KEYS = 2000;
 const WINDOW_BYTES = 4 << 20;
@@ -39,17 +39,20 @@ const NEARLY_MS = 1000;
  */
 const FEW_EXPIRE = 1 / 4;
 /**
- * A key is spared if its coldness is below this fraction of the last victims' coldness. The window may hold
- * only the hot keys of one hash tag.
+ * A key is not evicted if its eviction priority (coldness) is below this fraction of the lowest priority
+ * among the keys chosen last. The keys being examined may all be hot keys of one hash tag.
  */
 const SPARED_BELOW = 1 / 4;
-/** Factor by which the coldness threshold drops after a window in which all keys were spared. */
+/**
+ * Factor by which the priority threshold for eviction (`bar`) drops when none of the examined keys was
+ * chosen.
+ */
 const BAR_DECAY = 0.85;
 /** The in-memory list of keys may use this share of `cache-size`, in addition to the cache. */
 const LIST_SHARE = 1 / 2;
 /**
- * The in-memory list is used only while it holds at least this share of the live keys, and the policy may
- * evict that share.
+ * The in-memory list of keys is used only while it has at least this many entries per live key, and the
+ * policy allows at least this share of the live keys to be evicted.
  */
 const MOST = 0.9;
 const NEXT = Buffer.from([0]);
@@ -79,7 +82,9 @@ export class Candidates {
    * deleted rows.
    */
   private firstExpiry = 0;
-  /** The lowest coldness among the last chosen keys. Much warmer keys are spared. */
+  /**
+   * The lowest eviction priority among the keys chosen last. Keys with a much lower priority are not chosen.
+   */
   private bar = 0;
   /**
    * The in-memory queue of key names, if one is in use. A key that is taken from it and not evicted must be
@@ -172,8 +177,8 @@ export class Candidates {
   }
 
   /**
-   * Examines the next window, and passes the chosen keys to `done`, the coldest last. There may be none.
-   * `done` is never called before this returns.
+   * Examines the next batch of keys, and passes those chosen for eviction to `done`, with the highest
+   * priority last. There may be none. `done` is never called before this returns.
    */
   next(policy: Policy, samples: number, done: Found): void {
     const { liveKeys, list } = this;

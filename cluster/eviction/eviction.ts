@@ -18,7 +18,10 @@ import { type DeleteHost, VictimDeletes } from './victim-deletes.js';
  */
 const MARGIN = 1 / 64;
 const MAX_MARGIN_BYTES = 4 << 20;
-/** Writes wait at most this many ms at a time for eviction. They may then add one more margin of data. */
+/**
+ * Writes wait at most this many ms at a time for eviction. After that the size at which writes wait is raised
+ * to the current size plus the margin (`MARGIN`).
+ */
 const MAX_HOLD_MS = 1000;
 /**
  * A node that leaves eviction to another node starts to evict too once it has been above `maxmemory` for this

@@ -16,7 +16,10 @@ const BATCH_KEYS = 1000;
 const BATCH_BYTES = 4 << 20;
 /** Chosen keys that are not evicted within this many ms are put back, and a new choice is made. */
 const CHOICE_MS = 1000;
-/** A chosen key is evicted only if it still has this fraction of the coldness with which it was chosen. */
+/**
+ * A chosen key is evicted only if it still has at least this fraction of the eviction priority with which it
+ * was chosen.
+ */
 const STILL_COLD = 3 / 4;
 /** How long to wait for the deletes of a batch to reach this node's own copies, in ms. */
 const ARRIVAL_MS = 250;
@@ -110,8 +113,8 @@ export class Evictor {
   }
 
   /**
-   * Evicts a batch of chosen keys to free `wanted` bytes. It skips keys that were used since they were
-   * chosen.
+   * Evicts a batch of chosen keys to free `wanted` bytes. It skips keys that can no longer be evicted, or
+   * whose eviction priority has dropped too far since they were chosen.
    */
   private evict(policy: Policy, wanted: number): void {
     const { store, clock } = this.context;

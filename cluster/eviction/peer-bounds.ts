@@ -70,7 +70,10 @@ export class PeerBounds {
     this.send();
   }
 
-  /** Whether every live member holds all keys, and has this `maxmemory` and policy. */
+  /**
+   * Whether the ring is stable, every member holds all keys, and every live peer has this `maxmemory` and
+   * policy.
+   */
   areAlike(bound: number, policy: Policy): boolean {
     const { peers, alive, n, ring } = this.context.topology();
     if (n <= peers.length || ring.phase !== 'stable') return false;

@@ -10,8 +10,8 @@ export function useId(db: number, hash: number): number {
 
 /**
  * A hash table of when and how often keys were used. Entries are found by key id, and take 9 bytes each
- * outside the heap. Once the table has reached its maximum size, a new entry replaces the coldest one in its
- * bucket.
+ * outside the heap. If a bucket is full and the table does not grow, a new entry replaces the one in that
+ * bucket with the highest eviction priority.
  */
 export class UseTable {
   times = new Int32Array(FIRST_BUCKETS * WAYS);
@@ -22,7 +22,8 @@ export class UseTable {
   constructor(
     private readonly maxBytes: () => number,
     /**
-     * Returns the coldness of the entry at this index. The coldest entry of a full bucket is replaced first.
+     * Returns the eviction priority of the entry at this index. In a full bucket, the entry with the highest
+     * priority is replaced first.
      */
     private readonly coldness: (place: number) => number,
   ) {}

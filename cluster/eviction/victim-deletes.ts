@@ -85,7 +85,10 @@ export class VictimDeletes {
     return liveVersion(record, writers) !== undefined && digestA(record!, writers) === digest;
   }
 
-  /** Whether a client's DEL would go through the register of an unsharded cluster. */
+  /**
+   * Whether a client's DEL would run through consensus. That is so in an unsharded cluster of several nodes,
+   * if the default write level needs at least a majority.
+   */
   isStep(): boolean {
     const levels = { isWrite: true, readLevel: DEFAULT, writeLevel: DEFAULT };
     return this.context.topology().hasSteps && this.node.coordinator.aboveMajority(levels) >= 0;

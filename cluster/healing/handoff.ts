@@ -68,10 +68,14 @@ const MESSAGE_OVERHEAD = 20;
  * Hinted handoff: sends a member that is back the writes that it missed, and deletes each hint once the
  * member has logged the record.
  *
- * Promise: a hint is deleted only after it was acknowledged, with one exception. A replica drops the hints
- * for a member that was down longer than `hint-window`, and anti-entropy then delivers the same records. A
- * fallback's copy counted in place of the member's, so the fallback keeps it until the member has it. If the
- * member is no longer a replica of the key, all replicas are sent the record instead.
+ * Promise: while this node has a readable record of the key, a hint is deleted only after it was
+ * acknowledged, with two exceptions. A replica drops the hints for a member that was down longer than
+ * `hint-window`, and anti-entropy then delivers the same records. It also drops those for a member that is no
+ * longer a replica of the key.
+ *
+ * A fallback's copy counted in place of the member's, so the fallback keeps it until the member has it. If
+ * the member is no longer a replica of the key, or the fallback is leaving, the fallback sends the record to
+ * all live replicas instead.
  */
 export class Handoff implements Hints {
   readonly messages: readonly number[] = [Message.HintAck];
@@ -299,7 +303,7 @@ export class Handoff implements Hints {
       return this.end(transfer);
     }
     if (record === null) {
-      // The key was deleted, flushed or never written, so there is nothing to deliver.
+      // This node has no record of the key, not even a tombstone, so there is nothing to deliver.
       if (transfer.kept === hint.kept) this.hints.forget(delivery.target, hint);
       return this.end(transfer);
     }

@@ -39,8 +39,8 @@ export class HintDelivery {
   /** The value of `Handoff.mayKeep` for the member during the last pass over its hints. */
   mayKeep = true;
   /**
-   * True if a whole pass found nothing to do. The remaining hints wait until the member returns or the
-   * delivery is restarted.
+   * True if the last pass over the hints ended with none in flight and none to retry. If the member is down,
+   * the remaining hints then wait until the delivery is restarted.
    */
   settled = false;
   /** True if some hint could not be delivered in this pass, so that another pass is needed. */

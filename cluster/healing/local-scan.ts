@@ -16,8 +16,8 @@ export interface ScanPlace {
 }
 
 /**
- * A scan examines at most this many rows per requested key, and then returns with fewer keys. So deleted rows
- * cannot stall the node.
+ * A scan returns with fewer keys once it has examined this many rows per requested key, or `ROWS_AT_LEAST`
+ * rows if that is more. So deleted rows cannot stall the node.
  */
 const ROWS_PER_KEY = 10;
 const ROWS_AT_LEAST = 1000;

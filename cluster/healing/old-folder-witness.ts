@@ -28,7 +28,10 @@ export interface WitnessWorld extends NodeContext {
   readonly isFilling: () => boolean;
   /** Returns a reading of the hybrid clock that is later than every delete on this node. */
   readonly latestReading: () => number;
-  /** Called when a peer's marks show that this node's own data folder is old. */
+  /**
+   * Called when a peer shows that this node's own data folder is old: it predates a tombstone that the
+   * cluster has forgotten.
+   */
   readonly fellShort: (by: Shortfall) => void;
 }
 
@@ -41,8 +44,8 @@ interface Asked {
 }
 
 /**
- * Sends the known folder marks to members that missed them, and tells a node with an old data folder which
- * records it may keep (see `old-folder.ts`).
+ * Sends members the known folder marks, the numbers by which an outdated copy of a data folder is recognised.
+ * It also tells a node with such an old folder which records it may keep (see `old-folder.ts`).
  */
 export class OldFolderWitness {
   readonly messages = [Message.FolderMarks, Message.OldFolderAsk];
@@ -99,7 +102,8 @@ export class OldFolderWitness {
     const { marks, fellShort, isReady } = this.world;
     const shortfall = marks.shortfallBy(forgotten);
     if (shortfall !== undefined) fellShort(shortfall);
-    // Pass new marks on to all peers. Without them, this node may have admitted a peer whose folder is old.
+    // Pass newly learned folder marks on to all peers. Before it knew them, this node may have admitted a
+    // peer whose data folder they show to be old.
     else if (marks.learn(forgotten) && isReady()) this.tellAll();
     return true;
   }

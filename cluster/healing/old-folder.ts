@@ -28,8 +28,9 @@ const BYTES_PER_CHECK = 1 << 20;
 const AGAIN_MS = 250;
 const ANSWER_WITHIN_MS = 10_000;
 /**
- * How long to wait for absent replicas before undecided keys are kept, in ms. This applies only if most
- * replicas have lost data, so that the promise below is void anyway, or if `gc-grace` is not `auto`.
+ * How long to wait for absent replicas before undecided keys are kept, in ms. This applies only if a majority
+ * of a key's replicas cannot judge it because they have lost data, or if `gc-grace` is not `auto`. Otherwise
+ * the node waits without a limit.
  */
 const PATIENCE_MS = 60_000;
 
@@ -88,8 +89,8 @@ export class OldFolder {
   private stopped = false;
   private cursor = dataKeyFrom(0);
   /**
-   * The required mark and the newest forgotten tombstone, as known when the scan began. If either rises, the
-   * scan starts again.
+   * The mark that this data folder must reach to stop counting as old, and the clock reading of the newest
+   * forgotten tombstone, as known when the scan began. If either rises, the scan starts again.
    */
   private goal = { mark: 0, upTo: 0 };
   private goOnAt = 0;
@@ -177,8 +178,8 @@ export class OldFolder {
   }
 
   /**
-   * Asks the replicas for verdicts on the suspect records. All other members are asked for their marks, which
-   * may show that a replica's folder is old too.
+   * Asks the replicas whether to keep or drop the records that may have been deleted. All other members are
+   * asked too, because the folder marks that they know may show that a replica's data folder is old as well.
    */
   private ask(check: Check): void {
     const { members, clock } = this.world;

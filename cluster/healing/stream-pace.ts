@@ -11,8 +11,8 @@ const FULL = 0.97;
 /** Factor by which each adjustment lowers the rate while the node is saturated. */
 const SLOWER = 0.5;
 /**
- * The lowest rate in records per second, whatever `stream-share` says. It takes 6 % of a thread. A rate of
- * `FASTEST` counts as unlimited.
+ * The lowest limit for moving slots in records per second, whatever `stream-share` says. Moving records at
+ * this rate takes 6 % of a thread. A limit of `FASTEST` counts as unlimited.
  */
 const SLOWEST = 5000;
 const FASTEST = 1e6;

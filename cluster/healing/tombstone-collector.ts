@@ -136,9 +136,15 @@ export class TombstoneCollector {
   private from = 0;
   private until = 0;
   private firstLeft = 0;
-  /** The folder marks of the members that have answered in this round, by node id; null on a single node. */
+  /**
+   * The folder marks (see `FolderMarks`) of this node and of the members that have answered in this round, by
+   * node id. A copy of a data folder with a lower mark will count as old. It is null on a single node.
+   */
   private marks: Record<string, number> | null = null;
-  /** The `Forgotten` value of this round as JSON. It is sent with the order to drop the tombstones. */
+  /**
+   * The folder marks and the highest clock reading of this round's records, as the JSON of a `Forgotten`. It
+   * is sent with the order to drop the tombstones.
+   */
   private note = '';
   private wholeWalkAt = 0;
   private disturbedAt = Number.NEGATIVE_INFINITY;
@@ -270,7 +276,10 @@ export class TombstoneCollector {
     return true;
   }
 
-  /** Notes that an index row with this time stays, so that the next pass starts early enough to see it. */
+  /**
+   * Notes that an index row with this time stays, so that the next pass starts early enough to see it. A row
+   * that is more than `LOOK_BACK_MS` overdue waits for the next full pass instead.
+   */
   private leave(since: number): void {
     if (since >= this.until - LOOK_BACK_MS) this.firstLeft = Math.min(this.firstLeft, since);
   }
@@ -322,7 +331,8 @@ export class TombstoneCollector {
     const { marks } = this.options;
     this.marks = null;
     if (this.context.topology().alone) {
-      // Do not raise the mark on a single node: the folder may be an old copy from before the node had peers.
+      // Do not raise the folder's mark on a single node. The folder may be an old copy from before the node
+      // had peers, which recognise it as old by its low mark.
       marks.forgetsAlone();
       return this.context.store.sync((error) => this.begin(candidates, error));
     }
@@ -364,7 +374,8 @@ export class TombstoneCollector {
   private dropElsewhere(candidates: readonly Candidate[]): void {
     const topology = this.context.topology();
     if (this.marks !== null) this.takeNote(candidates, this.marks);
-    // Send the marks to every member, because a node with an old folder may connect to any of them first.
+    // Send the folder marks, by which old data folders are recognised, to every member. A node with an old
+    // folder may connect to any of them first.
     const told = new Map<PeerId, Candidate[]>(
       this.marks === null ? [] : topology.peers.map((peer) => [peer, []]),
     );

@@ -98,7 +98,8 @@ export class TombstoneVote {
     const answer = (error: Error | null, mark?: number): void =>
       this.answer(peer, request, verdicts, error === null, mark);
     const visited = (): void => {
-      // Sync before agreeing: the tombstone may have only just arrived, and must survive a power loss.
+      // After dropping tombstones, answer once that is logged. Before agreeing to drop them, sync the disk
+      // (`advance` does): a tombstone may have only just arrived, and must survive a power loss.
       if (drop) store.whenSettled(answer);
       else this.options.marks.advance(answer);
     };

@@ -27,8 +27,9 @@ export class DialList {
   }
 
   /**
-   * Dials back an admitted node with a newer ring if this node knows no peers. This node may run on a copy
-   * from before it had peers, and only the dialling side learns why it is refused.
+   * Dials back an admitted node that has a newer ring, if this node is alone in its own ring. This node may
+   * be running on a copy of its data folder from before it had peers. The peer would refuse it for that, but
+   * only the side that dials is told the reason.
    */
   greeted({ epoch, busAddress }: Greeting): void {
     const { ring, known } = this.membership;

@@ -21,8 +21,8 @@ export interface Forgotten {
    */
   readonly marks: Readonly<Record<string, number>>;
   /**
-   * When all replicas of some slot last lost their data, in Unix ms. If they lack a key of an earlier folder,
-   * that does not prove a delete.
+   * When all replicas of some slot last lost their data, in Unix ms. A key in a data folder from before that
+   * time may be missing on the replicas although it was never deleted.
    */
   readonly lostAt?: number;
 }
@@ -39,8 +39,8 @@ export interface SavedMarks extends Forgotten {
 }
 
 /**
- * The information that a node with an old folder receives: the mark that its folder should have, and
- * `Forgotten.upTo`.
+ * What a node learns when its data folder is found to be old: the mark that the folder must reach, and the
+ * highest hybrid clock reading of any forgotten tombstone (`upTo`).
  */
 export interface Shortfall {
   readonly mark: number;
@@ -142,8 +142,8 @@ export class FolderMarks {
   }
 
   /**
-   * Returns the shortfall if a peer's marks show that this folder is old. Returns undefined if it is not old,
-   * or is already being cleaned.
+   * If a peer's summary shows that this data folder is old, returns the mark that the folder must reach, and
+   * the summary's `upTo`. Returns undefined if the folder is not old, or is already being cleaned.
    */
   shortfallBy({ upTo, marks }: Forgotten): Shortfall | undefined {
     const mark = marks[this.nodeId] ?? 0;
@@ -244,8 +244,8 @@ function isOldFolder(saved: SavedMarks | undefined): boolean {
 }
 
 /**
- * Parses the shortfall out of a refusal made by `objection`. Returns undefined if the node was refused for
- * another reason.
+ * Parses the required folder mark and `upTo` out of a refusal made by `objection`. Returns undefined if the
+ * node was refused for another reason.
  */
 export function shortfallIn(reason: string): Shortfall | undefined {
   const match = /deleted since: mark (\d{1,16}), up to (\d{1,16})/.exec(reason);

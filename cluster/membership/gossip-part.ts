@@ -25,7 +25,7 @@ export interface GossipPartOptions extends NodeContext {
   readonly sign: (peer: PeerId, number: number) => void;
   readonly loads: PeerLoads;
   readonly node: {
-    /** The peer may be used, or not any more. */
+    /** Called when requests can be sent to the peer (`usable` is true), and when they no longer can. */
     setUsable(peer: PeerId, usable: boolean): void;
     readonly calls: Pick<Calls, 'answered'>;
   };

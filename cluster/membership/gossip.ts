@@ -179,8 +179,8 @@ export class Gossip {
   }
 
   /**
-   * Sends one peer this node's own digest, and whether this node hears it. Other digests wait for a round,
-   * since there may be a thousand such peers.
+   * Sends one peer this node's own digest, and whether this node hears it. The digests of other members wait
+   * for a gossip round, because this may be called for a thousand peers at once.
    */
   private greet(peer: PeerId): void {
     this.syn(peer, [this.table.digest(this.options.self)]);

@@ -20,7 +20,8 @@ export interface Greeting {
   readonly life: number;
   readonly boot: number;
   /**
-   * The mark of the sender's data folder. `cleaning` is set while the folder is old and being cleaned (see
+   * The mark of the sender's data folder: a number by which peers recognise a copy that predates a forgotten
+   * tombstone. `cleaning` is set while deleted keys are being removed from such a copy (see
    * `folder-marks.ts`).
    */
   readonly mark?: number | undefined;

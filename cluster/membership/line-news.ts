@@ -3,7 +3,10 @@ import { type PeerId, SELF } from '../rpc/index.js';
 import type { Greeting } from './greeting.js';
 import type { Membership } from './membership.js';
 
-/** Passes the newest line of succession on to all peers, and translates its processes into member numbers. */
+/**
+ * Passes on to all peers the newest line of succession, the order in which members take over as coordinator.
+ * The line names processes by their boot numbers, which this class translates into member numbers.
+ */
 export class LineNews {
   constructor(
     private readonly membership: Membership,
@@ -22,7 +25,10 @@ export class LineNews {
     this.update({ term, boots: members.flatMap((member) => boots[member] ?? []) });
   }
 
-  /** Adopts the line if it is newer. Must follow every greeting, because its sender may have restarted. */
+  /**
+   * Adopts this line of succession if it is newer, and updates the topology. It must be called after every
+   * greeting, because the sender may have restarted with another boot number.
+   */
   update(line: Line = NO_LINE): void {
     if (isNewerLine(line, this.current)) {
       this.membership.line = line;

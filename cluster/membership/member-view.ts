@@ -1,6 +1,6 @@
 /**
- * A member is `down` if no member can hear it, and `suspect` if this node cannot use it, or cannot use it
- * yet.
+ * A member is `up` if this node can send it requests. It is `down` if some node has declared it down after
+ * indirect probes, and this node does not hear it either. Otherwise it is `suspect`.
  */
 export type State = 'up' | 'suspect' | 'down';
 

@@ -101,7 +101,10 @@ export class Members implements RingHost {
     return this.membership.greeting().nodeId;
   }
 
-  /** The seeds that have not been reached yet, except this node's own address as far as that is known. */
+  /**
+   * The addresses of the ring's members, or of the founders while there is no ring, that have not been
+   * reached yet. This node's own address is left out, as far as it is known.
+   */
   get missing(): readonly string[] {
     const { busAddress } = this.membership.greeting();
     return this.membership.missing.filter((address) => address !== busAddress);
@@ -149,8 +152,8 @@ export class Members implements RingHost {
 
   /**
    * Whether a request of this type from the peer is served. Members may send any. A node that has just left
-   * may still serve its clients. A node with a newer ring may be a member of that ring, so it may send client
-   * requests.
+   * may send all but hints and read repairs, so that it can finish its clients' requests. A node with a newer
+   * ring may be a member of that ring, so it may send client requests.
    */
   mayAsk(peer: PeerId, type: number): boolean {
     if (this.isMember(peer)) return true;
@@ -342,8 +345,9 @@ export class Members implements RingHost {
   onNews(peer: PeerId, body: FrameReader): boolean {
     const greeting = parseGreeting(body.latin1());
     if (!body.finished || greeting === undefined) return false;
-    // Check the folder mark again only if the peer was cleaning its folder. Other peers were checked at the
-    // handshake, and their marks may have risen since this message was sent.
+    // Check again that the peer's data folder is not old only if the peer was cleaning it. Other peers were
+    // checked at the handshake, and the folder mark required of them may have risen since this message was
+    // sent.
     const byMark = this.greetings[peer]?.cleaning === true ? this.options.marks.objection(greeting) : null;
     this.greetings[peer] = greeting;
     const objection = this.membership.levelObjection(greeting) ?? byMark;
@@ -434,7 +438,7 @@ export class Members implements RingHost {
    */
   private reconsider(): void {
     const { membership } = this;
-    // The second case is a former single node that has just learned its own address.
+    // The second condition covers a former single node that has just learned its own address.
     if (
       membership.tryToForm(this.mayBeAlone) ||
       (membership.inRing && !this.ready && this.awaited === undefined)

@@ -92,8 +92,8 @@ export class Membership {
   ) {
     this.isNew = saved === undefined;
     const level = saved?.clusterLevel ?? OLDEST_CLUSTER_LEVEL;
-    // A folder without a named level gets the oldest supported one at once, because older members could not
-    // read the stamps that this node writes.
+    // A data folder that names no cluster level gets the oldest supported one at once. Older members could
+    // not read the merge timestamps (`storage/values/stamps.ts`) that this node writes into versions.
     this.level = level === UNNAMED_CLUSTER_LEVEL ? OLDEST_CLUSTER_LEVEL : level;
     const wasUnreachable = saved?.members.every(({ name }) => NO_PORT.test(name));
     if (wasUnreachable && seeds.length > 0) this.nameless = saved;
@@ -358,8 +358,8 @@ export class Membership {
   }
 
   /**
-   * Processes a node's first or updated greeting. Returns true if this changes this node's own greeting, or
-   * the state to save on disk.
+   * Processes a node's first or updated greeting. Returns true if it has added a founder's address or, once
+   * there is a ring, changed a member's node id.
    */
   met(greeting: Greeting): boolean {
     this.forgetPredecessor(greeting);

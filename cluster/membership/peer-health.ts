@@ -14,8 +14,8 @@ const SLOW_MS = 35;
 const TIMES_SLOWER = 5;
 /**
  * Longer delays are capped at this many ms, so that one late message does not make a peer slow. A needless
- * change of coordinator leaves running commands in doubt (the simulator shows this with seed 2 of the steps
- * at SERIAL).
+ * change of coordinator leaves the outcome of running commands unknown (the simulator shows this with seed 2
+ * of its test of steps at SERIAL).
  */
 const LONGEST_WAIT_MS = 100;
 /**

@@ -27,7 +27,7 @@ export class ProgressReports implements NodePart {
   readonly messages = [Message.Progress];
   private before = { atMs: 0, processorMs: 0, loads: 0, committedSeq: 0 };
   private reportedMs = 0;
-  /** A long turn has delayed this node's answers since the last report. */
+  /** True if a long turn of the event loop has delayed this node's answers since the last report. */
   private wasBusy = false;
   /**
    * The time and processor time when the disk last finished a commit or was idle. `diskIdleMs` is when it was
@@ -74,8 +74,9 @@ export class ProgressReports implements NodePart {
     if (topology.clusterLevel < ClusterLevel.Progress) return;
     if (this.pulsedIn !== topology) this.aimPulses(topology);
     if (now - this.reportedMs < REPORT_MS) return;
-    // A node that has just started cannot connect to a busy one, but may wait for it through this node. Such
-    // a report does not say "busy", so it is not passed on again.
+    // Report progress also while a peer is busy. A node that has just started cannot connect to that peer,
+    // but may be waiting for it through this node. Such a report does not call this node busy, so its
+    // receivers do not pass it on.
     const isPeerBusy = topology.peers.some((peer) => progress.isBusy(peer, REPORT_MS));
     if (progress.ownMs > this.reportedMs || isPeerBusy) this.report(topology);
   }
@@ -92,8 +93,8 @@ export class ProgressReports implements NodePart {
     if (hasCommitted || !isWriting) return hasCommitted;
     const waitedMs = now - this.committed.atMs;
     if (processorMs - this.committed.processorMs >= DATABASE_SHARE * waitedMs) return true;
-    // A single sync shows no progress. After heavy work it may take long; in a quiet cluster the disk is
-    // stuck.
+    // A sync shows no progress until it ends. Shortly after other progress it may simply be long, so it
+    // counts as work until `hangTimeout`. In a quiet cluster the disk counts as stuck.
     const { requestTimeout, hangTimeout } = this.settings;
     return progress.quietMs < requestTimeout() && waitedMs < hangTimeout;
   }

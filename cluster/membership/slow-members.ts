@@ -18,8 +18,8 @@ const ASK_SHARE_MS = 2;
 /** An unanswered probe is repeated after this many ms. */
 const REPEAT_MS = 1000;
 /**
- * If a slow peer leaves a probe unanswered for this many ms, its calls are given up, so that clients wait
- * less than a second.
+ * If a slow peer leaves a probe unanswered for this many ms, this node stops waiting for the requests that it
+ * has sent there, so that clients wait less than a second.
  */
 const SILENT_MS = 700;
 /**

@@ -26,8 +26,9 @@ interface Told {
   /** True if a message must be sent even if it lists no names. */
   owed: boolean;
   /**
-   * `sent` is the change number up to which all changes were sent, or 0 while a full list is incomplete.
-   * `heard` is the highest change number that the peer has confirmed.
+   * This node numbers the changes of its subscriptions. `sent` is the number up to which all changes were
+   * sent to the peer, or 0 while a full list is incomplete. `heard` is the highest number that the peer has
+   * confirmed.
    */
   sent: number;
   heard: number;

@@ -5,8 +5,8 @@ import type { PeerId } from '../rpc/index.js';
 import { LONG_PAUSE_MS, type Question, Summary, VOTES, WRITTEN, YES } from './wire.js';
 
 /**
- * The longest time for which writes are paused in each successive attempt, in ms. A pause usually ends after
- * three round trips.
+ * The time limit for the pause of writes in each successive attempt, in ms. A pause usually ends after three
+ * round trips. Only a pause of `LONG_PAUSE_MS` can be extended, while members are busy.
  */
 const PAUSES_MS = [60, 60, 60, 60, 120, 250, 500, LONG_PAUSE_MS, LONG_PAUSE_MS, LONG_PAUSE_MS];
 /** Delay between two attempts, in ms, during which clients can write again. */
@@ -30,15 +30,15 @@ export interface CutHost extends Pick<NodeContext, 'topology' | 'clock'> {
   readonly acceptsMinority: boolean;
   readonly newName: () => string;
   /**
-   * Called at the moment of the snapshot: all members have taken their views, and this node has not yet
-   * resumed its writes.
+   * Called at the moment of the snapshot: all participating members have taken read-only views of their rows,
+   * and this node has not yet resumed its writes.
    */
   readonly atMoment: () => void;
   /** Returns the error that prevents an attempt, or null if there is none. */
   readonly objection: () => string | null;
 }
 
-/** The members' views that together show the data at one moment. */
+/** The members' read-only views of their rows, which together show the data at one moment. */
 export interface Views {
   readonly name: string;
   readonly topology: Topology;
@@ -46,13 +46,13 @@ export interface Views {
 }
 
 /**
- * Makes all live members take views of their rows at one moment. All pause their writes, then all take a
- * view, and then all resume and report whether they have written since. If one has, the attempt is repeated
- * with a longer pause.
+ * Makes the live members take read-only views of their rows at one moment. All pause their writes, then all
+ * take a view, and then all resume and report whether they have written since. If one has, the attempt is
+ * repeated, later attempts with longer pauses. Slow or failing members may be left out.
  *
- * Promise: for each slot, the views include a majority of replicas that remember their votes. So every
- * proposal that was chosen before the last view was accepted by one of them before its own view, and is
- * complete in that view.
+ * Promise, unless `acceptsMinority` applies: for each slot, the views include a majority of replicas that
+ * remember their votes. So every proposal that was chosen before the last view was accepted by one of them
+ * before its own view, and is complete in that view.
  */
 export class Cut {
   /** The unique name of the running attempt; undefined between attempts. */

@@ -8,8 +8,8 @@ import type { SnapshotWorld } from './world.js';
 /** Interval at which a paused member checks whether its accepted proposals are decided, in ms. */
 const LOOK_MS = 1;
 /**
- * During a long pause, a member waits up to this many ms for the proposals of busy members. Writes wait as
- * well.
+ * If a pause of `LONG_PAUSE_MS` was requested and members are busy, this node waits up to this many ms for
+ * its accepted proposals to be decided. Writes wait as well.
  */
 const BUSY_PATIENCE_MS = 20_000;
 const UNSETTLED = 'has writes whose outcome it does not know';
@@ -132,8 +132,8 @@ export class MemberView {
   }
 
   /**
-   * Calls `run` once every proposal that this node has accepted is applied to its records or is an orphan.
-   * Replies with a refusal if that takes too long.
+   * Calls `run` once every proposal that this node has accepted is merged into its records or dropped, or at
+   * once if `isMinority` is set. Replies with a refusal if that takes too long.
    */
   private whenDecided(reply: Reply, run: () => void, since = this.context.clock.elapsed()): void {
     const { clock } = this.context;

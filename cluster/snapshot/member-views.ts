@@ -7,8 +7,8 @@ import { AWAITED, type Question, rowsText, YES } from './wire.js';
 import type { SnapshotWorld } from './world.js';
 
 /**
- * A view is closed if the node that requested it is silent for this many ms, because an open view keeps
- * RocksDB from deleting old tables.
+ * A snapshot's read-only view of this node's rows is closed if the node that requested it is silent for this
+ * many ms. An open view keeps RocksDB from deleting old tables.
  */
 const SILENCE_MS = 30_000;
 /** Maximum number of open views on a node; further snapshots are refused. Each view takes a few megabytes. */

@@ -31,7 +31,7 @@ export interface RepairFigures {
   readonly bytesSent: number;
   readonly bytesReceived: number;
   readonly rounds: number;
-  /** When the last session finished, in Unix ms; 0 if none has. */
+  /** When a session last ran to its end, in Unix ms; 0 if none has. */
   readonly lastFinished: number;
   /** Why the last session failed or was incomplete; empty if it succeeded. */
   readonly lastFailure: string;

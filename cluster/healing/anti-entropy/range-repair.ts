@@ -12,7 +12,10 @@ import { NOTHING, type Sum, same } from './shared-slots.js';
 import { Ask, End, MAX_HASHES, type Offer, type SentRecord } from './wire.js';
 import { LISTED } from './worker.js';
 
-/** A range estimated at no more than this many bytes is fetched whole, without comparing key lists. */
+/**
+ * A session that only fetches records takes a range whole, without comparing key lists, if its estimated size
+ * is at most this many bytes.
+ */
 const SMALL_BYTES = 4096;
 
 /**

@@ -105,12 +105,12 @@ export interface RepairContext {
   readonly ready: () => boolean;
   /** Whether an empty tree leaf proves that no record is stored there. */
   readonly exact: () => boolean;
-  /** The slots' Merkle sums from the moment when the ring entered its current phase. */
+  /** The slots' Merkle sums from the moment when the old owners of moved slots began to drop them. */
   readonly past: TreeSnapshots;
   readonly shared: (peer: PeerId) => SharedSlots;
   /**
-   * Whether this node is a replica of the slot. It answers repair requests and accepts records only for such
-   * slots.
+   * Whether this node is a replica of the slot. It sends key lists and records, and accepts pushed records,
+   * only for such slots.
    */
   readonly isReplica: (slot: number) => boolean;
   /** Whether the slot is moving to or from the peer. */
@@ -118,9 +118,10 @@ export interface RepairContext {
 }
 
 /**
- * The answering side of a repair. It keeps no session state: the peer asks for trees, key lists and records,
- * and pushes the records that this node lacks. Only one peer is served at a time, so that a node is not
- * repaired by all peers at once. Requests for moving slots are exempt, because they all share one throttle.
+ * The answering side of a repair. It keeps state only for open requests: the peer asks for trees, key lists
+ * and records, and pushes the records that this node lacks. While one peer is being served, other peers are
+ * refused the lower levels of the tree, so that a node is not repaired by all peers at once. Requests for
+ * moving slots are exempt, because they all share one throttle.
  */
 export class Responder {
   private readonly peers = new Map<PeerId, PeerState>();
@@ -278,8 +279,8 @@ export class Responder {
   }
 
   /**
-   * Returns whether the peer's request may be served. Requests at slot depth or deeper are served for one
-   * peer at a time.
+   * Reserves this node for the peer's repair session. Returns false if another peer holds the reservation.
+   * Requests for the tree's root or branches need none, and always get true.
    */
   private engage(peer: PeerId, depth: number): boolean {
     if (depth < Depth.Slots) return true;

@@ -18,7 +18,10 @@ export const Depth = {
   Branches: 1,
   Slots: 2,
   Leaves: 3,
-  /** Asks for the slots' sums from the start of the ring's current phase (see `tree-snapshots.ts`). */
+  /**
+   * Asks for the slots' sums from the moment when the old owners of moved slots began to drop them (see
+   * `tree-snapshots.ts`).
+   */
   Past: 4,
 } as const;
 
