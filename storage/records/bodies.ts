@@ -43,7 +43,10 @@ export interface Body {
    * dropped.
    */
   readonly paged: PagedBody | undefined;
-  /** For a body that was not read: the key that its rows were first written for. See `Head.origin`. */
+  /**
+   * Set only for a body that was not read and that moved here from another key. It identifies the key that
+   * the rows were first written for. See `Head.origin`.
+   */
   readonly origin?: Origin | undefined;
 }
 
@@ -128,9 +131,12 @@ export class Bodies implements PageDisk {
    * Maps a body's number to the row of a damaged page that was found in it. Each load reads that row again.
    */
   private readonly damage = new Map<number, number>();
-  /** Keeps `PagedBody.reserved` for each body that had a fork, so that a reload can restore it. */
+  /**
+   * Maps a body's number to the end of the row numbers used by a fork (a second version written into the same
+   * body), so that a reload can restore `PagedBody.reserved`.
+   */
   private readonly reserved = new Map<number, number>();
-  /** The deletion marks of bodies that no record refers to. */
+  /** For each body that no record refers to, the queued mark that schedules its rows for deletion. */
   private readonly marks = new WeakMap<PagedBody, Mark>();
   /** Bodies that their keys have dropped. Another key may take one over, as in `RENAME`. */
   private readonly dropped = new WeakSet<PagedBody>();
@@ -258,7 +264,10 @@ export class Bodies implements PageDisk {
     };
   }
 
-  /** Notes that a fork has written the body's rows up to `next`, so that their numbers are not reused. */
+  /**
+   * Notes that a fork (a second version written into the same body) has used the row numbers below `next`, so
+   * that they are not reused.
+   */
   reserve({ key, id }: PageFile, next: number): void {
     this.reserved.set(id, next);
     const paged = bodyWith(this.host.ownerOf(key)?.body ?? null, id)?.paged;
@@ -270,7 +279,8 @@ export class Bodies implements PageDisk {
    * deletion mark must already be in the log.
    */
   abandon(paged: PagedBody): void {
-    // Cancel any earlier mark, such as that of a staged body, because it would cut the grace period short.
+    // Cancel an earlier deletion that is still waiting, because it would delete the rows before the new grace
+    // period ends.
     const earlier = this.marks.get(paged);
     if (earlier?.state === 'waiting') earlier.state = 'taken back';
     this.marks.set(paged, this.reclaimer.add(droppedKey(paged.file.prefix), paged.file.id));
@@ -347,8 +357,8 @@ export class Bodies implements PageDisk {
   }
 
   /**
-   * Reports an unreadable page as damage, but only if the body still has that page. An old version may simply
-   * have outlived its pages.
+   * Reports an unreadable page as damage, but only if the body's last checkpoint contains that page. The
+   * pages of an old version may have been deleted on purpose.
    */
   missing<K, E extends K>(file: PageFile, node: Node<K, E>, format: PageFormat<K, E>): void {
     const owner = this.host.ownerOf(file.key);

@@ -69,7 +69,8 @@ export function readWholeBody(
   }
   const values = new Map<string, Buffer>();
   const keep = ({ key, value }: Entry): boolean => values.set(key.latin1Slice(), value).size > 0;
-  // Stop at `pages.next`, because later rows may belong to a fork.
+  // Stop at `pages.next`. Later rows are not part of this version: they belong to an unfinished checkpoint or
+  // to another version that is being written.
   walk(rows, { ...range, to: pageKey(range.from, pages.next) }, keep, (error) => {
     if (error !== null) return done(error, undefined);
     const engine = {

@@ -18,8 +18,8 @@ export const UNSAVED = {
    */
   mostBytes: 64 << 20,
   /**
-   * An idle body gets a checkpoint soon if a load would have to read this many bytes of pages. Otherwise it
-   * gets one later.
+   * An idle body gets a checkpoint after `IDLE_TICKS` if its changed pages have at least this many bytes, and
+   * otherwise after `LONG_IDLE_TICKS`.
    */
   restingBytes: 384 * 1024,
 };
@@ -121,7 +121,10 @@ export class BodyUpkeep implements BodyHost {
     if (this.unsaved.size > 0) this.checkpointSome();
   }
 
-  /** Checkpoints all bodies with unsaved changes, before a clean stop. */
+  /**
+   * Requests a checkpoint for each body in `unsaved`, before a clean stop. Bodies with few changes keep their
+   * journals.
+   */
   checkpointAll(): void {
     for (const entry of this.unsaved) {
       for (const { paged } of bodiesOf(entry.body)) if (paged !== undefined) paged.isClosing = true;
@@ -150,7 +153,10 @@ export class BodyUpkeep implements BodyHost {
     }
   }
 
-  /** Makes the entry's body write a checkpoint. */
+  /**
+   * Requests a checkpoint at the next write of the entry's body. Does nothing if the entry has no record or
+   * body, or if the last commit failed.
+   */
   requestCheckpoint(entry: RecordEntry): void {
     if (entry.record == null || entry.body === null || this.store.writeError !== null) {
       this.unsaved.delete(entry);

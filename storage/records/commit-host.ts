@@ -22,7 +22,10 @@ export interface GroupCommitOptions {
    * tombstone nor its index row is written.
    */
   readonly forgetsAtOnce?: (entry: RecordEntry) => boolean;
-  /** Durably records the data folder's new format, before the first rows in that format are written. */
+  /**
+   * Durably records the data folder's new format. It is called before the first body rows in that format are
+   * written.
+   */
   readonly markPaged?: ((format: BodyFormat, done: Done) => void) | undefined;
   /**
    * Called with the earliest time (Unix ms) that a commit has added to the expiry index, once those rows are

@@ -8,8 +8,8 @@ import type { DataKey } from './key-layout.js';
 const FIRST_PLACES = 1 << 8;
 const MOST_PLACES = 1 << 19;
 /**
- * A table accepts new dots for this long (ms), unless it fills up sooner. It is then kept for the same time
- * again.
+ * The interval (ms) at which a new table is started and the older of the two tables is discarded. A full
+ * table causes an extra rotation, so dots may be forgotten sooner.
  */
 const OPEN_MS = 60_000;
 

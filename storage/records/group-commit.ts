@@ -53,8 +53,8 @@ const QUIET_BYTES = 1024 * 1024;
 /** The estimated number of bytes that one change of a large collection writes. */
 const CHANGE_BYTES = 256;
 /**
- * When an expiry is extended, its old index row is kept if it is due within this time (ms). Deleting the key
- * leaves such a row behind.
+ * When an expiry is extended, its old index row is kept if the row is due within this time (ms). If the key
+ * is then deleted, the row stays until it is due.
  */
 const EARLY_ROW_MS = 24 * 3_600_000;
 const EMPTY = Buffer.alloc(0);
@@ -472,8 +472,8 @@ function sizeOf({ key, record, body }: RecordEntry): number {
 }
 
 /**
- * A quick check that the record has no expiry. It also returns false for records that would take longer to
- * check.
+ * Returns true if the record has one version and no key or field expiry. For speed, it returns false for
+ * anything but a `SingleRecord`, without checking.
  */
 function neverExpires(record: KeyRecord): boolean {
   return record instanceof SingleRecord && record.expireAt === 0 && firstFieldExpiry(record) === 0;

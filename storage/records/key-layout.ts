@@ -262,7 +262,10 @@ export function rowOfPage(bytes: Buffer): number {
 
 const FORK = metaKey('fork ');
 
-/** Returns the key of the marker row which records that a fork writes into this body. */
+/**
+ * Returns the key of the marker row which records that a fork (a second version, which no record refers to
+ * yet) writes rows into this body.
+ */
 export function forkKey(body: Buffer): Buffer {
   return Buffer.concat([FORK, body]);
 }

@@ -55,7 +55,7 @@ export class PageCache {
     this.pages.set(page, bytes);
   }
 
-  /** Evicts the page, leaving only its stub. */
+  /** Evicts the page. Its tree node remains as a stub without content, which is read again on demand. */
   remove(page: CachedPage): void {
     this.forget(page);
     page.unload();
@@ -68,8 +68,8 @@ export class PageCache {
   }
 
   /**
-   * Notes that a newer version has replaced the page. It is evicted soon, so that it does not crowd out pages
-   * in use.
+   * Notes that a newer version has replaced the page. It is evicted once `RETIRED` more pages have been
+   * replaced, so that it does not crowd out pages in use.
    */
   retire(page: CachedPage): void {
     const oldest = this.retired[this.nextRetired];

@@ -204,8 +204,8 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
   }
 
   /**
-   * Makes a changed leaf evictable, if it has a patch to rebuild it from. The caller must ensure that the
-   * last checkpoint has the patch's page.
+   * Makes a changed leaf evictable, if it has a patch: edits that rebuild the leaf from a saved page. The
+   * caller must ensure that the last checkpoint has that page.
    */
   release(leaf: Node<K, E>): void {
     if (leaf.patch === undefined || leaf.home !== undefined) return;
@@ -262,7 +262,7 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
     leaf.patch = undefined;
   }
 
-  /** Evicts the tree's saved and released nodes, and all cached leaves of the file. */
+  /** Evicts every node of the tree that can be rebuilt from disk, and all cached leaves of the file. */
   unload(root: Node<K, E>): void {
     const { cache } = this.file.disk;
     const visit = (node: Node<K, E>): void => {
@@ -296,8 +296,8 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
   }
 
   /**
-   * Loads these stubs with one read; they may belong to different files. A stub with a damaged page stays
-   * unloaded.
+   * Loads these stubs (nodes whose content is not in memory) with one read; they may belong to different
+   * files. A stub with a damaged page stays unloaded. Returns the engine's error, or null.
    */
   static fill<K, E extends K>({ cache, engine }: PageDisk, stubs: readonly Node<K, E>[]): Error | null {
     let values: (Buffer | undefined)[];

@@ -58,7 +58,7 @@ export interface BodyWrite {
   readonly bytes: number;
   /** The rows that this write makes obsolete. Empty unless it completes a checkpoint. */
   readonly freed: readonly number[];
-  /** Must be called once the rows are in the log. The body's state does not change until then. */
+  /** Must be called once the rows are in the log. Only then does the body treat them as written. */
   logged(): void;
 }
 
@@ -77,17 +77,18 @@ interface Checkpoint {
 }
 
 /**
- * A second body in the same page file. It starts from the pages of the last checkpoint, and writes its own
- * pages to later rows. So updating a copy costs only as much as changes. Nothing is freed until a record
- * refers to the fork. After a crash, later writes overwrite its rows.
+ * A second body in the same page file, in which a new version is built while the record still uses the
+ * original. It starts from the pages of the last checkpoint, and writes its own pages to later rows. So the
+ * cost of updating a copy depends only on the changes. Nothing is freed until a record refers to the fork.
+ * After a crash, later writes overwrite its rows.
  */
 export interface Fork {
   readonly body: PagedBody;
   /** The rows that become obsolete once the fork replaces the original body. */
   readonly freed: number[];
   /**
-   * `open`: the fork is being written. `ended`: the key's next commit adopts or frees it. `lost`: its rows
-   * are freed.
+   * `open`: the fork is being written. `ended`: the key's next commit adopts or frees it. `lost`: a
+   * checkpoint of the original body has discarded the fork and frees its rows.
    */
   state: 'open' | 'ended' | 'lost';
 }
@@ -124,16 +125,18 @@ export class PagedBody implements Home {
   idleTicks = 0;
   /** Set when the node is stopping, so that a checkpoint is written in one commit. */
   isClosing = false;
-  /** The fork created since the last checkpoint, if any. */
+  /**
+   * The fork (a second version written into the same page file) created since the last checkpoint, if any.
+   */
   fork: Fork | undefined = undefined;
   /**
-   * If this body is a fork that replaces its original: the rows that its next checkpoint has to free
-   * (`Fork.freed`).
+   * The rows that became obsolete when this body, a `Fork`, replaced its original. The next checkpoint frees
+   * them. Empty for any other body.
    */
   private inherited = NO_ROWS;
   /**
-   * Row numbers below this were used by a fork. They must not be reused, because versions in memory may still
-   * refer to them.
+   * Row numbers below this may have been used by a fork (a second version written into the same page file).
+   * They must not be reused, because versions in memory may still refer to them.
    */
   reserved = 0;
   private readonly format: PageFormat<Place, Element>;
@@ -232,8 +235,8 @@ export class PagedBody implements Home {
       bytes += values[at]!.length;
     }
     const all = [...last.values()];
-    // Apply the changes in portions. Changed leaves stay in memory until released, and one row may change
-    // very many.
+    // Apply the changes in portions. Changed leaves become evictable only after each portion, and one journal
+    // row may change very many leaves.
     for (let done = 0; done < all.length; done += RELEASED_AT_ONCE) {
       const before = this.logged!;
       const later = before.withDifferences(all.slice(done, done + RELEASED_AT_ONCE));
@@ -274,8 +277,8 @@ export class PagedBody implements Home {
     if (hasOtherPages || (isScored && this.savedScores === undefined))
       return this.checkpoint(sink, elements, isScored);
     if (this.fork !== undefined || this.reserved > this.pages.next) {
-      // The row numbers after the journal are reserved for a present or former `Fork`, so the journal cannot
-      // grow. A change therefore needs a checkpoint.
+      // The row numbers after the journal are reserved for a present or former fork (a second version written
+      // into this page file), so the journal cannot grow. A change therefore needs a checkpoint.
       const stays = this.fork?.state === 'open' && differences.length === 0 && !this.isClosing;
       return stays ? this.append(sink, elements, [], journal) : this.checkpoint(sink, elements, isScored);
     }
@@ -311,19 +314,21 @@ export class PagedBody implements Home {
   }
 
   /**
-   * Writes a complete checkpoint in one commit. It also frees the pages of a running checkpoint or of a fork.
+   * Writes a complete checkpoint in one commit. It discards a running checkpoint or a `Fork` of this body,
+   * and frees their pages.
    */
   checkpoint(sink: RowSink, elements: LargeElements, isScored: boolean): BodyWrite {
     if (this.fork !== undefined) this.fork.state = 'lost';
-    // Skip a row when a fork takes over. The journal's first row number must advance, because deletion marks
-    // are keyed by it.
+    // Skip a row if this body is a `Fork` that replaces its original. The journal's first row number must
+    // advance, because it is part of the key of the row that lists the freed pages.
     const checkpoint = this.plan(elements, isScored, this.unusedRow + Math.min(1, this.inherited.length));
     return this.end(sink, checkpoint, putSlice(sink, checkpoint, Number.POSITIVE_INFINITY));
   }
 
   /**
-   * Creates a fork, or returns undefined if the body cannot have one. No write of the body may be in
-   * progress.
+   * Creates a fork: a second body that starts from the last checkpoint's pages. Returns undefined if this
+   * body has few rows or no checkpoint, already has a fork, or if its last write failed. No write of the body
+   * may be in progress.
    */
   newFork(): Fork | undefined {
     const { saved, pages, unusedRow: start } = this;
@@ -340,8 +345,8 @@ export class PagedBody implements Home {
   }
 
   /**
-   * Returns the body that continues with the elements of `home`. That is this body, unless `home` is its
-   * fork, which then replaces it.
+   * Returns the body to which elements from the body `home` are written next. That is this body, unless
+   * `home` is its `Fork` and has not been discarded. The fork then replaces this body.
    */
   successor(home: PagedBody): PagedBody {
     const { fork } = this;

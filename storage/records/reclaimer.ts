@@ -66,14 +66,17 @@ export function markValue(rows?: readonly number[]): Buffer {
  * in that time is released.
  */
 export class Reclaimer {
-  /** Whether the disk may contain marker rows of forks. See `indexes/fork-rows.ts`. */
+  /**
+   * Whether the disk may contain marker rows of forks, which are second versions written into an existing
+   * body. See `indexes/fork-rows.ts`.
+   */
   hasForkMarks = false;
   private ticks = 0;
   private isScanned = false;
   private isBusy = false;
-  /** The marks that are in their grace period, oldest first. */
+  /** The deletion marks that are in their grace period, in the order in which they were queued. */
   private readonly queue = new Set<Mark>();
-  /** The marks whose grace period is over, but whose rows a `hold` still protects. */
+  /** The deletion marks whose grace period is over, but whose rows a `hold` still protects. */
   private readonly held: Mark[] = [];
   private readonly due: Mark[] = [];
   private readonly holds = new Map<number, Set<Hold>>();
@@ -89,8 +92,8 @@ export class Reclaimer {
   }
 
   /**
-   * Queues a deletion mark that is in the log. Pass `isRead` false if no code reads the rows; they then
-   * ignore the grace period and holds.
+   * Queues a deletion mark that is in the log. Pass `isRead` false if no code reads the rows. The mark then
+   * ignores holds and has no grace period of its own, but still waits for the marks queued before it.
    */
   add(key: Buffer, body: number, isRead = true): Mark {
     const mark: Mark = { key, body, since: isRead ? this.ticks : Number.NEGATIVE_INFINITY, state: 'waiting' };
@@ -113,7 +116,8 @@ export class Reclaimer {
 
   tick(): void {
     if (++this.ticks >= SCAN_TICK) this.scan();
-    // Recheck held marks only every few ticks, because a long hold can collect many.
+    // Recheck the deletion marks that a `hold` blocks only every few ticks, because a long hold can block
+    // many.
     if (this.holds.size === 0 || this.ticks % HELD_TICKS === 0)
       for (const mark of this.held.splice(0)) this.classify(mark);
     for (const mark of this.queue) {
@@ -169,7 +173,8 @@ export class Reclaimer {
   }
 
   /**
-   * Deletes the rows that the marks list, resuming with the mark at index `at` and byte `from` of its list.
+   * Deletes the rows that the deletion marks list, resuming with the mark at index `at` and byte `from` of
+   * its list.
    */
   private clear(
     marks: readonly Mark[],

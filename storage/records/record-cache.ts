@@ -203,8 +203,8 @@ export class RecordCache {
   bytes = 0;
   size = 0;
   /**
-   * Entries with a long journal, maintained by `BodyUpkeep`. They stay cached until their checkpoint, because
-   * each load would have to replay the journal.
+   * Entries whose large values have many changes since their last checkpoint, maintained by `BodyUpkeep`.
+   * They stay cached until the next checkpoint, because each load would have to replay the journal.
    */
   readonly unsaved = new Set<RecordEntry>();
   /** The memory of the unsaved tree nodes of the `unsaved` entries, as measured at the last tick. */
@@ -214,8 +214,8 @@ export class RecordCache {
   /** The database whose entries the clock hand is passing over. */
   private handDb = -1;
   /**
-   * The page cache. It shares the size limit with the records: each gets half, plus whatever the other leaves
-   * unused. Only `unsaved` entries may take more.
+   * The page cache. It shares the cache's size limit with the records: it gets half, plus whatever the
+   * records leave unused. Unsaved tree nodes can reduce its share to a quarter.
    */
   readonly pages = new PageCache(
     () => {

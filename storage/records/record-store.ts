@@ -187,9 +187,9 @@ export class RecordStore implements CommitHost {
   }
 
   /**
-   * Like `load`, but repairs a damaged record first. Use it before overwriting a record or vouching for it.
-   * If the entry still has no record afterwards, the caller must leave it alone, because it may have held
-   * data that the caller does not know.
+   * Like `load`, but tries to repair a damaged record first. Use it before overwriting a record or reporting
+   * its state to another node. If the entry still has no record afterwards, the caller must leave the entry
+   * alone, because the damaged record may have held data that the caller does not know.
    */
   loadWhole(entry: RecordEntry, waiter: LoadWaiter): void {
     const loaded = (): void => {
@@ -276,13 +276,13 @@ export class RecordStore implements CommitHost {
    */
   quietly(run: () => void): void {
     const before = this.commits.quiet;
-    // While the store is being sealed, no put is quiet, because `seal` waits for all of them.
+    // During shutdown every put starts a commit, because `seal` waits until all puts are written.
     this.commits.quiet = this.sealing === null;
     run();
     this.commits.quiet = before;
   }
 
-  /** Starts the gathering commit at the end of this turn, even if it holds only quiet writes. */
+  /** Starts the gathering commit at the end of this turn, even if all its puts were made within `quietly`. */
   hurry(): void {
     if (!this.sealed) this.commits.hurry();
   }
@@ -343,8 +343,8 @@ export class RecordStore implements CommitHost {
   }
 
   /**
-   * Tells the observer that its summaries (counts and Merkle trees) may be wrong for this key, and must be
-   * recomputed there.
+   * Tells the observer that its summaries (counts and Merkle trees) may be wrong for this key, and that the
+   * part which covers the key must be recomputed.
    */
   doubt({ db, slot, hash }: DataKey): void {
     this.observer.doubted(db, slot, hash);

@@ -90,8 +90,9 @@ export class RowCache {
   }
 
   /**
-   * Stores the record of an entry that is leaving the record cache. If the same record already has a row in
-   * the newer half of this cache, that row stays. Otherwise the row is written anew.
+   * Stores the record of an entry that is leaving the record cache, if the record is short enough. If the
+   * same record already has a row in the newer half of this cache, that row stays. Any other row of the key
+   * is invalidated.
    */
   leaves(entry: Entry): void {
     const place = this.placeOf(entry);

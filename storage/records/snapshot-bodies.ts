@@ -45,8 +45,8 @@ export class SnapshotBodies {
   }
 
   /**
-   * Reads the body of a `record` with heads that came from `rows`. It verifies every page first, so that the
-   * caller can still switch to another node if one is damaged.
+   * Reads the body that a head of `record` refers to. The record came from `rows`. All elements are read once
+   * before `done` is called, so that the caller can still switch to another node if a page is damaged.
    */
   read(rows: RowReader, isOwn: boolean, key: DataKey, record: KeyRecord, done: BodyRead): void {
     const { bodies, writers } = this.store;

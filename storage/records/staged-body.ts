@@ -43,7 +43,10 @@ export const PIECES = {
    * arrive.
    */
   unsavedBytes: 32 << 20,
-  /** The most freed rows that a fork may track. Beyond that, the whole collection is written anew. */
+  /**
+   * The most obsolete rows that may accumulate while a copy is updated within its existing body (a `Fork`).
+   * Beyond that, the whole collection is written anew.
+   */
   forkedRows: 1 << 21,
   /** If the node has no copy to build on, it starts writing to disk after receiving this many bytes. */
   newBytes: 2 << 20,
@@ -54,7 +57,8 @@ export const PIECES = {
   storedAtOnce: 10_000,
   storedBytes: 4 << 20,
   /**
-   * A larger collection is never sent in one message or written into one row, even if there is no other way.
+   * A collection of more bytes than this is never sent in one message or written into one row, even if there
+   * is no other way.
    */
   mostWholeBytes: 32 << 20,
 };
@@ -76,7 +80,10 @@ export class StagedBody {
     private readonly store: RecordStore,
     private readonly key: DataKey,
     private readonly type: PagedType,
-    /** The fork to write into, if any. It is valid only while the key's record stays unchanged. */
+    /**
+     * If set, the elements go into this fork of the key's existing body, which shares its unchanged pages.
+     * The fork is valid only while the key's record stays unchanged.
+     */
     readonly fork?: Fork,
   ) {
     this.paged = fork?.body ?? store.bodies.create(key, liesByName(type));
@@ -85,8 +92,8 @@ export class StagedBody {
   }
 
   /**
-   * Forks the body that holds these elements of the key's record. Returns undefined if that is not possible.
-   * Call it only in a callback of `whenSettled`.
+   * Creates a fork of the body that holds these elements of the key's record: a second body that shares its
+   * pages. Returns undefined if that is not possible. Call it only in a callback of `whenSettled`.
    */
   static forkOf(store: RecordStore, key: DataKey, { home }: LargeElements): Fork | undefined {
     const paged = store.peek(key.db, key.key)?.body?.paged;
@@ -152,8 +159,8 @@ export class StagedBody {
 }
 
 /**
- * Records on disk that a fork writes rows into this file. Call it for each commit that carries such rows. See
- * `indexes/fork-rows.ts`.
+ * Records on disk that a fork (a second version, which no record refers to yet) writes rows into this file.
+ * Call it for each commit that carries such rows. See `indexes/fork-rows.ts`.
  */
 function markFork(store: RecordStore, { prefix, key }: PageFile): void {
   store.putFirst(forkKey(prefix), checked(dataKey(key.slot, key.db, key.hash, key.key)));

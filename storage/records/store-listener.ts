@@ -35,9 +35,15 @@ export interface StoreListener {
   mend(entry: RecordEntry, done: () => void): void;
   /** Called when a good record has replaced a damaged one. */
   healed(entry: RecordEntry): void;
-  /** Called when an `unsettled` entry gets a new record. */
+  /**
+   * Called when an entry gets a new record while it is `unsettled`, that is, while its readers must wait
+   * because a newer record may exist.
+   */
   unsettledPut(entry: RecordEntry): void;
-  /** Calls `run` once an `unsettled` entry is safe to read, possibly synchronously. */
+  /**
+   * Calls `run` once an `unsettled` entry, for which a newer record may exist, is safe to read or the wait
+   * has timed out. The call may be synchronous.
+   */
   whenRecordSettles(entry: RecordEntry, run: WhenCertain, certainty?: Certainty): void;
 }
 

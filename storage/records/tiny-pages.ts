@@ -55,7 +55,7 @@ export function useTinyPages(): () => void {
 }
 
 /**
- * For tests: makes every string of more than two bytes use several chunks, until the returned function is
+ * For tests: stores strings of more than two bytes in chunks of two bytes, until the returned function is
  * called.
  */
 export function useTinyChunks(): () => void {

@@ -4,8 +4,8 @@ import type { RecordEntry } from './record-cache.js';
 import type { RecordStore } from './record-store.js';
 
 /**
- * The first round loads this many records. Each round doubles the number, up to `MAX_LOADS` and to about
- * `BYTES_AT_ONCE` at the previous round's record size.
+ * The first batch loads this many records. Each batch doubles the number, up to `MAX_LOADS` and to about
+ * `BYTES_AT_ONCE` at the previous batch's record size.
  */
 const FIRST_LOADS = 4;
 const MAX_LOADS = 64;

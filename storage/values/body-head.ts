@@ -10,7 +10,7 @@ import { WRITER_BYTES, type WriterTable } from './writers.js';
 
 /**
  * The format of a *head*. On disk, the head replaces the payload of a large value, whose elements lie in
- * separate rows, the *body*. Heads are never sent to other nodes. A head's layout number and first fields
+ * separate rows, the *body*. Replication never sends heads; snapshots do. The layout number and first fields
  * match those in `collection.ts`. Frozen:
  *
  *     u8 layout | f64 oldest HLC | f64 first expiry, or 0 | u48 body | u32 elements | u32 checksum
@@ -40,7 +40,10 @@ export interface Pages {
   readonly scoreRoot: number;
   /** The first row of the journal. The journal ends just before row `next`. */
   readonly journal: number;
-  /** The next free row number. No row has this number or a higher one. */
+  /**
+   * The first row number after the journal. This version uses no row from here on, though an unfinished
+   * checkpoint or another version may have written some.
+   */
   readonly next: number;
 }
 

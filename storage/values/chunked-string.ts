@@ -9,7 +9,7 @@ import { STRING } from './version-type.js';
  */
 export const CHUNKS = {
   bytes: 4096,
-  /** A string of more than this many bytes is stored in chunks. */
+  /** Only a string of more than this many bytes is converted into chunks. */
   above: 512 * 1024,
 };
 

@@ -100,12 +100,15 @@ export function keptBase(hlc: number, expiredAt: number): Base {
   return { hlc, writer: KEEPER, expiredAt };
 }
 
-/** The placeholder writer id in a `keptBase`. It is stored on disk: frozen. */
+/**
+ * The placeholder writer id in a `keptBase`, whose real writer is unknown. It is stored on disk and must
+ * never change.
+ */
 const KEEPER = `${'\0'.repeat(WRITER_BYTES - 1)}\x01`;
 
 /**
- * Whether base `a` is newer than `b`. As with siblings, the lower writer id wins at equal HLCs. Between two
- * `keptBase`s, the later expiry wins.
+ * Whether base `a` is newer than `b`. As with siblings, the lower writer id wins at equal HLCs. If the HLCs
+ * are equal and both bases come from `keptBase`, the later expiry wins.
  */
 export function isNewerBase(a: Base, b: Base): boolean {
   if (a.hlc !== b.hlc) return a.hlc > b.hlc;
@@ -148,8 +151,8 @@ export function textOfCounter({ value }: Counter): string {
 }
 
 /**
- * Merges two states of a counter. They must have the same base, or `b` must be unaware of the base of `a`
- * (see `isUnaware`).
+ * Merges two states of a counter. They must have the same base (starting value), or `b` must have started
+ * from a missing key without knowing the base of `a` (see `isUnaware`).
  */
 export function joinCounters(a: Counter, b: Counter): Counter {
   const shares: Share[] = [];
@@ -178,8 +181,8 @@ export function joinCounters(a: Counter, b: Counter): Counter {
 }
 
 /**
- * Returns the counter with `amount` added to the share of `writer`. `hlc` must be later than that writer's
- * earlier increments.
+ * Returns the counter with `amount` added to its value and to the running total of `writer`. `hlc` must be
+ * later than that writer's earlier increments.
  */
 export function addShare(counter: Counter, writer: string, hlc: number, amount: Decimal): Counter {
   const { shares, base } = counter;
@@ -193,8 +196,8 @@ export function addShare(counter: Counter, writer: string, hlc: number, amount: 
 
 const DOT_BYTES = 8 + WRITER_BYTES;
 /**
- * Upper bound of an encoded share. No total comes near 255 digits: an increment has at most 64 bits and 40
- * decimal places.
+ * An upper bound on the bytes of one writer's encoded running total. No total comes near 255 digits: an
+ * increment has at most 64 bits and 40 decimal places.
  */
 const MOST_SHARE_BYTES = DOT_BYTES + 256;
 

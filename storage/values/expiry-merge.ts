@@ -69,8 +69,9 @@ function latestSetter(version: Version, siblings: readonly Version[]): Version {
 }
 
 /**
- * Whether the expiry of `setter` applies to `version`. An expiry belongs to one life of the key. It also
- * covers what is still visible of an earlier life, but never a later life.
+ * Whether the expiry of `setter` applies to `version`. An expiry belongs to one life of the key, which begins
+ * at a SET or at the first write after a deletion or expiry. It also covers what is still visible of an
+ * earlier life, but never a later life.
  */
 function expiryAppliesTo(setter: Version, version: Version): boolean {
   const [theirs, own] = [stampsOf(setter), stampsOf(version)];
@@ -99,7 +100,10 @@ function replacesValue(version: Version, other: Version): boolean {
   return stampsOf(version).valueAt > stampsOf(other).valueAt && !areUnited(other, version);
 }
 
-/** Whether clients see the two versions merged into one value. A swept string may have been a HyperLogLog. */
+/**
+ * Whether clients see the two versions merged into one value. A tombstone counts as mergeable with a
+ * HyperLogLog, because it may be what is left of an expired one.
+ */
 function areUnited(setter: Version, version: Version): boolean {
   const type = typeBefore(version);
   if (isCollection(type)) return typeBefore(setter) === type;

@@ -18,7 +18,9 @@ export interface Version {
    */
   readonly expireAt: number;
   /**
-   * The value as latin1 bytes. A tombstone's is empty or `NEVER_WRITTEN`. For a COUNTER's, see `counter.ts`.
+   * The value as latin1 bytes. For a counter, see `counter.ts`, and for a collection, `collection.ts`. A
+   * tombstone's payload is empty, `NEVER_WRITTEN`, the type of an expired collection, or the encoded context
+   * that the DEL of a collection had seen.
    */
   readonly payload: string;
   /** When the value and the expiry were written. Set only if that differs from the defaults of `stampsOf`. */
@@ -33,8 +35,8 @@ export interface Version {
  */
 export interface Stamps {
   /**
-   * When this life of the key began: at a SET, or at the first write after a deletion or expiry. 0 if no
-   * earlier value was known.
+   * The HLC at which the key was last created anew: by a SET, or by the first write after a deletion or
+   * expiry. 0 if no earlier value was known.
    */
   readonly begunAt: number;
   /** When the value was written. For a counter, when its base was written. */

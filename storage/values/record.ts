@@ -184,8 +184,8 @@ function writeVersion(version: Version, place: number, out: Buffer, start: numbe
 
 /**
  * Decodes the record in `bytes[start, end)`, or returns CORRUPT. Payloads are copied, so the caller may reuse
- * `bytes`. Set `isOwn` if the bytes come from this node's disk; only then may the record contain heads of
- * large values.
+ * `bytes`. Set `isOwn` if the bytes are a stored row, from this node's disk or from a snapshot. Only then may
+ * the record contain heads of large values.
  */
 export function decodeRecord(
   keyHash: number,

@@ -41,8 +41,8 @@ export function withStamps<V extends object>(version: V, stamps: Stamps | undefi
 }
 
 /**
- * Returns the version's stamps. Most versions store none and get the defaults computed here. Sweeping an
- * expired version does not change its stamps.
+ * Returns the version's stamps: the HLCs at which its key was created, its value written and its expiry set.
+ * Most versions store none and get the defaults computed here.
  */
 export function stampsOf(version: Version): Stamps {
   const { stamps, type, hlc, expireAt } = version;
@@ -52,8 +52,8 @@ export function stampsOf(version: Version): Stamps {
     const begunAt = Math.max(0, decodeCounter(version.payload).base.hlc);
     return { begunAt, valueAt: Math.min(hlc, ageOfBase(version.payload)), expirySetAt: begunAt };
   }
-  // A SET or DEL begins a new life, and sets both value and expiry. The marker left by reading a missing key
-  // begins no life and sets no expiry.
+  // A SET or DEL starts the key anew, and sets both value and expiry. A `NEVER_WRITTEN` tombstone, such as
+  // the one left by reading a missing key, does not start the key anew and sets no expiry.
   const begunAt = type === TOMBSTONE && version.payload === NEVER_WRITTEN ? 0 : hlc;
   return { begunAt, valueAt: hlc, expirySetAt: begunAt };
 }

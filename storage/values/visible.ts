@@ -42,9 +42,10 @@ import { COUNTER, type CollectionType, isCollection, STRING, TOMBSTONE } from '.
 import type { WriterTable } from './writers.js';
 
 /**
- * Returns the version that a plain client sees at `now` (Unix ms): the newest one, or undefined if that is
- * deleted or expired. A counter is returned as a string. Its value includes all increments from the newest
- * base, and later increments by writers that did not know the key.
+ * Returns the version that a plain client sees at `now` (Unix ms), or undefined if the key is deleted or
+ * expired. Concurrent counters, collections and HyperLogLogs are merged; otherwise the newest version wins. A
+ * counter is returned as a string. Its value includes all increments of the newest starting value, and later
+ * increments by writers that did not know the key.
  */
 export function visible(record: KeyRecord | null, now: number, writers: WriterTable): Version | undefined {
   if (record === null) return undefined;
@@ -93,7 +94,10 @@ export function emptiedType(record: KeyRecord, writers: WriterTable): Collection
   return newest.type as CollectionType;
 }
 
-/** Like `presence`, but also returns a version whose expiry time has passed. */
+/**
+ * Like `presence`, but ignores expiry times, and returns a tombstone for a deleted key. Returns undefined if
+ * the record is null or has no versions.
+ */
 export function standing(record: KeyRecord | null, writers: WriterTable): Version | undefined {
   if (record === null) return undefined;
   if (!mayNeedMerge(record)) return firstVersion(record);
@@ -147,8 +151,8 @@ function ofReconciled(siblings: readonly Version[], now: number, writers: Writer
   const sketch = unitedSketch(siblings);
   if (sketch !== undefined) return unmerged(sketch, now, writers);
   const all = siblings.map((version) => unmerged(version, now, writers));
-  // Find the newest base first, and join afterwards. Versions that expired at the same time share one base,
-  // and the newest of them ranks for all.
+  // Find the newest base (the value that increments start from) first, and merge afterwards. Versions that
+  // expired at the same time share one base, which ranks as the newest of them.
   const newest = all.reduce((best, next) => (isNewerBase(next.base, best.base) ? next : best));
   const known = all.filter(({ base }) => sameBase(base, newest.base)).reduce(joined);
   const unaware = all.filter(({ base, counter }) => counter !== undefined && isUnaware(base, newest.base));
@@ -191,8 +195,8 @@ function unmerged(version: Version, now: number, writers: WriterTable): Together
   }
   // This tombstone records no delete, so it hides no concurrent write.
   if (isNeverWritten(version)) return { version, base: nothingAt(hlc), counter: undefined, expireAt };
-  // Each replica sweeps expired versions into tombstones at its own time. The base must be the same before
-  // and after.
+  // Each replica sweeps expired versions into tombstones at its own time. The base (the value that increments
+  // start from) must be the same before and after sweeping.
   const expiredAt = isGone(version, now) ? expireAt : 0;
   const isKept = version.stamps !== undefined && (expiredAt !== 0 || writtenAt(version) !== hlc);
   const base = isKept

@@ -33,9 +33,9 @@ export interface CommitChanges {
 }
 
 /**
- * Compares a new version with the one in the log, and makes its changed leaves evictable ("releases" them). A
- * leaf is released only if the logged version also uses the page of its patch, which proves that the last
- * checkpoint has that page.
+ * Compares a new version with the one in the log, and makes changed leaves evictable ("releases" them). An
+ * evicted leaf is rebuilt from a saved page and a patch of edits. So a leaf is released only if the logged
+ * version also uses that page, which proves that the last checkpoint has it.
  */
 export function commitChanges(
   file: TreeFile<Place, Element>,

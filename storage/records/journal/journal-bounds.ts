@@ -10,14 +10,17 @@ export const JOURNAL = {
   mostChanges: 50_000,
   mostRows: 4096,
   /**
-   * A journal may exceed the usual limits, up to one change per this many bytes of unsaved nodes, and one row
-   * per `bytesPerRow`. That spreads the cost of a large checkpoint over more writes.
+   * A journal may exceed `mostChanges` and `mostRows`, up to one change per this many bytes of unsaved nodes,
+   * and one row per `bytesPerRow`. That spreads the cost of a large checkpoint over more writes.
    */
   bytesPerChange: 80,
   bytesPerRow: 200,
   /** A load replays about this many journal changes per event-loop turn. */
   replayedAtOnce: 256,
-  /** Each commit writes at least this many bytes of a running checkpoint, which is a few dozen pages. */
+  /**
+   * The size of a slice in bytes. Each commit writes at least one slice of a running checkpoint, or all that
+   * is left of it.
+   */
   sliceBytes: 256 * 1024,
 };
 

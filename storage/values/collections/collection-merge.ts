@@ -196,8 +196,9 @@ class Merge {
   }
 
   /**
-   * Expands the streams' delivery runs into single deliveries. In large streams, a run that is equal in all
-   * siblings stays whole, unless a concurrent DEL may require restoring its deliveries one by one.
+   * Expands the streams' delivery runs (elements that each hold several pending deliveries) into single
+   * deliveries. In large streams, a run that is equal in all siblings stays whole, unless a concurrent DEL
+   * may require restoring its deliveries one by one.
    */
   private withoutRuns(stored: readonly Collection[]): readonly Collection[] {
     const { length } = this.alive;
@@ -220,8 +221,8 @@ export function earliestExpiry(versions: readonly Version[]): number {
 
 /**
  * Returns the tombstone that the sweeper makes of an expired version. Merges must give the same result before
- * and after. A collection's tombstone keeps its type, because its expiry also applies to siblings of that
- * type; a string's applies only to itself.
+ * and after sweeping. So a collection's tombstone keeps the type in its payload, because the expiry also
+ * applies to siblings of that type.
  */
 export function swept(version: Version): Version {
   const { writer, hlc, type, expireAt } = version;

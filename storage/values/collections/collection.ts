@@ -143,8 +143,8 @@ interface Decoded {
 }
 
 /**
- * A cache of the most recently used collections, newest first, because scripts alternate between a few keys.
- * They must not be modified.
+ * A cache of the most recently encoded or decoded collections, newest first, because scripts alternate
+ * between a few keys. The cached collections must not be modified.
  */
 const recent: Decoded[] = [];
 
@@ -238,8 +238,8 @@ export function visitElements(
 
 /**
  * Returns the HLC that a flush or an expiry compares with, to decide whether it removes this version. A
- * counter is as old as its base: a writer that continued from a flushed or expired value had not heard of
- * that. Setting an expiry does not make a version younger.
+ * counter is as old as the value that it started from: a writer that continued from a flushed or expired
+ * value had not heard of the removal. Setting an expiry does not make a version younger.
  */
 export function ageOf(version: Version): number {
   const { type, hlc, stamps } = version;

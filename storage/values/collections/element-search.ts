@@ -30,8 +30,8 @@ export interface Scope {
 /** A match costs as much as examining this many elements, because it takes memory and changes a page. */
 const COST_OF_FIND = 64;
 /**
- * After one search hits an unreadable page, the other searches may spend this much more cost before its error
- * is thrown.
+ * When a search hits an unreadable page, this is added to its cost. Its error is thrown only if the other
+ * searches reach that cost without finishing.
  */
 const COST_OF_FAILURE = 1 << 20;
 

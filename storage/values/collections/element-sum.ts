@@ -20,7 +20,8 @@ export interface Sum {
 }
 
 /**
- * Two hash sums over the names and dots of elements, equal on all nodes. They are stored and sent: frozen.
+ * Two hash sums over the names and dots of elements. Equal elements give equal sums on all nodes. The sums
+ * are stored and sent, so their computation must never change.
  */
 export type Signature = readonly [a: number, b: number];
 

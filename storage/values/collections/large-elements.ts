@@ -353,7 +353,8 @@ export class LargeElements implements ElementMap {
 
   private next(tree: ElementTree, changes = 1): LargeElements {
     const origin = this.ranking === undefined ? this.origin : this;
-    // Drop an origin that is too many changes behind, because it keeps too much in memory.
+    // Forget the earlier version with a tree by score if it is too many changes behind, because it keeps too
+    // much in memory.
     const isOld = origin !== this && this.changes > MOST_CHANGES;
     const next = new LargeElements(tree, this.areByName, this.lineage, isOld ? undefined : origin);
     next.changes = origin === this ? 0 : this.changes + changes;

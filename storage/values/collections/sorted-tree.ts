@@ -23,7 +23,10 @@ import {
   readAhead,
 } from './tree-nodes.js';
 
-/** To update a leaf's summary, this many items are sampled before falling back to reading all of them. */
+/**
+ * If a leaf's summary cannot be updated incrementally, the update is retried with the leaf's first this many
+ * items, before all items are read.
+ */
 const WITNESSES = 4;
 
 /** How to compute a summary `M` of items, and how to combine the summaries of subtrees. */

@@ -77,7 +77,10 @@ export function decodeEntry(payload: string): readonly string[] {
 }
 
 export interface StreamFacts {
-  /** The highest id that the stream has ever had. */
+  /**
+   * The highest id that the stream had when these facts were written. A later entry may have a higher one;
+   * see `lastIdIn`.
+   */
   readonly lastId: string;
   /** The highest id of a deleted entry. */
   readonly maxDeleted: string;

@@ -32,8 +32,8 @@ import { differingNames } from './survivors.js';
 /** The input for merging concurrent versions of a stream. */
 interface Streams {
   /**
-   * The concurrent versions. Their delivery runs are already expanded, except runs that are equal in all of
-   * them.
+   * The concurrent versions. Their delivery runs (elements that each hold several pending deliveries) are
+   * already expanded, except possibly runs that are equal in all versions.
    */
   readonly collections: readonly Collection[];
   /** The elements of all versions that no version has removed, sorted by name. */

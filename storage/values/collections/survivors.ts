@@ -16,8 +16,8 @@ export interface Start {
 
 /**
  * Finds the elements that survive a merge of concurrent collections. An element survives unless another
- * collection's writer had seen it and no longer holds it, or it is older than `cut`. A DEL counts as an empty
- * collection.
+ * collection's writer had seen it and no longer holds it, or it was written before an expiry of the key
+ * (`cut`). A DEL counts as an empty collection.
  */
 export class Survivors {
   constructor(
@@ -118,8 +118,8 @@ export class Survivors {
   }
 
   /**
-   * Whether a subtree may hold elements from before the last `RENAME`, and the context's having seen that
-   * move equals `isSeen`.
+   * Whether a subtree may hold elements from before the last `RENAME` that the context has seen (if `isSeen`
+   * is true) or has not seen (if false). Such elements count as seen only if the `RENAME` was seen.
    */
   private mayInherit({ oldest }: Sum, context: Context, isSeen: boolean): boolean {
     const { move } = this;

@@ -36,8 +36,8 @@ export const NODES = {
 const FEW_SPLICES = 12;
 
 /**
- * A packed leaf may grow to this multiple of `NODES.items`. Otherwise a full leaf would split at its first
- * new item, and lose its patch.
+ * A packed (encoded) leaf may grow to this multiple of `NODES.items`. Otherwise a full leaf would split at
+ * its first new item, and could no longer be evicted and rebuilt from its saved page.
  */
 const OVERFILL = 1.25;
 
@@ -141,7 +141,10 @@ function packedLike<K, E extends K>(old: Items<K, E>, leaves: Node<K, E>[]): Nod
   return leaves;
 }
 
-/** Distributes sorted items over as few leaves as possible. Always returns at least one leaf. */
+/**
+ * Distributes sorted items over leaves, within the item and byte limits of `NODES`. Always returns at least
+ * one leaf.
+ */
 export function leavesOf<K, E extends K>(items: readonly E[], order: Order<K, E>): Node<K, E>[] {
   const leaves: Node<K, E>[] = [];
   for (const some of splitEvenly(items, NODES.items)) {

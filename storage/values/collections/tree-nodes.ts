@@ -119,7 +119,10 @@ export class Node<K, E extends K> {
    * the sums are already known or cannot be derived.
    */
   exchange: Exchange<K, E> | undefined = undefined;
-  /** Where the node can be reloaded from. Set once its page is in the log, or once the leaf is released. */
+  /**
+   * Where the node can be reloaded from. Set once its page is in the log, or once a changed leaf is made
+   * evictable because `patch` can rebuild it.
+   */
   home: PageSource<K, E> | undefined = undefined;
   page = 0;
   /** For an unsaved leaf that differs little from a saved one: the edits that rebuild it from that page. */
@@ -139,7 +142,7 @@ export class Node<K, E extends K> {
     public parts: Items<K, E> | Children<K, E> | undefined,
   ) {}
 
-  /** Drops the node's content from memory. The node must be saved or released. */
+  /** Drops the node's content from memory. The node must have a `home` from which it can be reloaded. */
   unload(): void {
     this.parts = undefined;
     this.home!.unloaded(this);
@@ -298,8 +301,8 @@ export function leaf<K, E extends K>(
 }
 
 /**
- * Returns a copy of the leaf `node` with a splice applied to its `items`. A packed copy gets a patch if
- * `node` has a page or a patch.
+ * Returns a copy of the leaf `node` with a splice applied to its `items`. If the items are packed and `node`
+ * has a page or a patch, the copy usually gets a patch: the edits that rebuild it from the saved page.
  */
 export function splicedLeaf<K, E extends K>(
   node: Node<K, E>,

@@ -24,7 +24,10 @@ const MOST_ITEM_BYTES = 256;
  * which drops unused writers.
  */
 const INHERITED_WRITERS = 4;
-/** A patch may grow to this fraction of its leaf's bytes. A leaf with more changes stays in memory. */
+/**
+ * A patch (the edits that rebuild a changed leaf from its saved page) may grow to about this fraction of the
+ * leaf's bytes. A leaf with more changes stays in memory.
+ */
 const PATCH_SHARE = 0.75;
 /** Memory estimates in bytes: the objects around a packed node's bytes, and one number in an array. */
 const PACKED_BYTES = 200;

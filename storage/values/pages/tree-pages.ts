@@ -37,7 +37,8 @@ export interface Unsaved {
 export const NOTHING_UNSAVED: Unsaved = { memory: 0, pageBytes: 0 };
 
 /**
- * Computes the node's sums, and packs it if it is a leaf. Call it before starting to encode the node's row.
+ * Computes the node's sums. If the node is a leaf of small items and memory is short, also packs it into
+ * bytes. Call it before starting to encode the node's row.
  */
 export function preparePage<K, E extends K>(node: Node<K, E>, codec: PageCodec<K, E>): void {
   codec.format.sum?.(node, codec.out.writers);
