@@ -58,6 +58,9 @@ export class SiblingWatch implements RecordObserver {
     const now = this.clock.elapsed();
     if (now < this.silentUntil) return;
     this.silentUntil = now + LOG_EVERY_MS;
-    this.log.warn({ db, slot, versions, max: most }, 'a key has more concurrent versions than max-siblings');
+    this.log.warn(
+      { db, slot, versions, max: most },
+      'a key has more concurrent versions than max-siblings: have the application merge them with KV.PUT',
+    );
   }
 }

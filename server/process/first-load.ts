@@ -158,7 +158,10 @@ export class FirstLoad {
     const evicted = await evictions.news();
     if (evicted !== undefined) log.warn({}, evicted);
     if (checked.users.length > 0)
-      log.warn({}, 'the users of this backup are not loaded: use ringkv restore to load them');
+      log.warn(
+        {},
+        'the users of this backup are not loaded: add them with ACL SETUSER, or run ringkv restore --merge before clients write',
+      );
     const seconds = ((performance.now() - beganAt) / 1000).toFixed(1);
     log.info({ keys, expired, commands, libraries, leftOut }, `loaded in ${seconds} s`);
     if (checked.isStandalone && server.settings.isDefault('cluster-redirects'))
