@@ -20,9 +20,7 @@ export interface Visit {
  */
 export type VisitDone = (ticket: number, failure: string | null, isRerouted?: boolean) => void;
 
-/**
- * The failure of a linearizable visit that may have taken an element, and whose reply cannot be recovered.
- */
+/** The failure of a linearizable pop that may have taken an element, and whose reply cannot be recovered. */
 export const OUTCOME_LOST = 'lost';
 
 /**
@@ -55,8 +53,8 @@ export interface BlockedClientHost {
   /** Tells the coordinator that the client is no longer waiting. */
   leave(coordinator: PeerId, id: number): void;
   /**
-   * Returns true while the cluster switches between sharded and unsharded, when no visit may begin. `resume`
-   * is called afterwards.
+   * Returns true while the cluster switches between sharded and unsharded. A waiting client sends no request
+   * to a coordinator during the switch. `resume` is called when the switch is over.
    */
   delays(resume: () => void): boolean;
   /** Schedules another attempt to queue the client, after a visit has failed. */
@@ -146,8 +144,8 @@ export class BlockedClient {
   }
 
   /**
-   * Whether the client needs another visit. It must queue again wherever the coordinator has changed, or is
-   * `forgetful`, a node that has lost its queues.
+   * Whether the client needs another request to a coordinator. Marks the client to be queued again for each
+   * slot whose coordinator has changed or is `forgetful`, a node that has lost its queues.
    */
   missesPlace(forgetful: PeerId = NOBODY): boolean {
     const { firstLive } = this.host.topology();
@@ -196,8 +194,8 @@ export class BlockedClient {
       if (place > 0) {
         stand.ticket = place;
         stand.coordinator = coordinator;
-        // A reply from a reply log, or from a stand-in leader, has not put the client into the coordinator's
-        // queue. So queue it again.
+        // A rerouted request may have been answered from a reply log, or by a node other than the
+        // coordinator. The client is then not in the coordinator's queue, so queue it again.
         if (isRerouted) stand.wants ??= 'place';
       } else if (failure === null) this.finish('served', isRerouted ? NOBODY : coordinator);
       else if (failure === OUTCOME_LOST) this.finish('lost', NOBODY);

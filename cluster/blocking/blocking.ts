@@ -138,7 +138,8 @@ export class Blocking implements NodePart {
 
   private leave(coordinator: PeerId, id: number): void {
     if (coordinator === SELF) this.queues.leave({ peer: SELF, id });
-    // If this message is lost, the coordinator wakes the client later, and this node then sends it again.
+    // If this message is lost, the coordinator wakes the client later, and this node answers with another
+    // `WaiterGone`.
     else this.send(coordinator, Message.WaiterGone, id, 0);
   }
 

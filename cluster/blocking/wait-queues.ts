@@ -40,8 +40,8 @@ export interface Stock {
   readonly type: CollectionType | null;
   readonly count: number;
   /**
-   * For a stream, how many clients that wait for `of` should be woken, because they would find entries or
-   * learn that it is gone.
+   * For a stream, returns how many clients with the wait condition `of` should be woken, because they would
+   * find entries or learn that their consumer group is gone.
    */
   readonly available?: (of: string) => number;
 }
@@ -78,7 +78,7 @@ const ALL = 2 ** 32;
 
 const NOTHING: Stock = { type: null, count: 0 };
 
-/** The clients that wait for one key, in the order of their tickets. */
+/** The clients that wait for one key, ordered by their tickets (numbers issued in order of arrival). */
 class Queue {
   places = new Map<number, Place>();
   /** The number of elements reserved for clients that have been woken. */
@@ -166,8 +166,8 @@ export class WaitQueues {
   }
 
   /**
-   * Adds the client to the queue of the key, whose current record is `record`. `ticket` is the client's
-   * earlier ticket, or 0 for a new one. Returns the client's ticket.
+   * Adds the client to the queue of the key, whose current record is `record`. A ticket fixes a client's
+   * position in the queue: pass the client's earlier one, or 0 to get a new one. Returns the client's ticket.
    */
   join(key: AwaitedKey, record: KeyRecord | null, waiter: Waiter, ticket: number): number {
     countWork();

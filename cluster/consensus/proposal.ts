@@ -99,8 +99,8 @@ const KEY_HEAD_BYTES = 1 + 4 + WRITER_BYTES + 8 + 4;
 /** Flag in a key's length field: the bytes that follow are a change to a base record, not a whole record. */
 const IS_CHANGE = 0x80000000;
 /**
- * Further flag in the length field: the change applies to another key's record. That key precedes the change
- * as u8 db, u32 length, key.
+ * Flag in a key's length field: the change applies to another key's record. That other key precedes the
+ * change as u8 db, u32 length, key.
  */
 const HAS_SOURCE = 0x40000000;
 const LENGTH = HAS_SOURCE - 1;

@@ -65,8 +65,8 @@ const DAMAGED = 2;
 const DOTS = 3;
 
 /**
- * A brief reply includes collections of up to this many bytes whole. Sending only their dots would save
- * little, and may cost two more round trips.
+ * Collections of up to this many bytes are sent whole, even if the requester asked only for the dots of
+ * collections. Sending the dots would save little, and may cost two more round trips.
  */
 const SHORT_COLLECTION = 512;
 
@@ -87,8 +87,9 @@ export interface Prepare<Key = KeyHeld> {
   readonly ballot: Ballot;
   readonly keys: readonly Key[];
   /**
-   * If set, requests a brief reply. The requester knows that its own proposals from this round on were
-   * chosen, so the reply omits them.
+   * If set, requests a brief reply, which has only the dots of collections and holds proposals as changes.
+   * The value is a round: the requester knows that its own proposals from that round on were chosen, so the
+   * reply omits them.
    */
   readonly since?: number;
 }

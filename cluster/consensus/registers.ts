@@ -231,8 +231,8 @@ export class Registers implements SerialOperations {
   }
 
   /**
-   * This node will not learn the outcome of the slot's open proposals. It takes new writer names, so that its
-   * later versions do not claim their dots.
+   * This node will not learn the outcome of the slot's open proposals. It takes new writer names for their
+   * keys, so that its later versions do not claim to have seen those proposals.
    */
   private renameWriters(slot: number): void {
     for (const { proposal, open } of this.held.of(slot)) if (open) this.options.names.orphaned(proposal.keys);
@@ -351,8 +351,8 @@ export class Registers implements SerialOperations {
   }
 
   /**
-   * Whether readers should stop waiting for the slot's proposals. A sloppy cluster keeps serving when too few
-   * replicas are up to decide them.
+   * Whether readers should stop waiting for the slot's proposals. A cluster with sloppy quorums keeps serving
+   * when too few replicas are up to decide them.
    */
   private isHopeless(slot: number): boolean {
     const topology = this.options.topology();
@@ -460,8 +460,9 @@ export class Registers implements SerialOperations {
 
   private end(task: Task, failure: Failure | null): void {
     const { request, needed } = task.operation;
-    // A refusal would not tell the sender whether an earlier attempt was applied, so let it ask another
-    // leader. That is pointless if the step is too large, or if too few replicas are up for its level.
+    // If a retried step fails, the error would not tell the sender whether an earlier attempt was applied, so
+    // let the sender ask another leader. That is pointless if the step is too large, or if too few replicas
+    // are up for its consistency level.
     const isOpen = failure !== null && failure !== TOO_LARGE && request.step?.id.isRetry;
     if (isOpen && needed <= this.options.topology().liveReplicas(ONLY_GROUP))
       this.world.move(task, failure, IN_DOUBT);

@@ -7,8 +7,8 @@ import type { StepId } from '../rpc/index.js';
  */
 const LONG_ANSWER = 32 << 10;
 /**
- * Once the replies in a log total this many bytes, any further reply longer than `SHORT_ANSWER` is treated as
- * long.
+ * The budget for the replies in one log, in bytes. A reply longer than `SHORT_ANSWER` that would exceed it is
+ * stored in a separate key, or dropped if its step can safely run again.
  */
 const MAX_BYTES = 2 << 20;
 const SHORT_ANSWER = 256;

@@ -28,8 +28,8 @@ const MAX_OWN_NAMES = 10_000;
 /**
  * Chooses the writer name for the versions that this node writes through Paxos. A version claims to have seen
  * all earlier versions of its writer, so all versions of a key under one name must have been chosen. When a
- * proposal turns out to be an orphan, its keys therefore get new names. Other keys keep the common name,
- * because every name that a key was written under stays in its context.
+ * proposal turns out to be an orphan (it can never be chosen), its keys therefore get new names. Other keys
+ * keep the common name, because every name that a key was written under stays in its context.
  *
  * The common name is new at each start, because the node does not remember earlier orphans.
  */

@@ -126,8 +126,8 @@ export function entriesOf(tasks: readonly Task[]): RecordEntry[] {
 }
 
 /**
- * Returns the tasks that need an entry whose record could not be loaded. If there is no such task, an
- * inherited proposal needs the entry and blocks them all, so all are returned.
+ * Returns the tasks that need an entry whose record could not be loaded. If there is no such task, an earlier
+ * leader's unresolved proposal needs the entry and blocks them all, so all are returned.
  */
 export function blockedByUnloaded(tasks: readonly Task[], entries: readonly RecordEntry[]): readonly Task[] {
   const some = needing(tasks, new Set(entries.filter(({ record }) => record === undefined)));

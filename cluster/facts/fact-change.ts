@@ -37,7 +37,10 @@ export type FactOutcome<Result> =
   /** `unconfirmed` names the members that might still use an older value. */
   | { readonly failure: null; readonly result: Result; readonly unconfirmed: readonly string[] };
 
-/** The nodes that have voted, each with whether it is caught up. */
+/**
+ * The nodes that have voted, each with whether it still has all values chosen with its vote
+ * (`FactVoter.isCaughtUp`).
+ */
 type Votes = ReadonlyMap<PeerId, boolean>;
 
 /**

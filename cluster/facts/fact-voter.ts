@@ -30,7 +30,10 @@ export class FactVoter {
    * ask its peers first.
    */
   isCaughtUp: boolean;
-  /** The peers that have replied since this process started, each with whether it was caught up. */
+  /**
+   * The peers that have replied since this process started, each with the `isCaughtUp` flag of its last
+   * reply.
+   */
   readonly heard = new Map<PeerId, boolean>();
   onHeard: () => void = () => {};
 

@@ -11,13 +11,13 @@ const PERIOD_MS = 1000;
 /** How many periods in a row must favour a handover. A short burst is not worth one. */
 const PERIODS = 3;
 /**
- * A node becomes preferred if that saves a forward for at least this share of the requests whose coordinator
- * would change.
+ * A node becomes the preferred coordinator if that saves a forward for at least this share of the requests
+ * whose coordinator would change.
  */
 const TAKE_SHARE = 0.3;
 /**
- * A node stays preferred while that saves forwards for more than this share of requests. The gap to
- * `TAKE_SHARE` keeps slots from moving back and forth.
+ * A node stays the preferred coordinator while that saves a forward for more than this share of the requests
+ * whose coordinator would change. The gap to `TAKE_SHARE` keeps slots from moving back and forth.
  */
 const KEEP_SHARE = 0.1;
 /** The pause after a handover, in ms. Handovers are costly, because every key must be verified again. */

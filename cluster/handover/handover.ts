@@ -11,7 +11,8 @@ export const HANDOVER_QUERY = 11;
 /** The usual timeout for each of a handover's first two phases (hold and confirm), in ms. */
 const PHASE_MS = 100;
 /**
- * On slow links a phase may take this many round trips instead, since a write in flight needs up to three.
+ * On slow links a phase of a handover may take this many round trips, if that is longer than `PHASE_MS`. A
+ * write in flight needs up to three.
  */
 const PHASE_ROUND_TRIPS = 5;
 /**
@@ -55,7 +56,7 @@ export interface HandoverNode {
  */
 export class Handover {
   readonly counters = { done: 0, abandoned: 0 };
-  /** Whether this node has told its peers that it is preferred. */
+  /** Whether this node has told its peers that it is the preferred coordinator. */
   isAnnounced = false;
   /** Whether a handover has put this node first in the line of succession, and it is still first. */
   private hasWonLead = false;
@@ -84,7 +85,10 @@ export class Handover {
     return this.isUnderWay || this.holds.size > 0;
   }
 
-  /** Whether this node may become preferred: all members are up and healthy, and no slot is moving. */
+  /**
+   * Whether this node may become the preferred coordinator: all members are up and healthy, and no slot is
+   * moving.
+   */
   get mayTake(): boolean {
     const { ring, peers, alive, anySlow, anyFilling } = this.context.topology();
     if (ring.phase !== 'stable' || anySlow || anyFilling || this.context.store.writeError !== null)
@@ -93,9 +97,9 @@ export class Handover {
   }
 
   /**
-   * Gives up the preference if this node's disk fails, since all writes to its slots would fail. Also gives
-   * it up if the node is slow or cut off, since on its return it would take all slots back without a
-   * handover.
+   * Stops being the preferred coordinator if this node's disk fails, since all writes to its slots would
+   * fail. Does the same if the node is slow or cut off, since on its return it would take all slots back
+   * without a handover.
    */
   tick(): void {
     const { slow, self, alive, peers, unsharded, line } = this.context.topology();
@@ -108,8 +112,8 @@ export class Handover {
   }
 
   /**
-   * Drops the preference once the line of succession keeps this node the leader. The preference would block
-   * the next handover.
+   * Stops being the preferred coordinator once this node is first in the line of succession, which keeps it
+   * the leader anyway. Staying preferred would block the next handover.
    */
   private leadByLine(): void {
     const topology = this.context.topology();
@@ -153,7 +157,9 @@ export class Handover {
     });
   }
 
-  /** Ends this node's preference at once, without holding writes: first locally, then on the peers. */
+  /**
+   * Stops being the preferred coordinator at once, without holding writes: first locally, then on the peers.
+   */
   resign(): void {
     const topology = this.context.topology();
     if (topology.setPreferred(topology.self, false)) this.context.log.info({ preferred: false }, GIVEN_BACK);

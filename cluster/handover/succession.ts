@@ -11,7 +11,10 @@ export const FOLLOWS = 'follows';
  * How long a leader waits before it asks again for a majority's consent to a new line of succession, in ms.
  */
 const AGAIN_MS = 200;
-/** How long the first line of succession waits for members that are still starting, in ms. */
+/**
+ * How long the leader of a new cluster waits for members that are still starting before it announces the
+ * first line of succession, in ms.
+ */
 const START_MS = 1000;
 
 export interface SuccessionNode {

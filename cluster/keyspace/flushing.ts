@@ -8,8 +8,8 @@ import { type FlushMarks, type HybridClock, hlcFromMs, hlcToMs } from '../versio
 import { parse, Query } from './keyspace-questions.js';
 
 /**
- * How long a node pauses its writes while it waits for the flush mark, in ms; busy members extend it. It is
- * about the time needed to detect a dead node.
+ * How long a node pauses its writes while it waits for the flush mark (the timestamp up to which versions are
+ * deleted), in ms. Busy members extend the pause. It is about the time needed to detect a dead node.
  */
 const PAUSE_MS = 1000;
 /**
@@ -145,9 +145,9 @@ export class Flushing {
         // Refuse a mark too far ahead of the slowest clock. That node would accept it only later, and would
         // then lose the writes made in between.
         if (this.hlc.isTooFarAhead(mark, slowest)) return done(NOTHING_FLUSHED);
-        // Add the margin to the wall clock, not to the mark, or repeated flushes would push all clocks ever
-        // further ahead. The mark gets only the query time added, in case a peer's clock is ahead; that is
-        // less than a flush takes.
+        // Add `ON_ITS_WAY_MS` to the wall clock, not to the flush mark, or repeated flushes would push all
+        // clocks ever further ahead. The mark gets only the query time added, in case a peer's clock is
+        // ahead; that is less than a flush takes.
         const leadMs = Math.min(tookMs, MAX_LEAD_MS);
         const above = Math.max(
           hlcFromMs(hlcToMs(mark) + leadMs),

@@ -61,7 +61,7 @@ export interface KeyspaceListener {
 
 /**
  * Scans, counts and flushes the keys of the whole cluster from any node. Each slot is read locally if this
- * node is a replica, and otherwise from its first live replica. A replica that is still filling
+ * node is a replica, and otherwise from its first live replica. A replica that is still filling a new disk
  * (`healing/filling.ts`) is the last resort. Consistency levels do not apply, so the result misses keys that
  * the chosen replica lacks. An unsharded cluster asks its coordinator first.
  */

@@ -25,7 +25,7 @@ export class Resending {
 /** Each consecutive lost round adds this much to a proposer's maximum back-off, in ms. */
 const BACKOFF_MS = 40;
 const BACKOFF_MAX_MS = 10 * BACKOFF_MS;
-/** A proposer that has led this long without losing a round starts counting its losses from zero, in ms. */
+/** If a proposer has led for longer than this many ms, its next lost round counts as the first in a row. */
 const STEADY_MS = 1000;
 /**
  * How many rounds a proposer skips after losing twice in a row. A busy leader's ballot rises with every

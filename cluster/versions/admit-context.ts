@@ -7,11 +7,11 @@ import { highestOf, hlcIn } from './version.js';
  * null if the context is too far ahead of this node's clock, since a newer version would drag the clock
  * along.
  *
- * A cluster trusts the context, because only its members can issue one. The exception is a serial version up
- * to `forgottenUpTo` that the record has not seen. It may have been deleted and forgotten everywhere, and if
- * a context brought it back, it would look like a new write (`consensus/acceptor/pending-proposals.ts`). A
- * single node has the key's whole history in its record, and so ignores anything that the record has not
- * seen.
+ * A cluster trusts the context, because only its members can issue one. The exception is a version written
+ * through Paxos, with a timestamp up to `forgottenUpTo`, that the record has not seen. It may have been
+ * deleted and forgotten everywhere, and if a context brought it back, it would look like a new write
+ * (`consensus/acceptor/pending-proposals.ts`). A single node has the key's whole history in its record, and
+ * so ignores anything that the record has not seen.
  */
 export function admitContext(
   causalContext: readonly number[],

@@ -59,9 +59,10 @@ export function outliving(record: KeyRecord, now: number, writers: WriterTable):
 }
 
 /**
- * Rewrites an `outliving` version under the new `dot`, without changing what clients see. A replica that
- * missed the later expiry may have swept that version, and only a new dot restores it there. Returns
- * undefined if there is no such version, or if siblings of other types make this a client's decision.
+ * Rewrites a version that is alive only because a sibling extended its expiry (`outliving`) under the new
+ * `dot`, without changing what clients see. A replica that missed the later expiry may have deleted that
+ * version as expired, and only a new dot restores it there. Returns undefined if there is no such version, or
+ * if it is a collection with siblings of other types, a conflict that a client must resolve.
  */
 export function renewed(
   record: KeyRecord,

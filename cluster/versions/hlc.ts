@@ -37,7 +37,7 @@ export class HybridClock {
     if (reading > this.last) this.last = reading;
   }
 
-  /** Returns a new reading that is higher than every earlier one and than `floor`. */
+  /** Returns a new reading that is higher than `latest` and than `floor`. */
   next(nowMs: number, floor: number): number {
     const physical = hlcFromMs(nowMs);
     let reading = this.last + 1;

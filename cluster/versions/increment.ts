@@ -51,8 +51,8 @@ export function incremented(
 ): Content {
   if (typeof addition !== 'object')
     return added(record, now, dot, startOf(record, now, dot, writers)!, addition, writers);
-  // Nodes that do not support stamps do not support fractional counters either, so the sum is then written as
-  // a string.
+  // Older nodes, which cannot read a version's stamps (`new-stamps.ts`), cannot read fractional counters
+  // either. So unless stamps are allowed, the sum is written as a string.
   const sum = dot.mayStamp === true ? plainDecimal(addition.sum) : undefined;
   const start = sum === undefined ? undefined : startOf(record, now, dot, writers);
   if (sum === undefined || start === undefined)

@@ -19,7 +19,8 @@ const BEHIND = 1;
  * An element pushed to the tail is named by its time, and one pushed to the front by its inverted time, so
  * each writer's elements keep their order. An inserted element's name begins with its predecessor's name, or
  * with just enough of it to sort before its successor. So names do not grow when each element is inserted
- * after the previous one. No two writers generate the same name.
+ * after the previous one. A name ends with a 32-bit hash of its writer, to keep apart the names that
+ * different writers generate at the same time.
  */
 export class ListPositions {
   private made = 0;

@@ -17,8 +17,8 @@ import {
 /** The dot (writer and clock reading) of a version that is being created. */
 export interface NewDot extends Dot {
   /**
-   * Whether the version may store stamps. True if other nodes can write the key too, and all of them support
-   * stamps.
+   * Whether the version may store stamps: the times when the key was created, its value written and its
+   * expiry set. True if other nodes can write the key too, and all of them support stamps.
    */
   readonly mayStamp?: boolean;
 }

@@ -5,9 +5,10 @@ import { hlcIn } from './version.js';
  * The writer names under which this node creates versions, as indexes into the writer table.
  *
  * A version claims to have seen all earlier versions of its writer. That is true on a replica, which keeps
- * what it wrote. A fallback hands its copy over and forgets it. If it stood in again under the same name, its
- * next version would replace the first without having seen it (compare riak_kv#679). So a fallback uses a
- * separate name, and takes a new one whenever it forgets a version written under the old one.
+ * what it wrote. A fallback, which takes writes for a replica that is down, later hands its copy over and
+ * forgets it. If it wrote the key again under the same name, its next version would replace the first without
+ * having seen it (compare riak_kv#679). So a fallback uses a separate name, and takes a new one whenever it
+ * forgets a version written under the old one.
  */
 export class OwnWriters {
   private fallback: number | undefined;

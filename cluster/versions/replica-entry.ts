@@ -37,8 +37,8 @@ export class ReplicaEntry extends RecordEntry {
   }
 
   /**
-   * Whether, under `lease`, every replica that could report the key has done so, or this node has written the
-   * key.
+   * Whether, under the leader's current `lease`, every replica worth waiting for has had the chance to report
+   * its record of the key, or this node has written the key (see `LeaseReads`).
    */
   get heard(): boolean {
     return (this.flags & HEARD) !== 0;

@@ -22,8 +22,8 @@ export function chunked(
   writers: WriterTable,
 ): Content {
   const { writer, hlc } = dot;
-  // A write that replaces everything needs no stamps, because a string without them counts as written by
-  // `SET`.
+  // A write that replaces everything needs no stamps (times of creation, value and expiry), because a string
+  // without them counts as written by `SET`.
   const stamps =
     changes === 'all'
       ? undefined

@@ -25,9 +25,9 @@ import { removedOfForgotten } from './forgotten-writers.js';
 export { contextDominates, covers, highestOf, hlcIn } from '../../storage/values/index.js';
 
 /**
- * Creates and merges records. This is RingKV's only merge, and property tests show it to be idempotent,
- * commutative and associative. A version survives unless the other record has seen it and no longer holds it.
- * (Dotted version vector sets: Almeida, Baquero, Gonçalves, Preguiça, Fonte 2014; riak_kv's `dvvset`.)
+ * Creates and merges records. Property tests show the merge to be idempotent, commutative and associative. A
+ * version survives unless the other record has seen it and no longer holds it. (Dotted version vector sets:
+ * Almeida, Baquero, Gonçalves, Preguiça, Fonte 2014; riak_kv's `dvvset`.)
  *
  * Invariant: a record's context covers the dots of its own siblings.
  */

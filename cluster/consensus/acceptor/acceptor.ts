@@ -86,8 +86,8 @@ export class Acceptor {
   }
 
   /**
-   * Restores proposals that were saved as changes, whose base records must be loaded first. Meanwhile this
-   * node neither votes in their slots nor serves their keys.
+   * Restores proposals that were saved as changes to existing records. Those base records must be loaded
+   * first. Meanwhile this node does not vote in the proposals' slots, and reads of the changed keys wait.
    */
   private restoreChanges(changes: SavedProposal[], doubt: (slot: number) => void): void {
     const { held, store, bases } = this;
@@ -152,8 +152,8 @@ export class Acceptor {
     const held = this.held.hold(row.proposal, isSafe ? hasChanges : changedKeys(row.bytes).length > 0, value);
     this.persist(slot, promised, (kept) =>
       this.held.whenChecked(held, () => {
-        // Do not vote yes on a proposal that was dropped as an orphan. The verdict may rest on versions that
-        // the proposer knows to be flushed.
+        // Do not vote yes on a proposal that this node has dropped as an orphan (one that can never be
+        // chosen). That judgement may rest on versions that the proposer knows to be flushed.
         const vote = held.orphan ? NO_VOTE : kept;
         if (promised.waiting === waiting) {
           if (isFirstVote && kept === NO_VOTE) held.refused ??= 'vote';

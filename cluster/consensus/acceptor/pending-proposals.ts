@@ -50,7 +50,7 @@ export class PendingProposals {
   constructor(
     private readonly store: RecordStore,
     private readonly elapsedMs: () => number,
-    /** Called when a proposal turns out to be chosen, or to be an orphan. */
+    /** Called when a proposal turns out to be chosen, or to be an orphan, which can never be chosen. */
     private readonly resolved: (proposal: Proposal, chosen: boolean) => void,
     /** Sends the entry's record, which was just stored, to the key's other replicas. */
     private readonly replicate: (entry: RecordEntry) => void,
@@ -261,8 +261,8 @@ export class PendingProposals {
   }
 
   /**
-   * Checks the slot's undecided proposals again. While the disk is full, refused records are written again
-   * only if operations wait for them.
+   * Checks the slot's undecided proposals again. While the disk is failing, a proposal whose data rows it has
+   * refused is skipped, unless `isWaitedFor` says that operations are waiting.
    */
   recheck(slot: number, isWaitedFor = false): void {
     for (const held of this.of(slot)) {
@@ -331,8 +331,8 @@ export class PendingProposals {
 
   private settle(held: Pending): void {
     held.open = false;
-    // The data rows need no prompt commit, because the proposal's row protects them. Records that go to other
-    // replicas are the exception.
+    // The data rows need no prompt commit, because the proposal's own row stays on disk until they are
+    // written. Only records that must be sent to other replicas are committed promptly.
     if (held.spreads) this.keep(held);
     else this.store.quietly(() => this.keep(held));
     this.release(held, true);

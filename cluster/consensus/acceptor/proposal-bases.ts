@@ -46,8 +46,8 @@ export class ProposalBases {
    * Decodes a proposal that contains changes, and passes it to `done` once its base records are loaded and
    * safe on disk. Passes undefined if this node has different records, or the bytes are malformed.
    *
-   * `behind` lists the entries whose base is missing and worth fetching: they are huge, or have seen nothing
-   * that the proposal has not. They are pinned during the call.
+   * `behind` lists the entries whose base is missing and worth fetching: they are huge, are the source of a
+   * moved value, or have seen nothing that the proposal has not. They are pinned during the call.
    */
   complete(
     bytes: Buffer,

@@ -41,7 +41,8 @@ export class Voter {
   private onPrepare(peer: number, body: FrameReader): boolean {
     const asked = this.wire.readPrepare(body);
     if (asked === undefined || asked.slot >= SLOTS) return false;
-    // Answer recovery reads (round 0) at once: a queued proposal from this peer may be waiting for them.
+    // Round 0 marks a read by a peer that is recovering a damaged key. Answer it at once: a queued proposal
+    // from this peer may be waiting for that recovery.
     if (asked.ballot.round === 0) this.promise(peer, asked);
     else if (!this.runInOrder(peer, asked.slot, () => this.promise(peer, asked)))
       this.wire.sendPromise(peer, asked.request, NO_VOTE, [], [], []);
@@ -79,8 +80,8 @@ export class Voter {
   }
 
   /**
-   * Answers a recovery read with this node's records of the keys and all proposals that touch them, decided
-   * or not. It does not wait for any outcome.
+   * Answers a peer that is recovering a damaged key. The reply has this node's records of the keys and all
+   * proposals that touch them, decided or not. It does not wait for any proposal's outcome.
    */
   private answerRecoveryRead(peer: number, { request, slot, keys }: PrepareMessage): void {
     const { store } = this.world;
@@ -96,8 +97,8 @@ export class Voter {
       this.wire.sendPromise(peer, request, { vote, promised: NO_BALLOT }, proposals, keys, sound);
       for (const entry of entries) store.unpin(entry);
     };
-    // Load twice, since a record that looks damaged may only have been misread. The requester would give it
-    // up for good.
+    // Load twice, since a record that looks damaged may only have been misread. The requester treats a record
+    // that is reported as damaged as lost for good.
     loadAll(store, entries, () => loadAll(store, entries, loaded));
   }
 

@@ -44,8 +44,8 @@ export class WaitingReaders {
   }
 
   /**
-   * Serves the readers that need not wait any longer, and fails those that have waited since `limitMs` or
-   * longer.
+   * Serves the readers that need not wait any longer, and fails those that began to wait at or before the
+   * time `limitMs` (`Clock.elapsed`).
    */
   expire(limitMs: number): void {
     if (this.readers.length === 0) return;

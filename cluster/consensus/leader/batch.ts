@@ -65,11 +65,14 @@ export const BATCH_MS = 20;
  * size.
  */
 export const MAX_PROPOSAL_BYTES = 516 * (1 << 20);
-/** Bytes of a proposal that long replies must leave free for the reply logs and the chain key. */
+/**
+ * Bytes of a proposal that long replies must leave free for internal keys: the reply logs, and the key that
+ * links proposals (`chain.ts`).
+ */
 const REPLY_LOGS_BYTES = 3 << 20;
 /**
- * Keys whose context has this many numbers are refused. It is half of what the format allows, and far more
- * than normal use produces.
+ * Operations are refused on a key whose context has this many numbers (two for each writer). It is half of
+ * what the format allows, and far more than normal use produces.
  */
 const MAX_CONTEXT = 1 << 16;
 
@@ -299,7 +302,8 @@ export abstract class Batch {
 
   /**
    * Adds a key that was only read to the proposal, with a new dot in its context but no new value. Any later
-   * write of the key then either has seen this proposal, or proves it to be an orphan whose reads are stale.
+   * write of the key then either has seen this proposal, or proves that the proposal, whose reads are stale,
+   * can never be chosen.
    */
   protected touch(entry: RecordEntry): void {
     const { names, hlc, now, store } = this.world;

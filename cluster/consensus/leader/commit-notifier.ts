@@ -15,7 +15,8 @@ const LATE_MS = 300;
  */
 const MAX_LATE = 16;
 /**
- * Replaces `MAX_LATE` while the cluster is busy, when sending the records would double the replicas' work.
+ * The most chosen proposals of one slot that wait for late votes while the cluster is busy. It is higher than
+ * `MAX_LATE`, because sending the records would double the replicas' work.
  */
 const MAX_LATE_IF_BUSY = 1024;
 /** A replica that has missed a round counts as lagging for this long, ms. */
@@ -55,7 +56,10 @@ export class CommitNotifier {
     return this.rounds.size > 0;
   }
 
-  /** Whether a replica has recently missed a round, or owes votes for several. */
+  /**
+   * Whether a replica has recently missed a round, or more than two chosen proposals still wait for late
+   * votes.
+   */
   get hasStraggler(): boolean {
     return this.rounds.size > 2 || this.world.elapsedMs() - this.missedMs < STRAGGLES_MS;
   }

@@ -1,13 +1,13 @@
 import type { LeaderWorld } from './leader-world.js';
 
 /**
- * The shortest pause after a defeat, in ms. Any pause also ends once the cluster has done no long work for
- * this long.
+ * The shortest time that a leader pauses after losing to a rival's higher ballot, in ms. Any pause also ends
+ * once the cluster has done no long work for this long.
  */
 const PAUSE_MS = 400;
 /**
- * The slot's coordinator pauses only after this many defeats. It must pause eventually, because an
- * unreachable rival may also consider itself the coordinator.
+ * The slot's coordinator pauses only after losing to a rival leader this many times. It must pause
+ * eventually, because an unreachable rival may also consider itself the coordinator.
  */
 const COORDINATOR_DEFEATS = 3;
 

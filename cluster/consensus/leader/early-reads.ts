@@ -9,8 +9,8 @@ import type { Ask } from './rounds.js';
 // this node still led after they ran.
 
 /**
- * Runs the reads that have no pending write ahead of them, on their keys or on their connection. All other
- * tasks keep their places in the queue.
+ * Runs the reads whose keys have no undecided proposal, and that need not wait for an earlier step of their
+ * connection. All other tasks keep their places in the queue.
  */
 export class ReadBatch extends GroupBatch {
   protected override runTask(task: Task): void {
@@ -25,8 +25,8 @@ export class ReadBatch extends GroupBatch {
   protected override dryRun(): void {}
 
   /**
-   * Trims only if no task was skipped, because a skipped step still needs its predecessor's entry in the
-   * reply log.
+   * Trims the reply logs only if no task was skipped, because a skipped step still needs the log's entry for
+   * the previous step of its connection.
    */
   protected override trimReplyLogs(): void {
     if (this.again.length === 0) super.trimReplyLogs();

@@ -38,8 +38,8 @@ export class GroupLeader extends Leader {
   /** The replicas that have promised since this node became leader. */
   private readonly promised = new Set<number>();
   /**
-   * The round in which this leader first proposed the chain key. Once that round is chosen, no earlier
-   * leader's proposal can be chosen.
+   * The round in which this leader first proposed the chain key, which every proposal writes (`chain.ts`).
+   * Once that round is chosen, no earlier leader's proposal can be chosen.
    */
   private linkRound = Number.POSITIVE_INFINITY;
   private readonly leaseCheck: LeaseCheck;
@@ -187,7 +187,8 @@ export class GroupLeader extends Leader {
 
   /**
    * Aborts a prepare request that waits for long copies of collections, so that it is repeated without their
-   * keys. It keeps waiting if there are inherited proposals, which may need them.
+   * keys. The request is not aborted while earlier leaders' proposals are unresolved, since they may need
+   * those keys.
    */
   private parkLongCopies(): void {
     const copies = this.inherited.any ? [] : this.preparePhase.longCopies;

@@ -3,8 +3,8 @@ import { ONLY_GROUP, tagOf } from '../../ring/index.js';
 import type { Task } from '../task.js';
 
 /**
- * A hash tag for slot 0, whose number the register of an unsharded cluster has. Internal keys so stay with
- * that register when the cluster is sharded.
+ * A hash tag that maps to slot 0. The register of an unsharded cluster also has the number 0, so its internal
+ * keys stay with the same register when the cluster becomes sharded.
  */
 const TAG = '{06S}';
 

@@ -6,10 +6,12 @@ import type { LeaderWorld } from './leader-world.js';
 import { otherReplicas } from './round-time.js';
 
 /**
- * Whether the leader votes on the proposal before it sends it, and sends its vote along. It does so for
- * changes of huge collections while one of three replicas lags. If the leader dies, the other replica then
- * knows that the proposal was chosen. Otherwise it would have to propose it again, and all clients would wait
- * until the lagging one could vote.
+ * Whether the leader should vote on the proposal before sending it, and send its vote along. The leader asks
+ * this while a replica lags. The answer is yes for a change of a huge collection, if the slot has three
+ * replicas, all are up and the ring is stable.
+ *
+ * If the leader dies, the replica that does not lag then knows that the proposal was chosen. Otherwise that
+ * replica would have to propose it again, and all clients would wait until the lagging one could vote.
  */
 export function votesFirst({ topology }: LeaderWorld, { slot, keys }: Proposal): boolean {
   const { clusterLevel, ring } = topology();

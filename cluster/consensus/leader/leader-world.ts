@@ -15,7 +15,10 @@ export interface LeaderContext extends Pick<NodeContext, 'store' | 'progress' | 
   readonly names: SerialNames;
   /** The proposer name that this node puts into its ballots. */
   readonly proposer: string;
-  /** A counter that rises whenever other nodes may have coordinated plain writes (see `Absences`). */
+  /**
+   * A counter that rises whenever other nodes may have coordinated plain (non-Paxos) writes, for example
+   * while this process was paused (see `Absences`).
+   */
   leaseVersion(): number;
   /** The `request-timeout` setting, in ms. */
   requestTimeout(): number;
@@ -45,14 +48,16 @@ export interface LeaderWorld extends LeaderContext {
   // `sendPrepare` and `sendAccept` return false if the message cannot be sent.
   sendPrepare(peer: number, question: Prepare): boolean;
   /**
-   * Sends a proposal. `bytes` is the result of `encode`; without it, the proposal is sent in its `rebased`
-   * form, for a peer that lacks its base.
+   * Sends a proposal. `bytes` is the result of `encode`. Without `bytes`, the proposal is encoded for a peer
+   * that lacks the records which its changes apply to (see `rebased`).
    */
   sendAccept(peer: number, id: number, proposal: Proposal, bytes?: Buffer): boolean;
   /** Tells the peer that the leader has itself voted for the proposal (see `Message.LeaderVote`). */
   sendOwnVote(peer: number, proposal: Proposal): void;
   sendAgain(peers: readonly number[], id: number, proposal: Proposal): void;
-  /** See `Transport`. */
+  /**
+   * Whether a new exchange with the peer would be delayed, because a message is only partly sent or received.
+   */
   isHeldUp(peer: number): boolean;
   /** Tells the peer that the proposal with this ballot was chosen. */
   sendSettled(peer: number, proposal: Proposal): void;

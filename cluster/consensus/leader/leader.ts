@@ -176,7 +176,8 @@ export abstract class Leader {
 
   /**
    * Backs off when enough replicas are up but too few vote, as happens right after they start. Operations
-   * fail only after a while, except joint requests, which can fall back to plain ones at once.
+   * fail only after a while. The exception is a request that uses the register only for atomicity
+   * (`isJoint`): it fails at once, since it can run without the register.
    */
   private backOff(reason: string): void {
     this.leave('preparing');
@@ -201,7 +202,8 @@ export abstract class Leader {
       for (const proposal of proposals) this.inherit(proposal);
     this.asked(ask);
     const untold = new Set(this.leaseReads.take(ask, this.lease));
-    // Inherited proposals come first. If damaged records hide the outcome of one, no operation can run.
+    // Earlier leaders' proposals must be resolved first. If damaged records hide the outcome of one, no
+    // operation can run.
     if (this.kept.some((entry) => untold.has(entry))) return this.backOff(DAMAGED);
     if (untold.size > 0) this.failWaiting(DAMAGED, needing(this.queue.waiting, untold));
     const asked = new Set(ask.entries);
@@ -428,7 +430,10 @@ export abstract class Leader {
     for (const task of tasks) this.world.move(task, notApplied(reason, task.operation));
   }
 
-  /** Called when a proposal that this node holds turns out to be chosen, or to be an orphan. */
+  /**
+   * Called when a proposal that this node holds turns out to be chosen, or to be an orphan, which can never
+   * be chosen.
+   */
   resolved(proposal: Proposal, chosen: boolean): void {
     // Another leader has decided the current round, although no vote has revealed that leader yet.
     if (this.round !== null && sameProposal(this.round.proposal, proposal)) this.lose(NO_BALLOT);

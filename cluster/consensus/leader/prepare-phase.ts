@@ -9,7 +9,10 @@ import type { LeaderWorld } from './leader-world.js';
 import { otherReplicas } from './round-time.js';
 import { Ask, awaited, countIntact, isAwaited } from './rounds.js';
 
-/** How long a patient prepare request waits for further replicas beyond the majority, in ms. */
+/**
+ * How long after its start a prepare request with `patient` set still waits for replicas beyond the majority,
+ * in ms.
+ */
 const PATIENT_MS = 50;
 /**
  * If a replica's record is damaged, how long to wait for another replica before giving up on that key, in ms.
@@ -50,7 +53,10 @@ export interface Question {
   readonly slot: number;
   /** The cache entries of the requested keys. */
   readonly entries: readonly RecordEntry[];
-  /** Rebuilds records from the changes in a reply's proposals. Set only if replies may be brief. */
+  /**
+   * Rebuilds records from the changes in a reply's proposals. Set only if replies may carry changes and dots
+   * in place of whole records.
+   */
   readonly rebuild?: Rebuild;
   answered(peer: number, id: number, answer: AskAnswer): void;
 }
@@ -219,8 +225,8 @@ export class PreparePhase implements Question {
   }
 
   /**
-   * Whether the replica has been asked for whole records instead of a brief reply. It still reports huge
-   * records briefly.
+   * Whether the replica has been asked for whole records in place of dots and changes. It still does not send
+   * huge records whole.
    */
   private wasAskedWhole(peer: number): boolean {
     return (this.fetches.get(peer) ?? 0) > MAX_FETCHES;
@@ -246,7 +252,8 @@ export class PreparePhase implements Question {
   }
 
   private askWhole(ask: Ask, peer: number): void {
-    // Ask only once, so that late duplicates of the brief reply do not each trigger a whole one.
+    // Ask only once. Otherwise each late duplicate of the replica's first reply would make it send the whole
+    // records again.
     if (this.wasAskedWhole(peer)) return;
     this.fetches.set(peer, MAX_FETCHES + 1);
     this.send(ask, peer);

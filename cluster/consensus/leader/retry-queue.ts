@@ -1,6 +1,9 @@
 import { firstOf, isLate, type Task, takeFrom } from '../task.js';
 
-/** How many of the conditional writes that lost to a round's write are answered with each round. */
+/**
+ * When conditional writes lose to another write of the same key, this many of the losers are answered with
+ * each round.
+ */
 export const TOLD_AT_ONCE = 4;
 
 /**
@@ -42,7 +45,10 @@ export class RetryQueue {
     }
   }
 
-  /** Moves some beaten tasks to the front of the queue. Called after a round, or when the queue is empty. */
+  /**
+   * Moves some beaten tasks (conditional writes that lost to another write) to the front of the queue. Called
+   * after a round, or when the queue is empty.
+   */
   recall(count = TOLD_AT_ONCE): void {
     if (this.beaten.length > 0) this.putFirst(this.beaten.splice(0, count));
   }
@@ -78,18 +84,21 @@ export class RetryQueue {
     this.tasks = this.tasks.slice(count);
   }
 
-  /** The queued tasks, excluding beaten and parked ones. */
+  /** The queued tasks, without those set aside by `putAside` or `park`. */
   get waiting(): readonly Task[] {
     return this.tasks;
   }
 
-  /** Removes and returns the tasks whose deadline has passed. Also returns all beaten tasks to the queue. */
+  /**
+   * Removes and returns the tasks whose deadline has passed. Also moves all tasks set aside by `putAside`
+   * back into the queue.
+   */
   takeLate(now: number): Task[] {
     this.recall(this.beaten.length);
     return [this.parked, this.tasks].flatMap((tasks) => takeFrom(tasks, (task) => isLate(task, now)));
   }
 
-  /** Moves the beaten and parked tasks back into the queue, and returns the whole queue. */
+  /** Moves all tasks set aside by `putAside` or `park` back into the queue, and returns the whole queue. */
   requeueAll(): readonly Task[] {
     this.unpark();
     this.recall(this.beaten.length);

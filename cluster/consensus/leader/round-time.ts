@@ -18,8 +18,8 @@ export function otherReplicas(topology: Topology, slot: number): number[] {
  */
 export const ROUND_LIFE_MS = 10_000;
 /**
- * A leader's disk counts as too slow if its own vote is still missing this long after a majority of others
- * have voted, in ms.
+ * The least time that a leader's own vote must lag behind a majority of other votes before its disk counts as
+ * too slow, in ms.
  */
 const OWN_VOTE_MS = 700;
 

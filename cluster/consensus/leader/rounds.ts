@@ -85,8 +85,8 @@ export class Round {
   readonly failed = new Set<number>();
   readonly time: RoundTime;
   /**
-   * The earliest time after which the proposal is resent, in ms: its transfer time on a link ten times as
-   * fast as the slowest.
+   * The least time before the proposal is resent, in ms: a tenth of its transfer time on a slow link
+   * (`travelMs`).
    */
   private workMs: number | undefined;
   /** How many times each replica has replied that it lacks the proposal's base records. */
@@ -139,8 +139,9 @@ export class Round {
   }
 
   /**
-   * Notes that the replica lacks the base records, and returns whether to resend the proposal `rebased`.
-   * Resends of huge collections are limited, because they are changes again.
+   * Notes that the replica lacks the base records, and returns whether to resend the proposal in a form that
+   * does not need them (`rebased`). Resends of huge collections are limited, because even that form holds
+   * them only as changes.
    */
   private mayResend(peer: number): boolean {
     this.lacking ??= new Map();

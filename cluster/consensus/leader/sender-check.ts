@@ -13,9 +13,9 @@ const PATIENCE_TICKS = 6;
  * Before a leader runs a forwarded operation that has waited long, it asks whether the sender still waits for
  * it.
  *
- * Promise: a read that begins `request-timeout` after a client was told "may have been applied" shows the
- * final outcome. An answer counts if it is recent, or if the leader has run nothing since the question. Then
- * such a read runs behind the operation, or under another leader, which ends this one's lease.
+ * Guarantee: a read that begins `request-timeout` after a client was told "may have been applied" shows the
+ * final outcome. The sender's answer counts if it is recent, or if the leader has run nothing since it asked.
+ * Such a read then runs after the operation, or under another leader, which ends this one's lease.
  */
 export class SenderCheck {
   /** The senders that have yet to answer. */

@@ -126,10 +126,11 @@ export class SlotBatch extends Batch {
       task.passedOver = true;
       this.again.push(task);
     } else {
-      // Write unstable records again, so that no later read can miss what this task returns.
+      // Write again the records that are not yet safe to show (see `LeaseReads`), so that no later read can
+      // miss what this task returns.
       const unstable = entries.filter((entry) => stateOf(entry).unstable && !this.written.has(entry));
-      // A joint request promises only what a quorum read does. So it rewrites only existing records, and none
-      // in a sloppy cluster.
+      // A request that uses the register only for atomicity (`isJoint`) promises no more than a quorum read.
+      // So it rewrites only existing records, and none if the cluster uses sloppy quorums.
       const anew = new Set(
         isJoint
           ? unstable.filter(({ record }) => !this.world.topology().sloppy && record !== null)

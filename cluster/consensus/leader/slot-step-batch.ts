@@ -1,9 +1,9 @@
 import { GroupBatch } from './group-batch.js';
 
 /**
- * Runs the steps of one slot of a sharded cluster in order. A slot has no chain key, so the keys that they
- * read are proposed along with their writes, as in a `SlotBatch`. Both attempts of a retried step write the
- * same reply log, so the retry makes an orphan of the earlier attempt.
+ * Runs the steps of one slot of a sharded cluster in order. A slot has no key that every proposal writes
+ * (`chain.ts`), so the keys that the steps read are proposed along with their writes, as in a `SlotBatch`.
+ * Both attempts of a retried step write the same reply log, so at most one of them can be chosen.
  *
  * The leader keeps no reply log in memory. So every step is saved in the log's key, and every batch needs a
  * round.

@@ -63,7 +63,8 @@ export function leaveToOthers(world: LeaderWorld, round: Round): void {
 }
 
 /**
- * Holds the tasks of rounds whose outcome is unknown, until their proposal is chosen or becomes an orphan.
+ * Holds the tasks of rounds whose outcome is unknown, until their proposal is chosen or can no longer be
+ * chosen.
  */
 export class Doubts {
   private rounds: { readonly proposal: Proposal; readonly tasks: Task[] }[] = [];
@@ -99,8 +100,8 @@ export class VoteShortage {
   private seenMs = Number.NEGATIVE_INFINITY;
 
   /**
-   * Notes that the shortage continues. Returns the tasks that should stop waiting: they have waited for
-   * `PATIENCE_MS` of it, or can do without the register.
+   * Notes that there are still too few voters. Returns the tasks that should stop waiting: those that have
+   * waited `PATIENCE_MS` during the shortage, and those that can run without the register.
    */
   tasksToFail(tasks: readonly Task[], now: number): Task[] {
     if (now - this.seenMs >= PATIENCE_MS) this.sinceMs = now;

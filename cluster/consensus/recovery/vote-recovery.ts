@@ -71,8 +71,8 @@ export class VoteRecovery {
   private readonly tellers = new Map<number, Teller>();
   private wanted: Wanted[] = [];
   /**
-   * Peers that had no Paxos state when this node's became complete. A peer is removed when its connection
-   * closes.
+   * Peers whose own Paxos state was incomplete when this node found the cluster to be new. This node knows of
+   * no vote that they could have forgotten. A peer is removed when its connection closes.
    */
   private knownEmpty = new Set<number>();
   private isSaving = false;
