@@ -33,7 +33,8 @@ const TAKEN_BACK =
  * replicas.
  *
  * Promises:
- * - An operation runs exactly once and without interruption, after all its records have been fetched.
+ * - A plain operation runs at most once and without interruption, after all its records have been fetched. A
+ *   linearizable one may run again after an attempt that was not applied.
  * - Writes with the same `order` and slot run in the order in which they arrived.
  * - `finish(null)` is called only when the requested number of replicas have logged the writes.
  * - A failure says truthfully whether the write may have been applied.
@@ -151,8 +152,8 @@ export class Coordinator extends Versioning {
     this.underWay++;
     if (request.isWrite || request.serial) this.writing++;
     if (request.step !== undefined || (request.serial && !isSingle(request, topology))) {
-      // Queue the step at once, to keep its order. Its pages usually load while the previous round is
-      // running.
+      // Queue the operation in the register at once, to keep its order. Its pages usually load while the
+      // previous consensus round is running.
       if (path !== undefined) this.coldPages.load(path, () => {});
       return this.agree(operation, topology);
     }
@@ -212,8 +213,8 @@ export class Coordinator extends Versioning {
   }
 
   /**
-   * Resumes an operation that waited for a long command, with a fresh time and deadline. Redis would not even
-   * have read the command until now.
+   * Resumes an operation that waited for keys locked by a long command (`holds.ts`), with a fresh time and
+   * deadline. Redis would not even have read the waiting command yet.
    */
   private beginLate(operation: Operation): void {
     operation.request.now = this.clock.now();
@@ -369,14 +370,14 @@ export class Coordinator extends Versioning {
   }
 
   /**
-   * Reads a key from the local cache. On a cache miss it starts a read of one replica, so that another
-   * replica can answer if the local disk is slow.
+   * Reads a key from this node's store. On a cache miss in a slot with several replicas, it starts a quorum
+   * read that needs one answer, so that another replica can answer if the local disk is slow.
    */
   private fetchLocal(operation: Operation, index: number, topology: Topology): void {
     const place = operation.places[index];
     const entry = this.store.pin(place.db, place.slot, place.key);
-    // A slot with one replica is unsettled only if it recently had several. The read must see what they
-    // chose.
+    // An unsettled entry may have a newer record in a pending proposal. With one replica, that happens only
+    // if the slot recently had several, and the read must see what they chose.
     if (topology.sizeOf(place.slot) === 1 ? entry.unsettled : entry.record === undefined) {
       this.fetchQuorum(operation, index, 1, topology);
       this.store.unpin(entry);
@@ -408,7 +409,7 @@ export class Coordinator extends Versioning {
       const entry = this.store.pin(place.db, slot, place.key);
       place.entry = entry;
       if (!stateOf(entry).gated && this.mayWrite(entry, slot, topology)) continue;
-      // Count the wait first, because the gate may let the operation through before `wait` returns.
+      // Raise `pending` first, because the operation may resume before `wait` returns.
       operation.pending++;
       this.freshnessGates.wait(entry, operation, topology);
     }
@@ -493,7 +494,10 @@ export class Coordinator extends Versioning {
   }
 }
 
-/** Whether the request's slot has only one replica, so that a linearizable operation needs no consensus. */
+/**
+ * Whether a linearizable request needs no consensus, because its slot has only one replica. Always false in
+ * an unsharded cluster of several nodes.
+ */
 function isSingle({ keys }: Request, topology: Topology): boolean {
   if (topology.hasSteps) return false;
   return keys.count === 0 ? topology.n === 1 : topology.sizeOf(keys.slot) === 1;

@@ -14,7 +14,7 @@ const GAVE_UP =
 const TOO_LATE =
   'NOQUORUM the node responsible for the key could not start the write in time; it was not applied';
 
-/** The most operations that one gate releases in a turn of the event loop. */
+/** The most operations waiting for one key that are resumed in a turn of the event loop. */
 const LET_IN_AT_ONCE = 256;
 
 /** The queue of operations that wait until the local record of one key has been loaded and verified. */
@@ -24,9 +24,9 @@ interface FreshnessGate {
 }
 
 /**
- * Keeps writes waiting until the local record of their key is known to be the newest. It is verified by a
- * read of enough replicas to overlap with every acknowledged write. One such read serves all writes that wait
- * for the key.
+ * Keeps writes waiting until the local record of their key has been verified. Verification reads enough
+ * replicas to overlap with every acknowledged write, or all reachable ones if those are fewer. One such read
+ * serves all writes that wait for the key.
  */
 export class FreshnessGates {
   private open = new Map<RecordEntry, FreshnessGate>();

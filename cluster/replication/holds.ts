@@ -4,7 +4,10 @@ import type { Operation } from './operation.js';
 /** The most keys that are unpinned in one turn when a long command ends. */
 const LET_GO_AT_ONCE = 2000;
 
-/** The keys that a long command has touched so far. They stay pinned and locked until the command ends. */
+/**
+ * The keys that a long command (one that runs in pieces over several turns) has touched so far. They stay
+ * pinned and locked until the command ends.
+ */
 export class Hold {
   readonly entries: RecordEntry[] = [];
   readonly held = new Set<RecordEntry | undefined>();

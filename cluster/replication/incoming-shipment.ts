@@ -9,8 +9,8 @@ interface DueAnswer {
 }
 
 /**
- * A replica's state for a shipment that it is receiving from a coordinator. A hint is a shipment of one
- * record.
+ * A replica's state for a shipment (a batch of written records) that it is receiving from a coordinator. A
+ * hint is handled as a shipment of one record.
  */
 export class IncomingShipment {
   received = 0;

@@ -17,7 +17,10 @@ export interface Route {
    * or 0 means that no deadline is set yet.
    */
   deadline?: number;
-  /** If the request is a piece of a long command, that command's `Hold`. */
+  /**
+   * If the request is one piece of a command that runs over several turns, the `Hold` with that command's key
+   * locks.
+   */
   hold?: object | undefined;
   /** If another node forwarded the request, that node's call. */
   incoming?: IncomingCall | undefined;
@@ -90,8 +93,8 @@ export interface Request extends Route {
    */
   answer?(): string | null;
   /**
-   * After a step has run, returns the reply that its sender will get on success. Returns null if the step
-   * still has to be carried out in another way, before the steps behind it.
+   * After a step has run, returns the reply that its sender will get on success, for the reply log. Returns
+   * null if there is no reply yet, because the run lacked data (`NotAtHand`).
    */
   wholeAnswer?(): string | null;
   /** Ends the request. A failure overrides any reply that `run` has produced. */
@@ -152,8 +155,8 @@ function placesOf(keys: RequestKeys): KeyPlace[] {
 }
 
 /**
- * Adds a key that a running operation turns out to need. In a cluster the key must be in the operation's
- * slot. Returns false if the key's record is not loaded, or may not be changed at the moment.
+ * Adds a key that a running operation turns out to need. In a sharded cluster the key must be in the
+ * operation's slot. Returns false if the key's record is not loaded, or may not be changed at the moment.
  */
 export type ReachKey = (operation: Operation, db: number, slot: number, key: string) => boolean;
 
@@ -362,8 +365,8 @@ export class Operation implements LoadWaiter, ReadOwner {
   }
 
   /**
-   * Adds a key in the same slot as the others, and returns its index. Throws `NotAtHand` if its record must
-   * be fetched first.
+   * Adds a key to the running operation, and returns its index. In a sharded cluster it must be in the same
+   * slot as the others. Throws `NotAtHand` if its record must be fetched first.
    */
   reach(db: number, slot: number, key: string): number {
     if (this.count === 0 || !this.owner.reach(this, db, slot, key)) throw new NotAtHand();

@@ -1,6 +1,8 @@
 import type { CoordinatorContext } from './coordinator-options.js';
 
-/** The most unacknowledged shipments that one peer may have. */
+/**
+ * The most shipments (batches of writes) that one peer may leave unacknowledged before it is sent no more.
+ */
 const MAX_OPEN_SHIPMENTS = 2048;
 /**
  * A peer whose disk was behind is tried again after this many ms, even if it has not reported that it has

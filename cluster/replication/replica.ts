@@ -30,11 +30,11 @@ const MOST_TOLD = 254;
 const FIRST_HINT = 2 ** 32;
 
 /**
- * Receives records from coordinators, merges them into the local ones, and acknowledges each shipment once
- * all of it is logged.
+ * Receives records from coordinators, merges them into the local ones, and acknowledges each shipment (a
+ * batch of records) once all of it is logged.
  *
- * Promise: an acknowledgement means that every record of the shipment, or a version that supersedes it,
- * survives a crash of this process.
+ * Promise: a positive acknowledgement means that every record of the shipment, or a version that supersedes
+ * it, survives a crash of this process.
  */
 export class Replica {
   readonly counters = { applied: 0, readsServed: 0, driftRefused: 0 };

@@ -10,9 +10,9 @@ import type { Carrier, Operation } from './operation.js';
 const NOBODY: readonly number[] = [];
 
 /**
- * A shipment: the writes of one turn that go to the same replicas. They are sent together, and each replica
- * commits and acknowledges them together. Each operation compares the shared count of acknowledgements with
- * its own quorum.
+ * A shipment: the writes that are gathered for one group commit and go to the same replicas. They are sent
+ * together, and each replica acknowledges them together. Each operation compares the shared count of
+ * acknowledgements with its own quorum.
  */
 export class Shipment implements Carrier {
   readonly acks: AckCount;

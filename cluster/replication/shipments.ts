@@ -19,23 +19,23 @@ import { Shipment } from './shipment.js';
  */
 const SLOW_COMMIT_MS = 40;
 /**
- * A shipment with more bytes is not sent ahead of its commit, because its records would have to be encoded in
- * one turn.
+ * A shipment (a batch of writes) of more bytes than this is not sent before its local commit, because its
+ * records would have to be encoded in one turn.
  */
 const MAX_AHEAD_BYTES = 4 * 1024 * 1024;
 /**
- * A shipment with a longer collection is not sent ahead of its commit. The whole collection would be sent,
- * instead of only its change.
+ * A shipment with a collection of more bytes than this is not sent before its local commit. The whole
+ * collection would be sent, instead of only its change.
  */
 const MAX_AHEAD_COLLECTION_BYTES = 64 * 1024;
 
 /**
- * Manages all shipments. Writes are gathered during a turn, and sent to the replicas while the local group
- * commit goes to the disk. Then the acknowledgements are counted. If a slow disk delays the next group
- * commit, its writes are sent ahead of it.
+ * Manages all shipments, which are batches of writes for the same replicas. Writes are gathered until the
+ * next group commit, and sent to the replicas while that commit goes to the disk. Then the acknowledgements
+ * are counted. If a slow disk delays the next group commit, its writes are sent ahead of it.
  *
  * Promise: if a replica has not confirmed a shipment when that ends, this node or the replica's fallback
- * stores hints for it, unless there is no room for more hints.
+ * stores hints for it, unless there is no room for more hints or the replica has been away too long.
  */
 export class Shipments {
   private gathering = new Map<object, Shipment>();

@@ -14,8 +14,8 @@ const releases = new WeakMap<RecordEntry, () => void>();
  * stored them. A version supersedes all earlier ones by the same writer. So the key's next write must build
  * on these versions, or it could erase an acknowledged write without having seen it.
  *
- * If the disk stays full, the limit is reached. The node then forgets them and takes a new writer id, whose
- * versions do not supersede them.
+ * If the disk stays full, the kept versions reach `MAX_KEPT_BYTES`. The node then forgets them and takes a
+ * new writer id, whose versions do not supersede them.
  */
 export class Unwritten {
   /** The entries with unwritten versions, and their sizes. Some may have been written again since. */

@@ -58,15 +58,18 @@ interface Digests {
   readonly b: number;
 }
 
-/** The digests of a change that has no base record, such as an offer. */
+/**
+ * The base digests of a change that builds on no record. An offer, which only names a record's versions, has
+ * these.
+ */
 export const NO_BASE: Digests = { a: 0, b: 0 };
 
 const CONTEXT_ENTRY_BYTES = WRITER_BYTES + 8;
 const HEAD_BYTES = 4 + 8 + 1 + 2 + 8 + 8 + 2 + 2;
 
 /**
- * Encodes the change from `base` to `next`. Returns undefined if no change is possible, or if the whole
- * record would be no larger.
+ * Encodes the change from `base` to `next`. Returns undefined if no change is possible, or if the collection
+ * is not huge and has shrunk to less than half, so that the whole record is cheaper.
  *
  * Layout:
  * - u32 crc32 of the rest, seeded with the key's hash

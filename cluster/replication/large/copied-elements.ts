@@ -18,8 +18,11 @@ type Done = (isDone: boolean) => void;
 /**
  * The elements that a copy has produced so far: the local elements, with the received differences applied.
  * While the changed tree nodes fit into `PIECES.unsavedBytes`, they stay in memory and are later written into
- * the key's body. Beyond that they are staged on the disk, one piece per group commit: in a fork of that
- * body, or else in a new body together with all other elements.
+ * the key's body (its pages on the disk).
+ *
+ * Beyond that they are staged: written to the disk, one piece per group commit, before any record refers to
+ * them. They go into a fork, which shares the unchanged pages of the key's body, or else into a new body
+ * together with all other elements.
  */
 export class CopiedElements {
   private staged: StagedBody | undefined = undefined;
@@ -35,7 +38,7 @@ export class CopiedElements {
     private readonly key: DataKey,
     private readonly type: PagedType,
     private inMemory: LargeElements,
-    /** Called before each piece is staged. It may call `end`. */
+    /** Called before each piece of the elements is written to the disk. It may call `end`. */
     private readonly onPiece: () => void,
   ) {
     this.unsavedBefore = this.unsavedBytes;
@@ -66,8 +69,9 @@ export class CopiedElements {
   }
 
   /**
-   * Writes the elements so far into a staged body. `mayFork` returns true if the copy will replace the record
-   * that it builds on, which allows forking that record's body.
+   * Writes the elements so far to the disk, into a body that no record refers to yet. `mayFork` returns true
+   * if the copy will replace the record that it builds on. The new body may then be a fork, which shares that
+   * record's unchanged pages.
    */
   stage(mayFork: () => boolean, done: Done): void {
     const { store, key, type, elements } = this;
@@ -98,7 +102,10 @@ export class CopiedElements {
     done(next !== undefined);
   }
 
-  /** Drops the staged body, unless a record takes it over. No `done` callback is called after this. */
+  /**
+   * Drops the elements that were written to the disk, unless a record takes them over. No `done` callback is
+   * called after this.
+   */
   end(): void {
     this.isEnded = true;
     this.staged?.end();

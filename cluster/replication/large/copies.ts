@@ -32,15 +32,15 @@ export const AT_ONCE: Pace = (_, next) => next();
 /** Once the peer has begun to answer, a copy fails if a request stays unanswered for this long, in ms. */
 const SILENCE_MS = 30_000;
 /**
- * While this node stages elements, it sends an empty request at this interval so that the peer keeps its
- * snapshot, in ms.
+ * While this node writes copied elements to its disk, it sends an empty request at this interval so that the
+ * peer keeps its snapshot, in ms.
  */
 const ALIVE_MS = 10_000;
 /** Requests do not wait for a copy that has run for this long, in ms. Other replicas serve them instead. */
 export const LONG_COPY_MS = 500;
 /**
- * The most catch-up passes of a staged copy. Without a limit it might never end, since clients can write
- * faster than it copies.
+ * The most passes in which a long copy fetches what has changed meanwhile. Without a limit it might never
+ * end, since clients can write faster than it copies.
  */
 const MOST_PASSES = 16;
 
@@ -63,7 +63,8 @@ export interface CopyOrder {
   again?(wasOutdated: boolean): void;
   /**
    * Returns the current local record, into which the copy will be merged. It requires `again`. If it is
-   * omitted, the copy uses no fork and never becomes outdated.
+   * omitted, a copy that outgrows memory writes all elements anew instead of sharing the local record's
+   * pages, and so never becomes outdated.
    */
   present?(): KeyRecord | null | undefined;
 }
@@ -110,8 +111,8 @@ interface Running extends Copy {
  * (`copy-source.ts`). This node finds the differences from its own record with messages of bounded size
  * (`ranges.ts`), and collects them (`copied-elements.ts`). If it has no record, all elements are differences.
  *
- * A copy that had to be staged may have taken minutes. It then makes catch-up passes, which fetch what has
- * changed meanwhile, until few changes are left.
+ * A copy that outgrows memory is staged (written to the disk as it arrives), and may take minutes. It then
+ * makes catch-up passes, which fetch what has changed meanwhile, until few changes are left.
  */
 export class Copies {
   private readonly running = new Map<number, Running>();
@@ -239,8 +240,8 @@ export class Copies {
   }
 
   /**
-   * Whether a staged copy must restart, because the record that it forked from has changed or the collection
-   * was deleted.
+   * Whether a copy that is being written to the disk must restart. It must if it shares pages with the local
+   * record (a fork) and these are no longer valid, or if the collection was deleted.
    */
   private isOutdated({ order: { base, present }, copied, told }: Running): boolean {
     if (present === undefined || !copied?.isStaged) return false;
@@ -282,8 +283,8 @@ export class Copies {
     }
     const record = ifReadable(() => this.recordOf(copy, change, versions));
     if (!copied.isForked || !keepsOwn(record, copy.order.base!)) return this.end(copy, record);
-    // Stage again without a fork. If two siblings shared one body, all their differences would be stored in
-    // the key's row.
+    // Write the copy again, without sharing the local record's pages. If two siblings shared one body, all
+    // their differences would be stored in the key's row.
     copied.stage(
       () => false,
       (isDone) => (isDone ? this.passEnds(copy, change, versions) : this.end(copy, undefined)),
@@ -327,8 +328,8 @@ export class Copies {
   }
 
   /**
-   * Makes the order wait if another copy of its key is being staged, and returns true in that case. Both
-   * peers would send the same elements; afterwards the second sends only what differs.
+   * Makes the requested copy wait if another copy of its key is being written to the disk, and returns true
+   * in that case. Both peers would send the same elements; afterwards the second sends only what differs.
    */
   private parks(order: CopyOrder): boolean {
     if (order.again === undefined) return false;

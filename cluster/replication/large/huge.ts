@@ -2,8 +2,8 @@ import { largeSiblings, PIECES } from '../../../storage/records/index.js';
 import { type KeyRecord, type LargeVersion, payloadBytes } from '../../../storage/values/index.js';
 
 /**
- * Whether the record has a large collection and is longer than one piece. Such a record is sent as changes
- * and offers, or is copied (`copies.ts`).
+ * Whether the record has a large collection and is longer than `PIECES.bytes`, the amount that one turn of
+ * the event loop handles. Such a record is normally sent as changes, or copied in pieces (`copies.ts`).
  */
 export function isHuge(record: KeyRecord | null | undefined): boolean {
   return largeSiblings(record ?? null) !== undefined && payloadBytes(record!) > PIECES.bytes;

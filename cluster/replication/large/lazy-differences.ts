@@ -49,8 +49,8 @@ export function* lazyDifferences(
 }
 
 /**
- * Takes the next differences from the iterator, until they fill a piece or a bounded number of pages has been
- * opened.
+ * Takes the next differences from the iterator, until they reach `PIECES.bytes` or a bounded number of pages
+ * has been opened.
  */
 export function nextPiece(iterator: DifferenceIterator | undefined): {
   differences: Difference[];

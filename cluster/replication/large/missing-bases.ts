@@ -42,13 +42,13 @@ interface Missing {
   pace: Pace;
   /** Bytes sent and received. */
   bytes: number;
-  /** How often the copy has restarted because the local record changed. */
+  /** The number of times that the copy has restarted because the local record changed. */
   restarts: number;
 }
 
 /**
- * After this many restarts, a copy writes the whole collection into a new body. That takes longer, but no
- * write can disturb it.
+ * After this many restarts, a copy writes the whole collection anew instead of sharing the local record's
+ * pages. That takes longer, but no write can disturb it.
  */
 const MOST_RESTARTS = 2;
 /**

@@ -30,7 +30,10 @@ export interface Range {
  */
 export const Verdict = { Same: 0, Differs: 1, Sent: 2 } as const;
 
-/** The peer's answer to a list of ranges. If the answer is full, it covers only the first of them. */
+/**
+ * The peer's answer to a list of ranges. If the answer reaches its size limit, it leaves out the later
+ * ranges.
+ */
 export interface Judged {
   readonly verdicts: readonly number[];
   /** The peer's elements in all ranges with the verdict `Sent`, in order. */
@@ -75,7 +78,7 @@ function pieceOf(elements: LargeElements, start: number, end: number, room: numb
 }
 
 /**
- * Compares the requested ranges with the local elements. Stops once the answer holds about one piece of
+ * Compares the requested ranges with the local elements. Stops once the answer holds about `PIECES.bytes` of
  * elements.
  */
 export function judge(elements: LargeElements, ranges: readonly Range[], writers: WriterTable): Judged {

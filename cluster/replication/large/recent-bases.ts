@@ -6,8 +6,8 @@ import { splitSiblings } from './split-siblings.js';
 /** A record is kept for one to two times this many ticks, which is longer than a change is in transit. */
 const KEPT_TICKS = 20;
 /**
- * Records are dropped sooner if this many newer ones arrive. A change whose base was dropped costs a round
- * trip (`MissingBases`).
+ * A record is dropped early once one to two times this many newer ones have arrived. A change whose base was
+ * dropped costs a round trip (`MissingBases`).
  */
 const KEPT_RECORDS = 256;
 

@@ -19,12 +19,13 @@ import { ShareBudget } from './share-budget.js';
 /** The interval at which open read requests are checked for late answers, in ms. */
 export const LOOK_MS = 5;
 /**
- * If the last check is longer ago than this, this process itself was paused, so no replica is marked as late.
+ * If the last check is more than this many ms ago, this process itself was paused, so no replica is marked as
+ * late.
  */
 const SLEPT_MS = 8 * LOOK_MS;
 /**
- * The share of reads that may ask one extra replica. The burst below covers the reads that are under way when
- * a node stops.
+ * The share of reads that may ask one extra replica. `SPECULATIVE_BURST` more are allowed at once, for the
+ * reads that are under way when a node stops.
  */
 const SPECULATIVE_SHARE = 0.1;
 const SPECULATIVE_BURST = 128;
@@ -62,8 +63,8 @@ export interface ReadCounters {
  * Manages all quorum reads: sends their requests, and matches the answers. If a replica takes longer than its
  * 99th percentile, one more replica is asked (Dean & Barroso, "The Tail at Scale").
  *
- * Promise: a slow or silent replica delays a read by no more than that percentile, as long as another replica
- * is up and at most a tenth of all reads need an extra request.
+ * Promise: one slow or silent replica delays a read by about that percentile plus `LOOK_MS` at most, as long
+ * as a spare replica is up and at most a tenth of all reads need an extra request.
  */
 export class QuorumReads implements ReadEffects<KeyRead> {
   private readonly asked: PeerCalls<Asked>;
@@ -308,7 +309,10 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     this.latency.clearLate(peer);
   }
 
-  /** Called when a member is found to be slow. Each read that waits for it asks one more replica. */
+  /**
+   * Called when a member is found to be slow. Each read that waits for it asks one more replica, if there is
+   * one and the read has not asked an extra one yet.
+   */
   peerSlow(peer: number): void {
     for (const one of [...this.asked])
       if (one.peer === peer && one.read.mayAskExtra(peer)) this.speculate(one);
@@ -369,7 +373,8 @@ export class QuorumReads implements ReadEffects<KeyRead> {
       read.startedMs + timeoutMs <= (read.isAwaited ? cutoff : now);
     for (const { read, peer } of this.asked.takeAll(isLate)) {
       this.counters.timeouts++;
-      // Clear the late mark. A late replica gets no requests, so it could never show that it is fast again.
+      // Stop counting the peer as late. Reads avoid a late replica, so it might never get to show that it is
+      // fast again.
       this.latency.clearLate(peer);
       read.expire();
     }

@@ -24,8 +24,8 @@ export const UNCONFIRMED =
   'NOQUORUM the newest version could not be confirmed by enough replicas; nothing was read or written';
 
 /**
- * How often a replica is asked for its versions before its record is fetched. The versions that the reader
- * lacks are usually in transit.
+ * How many times a replica is asked for its versions before its record is fetched. The versions that the
+ * reader lacks are usually in transit.
  */
 const PATIENCE = 3;
 
@@ -39,7 +39,7 @@ export class ReadAnswer {
   dots: RecordDots | undefined;
   /** The versions that the replica listed in its first answer. The read's result must cover these. */
   wanted: RecordDots | undefined;
-  /** How often the replica was asked for its versions. */
+  /** The number of times that the replica was asked for its versions. */
   asked = 0;
   /** True once the replica's large collection has been merged into the reader's local record. */
   isCompleted = false;

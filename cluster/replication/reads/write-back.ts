@@ -17,8 +17,8 @@ export interface WriteBackEffects {
 }
 
 /**
- * How often a replica is asked whether a missing change of a large collection has arrived, before the record
- * is sent to it.
+ * How many times a replica is asked whether a missing change of a large collection has arrived, before the
+ * record is sent to it.
  */
 const PATIENCE = 3;
 
@@ -27,7 +27,10 @@ const PATIENCE = 3;
  * Attiya, Bar-Noy, Dolev 1995).
  */
 export class WriteBack {
-  /** Maps each replica that has yet to confirm the record to how often it was asked for its versions. */
+  /**
+   * Maps each replica that has yet to confirm the record to the number of times that it was asked for its
+   * versions.
+   */
   private readonly waiting = new Map<number, number>();
 
   constructor(
