@@ -1,6 +1,6 @@
 /**
- * The cluster level from which each feature may be used that older builds do not understand, like etcd's
- * cluster version. README.md has the rules.
+ * For each feature that older builds do not understand, the lowest cluster level at which it may be used. The
+ * level works like etcd's cluster version, and README.md has the rules.
  *
  * Promise: a cluster's level only rises, and a node at level L is connected only to nodes whose build
  * supports L. So a feature may be used on the disk and on the wire as soon as `Topology.clusterLevel` has
@@ -23,8 +23,8 @@ export const ClusterLevel = {
    */
   Progress: 8,
   /**
-   * From this level, only memory limits the keys of a step and the elements that it stores
-   * (`server/execution/exec/step-memory.ts`).
+   * From this level, only memory limits how many keys a step (an operation that runs through a register) may
+   * touch, and how many elements it may store (`server/execution/exec/step-memory.ts`).
    */
   LargeSteps: 8,
   /**
@@ -50,8 +50,8 @@ export const ClusterLevel = {
 } as const;
 
 /**
- * Whether new versions get stamps, which are needed to merge siblings. A single node has no siblings, and
- * saves the bytes.
+ * Whether new versions get stamps: separate timestamps for the value and the expiry, which are needed to
+ * merge siblings. A single node has no siblings, and saves the bytes.
  */
 export function writesStamps(topology: { readonly alone: boolean }): boolean {
   return !topology.alone;
@@ -64,8 +64,8 @@ export function writesStamps(topology: { readonly alone: boolean }): boolean {
 export const OLDEST_CLUSTER_LEVEL = 7;
 
 /**
- * The level that is assumed when a greeting or a saved ring has none. Builds of this level cannot read
- * stamps.
+ * The level that is assumed when a peer's greeting or a saved ring names none. Builds of this level cannot
+ * read versions with separate timestamps for value and expiry (stamps).
  */
 export const UNNAMED_CLUSTER_LEVEL = 1;
 

@@ -3,8 +3,9 @@ import { slotOf } from './slot.js';
 /**
  * The number of the single group of an unsharded cluster.
  *
- * A group is a set of slots that one step may touch. They share their replicas, their coordinator and their
- * register. In a sharded cluster each slot is a group, and in an unsharded one all slots form one group.
+ * A group is a set of slots that one linearizable operation may touch. They share their replicas, their
+ * coordinator and their register. In a sharded cluster each slot is a group, and in an unsharded one all
+ * slots form one group.
  *
  * A group has the number of its first slot, so tables indexed by slot also work for groups. Keys are always
  * stored under their own slot (`slotOf`), not under the group's number.

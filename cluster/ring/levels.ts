@@ -17,7 +17,7 @@ export const SERIAL: Level = -3;
 const NAMES: Readonly<Record<string, Level>> = { DEFAULT, ONE, TWO: 2, QUORUM, ALL, SERIAL };
 
 /**
- * Parses `ONE`, `TWO`, `QUORUM`, `ALL`, `SERIAL`, `DEFAULT` (in any case) or a positive number. Returns
+ * Parses `ONE`, `TWO`, `QUORUM`, `ALL`, `SERIAL`, `DEFAULT` (in any case) or a number from 1 to 999. Returns
  * undefined for anything else.
  */
 export function parseLevel(text: string): Level | undefined {

@@ -20,8 +20,8 @@ const NEAR_ENOUGH = 0.04;
 const SEATED_AT_ONCE = 64;
 
 /**
- * Chooses the tokens of a cluster's founders, and returns these sorted by name. Every node computes this
- * separately from the same input, so the algorithm must not change.
+ * Chooses the tokens of a cluster's first members, and returns the members sorted by name. Every node
+ * computes this separately from the same input, so the algorithm must not change.
  */
 export function seatAll<M extends RingMember>(members: readonly M[], shape: RingShape): M[] {
   const ordered = [...members].sort((a, b) => (a.name < b.name ? -1 : 1));

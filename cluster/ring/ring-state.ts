@@ -7,8 +7,8 @@ import type { Member } from './member.js';
  * - `joint`: both serve, and every quorum includes a quorum of A and a quorum of B (Raft's joint consensus).
  * - `sealed`: like `joint`, but requests begun in `copying` are refused. Members that gain slots can
  *   therefore verify that they have all data.
- * - `clearing`: B's replicas serve. Members that lost slots drop the data, once B's replicas are seen to have
- *   it all.
+ * - `clearing`: B's replicas serve. Members that lost slots drop the data, once one of B's replicas is seen
+ *   to have it all.
  *
  * Quorums of neighbouring phases always overlap. Requests from two or more epochs ago are refused.
  */
@@ -168,8 +168,9 @@ function inOrder(members: readonly Member[]): readonly Member[] {
 }
 
 /**
- * The members that may be fallbacks. A node that joins or leaves may not: it could be gone before it has
- * delivered its hints.
+ * The members that may be fallbacks. While slots move, a node that joins or leaves may not: it could be gone
+ * before it has delivered its hints. In `clearing` all are returned, since former members are in no
+ * preference list.
  */
 export function staying(ring: RingState): readonly Member[] {
   const { current, other, phase } = ring;

@@ -24,13 +24,13 @@ export const NOBODY = 0xffff;
 const NO_MEMBERS: ReadonlySet<number> = new Set();
 
 /**
- * This node's view of one ring epoch: which members hold each slot, and which are alive. Each lookup by a
- * request is one array access. The tables are refreshed when a member comes or goes, and a ring change
- * creates a new `Topology`.
+ * This node's view of one ring epoch: which members hold each slot, and which are alive. Requests look these
+ * up in precomputed tables. The tables are refreshed when a member comes or goes, and a ring change creates a
+ * new `Topology`.
  *
- * While slots move from members A to members B (`ring/ring-state.ts`), a slot's replicas are first those of
- * A, then those of both, then those of B. A quorum of both is large enough to include a quorum of A and a
- * quorum of B.
+ * While slots move from members A to members B (`ring/ring-state.ts`), a slot has A's replicas in `copying`,
+ * both A's and B's in `joint` and `sealed`, and B's in `clearing`. While both serve, a quorum is large enough
+ * to include a quorum of A and a quorum of B.
  */
 export class Topology {
   /**
@@ -106,8 +106,9 @@ export class Topology {
   voteless = NO_MEMBERS;
   empty = NO_MEMBERS;
   /**
-   * A counter that rises whenever a member comes or goes, and with every ring epoch. Keys that were verified
-   * under an older value must be verified again, because another node may have coordinated them meanwhile.
+   * A counter that rises whenever a slot's coordinator may have changed, for example when a member comes,
+   * goes or becomes slow, and with every ring epoch. Keys that were verified under an older value must be
+   * verified again, because another node may have coordinated them meanwhile.
    */
   membershipVersion = 1;
   /**
@@ -394,7 +395,10 @@ export class Topology {
     if (this.firstLive[ONLY_GROUP] !== leader) this.membershipVersion++;
   }
 
-  /** The slot's replicas, in the order in which they would coordinate it. */
+  /**
+   * Returns the slot's replicas in the order in which they would coordinate it, if no member were preferred
+   * or slow.
+   */
   successors(slot: number): Uint16Array {
     return this.lined ?? this.replicas(slot);
   }
@@ -418,8 +422,8 @@ export class Topology {
   }
 
   /**
-   * Whether this node is the slot's coordinator. If so, a record that it has verified stays the newest until
-   * a member comes or goes.
+   * Whether this node is the slot's coordinator. If so, it treats a record that it has verified as the newest
+   * until `membershipVersion` changes.
    */
   coordinates(slot: number): boolean {
     return this.firstLive[slot] === this.self && !this.retired;
@@ -449,8 +453,8 @@ export class Topology {
   }
 
   /**
-   * Returns the first live replica that is not in `except`, or `NOBODY` if there is none. Fallbacks are never
-   * chosen, because they have only some of the data.
+   * Returns the first live replica that is not in `except`, or `NOBODY` if there is none. Preferred members
+   * come first and slow ones last. Fallbacks are never chosen, because they have only some of the data.
    */
   firstLiveReplica(slot: number, except: ReadonlySet<number> = NO_MEMBERS): number {
     const list = this.listOf(slot);
@@ -499,7 +503,10 @@ export class Topology {
     );
   }
 
-  /** Whether the slot has the same replicas, in the same order and with the same quorums, in both. */
+  /**
+   * Whether the slot has the same replicas, in the same order and with the same majority, in this topology
+   * and in `than`.
+   */
   sameReplicas(slot: number, than: Topology): boolean {
     const a = this.listOf(slot);
     const b = than.listOf(slot);
@@ -510,7 +517,10 @@ export class Topology {
     return this.placement.lists[this.placement.listOf[slot]];
   }
 
-  /** The placement of these members with this N, if it is known from this state of the ring. */
+  /**
+   * Returns this topology's placement for these members and this number of replicas, for reuse by the next
+   * topology. Returns null if it has none.
+   */
   private placementOf(members: readonly Member[], replicas: number): Placement | null {
     const { ring, current, other, factors } = this;
     if (replicas === factors[0] && samePlaces(members, ring.current)) return current;

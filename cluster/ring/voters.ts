@@ -16,8 +16,8 @@ function liveVoters(topology: Topology, slot: number): number {
 }
 
 /**
- * Whether this node reaches enough replicas for requests at the level. If sharded, it must do so for most
- * slots.
+ * Whether this node reaches enough replicas for requests at this consistency level. In a sharded cluster, it
+ * must do so for more than half of the slots.
  */
 export function servesLevel(topology: Topology, level: Level): boolean {
   const slots = slotsToCheck(topology);
