@@ -41,7 +41,8 @@ export class AutoSharding {
   constructor(private readonly world: AutoShardingWorld) {}
 
   /**
-   * The reason why no further node can join until an operator shards the cluster, or null if a node can join.
+   * The reason why no further node can join until an operator shards the cluster. It is null if there is room
+   * for another node, or the cluster may shard itself.
    */
   get objection(): string | null {
     if (!this.isFull) return null;

@@ -5,8 +5,8 @@ import type { MigrationTask, MigrationWorld } from './migration-task.js';
 import { Sealing } from './sealing.js';
 
 /**
- * The minimum interval between updates of the reported progress, in ms. Each update is gossiped to all
- * members.
+ * The interval between updates of the reported progress, in ms. Each update is gossiped to all members. The
+ * start and the end of a task are reported without this delay.
  */
 const SAY_EVERY_MS = 1000;
 /** The task for a phase in which a node only has to learn the new ring. */

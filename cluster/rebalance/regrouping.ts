@@ -6,8 +6,8 @@ import type { MigrationTask } from './migration-task.js';
 import { voteCutoff } from './vote-cutoff.js';
 
 /**
- * Returns how long sharding or unsharding can take before it is rolled back, in ms. The limit leaves paused
- * commands time to run before they time out.
+ * Returns how long sharding or unsharding can take before it is rolled back, in ms. The limit is normally
+ * shorter than the request timeout, so that paused commands can still run.
  */
 export function regroupMs(requestTimeoutMs: number): number {
   return Math.min(Math.max(0.75 * requestTimeoutMs, 1000), 5000);

@@ -50,11 +50,11 @@ export interface RingDriverWorld {
 /**
  * Advances a ring change to its next phase when the members have finished their tasks. They report that by
  * gossip (`MemberFacts.ring`).
- * - Every phase waits until all live members use its ring, because a node that is two epochs behind has its
- *   requests refused. `joint` waits for nothing else.
+ * - Every phase waits, for a limited time, until all live members use its ring, because a node that is two
+ *   epochs behind has its requests refused. `joint` waits for nothing else.
  * - `copying` and `sealed` wait for every member that gains or must verify slots, even if it is down.
- *   `copying` also waits until enough old replicas of each slot are up or declared lost, which no later phase
- *   allows.
+ *   `copying` also waits until enough old replicas of each moving slot are up or declared lost, because no
+ *   member can be declared lost in a later phase.
  * - `clearing` waits for the live members that lose slots or leave.
  *
  * If a change waits for members that are down and leaves slots without a quorum, the driver rolls it back,

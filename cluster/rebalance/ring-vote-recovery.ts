@@ -25,7 +25,10 @@ export interface Remembered {
   readonly accepted: AcceptedRing | null;
   /** True if the voter has lost none of its own votes. */
   readonly whole: boolean;
-  /** True if the asking node has never voted together with this voter, so it cannot have lost such a vote. */
+  /**
+   * True if the voter knows of no earlier vote in which the asking node could have taken part. If all voters
+   * say so, the cluster counts as new.
+   */
   readonly fresh: boolean;
 }
 
@@ -63,16 +66,16 @@ export class RingVoteRecovery {
   private askedMs = Number.NEGATIVE_INFINITY;
   private isSaving = false;
   /**
-   * Voters that had no record of votes when this node initialized its own. A voter is removed when its
-   * connection drops.
+   * Voters that had no complete record of votes when this node initialized its own. A voter is removed when
+   * its connection drops.
    */
   private readonly knownEmpty = new Set<string>();
 
   constructor(private readonly options: RingVoteRecoveryOptions) {}
 
   /**
-   * Returns the `fresh` flag for a reply to that member: true if the member cannot have lost a vote that it
-   * cast together with this node.
+   * Returns the `fresh` flag for a reply to that member. It is true if this node has no complete record of
+   * votes, or if the member had none when this node initialized its own.
    */
   isFreshFor(name: string): boolean {
     return !this.options.acceptor.whole || this.knownEmpty.has(name);
@@ -125,7 +128,7 @@ export class RingVoteRecovery {
     const others = this.others();
     const told = others.flatMap((other) => this.told.get(other) ?? []);
     const isAll = told.length === others.length;
-    // No member has ever voted together with this node, so the cluster is new.
+    // No voter knows of a vote in which this node could have taken part, so the cluster counts as new.
     if (isAll && told.every(({ fresh }) => fresh)) return this.becomeWhole(others);
     if (!this.hasWaitedOutOldRounds) return;
     const remembering = told.filter(({ whole }) => whole).length;
