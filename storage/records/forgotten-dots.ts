@@ -26,6 +26,7 @@ export class ForgottenDots {
   private open = new Table();
   private closed = new Table();
   private openedAt = 0;
+  private tickedAt = 0;
 
   constructor(private readonly writers: WriterTable) {}
 
@@ -58,12 +59,12 @@ export class ForgottenDots {
   }
 
   tick(elapsedMs: number): void {
-    if (elapsedMs - this.openedAt < OPEN_MS) return;
-    this.openedAt = elapsedMs;
-    this.rotate();
+    this.tickedAt = elapsedMs;
+    if (elapsedMs - this.openedAt >= OPEN_MS) this.rotate();
   }
 
   private rotate(): void {
+    this.openedAt = this.tickedAt;
     this.closed = this.open;
     this.open = new Table();
   }

@@ -1,0 +1,17 @@
+import { expect, it } from 'vitest';
+import { fnv1a, WriterTable } from '../values/index.js';
+import { ForgottenDots } from './forgotten-dots.js';
+
+it('keeps the dots of a table that has filled up for a whole interval', () => {
+  const writers = new WriterTable();
+  const writer = writers.indexAt(Buffer.alloc(64, 1), 0);
+  const dots = new ForgottenDots(writers);
+  const key = { db: 0, hash: fnv1a('deleted'), key: 'deleted' };
+  dots.tick(59_000);
+  dots.add(dots.namesOf(key, { context: [writer, 7], siblings: [] }));
+  for (let name = 1; name <= 400_000; name++) dots.add([name, 1]);
+  dots.tick(60_000);
+  expect(dots.covers(key, writer, 7)).toBe(true);
+  dots.tick(119_000);
+  expect(dots.covers(key, writer, 7)).toBe(false);
+});
