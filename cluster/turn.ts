@@ -38,8 +38,9 @@ export class Turn {
   constructor(
     private readonly clock: Clock,
     /**
-     * Runs the rest of the turn after the disk's due callbacks. If a batch reaches the log synchronously, its
-     * acknowledgements then leave with this turn's frames and replies.
+     * Schedules the `peers` and `clients` stages to run after any disk callbacks that are already due. If a
+     * batch reaches the log synchronously, its acknowledgements then leave with this turn's frames and
+     * replies.
      */
     private readonly afterDisk: (run: () => void) => void = (run) => run(),
   ) {}

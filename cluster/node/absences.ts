@@ -23,9 +23,9 @@ export class Absences {
   ) {}
 
   /**
-   * `Topology.membershipVersion` without the increments caused by long tasks. Registers use it because
-   * ballots already fence them. Verifying the keys of a large step is itself a long task, so it would
-   * otherwise restart forever.
+   * `Topology.membershipVersion` without the increments caused by long tasks of the main thread. The Paxos
+   * registers use it, because their ballots already stop an outdated leader. Verifying the keys of a large
+   * request is itself a long task, so it would otherwise restart forever.
    */
   get leaseVersion(): number {
     return this.topology().membershipVersion - this.longTasks;

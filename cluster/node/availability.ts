@@ -104,8 +104,9 @@ export class Availability implements NodePart {
   }
 
   /**
-   * Updates which members lack their votes or data. Members report that in their greeting, so it is known
-   * before their first reply could be trusted by mistake.
+   * Updates which members lack their Paxos votes or their data, as after a start with an empty data folder.
+   * Members report that in their greeting (the handshake message), so it is known before their first reply
+   * could be trusted by mistake.
    */
   private countVoters(): void {
     const { members } = this.parts.node;

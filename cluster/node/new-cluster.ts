@@ -52,8 +52,8 @@ export function writeNewCluster(engine: StorageEngine, survivor: Survivor, name:
   batch.put(MEMBERS_ROW, jsonRow(saved));
   batch.put(RING_VOTES_ROW, NO_VOTES_YET);
   batch.put(MEMORY_ROW, WHOLE);
-  // Clear the marks. Otherwise an outdated folder would wait forever for peers to tell it which keys were
-  // deleted.
+  // Clear the folder marks, the numbers that show whether a data folder predates a purged tombstone.
+  // Otherwise an outdated folder would wait forever for peers to tell it which keys were deleted.
   if (facts.folderMarks !== undefined) batch.put(MARKS_ROW, jsonRow({ ...facts.folderMarks, marks: {} }));
   batch.write(true, done);
 }

@@ -31,7 +31,7 @@ export interface NodeInputs {
   readonly incarnation: number;
   /** The sequence number of this start of the data folder. */
   readonly startNumber: number;
-  /** The number at which this process begins to number its requests. See `CoordinatorOptions`. */
+  /** The number at which this process begins to number its requests to peers. See `RequestNumbers`. */
   readonly firstRequest: number;
   readonly seeds: readonly string[];
   /** This node's bus address, used if no seed turns out to be this node. */

@@ -409,8 +409,8 @@ export class Node {
   }
 
   /**
-   * Applies the flags in a member's greeting. A stopping member gets no new requests, but still answers those
-   * that it has.
+   * Applies the `stopping` and `preferred` flags that a member has announced. A stopping member gets no new
+   * requests, but still answers those that it has.
    */
   private memberSays(peer: PeerId, { stopping, preferred }: Pick<Greeting, 'stopping' | 'preferred'>): void {
     if (stopping) this.topology.setAlive(peer, false);

@@ -39,8 +39,8 @@ const CLOCK_BYTES = 8;
 
 /**
  * Reports that the saved reading of the hybrid clock was corrupt and has been deleted. The node must use a
- * new incarnation even after a clean shutdown. Otherwise a clock that was set back could produce the same dot
- * twice.
+ * new incarnation even after a clean shutdown. Otherwise a clock that was set back could produce the same
+ * version id (dot) twice.
  */
 export class LostClock extends DamagedRow {
   constructor() {
@@ -68,14 +68,14 @@ export interface SavedFacts {
    */
   readonly starts: SavedStarts | undefined;
   /**
-   * The marks by which peers tell whether this data folder is up to date. It is undefined if the row is
-   * missing or damaged, and peers then treat the folder as outdated.
+   * The numbers that show whether each member's data folder predates a purged tombstone (see `FolderMarks`).
+   * It is undefined if the row is missing or damaged, and peers then treat this folder as outdated.
    */
   readonly folderMarks: SavedMarks | undefined;
   readonly registers: SavedRegisters;
   /**
-   * The recorded cross-slot uses. The list is empty if the row is damaged, and the other members then report
-   * them again.
+   * The kinds of commands that clients have used with keys in different slots, which a sharded cluster would
+   * refuse. The list is empty if the row is damaged, and the other members then report them again.
    */
   readonly crossSlot: readonly CrossSlotUse[];
   readonly users: SavedVoted;
@@ -87,8 +87,8 @@ export interface SavedFacts {
 
 /**
  * Reads the node's saved state at startup. It deletes the saved key counts and Merkle trees, which are valid
- * only right after a clean shutdown. It fails if a flush mark has no checksum and is above `latestMark`, a
- * hybrid clock reading.
+ * only right after a clean shutdown. It fails if a flush mark (the time of a database's last flush) has no
+ * checksum and is above `latestMark`, a hybrid clock reading.
  */
 export function readFacts(
   engine: StorageEngine,
@@ -227,8 +227,8 @@ function readClock(row: Buffer): number | undefined {
 }
 
 /**
- * Parses the flush marks, and throws if they are damaged. The node cannot start without them, because flushed
- * keys would reappear until a peer sent the marks.
+ * Parses the flush marks (the time of each database's last flush), and throws if they are damaged. The node
+ * cannot start without them, because flushed keys would reappear until a peer sent the marks.
  */
 function readMarks(row: Buffer, latest: number): readonly number[] {
   const marks = parseJsonRow(row);

@@ -22,8 +22,8 @@ const POLL_MS = 50;
  */
 const AWAITED_QUERY = 9;
 /**
- * Like `AWAITED_QUERY`, but the sender also agrees never to retry these calls elsewhere (see
- * `IncomingCalls`).
+ * The kind of query that asks a sender whether it still waits for certain calls, and makes it agree never to
+ * retry their plain writes elsewhere (see `IncomingCalls`).
  */
 const CLAIM_QUERY = 16;
 
@@ -44,7 +44,10 @@ const SHORT_ANSWER = 4096;
 
 interface Call extends PeerCall {
   readonly done: CallDone;
-  /** True if the call changes nothing, so it is safe to send it to another node as well. */
+  /**
+   * True if it is safe to send the call to another node as well: it changes nothing, or it is a step, which
+   * its register applies at most once.
+   */
   readonly isRead: boolean;
   isClaimed?: boolean;
 }
@@ -60,7 +63,7 @@ interface Answer {
 export interface CallHandlers {
   /** Runs a command that another node has forwarded to this one. */
   forwarded(call: IncomingCall): void;
-  /** Answers a question about the whole keyspace. */
+  /** Answers a peer's query that belongs to no single key. `kind` says what is asked. */
   query(kind: number, payload: string, reply: (answer: string) => void, from: PeerId): void;
 }
 
@@ -93,7 +96,8 @@ export class Calls {
     /** Returns `request-timeout`, in ms. */
     private readonly requestTimeout: () => number,
   ) {
-    // A claimed write is reported as timed out, because a plain write that timed out is never sent again.
+    // If this node has promised the peer not to retry a write (`isClaimed`), report any failure as a timeout,
+    // because a plain write that timed out is never sent again.
     this.open = new PeerCalls(requests, ({ done, isClaimed }, why) =>
       done(null, isClaimed ? 'timeout' : why),
     );
@@ -195,8 +199,8 @@ export class Calls {
     });
     call.step = step;
     if (!call.isDoubtful) this.handlers?.forwarded(call);
-    // A step runs at most once even if it was also sent elsewhere, so a late confirmation by the sender is
-    // enough.
+    // A step (a request for a Paxos register) runs at most once even if it was also sent elsewhere, so a late
+    // confirmation by the sender is enough.
     else if (step !== undefined) call.askSender((isAwaited) => this.goOn(call, isAwaited));
     else call.confirm((isAwaited) => this.goOn(call, isAwaited));
     return true;
@@ -225,8 +229,8 @@ export class Calls {
   }
 
   /**
-   * Grants the peer's claim, so that the write is never retried elsewhere. Returns false if the call has
-   * already ended.
+   * Promises the peer that this call, if it is a plain write, is never retried elsewhere. Returns false if
+   * the call has already ended.
    */
   private grant(peer: PeerId, id: number): boolean {
     const call = this.open.get(peer, id);
@@ -284,8 +288,9 @@ export class Calls {
   }
 
   /**
-   * Gives up the open reads to a slow peer, so that they are retried on another node. Writes keep waiting:
-   * the peer could still run them and overwrite newer values.
+   * Gives up the open calls to a slow peer that are safe to repeat (reads and steps), so that they are
+   * retried on another node. Plain writes keep waiting: the peer could still run them and overwrite newer
+   * values.
    */
   peerSlow(peer: PeerId): void {
     this.open.giveUp('slow', (call) => call.peer === peer && call.isRead);

@@ -17,7 +17,8 @@ export abstract class ForwardedRequest {
   /** True if an earlier attempt got no reply and may have been applied. */
   doubtful = false;
   /**
-   * True if an earlier attempt ended with an unknown outcome. Unlike `doubtful`, this is also set for reads.
+   * True if an earlier attempt at this step ended with an unknown outcome. Unlike `doubtful`, this is also
+   * set for reads.
    */
   wasLost = false;
   /** The replicas that declined the request because they cannot lead the slot's register at the moment. */
@@ -28,8 +29,8 @@ export abstract class ForwardedRequest {
    */
   laneEntry: LaneEntry | null = null;
   /**
-   * True if the request is sent as a step, which is safe to retry (`steps.ts`). Its operation must then have
-   * a `wholeAnswer`.
+   * True if the request is sent as a step: a numbered request for a Paxos register, which is safe to retry
+   * (`steps.ts`). Its operation must then have a `wholeAnswer`.
    */
   isStep = false;
   /** True if the step goes to its slot's own register in a sharded cluster (see `StepId`). */
@@ -59,8 +60,8 @@ export abstract class ForwardedRequest {
    */
   awaitsOutcome = false;
   /**
-   * The client that waits for a pop. After it disconnects the pop is not retried, because the element would
-   * be lost.
+   * The client of a blocking pop. After it disconnects, a pop with an unknown outcome is not retried, because
+   * the element would be lost.
    */
   client: { readonly hasLeft: boolean } | null = null;
 

@@ -260,8 +260,10 @@ export class Forwarder {
   }
 
   /**
-   * Whether the step needs an entry in the reply log. A lone step that this node leads needs none: the node
-   * learns the outcome of its own proposal, as long as it stays a replica.
+   * Whether the step needs an entry in the reply log, which makes retries safe. It needs none if this node
+   * leads its slot's register, no later command is ordered behind it, and the ring is stable: the node then
+   * learns the outcome of its own proposal. A step that already has a number, or has `awaitsOutcome` set,
+   * always needs one.
    */
   private needsReplyLog(
     { isOfSlot, laneEntry, window, awaitsOutcome }: ForwardedRequest,
@@ -272,8 +274,8 @@ export class Forwarder {
   }
 
   /**
-   * Makes one attempt at a step. The step stays in its lane even when this node leads, because this node may
-   * decline it too.
+   * Makes one attempt at a step. The step stays in its lane (its connection's ordered queue) even when this
+   * node leads, because this node may decline it too.
    */
   private attemptStep(request: ForwardedRequest, owner: PeerId): void {
     const { laneEntry } = request;
@@ -336,7 +338,8 @@ export class Forwarder {
       else {
         request.window?.end(request.number);
         if (id !== undefined && laneEntry !== null) laneEntry.lane.answeredMs = this.elapsedMs();
-        // Deliver the reply before leaving the lane, because handling the reply may put the lane on hold.
+        // Deliver the reply before leaving the lane, because handling the reply may pause the connection's
+        // later requests (`Lane.hold`).
         if (answer !== ALREADY_ANSWERED) request.answered(answer);
         laneEntry?.lane.leave(laneEntry, 'done');
       }
@@ -356,8 +359,9 @@ export class Forwarder {
   }
 
   /**
-   * Handles a request whose slot has no coordinator. It waits only shortly after a membership change, when a
-   * failover may be in progress; later it fails at once.
+   * Handles a request whose slot has no coordinator. Within `request-timeout` of a membership change the
+   * request waits, because a failover may be in progress. Later it fails at once. A request that replicas
+   * have declined to lead goes to `waitForLeader`.
    */
   private waitForCoordinator(request: ForwardedRequest): void {
     const now = this.elapsedMs();
@@ -367,7 +371,8 @@ export class Forwarder {
   }
 
   /**
-   * Handles a request that all live replicas have declined to lead: retries for a short time, then fails it.
+   * Handles a request that all live replicas have declined to lead. It fails at once without a live majority,
+   * and is otherwise retried for `LEADERLESS_MS`.
    */
   private waitForLeader(request: ForwardedRequest, now: number): void {
     const topology = this.topology();

@@ -10,8 +10,8 @@ import type { PeerId } from './transport.js';
  */
 const STILL_WAITING_MS = 400;
 /**
- * This node claims a call (see `IncomingCalls`) after this many confirmations from the sender have arrived
- * too late.
+ * After this many confirmations of a call have arrived too late, this node claims the call: it asks the
+ * sender never to retry it elsewhere (see `IncomingCalls`).
  */
 const CLAIM_AFTER = 2;
 
@@ -31,7 +31,10 @@ export class IncomingCall {
   step: StepId | undefined;
   /** How many confirmations from the sender arrived too late because a node was busy. */
   lateAnswers = 0;
-  /** The value of `Vitals.stoppedMs` when this node claimed the call, or -1 if the call is unclaimed. */
+  /**
+   * The value of `Vitals.stoppedMs` when this node asked the sender never to retry the call elsewhere, or -1
+   * if the sender has made no such promise.
+   */
   claimedAtStop = -1;
 
   constructor(
@@ -95,7 +98,7 @@ export interface IncomingWorld {
   readonly clock: Clock;
   readonly progress: Pick<Progress, 'cutoff' | 'quietMs'>;
   readonly vitals: Pick<Vitals, 'stoppedMs'>;
-  /** Whether all members run a version that supports claiming calls. */
+  /** Whether all members run a version that can promise never to retry a call elsewhere. */
   mayClaim(): boolean;
   /** Returns `request-timeout`, in ms. */
   requestTimeout(): number;
@@ -146,8 +149,8 @@ export class IncomingCalls {
   }
 
   /**
-   * Notes that the connection to the peer has ended. The peer retries its calls elsewhere at once, so they
-   * become doubtful.
+   * Notes that the connection to the peer has ended. The peer may retry its calls elsewhere at once, so it
+   * must confirm them before they run here.
    */
   linkDown(peer: PeerId): void {
     this.links[peer] = this.linkOf(peer) + 1;

@@ -25,20 +25,23 @@ export class Lane {
   private readonly laneEntries: LaneEntry[] = [];
   private entered = 0;
   /**
-   * The number of requests in flight; the next two fields are their destination and reply log. Unless
+   * The number of requests in flight. `peer` is their destination, and `replyLog` their reply log. Unless
    * `isBroken`, they are the first entries of `laneEntries`.
    */
   private underWay = 0;
   private peer: PeerId = 0;
   private replyLog = 0;
   /**
-   * The number of requests that have left the lane and are still running in another way. Nothing is sent
-   * until it is 0.
+   * The number of `hold` calls that are not released yet, such as for a long script that is still running.
+   * Nothing is sent until it is 0.
    */
   private holds = 0;
   /** If true, nothing is sent until all requests in flight have returned. */
   private isBroken = false;
-  /** The place of the latest request that was answered, and of the latest whose outcome is unknown. */
+  /**
+   * The sequence number (`place`) of the latest request that was answered, and of the latest whose outcome is
+   * unknown. Each is -1 if there is none.
+   */
   private lastDone = -1;
   private lastInDoubt = -1;
   /** True if at least one request in this lane was a write. */

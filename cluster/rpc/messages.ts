@@ -258,9 +258,9 @@ export const Message = {
    */
   RepairOffer: 66,
   /**
-   * shipment:u32 request:u32 payload -- An early reply to the receiver's `Forward`. The write is in this
-   * batch and in the sender's log, and needs only the receiver's copy. So the receiver answers its client
-   * when it commits the batch. Its `WriteAck` then carries 1 plus the number of replies delivered.
+   * shipment:u32 request:u32 payload -- An early reply to the receiver's `Forward`. The write is in the batch
+   * numbered `shipment` and in the sender's log, and needs only the receiver's copy. So the receiver answers
+   * its client when it commits the batch. Its `WriteAck` then carries 1 plus the number of replies delivered.
    */
   WriteAnswer: 69,
   /**
@@ -272,11 +272,14 @@ export const Message = {
   KeysUsed: 76,
   /** id:u32 idleMs:f64 count:u8 -- Reports the idle time and use count that RESTORE has set for a key. */
   KeyRestored: 77,
-  /** json -- Shares the marks of data folders that the sender knows (`Forgotten`). */
+  /**
+   * json -- Shares the mark that each member's data folder must have (`Forgotten`). A folder with a lower
+   * mark may hold values whose tombstones were purged.
+   */
   FolderMarks: 79,
   /**
    * request:u32 epoch:u32 count:u16, then for each key db:u8 slot:u16 key length:u32 record -- A node that
-   * started from an old data folder asks whether it may keep the records with these dots.
+   * started from an old data folder asks whether it may keep the records with these version ids (dots).
    */
   OldFolderAsk: 80,
   /**

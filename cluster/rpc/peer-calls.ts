@@ -4,8 +4,8 @@ import type { RequestNumbers } from './request-numbers.js';
 import type { PeerId } from './transport.js';
 
 /**
- * Why this node stopped waiting for a reply. `slow` applies only to reads, which another node may answer
- * sooner.
+ * Why this node stopped waiting for a reply. `slow` applies only to calls that are safe to repeat, which
+ * another node may answer sooner.
  */
 export type GivenUp = 'connection-lost' | 'slow' | 'timeout';
 

@@ -61,8 +61,8 @@ export class Progress {
 
   /**
    * Returns the time up to which deadlines count as expired. That is the current time once no member has made
-   * progress for `patienceMs`. Deadlines that passed during a long stop of this process always expire,
-   * because their clients may have moved on.
+   * progress for `patienceMs`. Deadlines that passed while this process was suspended for `request-timeout`
+   * or longer always expire, because their clients may have moved on.
    */
   cutoff(patienceMs = this.requestTimeout()): number {
     const now = this.clock.elapsed();
@@ -75,7 +75,10 @@ export class Progress {
     return Math.max(0, deadline - this.clock.elapsed(), this.requestTimeout() - this.quietMs);
   }
 
-  /** Detects stops and long tasks since the last tick. Must be called first in each tick of the node. */
+  /**
+   * Detects whether the process was suspended or ran a long task since the last tick. Must be called first in
+   * each tick of the node.
+   */
   tick(now: number): void {
     const stoppedMs = this.vitals.stoppedMs() - this.stoppedAtTick;
     this.stoppedAtTick += stoppedMs;

@@ -59,13 +59,16 @@ export interface Step {
 }
 
 /**
- * The reply of a node that did not start a forwarded request, because it is neither a replica nor a fallback
- * for the key, or the request came too late.
+ * The reply of a node that did not start a forwarded request: for example, it is neither a replica nor a
+ * fallback for the key, it cannot lead the key's register, or the request came too late.
  */
 export const DECLINED = '';
 /** The reply of a leader that proposed the step but cannot find out whether it was applied. */
 export const IN_DOUBT = '?';
-/** The reply of a leader that did not run the step because it has not run the connection's previous step. */
+/**
+ * The reply of a leader that did not run the step, because it has not run the connection's previous step or
+ * the step's deadline had passed. The sender may offer the step to the same leader again.
+ */
 export const OUT_OF_TURN = '^';
 /**
  * The reply when the register did not apply a multi-key plain write. The sender may retry it without the

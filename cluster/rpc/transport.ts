@@ -95,8 +95,8 @@ export interface Transport {
   /** True if the peer is connected but its send queue is full, so that `writer` refuses messages. */
   isFull(peer: PeerId): boolean;
   /**
-   * Returns a counter that rises whenever data arrives on the current connection to the peer, or 0 if the
-   * peer is down.
+   * Returns a counter of the signs of life on the current connection to the peer, or 0 if the peer is down.
+   * It rises when data or a busy peer's heartbeat arrives, and while reading is paused.
    */
   signsOf(peer: PeerId): number;
   /**

@@ -6,8 +6,9 @@ import type { Clock, Vitals } from '../environment.js';
  */
 const MIN_PAUSE_MS = 100;
 /**
- * After a stop, the node accepts the clients that connected meanwhile, one per turn of the event loop. This
- * is how many ticks are allowed for that. A limit in ms could run out unused on a loaded machine.
+ * After the process was suspended, the node accepts the clients that connected meanwhile, one per turn of the
+ * event loop. This is how many ticks are allowed for that. A limit in ms could run out unused on a loaded
+ * machine.
  */
 const ACCEPTING_TICKS = 5;
 
@@ -26,7 +27,8 @@ export class UnreadTime {
   private stoppedAtAcceptedAll = 0;
   private acceptingTicks = 0;
   /**
-   * The length in ms of the last stop, while the clients that connected during it are still being accepted.
+   * How long the process was last suspended, in ms. It is used while the clients that connected meanwhile are
+   * still being accepted.
    */
   private stopMs = 0;
   /** How long the command that is starting has already waited inside this node, in ms (see `begin`). */

@@ -24,8 +24,8 @@ export function settle(current: Candidate | undefined, candidate: Candidate): 't
   // This node dialled before the current connection came up, so the candidate is no sign that the current one
   // is broken.
   if (candidate.dialler) return 'duplicate';
-  // The larger node does not accept a connection that it dialled while it has another (see `wants`). So a
-  // later `Accept` means that it has lost the current one.
+  // The node with the larger id does not accept a connection that it dialled while it has another (see
+  // `wants`). So a later `Accept` means that it has lost the current one.
   return candidate.wish > current.wish ? 'take' : 'duplicate';
 }
 
@@ -37,7 +37,7 @@ export function wants(
   current: { boot: string } | undefined,
   candidate: { dialler: boolean; boot: string },
 ): boolean {
-  // Always accept a connection that the smaller node dialled, because that node may have lost the current
-  // one.
+  // Always accept a connection that the node with the smaller id dialled, because that node may have lost the
+  // current one.
   return current === undefined || current.boot !== candidate.boot || !candidate.dialler;
 }

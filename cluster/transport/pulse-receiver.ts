@@ -1,10 +1,14 @@
 import type { Link } from './link.js';
 
-/** The size of a pulse message, whose fields are task:u32 isWorking:u8. */
+/**
+ * The size in bytes of a pulse, the sign of life that a node sends during a long task. Its fields are
+ * task:u32 isWorking:u8.
+ */
 const PULSE_BYTES = 5;
 /**
- * A peer sends heartbeats between its long tasks. If none arrives during this many tasks, its main connection
- * counts as broken and its pulses are ignored.
+ * A peer sends ordinary heartbeats between its long tasks. If nothing arrives on its main connection during
+ * more than this many tasks, that connection counts as broken, and the signs of life from its pulse thread
+ * are ignored.
  */
 const MAX_SILENT_TASKS = 20;
 

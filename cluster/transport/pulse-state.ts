@@ -22,7 +22,10 @@ export interface PulseSetup {
   readonly hangTimeoutMs: number;
 }
 
-/** The addresses of the peers that get pulses, and the TLS files for connecting to them. */
+/**
+ * The addresses of the peers that get signs of life (pulses) during long tasks, and the TLS files for
+ * connecting to them.
+ */
 export interface PulseTargets {
   readonly addresses: readonly string[];
   readonly tls: TlsFiles | undefined;

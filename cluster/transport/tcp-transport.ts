@@ -68,7 +68,10 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
   private readonly strangers = new Set<Link>();
   private readonly byNode = new Map<NodeIdHex, Link>();
   private readonly byPeer: (Link | undefined)[] = [];
-  /** The extra links that the peers' pulse threads have opened, each with the receiver of its pulses. */
+  /**
+   * The extra links on which peers send signs of life (pulses) while their main thread is busy, each with its
+   * receiver.
+   */
   private readonly pulses = new Map<Link, PulseReceiver>();
   /**
    * The links that this node has accepted and that wait for the decision of the peer, whose id is smaller.

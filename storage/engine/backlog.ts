@@ -8,14 +8,14 @@ import { byName, type NamedRow, RowIndex } from './row-index.js';
 /** How long logged rows wait for more rows before they are written to the database together, in ms. */
 const GATHER_MS = 200;
 /**
- * Rows are written earlier once there are this many, or `GATHER_BYTES`. Handing that many over takes one or
- * two ms.
+ * Logged rows are written to the database before `GATHER_MS` has passed once there are this many, or they
+ * total `GATHER_BYTES`. Passing that many to the database takes one or two ms.
  */
 const GATHER_ROWS = 1000;
 const GATHER_BYTES = 1 << 20;
 /**
- * A full batch waits for this many more log frames after its last short-lived row. By then a proposal's row
- * has been deleted, and need not be written.
+ * A full batch waits for this many more log frames after its last `SHORT_LIVED` row (a Paxos proposal). By
+ * then that row has usually been deleted, and need not be written.
  */
 const SHORT_LIFE_FRAMES = 2;
 /**
@@ -79,16 +79,16 @@ export class Backlog {
   ) {}
 
   /**
-   * True if the backlog has passed a quarter of its limit, an early sign that rows arrive faster than the
-   * database takes them.
+   * True if the pending bytes exceed a quarter of `BEHIND_BYTES`, an early sign that rows arrive faster than
+   * the database takes them. False while the database refuses writes.
    */
   get grows(): boolean {
     return this.bytes > BEHIND_BYTES / 4 && this.refusal === null;
   }
 
   /**
-   * True if the backlog has passed half of its limit, so writers will soon have to wait unless they slow
-   * down.
+   * True if the pending bytes exceed half of `BEHIND_BYTES`, so writers will soon have to wait unless they
+   * slow down. False while the database refuses writes.
    */
   get lags(): boolean {
     return this.bytes > BEHIND_BYTES / 2 && this.refusal === null;

@@ -139,8 +139,9 @@ export class CommitLog {
   }
 
   /**
-   * Switches to the other file if the active one is large enough, and returns true if it did. The caller must
-   * then sync the database and call `release`.
+   * Switches to the other file and returns true if the active one is large enough, the other is empty, and
+   * the last switch was at least `turnEveryMs` ago. The caller must then sync the database and call
+   * `release`.
    */
   turn(): boolean {
     const now = this.clock.elapsed();

@@ -7,8 +7,8 @@ const SLACK_BYTES = 32 << 20;
  */
 const LARGEST_BYTES = 1 << 30;
 /**
- * At least this share of the keys must have been removed since the last compaction, which bounds the cost per
- * delete.
+ * A compaction starts only if the records removed since the last one exceed this share of the live keys,
+ * which bounds the cost per delete.
  */
 const REMOVED_SHARE = 0.5;
 

@@ -6,7 +6,10 @@ import { LoggedEngine } from './engine-logged.js';
 import { type EngineHealth, type EngineWatch, RocksEngine, type RocksOptions } from './engine-rocksdb.js';
 import { SYSTEM_CLOCK } from './log-clock.js';
 
-/** How long `close` waits for a running compaction before the timeout for closing starts, in ms. */
+/**
+ * The longest time that `close` waits for a running compaction, in ms. Only afterwards does it tell the
+ * watcher that the database is closing.
+ */
 const MERGES_WITHIN_MS = 20_000;
 
 /** The storage engine of a real node: RocksDB with a commit log in front of it. */

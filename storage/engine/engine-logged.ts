@@ -42,7 +42,10 @@ export class LoggedEngine implements StorageEngine {
   private backlog: Backlog;
   /** The number of the last frame appended to the log. */
   private seq = 0;
-  /** The frame number to put in the next sync mark, or 0 if no sync has completed since the last mark. */
+  /**
+   * The number of the last frame known to be synced, to be recorded in the log with the next append (a sync
+   * mark). It is 0 if no sync has completed since the last append.
+   */
   private syncedSeq = 0;
   private readonly slabs = new Slabs();
   /** The batches that wait for their turn. They are appended to the log one at a time. */
@@ -234,8 +237,8 @@ export class LoggedEngine implements StorageEngine {
         end(failure);
       });
     };
-    // Recovery reads a file's position in the sequence from its first frame, so a file must not start with a
-    // sync mark of an older frame.
+    // Recovery reads a file's position in the sequence from its first frame. So a file must not start with a
+    // sync mark (an empty frame that records a sync), which may carry an older number.
     const bytes = frame.seal(this.seq + 1, from === 0 ? 0 : this.syncedSeq);
     this.syncedSeq = 0;
     log.append(bytes, appended, sync);

@@ -273,8 +273,8 @@ export class RocksEngine implements StorageEngine {
       const written: Done = (error) => (error ? passed(error) : this.limitOpenTables(passed));
       const stored = (error: Error | null): void => {
         if (error || !sync || process.platform !== 'darwin') return written(error);
-        // On macOS RocksDB's sync ends in the drive's cache. That of Node.js is F_FULLFSYNC, which stores all
-        // that was synced before (fcntl(2)).
+        // On macOS, RocksDB's sync reaches only the drive's cache. Node.js syncs with F_FULLFSYNC, which
+        // makes everything that was synced before durable (fcntl(2)).
         syncFolder(this.location).then(() => written(null), written);
       };
       this.call({ op: 'write', rows, sync }, stored, memoryOf(rows));

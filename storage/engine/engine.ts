@@ -25,8 +25,8 @@ export function isClosed(error: Error): boolean {
 }
 
 /**
- * Keys that start with this byte are deleted a few batches after they are written. The commit log avoids
- * passing their values on to the database.
+ * Keys that start with this byte are usually deleted a few batches after they are written. The commit log
+ * tries to avoid passing their values on to the database.
  */
 export const SHORT_LIVED = 0x75;
 

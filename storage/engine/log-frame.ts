@@ -90,7 +90,10 @@ export class Slabs {
     if (isCommon && hasRoom && this.free.length < MOST_FREE_SLABS) this.free.push(slab);
   }
 
-  /** Notes that one frame in the slab is no longer needed, and recycles the slab after the last one. */
+  /**
+   * Notes that one frame in the slab is no longer needed. After the last one it recycles the slab, unless a
+   * reader may still reference a row in it.
+   */
   release(slab: Slab): void {
     if (--slab.frames > 0 || slab.isLent) return;
     slab.used = 0;
@@ -116,7 +119,10 @@ function newSlab(bytes: number): Slab {
 export class LogFrame {
   readonly rows: LoggedRow[] = [];
   private slab: Slab;
-  /** The frame's offset in `buffer`. Space for a sync mark is reserved before it. */
+  /**
+   * The frame's offset in `buffer`. Space is reserved before it for a sync mark, an empty frame that records
+   * the last sync.
+   */
   begin: number;
   private end: number;
 
@@ -211,8 +217,8 @@ function writeHeader(buffer: Buffer, begin: number, end: number, seq: number): v
 }
 
 /**
- * Returns the highest frame number of any sync mark in these bytes, or -1 if there is none. It needs no frame
- * boundaries.
+ * Returns the highest frame number of any sync mark (an empty frame that records a sync) in these bytes, or
+ * -1 if there is none. The bytes need not start at a frame boundary.
  */
 export function highestSyncMark(bytes: Buffer): number {
   let highest = -1;
@@ -232,8 +238,8 @@ export interface ReadFrame {
 }
 
 /**
- * Returns the number of the frame that precedes this one. A sync mark at the start of a log carries that
- * number itself.
+ * Returns the number of the frame that precedes this one. A frame without rows (a sync mark) takes no number
+ * of its own, so the number that it carries is returned.
  */
 export function seqBefore({ seq, rows }: ReadFrame): number {
   return rows.length === 0 ? seq : seq - 1;

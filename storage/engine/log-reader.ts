@@ -49,8 +49,9 @@ export class LogReader {
   }
 
   /**
-   * Classifies the bytes after the last valid frame, or returns null if they are all zeros. A frame that is
-   * cut short or ends in zeros is a torn write, which was never reported as synced. Anything else is damage.
+   * Classifies the bytes after the last valid frame, or returns null if they are all zeros. A frame counts as
+   * a torn write if it is cut short, ends in zeros, or has a sector of zeros and is not known to have been
+   * synced. Anything else is damage.
    */
   rest(): DroppedLog | null {
     const left = this.file.size - this.at;
@@ -65,7 +66,10 @@ export class LogReader {
     return isTorn ? { ...this.lost('truncated'), isTornTail: true } : this.lost('checksum mismatch');
   }
 
-  /** Reports as lost everything from `before` bytes ahead of the read position to the end of the file. */
+  /**
+   * Describes as lost everything from the read position to the end of the file, and the `before` bytes that
+   * precede that position.
+   */
   lost(reason: string, before = 0): DroppedLog {
     return { bytes: this.file.size - this.at + before, reason, isTornTail: false };
   }
@@ -89,8 +93,8 @@ export class LogReader {
   }
 
   /**
-   * Whether a later sync mark covers the next frame. If so, that frame was once complete, and has been
-   * damaged since.
+   * Whether a later sync mark (an empty frame that records a sync) covers the next frame. If so, that frame
+   * was once complete, and has been damaged since.
    */
   private get wasSynced(): boolean {
     for (let at = this.at; at < this.file.size; at += AHEAD_BYTES)

@@ -49,8 +49,8 @@ interface Identity extends FolderStart {
   readonly quickEnds?: number;
   readonly load?: LoadState | undefined;
   /**
-   * Equals `life` while `load` is `begun`. Versions up to 0.11 raise only `life`, so a difference shows that
-   * one of them ran. Versions before 0.11 serve clients despite the unfinished load.
+   * Equals the start number (`life`) while `load` is `begun`. Releases up to 0.11 raise only `life`, so a
+   * difference shows that one of them ran. Releases before 0.11 serve clients despite the unfinished load.
    */
   readonly lifeOfLoad?: number | undefined;
   readonly knownDump?: string | undefined;
@@ -120,13 +120,14 @@ export interface DataFolder {
   readonly knownDump: string | undefined;
   markDump(stamp: string | undefined): Promise<void>;
   /**
-   * Permanently marks the folder as holding records with stamps, so that older versions, which cannot read
-   * them, refuse to open it.
+   * Permanently marks the folder as holding records with stamps (the times when a key was created, its value
+   * written and its expiry set). Older releases, which cannot read them, then refuse to open it.
    */
   markStamped(): Promise<void>;
   /**
-   * Raises the folder's format before large collections are first stored as pages, or with `hasChunks` before
-   * long strings and moved bodies are. Older versions would read those rows as damaged.
+   * Raises the folder's format before large collections are first stored as pages. With `hasChunks`, it does
+   * so before a long string is first stored in chunks or a large value is renamed. Older releases would read
+   * those rows as damaged.
    */
   markPaged(hasChunks?: boolean): Promise<void>;
   /** Records a clean shutdown with everything synced, so that the next start can keep its incarnation. */

@@ -11,7 +11,10 @@ import { syncFolder } from '../engine/sync-folder.js';
 const DRAFT = /^\.ringkv-(\w+)-(\d+)-(\w+)-\d+\.tmp$/;
 const MACHINE = crc32(hostname()).toString(16);
 const START = Math.round(performance.timeOrigin * 1000).toString(36);
-/** A temporary file of another machine counts as abandoned after this many ms without a write. */
+/**
+ * Another process's temporary file counts as abandoned after this many ms without a write, even if that
+ * process is not known to have ended.
+ */
 const ABANDONED_MS = 3_600_000;
 /**
  * The file is synced after this many bytes, because one sync of gigabytes would stall the commit log on the

@@ -13,9 +13,15 @@ import {
   verifiedContent,
 } from '../records/index.js';
 
-/** Fork marks left by earlier runs are first searched for after this many ticks, when startup is over. */
+/**
+ * The rows that mark forks (see `ForkRows`) from earlier runs are first searched for after this many ticks,
+ * when startup is over.
+ */
 const FIRST_LOOK_TICKS = 1200;
-/** The most fork marks handled in one pass. Further marks wait until these are deleted. */
+/**
+ * The most fork marks (rows that record a second tree in a large collection) handled in one pass. Further
+ * marks wait until these are deleted.
+ */
 const MARKS_AT_ONCE = 256;
 
 /**
@@ -72,8 +78,8 @@ export class ForkRows {
   }
 
   /**
-   * Deletes the mark, or arranges for the fork's rows to be freed. No write to the body may be in progress.
-   * `lastRow` is the key of the body's last row on disk.
+   * Deletes the row that marks a fork (a second tree in a large collection), or arranges for the fork's rows
+   * to be freed. No write to the collection may be in progress. `lastRow` is the key of its last row on disk.
    */
   private free(entry: RecordEntry, mark: Buffer, lastRow: Buffer | undefined): void {
     const { store } = this;
@@ -81,7 +87,7 @@ export class ForkRows {
     const { body } = parseForkKey(mark);
     const paged = bodiesOf(entry.body).find(({ id }) => id === body)?.paged;
     const end = lastRow === undefined ? 0 : rowOfPage(lastRow) + 1;
-    // A fork from the current run is freed or adopted by the key's next commit.
+    // A fork (second tree) that is still tracked in memory is freed or adopted by the key's next commit.
     if (paged?.fork !== undefined) return store.upkeep.requestCheckpoint(entry);
     if (paged === undefined || end <= paged.pages.next) return store.putFirst(mark, null);
     if (paged.isCheckpointing) return;

@@ -145,7 +145,7 @@ export class HintStore {
 
   /**
    * Records that `target` lacks the key's newest record, as part of the current group commit. Returns false
-   * if the hint store is full.
+   * if that needs a new hint and the hint store is full, unless `beyondBound` is true.
    */
   keep(target: string, entry: HintedKey, nowMs: number, beyondBound = false): boolean {
     const id = idOf(entry);

@@ -169,7 +169,8 @@ export class Recounter {
     for (const { db } of this.doubts.values()) this.bases[db] = 'nothing';
     this.doubts.clear();
     uncached.begin();
-    // The flag is cleared here, so that a record which is replaced during the walk sets it again.
+    // Clear `mayBeTooHigh` before the scan, so that a damaged record which is replaced during the scan sets
+    // it again.
     counts.measureIfInDoubt();
     counts.mayBeTooHigh = false;
     const before = this.summaries.copy();
