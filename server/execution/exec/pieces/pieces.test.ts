@@ -130,7 +130,7 @@ describe('a node that stops without having waited for all', () => {
     const reply = start('MSET', ...Array.from({ length: 20_000 }, (_, i) => [`k${i}`, 'v']).flat());
     await until(() => reply() !== '');
     expect([reply(), textIn('k19999')]).toEqual([
-      expect.stringMatching(/^-ERR the node has stopped/),
+      '-ERR the node has stopped; a part of it may have been applied\r\n',
       undefined,
     ]);
     expect(core.coordinator.underWay).toBe(0);

@@ -8,7 +8,7 @@ export const AT_ONCE = 4;
  * The error that ends a long request when the node stops: its client is gone, and writes to the disk must
  * end.
  */
-const STOPPED = 'ERR the node has stopped; a part of it was not applied';
+const STOPPED = 'ERR the node has stopped; a part of it may have been applied';
 
 /**
  * Runs a request that is too long for one turn of the event loop piece by piece, and stops at the first
