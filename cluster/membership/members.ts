@@ -16,11 +16,46 @@ import { DialList } from './dial-list.js';
 import type { FolderMarks } from './folder-marks.js';
 import { type Greeting, greetingText, memberOf, parseGreeting, UNKNOWN_ADDRESS } from './greeting.js';
 import { LineNews } from './line-news.js';
-import type { MemberEvents } from './member-events.js';
 import { type Membership, MISNAMED } from './membership.js';
-import { OF_CLIENTS, OF_MEMBERS } from './outsiders.js';
 import { PeerNumbers } from './peer-numbers.js';
+import type { Outlived } from './process-starts.js';
 import { outlivedBy, ProcessStarts, type SavedStarts, STARTS_ROW } from './process-starts.js';
+
+/**
+ * The membership events that the node handles. `up` is called only for members of the ring, after the cluster
+ * has formed. `down` may also be called without a matching `up`.
+ */
+export interface MemberEvents {
+  formed(topology: Topology): void;
+  ringChanged(topology: Topology): void;
+  /**
+   * Called when this node is no longer in the ring. `left` is true if it left in an orderly way and handed
+   * over its data.
+   */
+  removed(left: boolean): void;
+  /** Called with the epoch of the ring that the peer uses. */
+  sawEpoch(peer: PeerId, epoch: number): void;
+  /** Called when a member is connected and has formed the cluster too, so that it can take requests. */
+  up(peer: PeerId): void;
+  down(peer: PeerId): void;
+  /** Called with each greeting of a member, whether or not it has changed. */
+  says(peer: PeerId, greeting: Pick<Greeting, 'stopping' | 'preferred'>): void;
+  /**
+   * Called when peers have seen a later state of this node than its data folder has. The node must restart
+   * with a start number and an incarnation above those in `by`.
+   */
+  outlived(by: Outlived): void;
+}
+
+// These sets decide which messages are accepted from nodes outside the ring (see `Members.mayAsk`).
+
+/** The messages that a node sends on behalf of its clients. */
+const OF_CLIENTS: ReadonlySet<number> = new Set([Message.Forward, Message.Query, Message.Read]);
+/**
+ * Messages that only members may send, because they carry records without a ring epoch. A removed node may
+ * hold records that were since deleted and forgotten.
+ */
+const OF_MEMBERS: ReadonlySet<number> = new Set([Message.Hint, Message.HintOffer, Message.Repair]);
 
 /**
  * The reason for refusing a node while either side does not know its own address. This passes quickly, so it

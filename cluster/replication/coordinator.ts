@@ -1,4 +1,4 @@
-import type { RecordEntry } from '../../storage/records/index.js';
+import type { RecordEntry, RecordStore } from '../../storage/records/index.js';
 import type { KeyRecord } from '../../storage/values/index.js';
 import { DEFAULT, ONLY_GROUP, type Topology } from '../ring/index.js';
 import type { HybridClock, OwnWriters } from '../versions/index.js';
@@ -14,9 +14,9 @@ import { Operation, type ReachKey, type Request } from './operation.js';
 import { hideDamaged, lostWhileWaiting, showDamaged } from './overwrite.js';
 import { PeerRoom } from './peer-room.js';
 import { clockRefusal, othersSuffice, QuorumPrecheck } from './quorum-precheck.js';
-import { reachKey } from './reach-key.js';
 import { QuorumReads } from './reads/quorum-reads.js';
 import { Sequencer } from './sequencer.js';
+import type { SerialOperations } from './serial-operations.js';
 import { Shipments } from './shipments.js';
 import { recallUnwritten } from './unwritten.js';
 import { Versioning } from './versioning.js';
@@ -501,4 +501,25 @@ export class Coordinator extends Versioning {
 function isSingle({ keys }: Request, topology: Topology): boolean {
   if (topology.hasSteps) return false;
   return keys.count === 0 ? topology.n === 1 : topology.sizeOf(keys.slot) === 1;
+}
+
+/** Creates the coordinator's function that adds one more key to a running operation. */
+function reachKey(
+  store: RecordStore,
+  topology: () => Topology,
+  holds: Holds,
+  registers: () => SerialOperations,
+): ReachKey {
+  return (operation, db, slot, key) => {
+    if (operation.request.serial && operation.places[0].entry === undefined)
+      return registers().reach(operation, db, slot, key);
+    if (!topology().alone || holds.current !== null || store.writeError !== null) return false;
+    const entry = store.pin(db, slot, key);
+    if (stateOf(entry).gated || entry.unsettled || entry.record === undefined) {
+      store.unpin(entry);
+      return false;
+    }
+    operation.addKey(db, slot, key).entry = entry;
+    return true;
+  };
 }

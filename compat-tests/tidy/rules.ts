@@ -131,6 +131,8 @@ const BANNED_IN_CLUSTER: readonly (readonly [what: RegExp, instead: string])[] =
 ];
 
 const MAX_LINES = 450;
+/** The formatter's width. It does not wrap comments itself. */
+const MAX_WIDTH = 110;
 /** The maximum number of source files directly in one folder. Tests and their fixtures do not count. */
 const MAX_LOOSE_FILES = 30;
 
@@ -146,6 +148,7 @@ export function breaches(files: readonly SourceFile[]): string[] {
     ...program
       .filter(({ text }) => linesOf(text) > MAX_LINES)
       .map(({ path }) => `${path}: over ${MAX_LINES} lines`),
+    ...program.filter(hasWideComment).map(({ path }) => `${path}: a comment is over ${MAX_WIDTH} columns`),
     ...crowdedFolders(program),
     ...unusedFiles(files),
     ...importCycles(program),
@@ -155,6 +158,12 @@ export function breaches(files: readonly SourceFile[]): string[] {
 /** Counts a file's lines for the length limit. An import counts as one line, and comments do not count. */
 function linesOf(text: string): number {
   return text.replace(/^import [^;]*;|^ *(\/\/|\/\*\*| \*).*\n/gm, '').split('\n').length;
+}
+
+/** The examples begin with commands to copy, and the linter's directives have to stay on one line. */
+function hasWideComment({ path, text }: SourceFile): boolean {
+  const comments = text.match(/^ *(\/\/(?! biome-ignore)|\/\*\*| \*).*/gm) ?? [];
+  return !path.startsWith('examples/') && comments.some((line) => line.length > MAX_WIDTH);
 }
 
 function crowdedFolders(program: readonly SourceFile[]): string[] {

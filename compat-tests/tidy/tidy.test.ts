@@ -41,6 +41,7 @@ describe('the rules can be broken (a checker that cannot fail checks nothing)', 
     ['server/attic/bad.ts', '', 'has no place in ROOMS'],
     ['server/bad.ts', 'export const x = 1;', 'nobody imports it'],
     ['server/bad.ts', '\n'.repeat(500), 'lines'],
+    ['server/bad.ts', `// ${'wide '.repeat(25)}`, 'a comment is over'],
   ])('%s: %s', (path, text, expected) => {
     expect(breachesOf(path, text).join('\n')).toContain(expected);
   });

@@ -21,10 +21,23 @@ import { type LoadWaiter, RecordCache, type RecordEntry } from './record-cache.j
 import { RecordLoads } from './record-loads.js';
 import type { RecordStoreOptions } from './record-store-options.js';
 import { RowCache } from './row-cache.js';
-import { StoreCounters } from './store-counters.js';
 import type { RecordObserver } from './store-listener.js';
 import { NO_LISTENER, type StoreListener } from './store-listener.js';
 import { Uncached } from './uncached.js';
+
+/** Statistics of the record store since the process started. */
+export class StoreCounters {
+  lookups = 0;
+  /** Lookups that had to read the disk. `loadsInVain` counts those that found no record there. */
+  loads = 0;
+  loadsInVain = 0;
+  loadBatches = 0;
+  commits = 0;
+  committedRecords = 0;
+  removedRecords = 0;
+  corrupt = 0;
+  failedCommits = 0;
+}
 
 /**
  * This node's records: a bounded cache of decoded records over a storage engine, with group commit

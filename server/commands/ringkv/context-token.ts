@@ -2,12 +2,13 @@ import { createHmac } from 'node:crypto';
 import { WRITER_BYTES, type WriterTable } from '../../../storage/values/index.js';
 
 /**
- * What a client has seen of one key, as a printable token it gives back unread: the causal context of the record it was shown.
+ * A token is the causal context of the record that a client has read, in printable form:
  *
- *     base64url( u8 format | per writer: 18 bytes id, f64 hlc | 8 bytes of an HMAC over all of that, database and key )
+ *     base64url( u8 format | per writer: 18 bytes id, f64 hlc | 8 bytes of HMAC )
  *
- * The HMAC's key is the cluster's secret: a token that is garbled, made up, or of another key is refused by every node. A node
- * alone may have no secret; it takes nothing on trust from a token (`cluster/versions/admit-context.ts`), and remembers no writer because of one.
+ * The HMAC covers the bytes before it, the database and the key. It uses the cluster's secret, so every node
+ * refuses a token that is garbled, made up, or of another key. A single node may have no secret. It therefore
+ * trusts nothing in a token (`cluster/versions/admit-context.ts`), and stores no writer because of one.
  */
 const FORMAT = 1;
 const ENTRY_BYTES = WRITER_BYTES + 8;

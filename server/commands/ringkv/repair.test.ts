@@ -91,7 +91,7 @@ describe('KV.REPAIR', () => {
     );
     expect(replicas).toHaveLength(topology.n);
     expect(run(String(foreign))).toBe(
-      `-ERR this node is not a home replica of slot ${foreign}: ask ${replicas.join(' or ')}\r\n`,
+      `-ERR this node is not a replica of slot ${foreign}: ask ${replicas.join(' or ')}\r\n`,
     );
   });
 

@@ -49,7 +49,7 @@ const repair: ServerCommandSpec = {
     const { slot, wait } = wish;
     if (slot !== null && topology.isReplica[slot] === 0)
       return reply.error(
-        `ERR this node is not a home replica of slot ${slot}: ask ${replicaNames(topology, slot)}`,
+        `ERR this node is not a replica of slot ${slot}: ask ${replicaNames(topology, slot)}`,
       );
     start(call, slot, wait);
   },

@@ -206,7 +206,7 @@ describe('changes of the ring', () => {
     form(START, 'ab');
     expect(run('kv.replace', 'c:2', 'e:1')).toBe('+OK\r\n');
     expect(asked()).toEqual([['a:2', 'b:2', 'e:2']]);
-    expect(run('kv.replace', 'b:2', 'e:1')).toMatch(/^-ERR b:2 is up: it is not replaced/);
+    expect(run('kv.replace', 'b:2', 'e:1')).toMatch(/^-ERR b:2 is up: stop it before you replace it/);
     expect(run('kv.replace', 'c:2', 'f:1')).toMatch(/^-ERR f:1 is not a node that waits to join/);
   });
 
@@ -244,7 +244,7 @@ describe('changes of the ring', () => {
     tell(usual, usual, { read: 1, write: 2 });
     expect(run('kv.replicas', '3')).toMatch(/^-ERR on c:2, read-quorum 1 and write-quorum 2 do not overlap/);
     tell(usual, undefined, usual);
-    expect(run('kv.replicas', '3')).toMatch(/^-TRYAGAIN a member has not told/);
+    expect(run('kv.replicas', '3')).toMatch(/^-TRYAGAIN a member did not report/);
     tell(usual, usual, usual);
     expect(run('kv.replicas', '5')).toMatch(/^\+OK, but 3 members are fewer than 5 replicas/);
     const next = results.at(-1) as RingState;

@@ -25,14 +25,14 @@ describe("an operator's module", () => {
 
   it('must return a string of bytes', async () => {
     const numbers = await load('export const merge = () => 7;');
-    expect(() => numbers([])).toThrow('no string');
+    expect(() => numbers([])).toThrow('did not return a string');
     const wide = await load("export const merge = () => '\\u20ac';");
-    expect(() => wide([])).toThrow('no bytes');
+    expect(() => wide([])).toThrow('characters above 0xff');
   });
 
   it('must do so at once: a promise is not waited for, and may fail without ending the node', async () => {
     const late = await load('export const merge = () => Promise.reject(new Error());');
-    expect(() => late([])).toThrow('no string');
+    expect(() => late([])).toThrow('did not return a string');
     await expect(load('export const merge = async () => "";')).rejects.toThrow('is async');
   });
 

@@ -279,14 +279,6 @@ export class LargeElements implements ElementMap {
   }
 
   /**
-   * Calls `visit` for each element that differs in `later`, with its new state, or undefined if it was
-   * removed.
-   */
-  changesTo(later: LargeElements, visit: (place: Place, now: Element | undefined) => void): void {
-    this.tree.compareWith(later.tree, isSame, (before, now) => visit(now ?? before!, now));
-  }
-
-  /**
    * The members of a sorted set, ordered by score. The tree is updated on demand from the changes since an
    * earlier version.
    */
