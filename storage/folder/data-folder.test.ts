@@ -106,11 +106,11 @@ describe('the incarnation', () => {
 
   it('ends at the last that a writer id can carry', async () => {
     await openAndStop(false);
-    await changeIdentity({ incarnation: 0xfffe });
-    expect((await openAndStop(false)).incarnation).toBe(0xffff);
+    await changeIdentity({ incarnation: 0x7ffe });
+    expect((await openAndStop(false)).incarnation).toBe(0x7fff);
     await expect(open()).rejects.toThrow(/no incarnation left: let it rejoin with an empty folder/);
     await changeIdentity({ cleanShutdown: true });
-    expect((await openAndStop(true)).incarnation).toBe(0xffff);
+    expect((await openAndStop(true)).incarnation).toBe(0x7fff);
   });
 });
 

@@ -25,8 +25,8 @@ const BROKEN = /^db\.broken-(\d+)$/;
 const SHORT_MS = 15_000;
 /** The names that a folder may contain and still count as empty. A new ext4 volume has `lost+found`. */
 const IGNORED_NAMES: ReadonlySet<string> = new Set([LOCK_FILE, `${IDENTITY_FILE}.new`, 'lost+found']);
-/** The largest incarnation a writer id can carry. */
-const MAX_INCARNATION = 0xffff;
+/** A writer id has 16 bits for the incarnation, but the highest of them is `SERIAL_MARK`. */
+const MAX_INCARNATION = 0x7fff;
 
 interface Identity extends FolderStart {
   readonly format: number;
@@ -409,7 +409,7 @@ function parseIdentity(dir: string, path: string, text: string): Identity {
 }
 
 function isIncarnation(value: unknown): boolean {
-  return Number.isInteger(value) && (value as number) >= 0 && (value as number) <= MAX_INCARNATION;
+  return Number.isInteger(value) && (value as number) >= 0 && (value as number) <= 0xffff;
 }
 
 /** Replaces the identity file atomically, and syncs both the file and its folder. */
