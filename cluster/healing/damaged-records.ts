@@ -26,7 +26,7 @@ const KEY_CHARS_SHOWN = 64;
 interface Damaged {
   readonly row: DataKey;
   busy: boolean;
-  /** True if all replicas were asked and none had a sound copy. */
+  /** True once a repair has found that no replica has a sound copy. */
   isLost: boolean;
   /** When the next repair attempt is due, by `Clock.elapsed`. */
   retryAtMs: number;
@@ -47,8 +47,9 @@ export interface OwnVersions {
 export const LOST = Symbol('lost');
 
 /**
- * Fetches and merges the records that all other replicas have of a key. `found` is undefined if some replica
- * did not answer. See `consensus/recovery/damaged-key-recovery.ts`.
+ * Fetches and merges the records that all other replicas have of a key. `found` is null if they have none,
+ * `LOST` if no copy is sound, and undefined if some replica did not answer. See
+ * `consensus/recovery/damaged-key-recovery.ts`.
  */
 export type AskOthers = (
   entry: RecordEntry,
@@ -99,7 +100,9 @@ export class DamagedRecords {
     });
   }
 
-  /** Number of records that are known to be damaged and have not been replaced yet. */
+  /**
+   * Number of damaged records that are tracked and have not been replaced yet. It is at most `MAX_LISTED`.
+   */
   get open(): number {
     return this.listed.size;
   }
@@ -169,7 +172,8 @@ export class DamagedRecords {
       }
       this.context.store.unpin(entry);
     };
-    // Do not read a lost record again: each read would have its Merkle sums recomputed.
+    // Skip loading if the record is readable, or is lost and has no other replica. Each read of a lost record
+    // would have its Merkle sums recomputed.
     if (entry.record !== undefined || (damaged.isLost && this.isOnlyReplica(slot))) return ended();
     // Some replica is down. The repair is retried on a later tick, once all are up.
     if (!this.canAsk(slot)) return this.context.store.unpin(entry);

@@ -4,15 +4,16 @@ import { outliving, renewed } from '../versions/index.js';
 import type { SweepWrites } from './sweep-writes.js';
 
 /**
- * If the coordinator has not renewed a version this many ms after its expiry, any replica does so. The
- * coordinator may have swept the version.
+ * A version that a sibling's later expiry keeps alive is rewritten by the key's coordinator. This many ms
+ * after the version's own expiry any replica rewrites it, because the coordinator may have swept it.
  */
 const OVERDUE_MS = 10_000;
 
 /**
- * Rewrites a version whose own expiry has passed but which a sibling's later expiry keeps alive
- * (`cluster/versions/expiry-edit.ts`). Returns true if the record has such a version and so must not be
- * swept. The sweeper checks it again within a minute.
+ * Returns true if the record has a version whose own expiry has passed but which a sibling's later expiry
+ * keeps alive (`cluster/versions/expiry-edit.ts`). The record must then not be swept. The coordinator starts
+ * to rewrite that version, as does any replica once it is overdue. The sweeper checks the record again within
+ * a minute.
  */
 export function renews(
   { topology, clock }: Pick<NodeContext, 'topology' | 'clock'>,

@@ -15,8 +15,8 @@ import { edited } from '../versions/index.js';
 import type { SweepWrites } from './sweep-writes.js';
 
 /**
- * Number of fields of a large hash that one write examines, in leaves that hold an expired field. The next
- * write follows at once.
+ * Approximate number of fields of a large hash that one write examines to remove expired ones. If more have
+ * expired, the next write follows at once.
  */
 export const FIELDS_PER_SLICE = 4096;
 
@@ -44,8 +44,8 @@ export class FieldSweeper {
   ) {}
 
   /**
-   * Starts to remove the expired fields of a hash, if this node coordinates the key. Returns false if too
-   * much work is under way, so the caller should retry soon.
+   * Starts to remove the expired fields of a hash, if this node coordinates the key. Returns false if the
+   * hash is already being swept or too many writes are running, so the caller should retry soon.
    */
   readonly sweep = ({ db, slot, key }: Key): boolean => {
     if (!this.context.topology().coordinates(slot)) return true;

@@ -11,7 +11,10 @@ const CHECK_EVERY_MS = 1000;
 export interface FillingWorld {
   readonly topology: () => Topology;
   readonly log: Log;
-  /** True if the disk may lack data that it once had, because it is new or was restored from a backup. */
+  /**
+   * True if the disk may lack data that this node once had: it is new or restored from a backup, and recovery
+   * had not finished at the last stop.
+   */
   readonly isNew: boolean;
   /**
    * Whether this node has recovered everything that it may have lost (see
@@ -44,7 +47,8 @@ export class Filling {
   private damaged = false;
   private isFormed = false;
   /**
-   * The peers with which this node has been compared. The value is true if the peer was not filling itself.
+   * The peers with which this node has been compared since the last ring change. The value is true if the
+   * peer had complete data at one of those comparisons.
    */
   private readonly sources = new Map<PeerId, boolean>();
   private checkAt = 0;
@@ -58,8 +62,8 @@ export class Filling {
   }
 
   /**
-   * Reports a failed scan. If the damage is permanent, this node counts as filling from then on, so that
-   * complete replicas are asked first.
+   * Reports a failed scan. If the disk is permanently damaged, this node counts as incomplete (filling) from
+   * then on, so that other replicas are asked first.
    */
   unreadable(error: Error): void {
     if (!isUnreadable(error)) return;
@@ -90,7 +94,7 @@ export class Filling {
     this.finishIfComplete();
   }
 
-  /** Records that all slots shared with the peer have been compared and are equal. */
+  /** Records that a repair of all slots shared with the peer has succeeded. */
   compared(peer: PeerId): void {
     if (!this.filling) return;
     const isFull = this.world.topology().filling[peer] === 0;

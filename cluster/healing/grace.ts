@@ -6,20 +6,21 @@ const LONG_MS = 72 * 3_600_000;
 /** With `gc-grace auto`, tombstones are normally kept for this many ms. */
 export const USUAL_GRACE_MS = 60_000;
 /**
- * At this many new tombstones per second, the grace period drops to its minimum. Below this rate they take at
- * most 13 MB.
+ * With `gc-grace auto`, the grace period drops to its minimum for a minute once this many tombstones are
+ * written within a second. Below this rate they take at most 13 MB.
  */
 const HURRY_AT = 2000;
 /**
- * The grace period is divided into this many parts. A key gets at most one row of the tombstone index per
- * part, so that a busy key does not fill the disk.
+ * Times in the tombstone index are rounded up to intervals of the grace period divided by this number, or of
+ * an hour if that is less. A key gets at most one index row per interval, so that a busy key does not fill
+ * the disk.
  */
 const PARTS_OF_GRACE = 8;
 const LONGEST_PART_MS = 3_600_000;
 
 /**
- * Returns the time under which a new tombstone is indexed: `nowMs`, rounded up to the next part of the grace
- * period.
+ * Returns the time under which a new tombstone is indexed: `nowMs`, rounded up to a multiple of an eighth of
+ * `graceMs`, or of an hour if that is less.
  */
 export function tombstoneSince(nowMs: number, graceMs: number): number {
   const part = Math.max(1, Math.min(LONGEST_PART_MS, Math.floor(graceMs / PARTS_OF_GRACE)));
@@ -55,8 +56,8 @@ export class Grace {
   }
 
   /**
-   * The long grace period. It is at least twice the allowed clock drift, so every clock has passed the
-   * tombstone and any later write is newer on all nodes.
+   * The configured grace period, or three days with `gc-grace auto`. It is at least twice the allowed clock
+   * drift, so every clock has passed the tombstone and any later write is newer on all nodes.
    */
   get longMs(): number {
     const grace = this.settings.gcGrace();

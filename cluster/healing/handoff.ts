@@ -59,7 +59,9 @@ interface Request {
 
 const ANSWER_WITHIN_MS = 10_000;
 const RELOAD_AFTER_MS = 1000;
-/** Maximum number of hints for one member that are handled at once. The rest wait for the next tick. */
+/**
+ * Maximum number of hints for one member that one call of `pump` handles. The rest wait for the next call.
+ */
 const MAX_HINTS_PER_PUMP = 1000;
 /** Approximate size of a hint message without its key and record, in bytes. */
 const MESSAGE_OVERHEAD = 20;
@@ -154,7 +156,7 @@ export class Handoff implements Hints {
     this.load();
   }
 
-  /** Restarts all deliveries, because hinted keys may have other replicas in the new ring. */
+  /** Restarts all hint deliveries, because hinted keys may have other replicas in the new ring. */
   ringChanged(): void {
     for (const delivery of this.deliveries.values()) delivery.restart();
   }
@@ -309,7 +311,7 @@ export class Handoff implements Hints {
     }
     transfer.record = record;
     transfer.kept = hint.kept;
-    // A large collection is only offered, and the receivers fetch the parts that they lack.
+    // For a large collection only its versions are sent, and the receivers fetch the parts that they lack.
     const { form, bytes: encoded } = this.sender.hinted(record, entry.hash);
     const type = form === 'offer' ? Message.HintOffer : Message.Hint;
     const bytes = encoded.length + entry.key.length + MESSAGE_OVERHEAD;

@@ -3,8 +3,8 @@ import type { Hint, HintStore } from '../../storage/indexes/index.js';
 /** Maximum number of hints in flight to one member, whatever their size. */
 const MAX_UNDER_WAY = 256;
 /**
- * Maximum bytes in flight to one member. A record that is still being loaded counts with the average size of
- * recent records.
+ * No further hint is started while this many bytes are in flight to one member. A record that is still being
+ * loaded counts with the average size of recent records.
  */
 const MAX_BYTES_UNDER_WAY = 1024 * 1024;
 /**
@@ -34,9 +34,12 @@ export class HintDelivery {
    */
   loading = 0;
   bytes = 0;
-  /** True once the warning about dropped hints has been logged for the member's current outage. */
+  /** True if the warning about dropped hints has been logged since the delivery was last restarted. */
   logged = false;
-  /** The value of `Handoff.mayKeep` for the member during the last pass over its hints. */
+  /**
+   * Whether the member was within `hint-window` at the last check (`Handoff.mayKeep`). A change restarts the
+   * delivery.
+   */
   mayKeep = true;
   /**
    * True if the last pass over the hints ended with none in flight and none to retry. If the member is down,

@@ -17,11 +17,11 @@ export interface ScanPlace {
 
 /**
  * A scan returns with fewer keys once it has examined this many rows per requested key, or `ROWS_AT_LEAST`
- * rows if that is more. So deleted rows cannot stall the node.
+ * rows if that is more. So tombstones and other databases' rows cannot stall the node.
  */
 const ROWS_PER_KEY = 10;
 const ROWS_AT_LEAST = 1000;
-/** The number of rows that the RocksDB binding returns in one call. */
+/** The maximum number of rows that one read from the storage engine requests. */
 const MAX_ROWS_PER_READ = 1000;
 /**
  * Estimated size of a row. It limits read-ahead, so that a small scan does not fetch rows that it will

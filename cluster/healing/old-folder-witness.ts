@@ -13,11 +13,16 @@ export const KEYS_PER_CHECK = 1024;
  * and must not change.
  */
 export const Verdict = {
-  /** The member cannot judge, because it is no replica of the key or has lost data itself. */
+  /**
+   * The member cannot judge, because it has lost data, its own data folder is old, or its copy of the key is
+   * damaged.
+   */
   NoSay: 0,
   /** Keep the record: the member's copy shows that the key was not deleted and forgotten since. */
   Keep: 1,
-  /** Drop the record: the key was deleted, or has newer versions that repair will deliver. */
+  /**
+   * Drop the record: it is damaged, or the key was deleted, or has newer versions that repair will deliver.
+   */
   Drop: 2,
   Later: 3,
 } as const;
@@ -39,7 +44,10 @@ interface Asked {
   readonly db: number;
   readonly slot: number;
   readonly key: string;
-  /** The record's context and dots, without values; null if the record is damaged. */
+  /**
+   * The asking node's record with its causal context and dots, but without values; null if that record is
+   * damaged.
+   */
   readonly record: KeyRecord | null;
 }
 

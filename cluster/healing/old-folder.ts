@@ -22,14 +22,16 @@ import type { ClusterSettings } from '../settings.js';
 import { highestHlc } from '../versions/index.js';
 import { KEYS_PER_CHECK, Verdict } from './old-folder-witness.js';
 
-/** Approximate limit on the total length of the keys in one check, in bytes. */
+/** Approximate limit on the total length of the keys about which the replicas are asked at once, in bytes. */
 const BYTES_PER_CHECK = 1 << 20;
-/** Delay before a check that left keys undecided is repeated, in ms. */
+/**
+ * Delay before the cleaning continues after an error, or after the replicas left some keys undecided, in ms.
+ */
 const AGAIN_MS = 250;
 const ANSWER_WITHIN_MS = 10_000;
 /**
- * How long to wait for absent replicas before undecided keys are kept, in ms. This applies only if a majority
- * of a key's replicas cannot judge it because they have lost data, or if `gc-grace` is not `auto`. Otherwise
+ * How long after its start the node waits for absent replicas before it keeps undecided keys, in ms. This
+ * applies only if a majority of a key's replicas cannot judge it, or if `gc-grace` is not `auto`. Otherwise
  * the node waits without a limit.
  */
 const PATIENCE_MS = 60_000;
@@ -49,7 +51,7 @@ interface Suspect extends DataKey {
 
 interface Check {
   readonly suspects: readonly Suspect[];
-  /** The row at which the next check begins; null if this is the last check. */
+  /** The row at which the next batch of records begins; null if this batch is the last. */
   readonly next: Buffer | null;
   readonly topology: Topology;
   readonly answers: Answer[];

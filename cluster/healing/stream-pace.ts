@@ -8,7 +8,10 @@ const LOOK_EVERY_MS = 1000;
 const BUSY = 0.85;
 /** At this utilisation the node is saturated, so moving slots takes time away from clients. */
 const FULL = 0.97;
-/** Factor by which each adjustment lowers the rate while the node is saturated. */
+/**
+ * Each adjustment multiplies the rate for moving slots by this factor while the node is saturated, down to a
+ * minimum.
+ */
 const SLOWER = 0.5;
 /**
  * The lowest limit for moving slots in records per second, whatever `stream-share` says. Moving records at

@@ -30,8 +30,8 @@ import {
 import type { Clock } from '../environment.js';
 
 /**
- * A version is swept this long after it expires, so that a replica with a fast clock does not remove a value
- * that is still alive.
+ * A version is swept no sooner than this many ms after it expires, so that a replica with a fast clock does
+ * not remove a value that is still alive.
  */
 const EXPIRY_GRACE_MS = 1000;
 const SWEEP_EVERY_MS = 250;
@@ -62,7 +62,7 @@ const BYTES_PER_SWEEP = 16 << 20;
  */
 export class Sweeper {
   readonly counters = { expired: 0, flushed: 0 };
-  /** Called after an expired key was swept on this node. */
+  /** Called after this node has swept an expired version of a client's key. */
   onExpired: (entry: RecordEntry) => void = () => {};
   /**
    * While this returns true, expired versions are not swept, because the Redis that this cluster follows may
@@ -82,9 +82,9 @@ export class Sweeper {
   private timer: unknown;
   private expiring = false;
   /**
-   * The expiry index has no rows before this time (Unix ms), so sweeps start here. The engine has to skip
-   * deleted rows until it compacts them: after a million expired keys, each read from the start would take 50
-   * ms.
+   * Sweeps start at this time of the expiry index (Unix ms), since earlier rows have been handled. The engine
+   * has to skip deleted rows until it compacts them: after a million expired keys, each read from the start
+   * would take 50 ms.
    */
   private nothingBefore = 0;
   private sweeps = 0;
@@ -100,7 +100,10 @@ export class Sweeper {
      * here, and repair would not notice the difference.
      */
     private readonly isClockRight: () => boolean,
-    /** Removes expired fields from a hash. Returns false if it is too busy and must be called again later. */
+    /**
+     * Starts to remove expired fields from a hash, if this node coordinates the key. Returns false if it is
+     * too busy and must be called again later.
+     */
     private readonly sweepFields: (entry: RecordEntry) => boolean,
     /**
      * Returns true if a sibling's later expiry keeps a version alive. That version is then rewritten instead
@@ -224,8 +227,8 @@ export class Sweeper {
   }
 
   /**
-   * Sweeps the entry's versions that expire at `expireAt`, and removes their `row` from the expiry index. The
-   * row stays while the record is unreadable.
+   * Sweeps the entry's versions or hash fields that expire at `expireAt`, the time of this expiry index
+   * `row`. The row stays while the record is unreadable or waits for a replicated write.
    */
   private expire(entry: RecordEntry, expireAt: number, row: Buffer): void {
     const { record } = entry;

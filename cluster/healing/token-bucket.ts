@@ -1,4 +1,6 @@
-/** An idle bucket saves up at most this many seconds' worth of tokens. */
+/**
+ * An idle bucket saves up at most this many seconds' worth of tokens, in addition to its `portionSeconds`.
+ */
 const BURST_SECONDS = 0.1;
 
 /**

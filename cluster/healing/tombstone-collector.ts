@@ -49,8 +49,8 @@ const PASSES_PER_GRACE = 16;
 const SHORTEST_PAUSE_MS = 1000;
 const LONGEST_PAUSE_MS = 600_000;
 /**
- * With `gc-grace auto`, all members must have been up for this many ms before tombstones are collected. By
- * then no member can have missed the outcome of a pending proposal.
+ * With `gc-grace auto`, no tombstone is collected for this many ms after a member has come up or the ring has
+ * changed. By then no member can have missed the outcome of a pending proposal.
  */
 const ALL_UP_MS = 10_000;
 /**
@@ -83,7 +83,8 @@ interface Candidate {
   readonly row: Buffer;
   readonly since: number;
   /**
-   * The tombstone's context in the form that `ForgottenDots` stores. It is set once all members have agreed.
+   * The tombstone's context in the form that `ForgottenDots` stores. It is set once all members have agreed,
+   * but not for a live record or on a single node.
    */
   dots?: readonly number[];
   /** True as long as no member has refused this candidate. */
@@ -142,8 +143,8 @@ export class TombstoneCollector {
    */
   private marks: Record<string, number> | null = null;
   /**
-   * The folder marks and the highest clock reading of this round's records, as the JSON of a `Forgotten`. It
-   * is sent with the order to drop the tombstones.
+   * The folder marks (see `FolderMarks`) and the highest clock reading of the records being collected, as the
+   * JSON of a `Forgotten`. It is sent with the order to drop the tombstones.
    */
   private note = '';
   private wholeWalkAt = 0;
@@ -293,8 +294,8 @@ export class TombstoneCollector {
   }
 
   /**
-   * Whether the record is live and must wait for the long grace period before its context is pruned.
-   * `ForgottenDots` cannot replace a pruned context, and a context takes little space.
+   * Whether the record is live and too young for its context to be pruned: with `gc-grace auto` that takes
+   * three days. `ForgottenDots` cannot replace a pruned context, and a context takes little space.
    */
   private waitsLonger({ record }: RecordEntry): boolean {
     const { grace } = this.options;
@@ -446,7 +447,10 @@ export class TombstoneCollector {
     return true;
   }
 
-  /** Continues the round once all members have answered. */
+  /**
+   * Continues once all members have answered. After the vote, it tells the other replicas to drop the agreed
+   * candidates. After they have confirmed that, it drops this node's copies.
+   */
   private answered(): void {
     const { candidates, drop } = this.round!;
     this.round = null;

@@ -8,13 +8,15 @@ import { digestA, digestB, stateOf } from '../versions/index.js';
 /** Maximum number of keys in one `TombstoneAsk` message. */
 export const KEYS_PER_ASK = 8192;
 /**
- * Number of records that are read from disk at once. It can be high because nearly all are short tombstones.
+ * Maximum number of records that are read from disk at once. It can be high because nearly all are short
+ * tombstones.
  */
 export const LOADS_AT_ONCE = 1024;
 
 /**
  * Flags of a `TombstoneAsk`. `DROP` means that all members have agreed, so the receiver drops the tombstones.
- * `MARKED` means that the sender uses folder marks; a message without it is rejected.
+ * `MARKED` means that the sender can recognise old data folders (see `FolderMarks`); a message without it is
+ * rejected.
  */
 export const DROP = 1;
 export const MARKED = 2;

@@ -19,8 +19,8 @@ export interface AntiEntropyOptions {
   /** Whether the Merkle trees cover all stored records, so that they can be compared with a peer's. */
   readonly ready: () => boolean;
   /**
-   * Whether an empty tree leaf proves that no record is there. A damaged record or a failed write since the
-   * node started makes this false.
+   * Whether an empty Merkle leaf proves that no record is stored in its range. A damaged record or a failed
+   * commit since the node started makes this false.
    */
   readonly exact: () => boolean;
   /**
@@ -30,7 +30,10 @@ export interface AntiEntropyOptions {
   readonly handedOver: (peer: PeerId) => boolean;
   /** Seconds between two automatic repair rounds with a peer. 0 turns automatic rounds off. */
   readonly interval: () => number;
-  /** Limit on the repair traffic to all peers together, in bytes per second. */
+  /**
+   * Limit on the repair data that this node sends to all peers together, in bytes per second. Moving slots
+   * have their own limit.
+   */
   readonly throttle: () => number;
   /** Throttles the data of moving slots, sent and received, for all peers together. */
   readonly pace: Throttle;
@@ -44,13 +47,16 @@ export type RepairControl = Pick<AntiEntropy, 'repair' | 'figures'>;
 /** The result of a stream, which copies moving slots to or from a peer. */
 export interface StreamEnd {
   /**
-   * Why the stream failed. If null, all slots were compared and the receivers have logged the records, except
-   * for the keys that `slotsFailed` reports.
+   * Why the stream failed. If null, all slots were compared and the differing records were merged, except in
+   * `slotsFailed`.
    */
   readonly failure: string | null;
   /** Slots in which some keys could not be transferred, for example because they could not be read. */
   readonly slotsFailed: ReadonlySet<number>;
-  /** Number of keys that differed between the two nodes. */
+  /**
+   * Number of keys that were found to differ. A stream that only fetches does not count keys that the peer
+   * lacks.
+   */
   readonly keysDiffering: number;
 }
 
@@ -71,14 +77,14 @@ interface Order {
 
 /** A requested repair is abandoned after this many failed sessions. */
 const MAX_TRIES = 3;
-/** A requested repair is abandoned if the peer keeps refusing it for this long. */
+/** A requested repair is not retried if its first refusal or failure was more than this many ms ago. */
 const MAX_REFUSALS_MS = 60_000;
 const AFTER_REFUSAL_MS = 1000;
 const MAX_ORDERS = 1000;
 /**
- * Number of disk scans that streams may run at once, for all peers together. Each scan waits for a group
- * commit and for the event loop, which takes milliseconds on a busy node. Most slots are small, so one scan
- * at a time would stay far below the throttle.
+ * Number of disk scans for moving slots that can run at once, for all peers together. Each scan waits for a
+ * group commit and for the event loop, which takes milliseconds on a busy node. Most slots are small, so one
+ * scan at a time would stay far below the throttle.
  */
 const STREAM_WALKS = 8;
 const RING_CHANGED = 'the ring has changed';
@@ -375,7 +381,9 @@ export class AntiEntropy {
     this.run(order);
   }
 
-  /** Returns the next automatic repair round that is due, or undefined if there is none. */
+  /**
+   * Returns an automatic repair that is due and that this node has to start, or undefined if there is none.
+   */
   private dueOrder(now: number): Order | undefined {
     const interval = this.options.interval() * 1000;
     if (interval === 0) return undefined;

@@ -1,10 +1,9 @@
 import { type HashRange, leafOf, type SlotTrees } from '../../../storage/indexes/index.js';
 
 /**
- * Tracks whether a range that was empty on this node still holds only the records that a stream has brought.
+ * Tracks whether a range that was empty on this node still holds only the records fetched for it from a peer.
  * If so, an incoming key has no row here, and the disk lookup, the most expensive part of storing it, can be
- * skipped. The test is that the sums of the key's Merkle leaf have not changed since the last streamed
- * record.
+ * skipped. The test is that the sums of the key's Merkle leaf have not changed since the last fetched record.
  *
  * Records arrive in hash order, so only one leaf is tracked at a time.
  */
@@ -18,7 +17,7 @@ export class EmptyLeaf {
     private readonly range: HashRange,
   ) {}
 
-  /** Whether the Merkle leaf of this hash holds only the records that this stream has stored. */
+  /** Whether the Merkle leaf of this hash holds nothing but the records fetched for this range. */
   holdsOnlyStreamed(hash: number): boolean {
     const { trees, range } = this;
     const leaf = leafOf(hash);
@@ -32,7 +31,10 @@ export class EmptyLeaf {
     );
   }
 
-  /** Remembers the leaf's sums after a streamed record was stored in a leaf that had no other records. */
+  /**
+   * Remembers the Merkle leaf's sums after a fetched record was stored in a leaf that held only fetched
+   * records.
+   */
   came(): void {
     this.a = this.trees.leafA(this.range.db, this.range.slot, this.leaf);
     this.b = this.trees.leafB(this.range.db, this.range.slot, this.leaf);

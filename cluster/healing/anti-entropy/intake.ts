@@ -91,8 +91,8 @@ export class Intake {
     const isNew = entry.record == null;
     const changed = applyRecord(this.store, entry, record);
     const seq = entry.dirtySeq;
-    // An empty leaf that has a record is wrong. Repair compares no key lists for empty leaves, so it would
-    // never correct the sums: have them recomputed.
+    // The key has a record, so its Merkle leaf must not be empty. Repair compares no key lists for empty
+    // leaves, so it would never correct the sums: have them recomputed.
     if (entry.record != null && this.showsNothing(entry)) this.store.doubt(entry);
     this.store.unpin(entry);
     done(changed ? (isNew ? 'added' : 'changed') : 'same', seq);

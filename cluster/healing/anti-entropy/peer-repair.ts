@@ -9,8 +9,8 @@ export interface RepairFigures {
   /** The address at which clients reach the peer. */
   readonly address: string;
   /**
-   * Whether this node starts the repair rounds with the peer. The progress fields below describe only those
-   * rounds.
+   * Whether this node starts the automatic repairs with the peer. The progress fields below describe the
+   * latest repair that this node started, automatic or requested.
    */
   readonly leads: boolean;
   readonly state: 'down' | 'running' | 'waiting' | 'idle';
@@ -31,17 +31,18 @@ export interface RepairFigures {
   readonly bytesSent: number;
   readonly bytesReceived: number;
   readonly rounds: number;
-  /** When a session last ran to its end, in Unix ms; 0 if none has. */
+  /** When a repair that this node started last ran to its end, in Unix ms; 0 if none has. */
   readonly lastFinished: number;
   /** Why the last session failed or was incomplete; empty if it succeeded. */
   readonly lastFailure: string;
 }
 
 /**
- * Delay before a repair with a peer that has come back, in ms. It lets the peer's hints be delivered first.
+ * Approximate delay before a repair with a peer that has come back, in ms. It lets the hints for that peer be
+ * delivered first.
  */
 const QUICK_MS = 10_000;
-/** Delay before a failed repair session is retried, in ms. */
+/** Approximate delay before an automatic repair follows a failed or refused one, in ms. */
 const RETRY_MS = 30_000;
 /**
  * Repair delays vary randomly by this fraction either way, so that nodes that started together do not all
@@ -54,7 +55,10 @@ const SHOWN_BEHIND = 16;
 export class PeerRepair {
   private progress = new Progress();
   private running = false;
-  /** This and `keysReceived` are totals that exclude the latest session. */
+  /**
+   * Keys sent in the repairs that this node started, without the latest one. `keysReceived` counts likewise,
+   * but also includes keys that the peer pushed.
+   */
   private keysSent = 0;
   private keysReceived = 0;
   private rounds = 0;
@@ -72,7 +76,10 @@ export class PeerRepair {
     private readonly bytes: PeerBytes,
   ) {}
 
-  /** Schedules the next round one interval from now. `chance` is a random number in [0, 1). */
+  /**
+   * Schedules the next automatic repair about one interval from now, and cancels an early one. `chance` is a
+   * random number in [0, 1).
+   */
   plan(now: number, chance: number): void {
     this.since = now;
     this.factor = jitter(chance);

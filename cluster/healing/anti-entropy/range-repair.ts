@@ -31,14 +31,20 @@ const SMALL_BYTES = 4096;
  * is then sent needlessly, which is harmless because merging is idempotent.
  */
 export class RangeRepair {
-  /** The key hashes that differ in the current page, each with the peer's sum. */
+  /**
+   * The key hashes that differ in the part of the range being compared, each with the checksum of the peer's
+   * records.
+   */
   private differing = new Map<number, Sum>();
   private pageEnd = 0;
   /** Number of records received so far in the current answer. */
   private came = 0;
   /** Number of fetched records that are still being merged. */
   private taking = 0;
-  /** Runs when all fetched records are merged. It is null while more records are expected. */
+  /**
+   * Runs when all fetched records are merged. It is set only between the end of the peer's answer and that
+   * moment.
+   */
   private afterTaking: (() => void) | null = null;
   private readonly emptyLeaf: EmptyLeaf | null;
 
@@ -204,8 +210,8 @@ export class RangeRepair {
   }
 
   /**
-   * Pushes one batch of the records in the range that `isDue` accepts. `next` receives the last hash that the
-   * batch covered.
+   * Pushes one batch of the records in the range that `isDue` accepts. `next` receives the hash up to which
+   * the range is done.
    */
   private send(
     range: HashRange,

@@ -31,9 +31,9 @@ import { type Done, LISTED, type Worker } from './worker.js';
 
 /** Maximum number of open requests from one peer. More than that is a protocol error. */
 const MAX_OPEN = 64;
-/** A batch of records ends after this many bytes. The rest goes in the next batch. */
+/** A batch of repair records ends once it has at least this many bytes. The rest goes in the next batch. */
 export const RECORD_BYTES = 1 << 20;
-/** Maximum number of records in one batch, so that the throttle also works for small records. */
+/** A batch ends once it has at least this many records, so that the throttle also works for small records. */
 export const RECORDS_AT_ONCE = 512;
 /** Interval at which a waiting peer is told that its request is still being worked on. */
 const WORKING_EVERY_MS = 1000;
@@ -56,14 +56,17 @@ interface Push {
   doubtful: boolean;
   seq: number;
   /**
-   * When the peer was last told that the batch is still being worked on. Fetching large collections can take
-   * long.
+   * When the batch began, or when the peer was last told that it is still being worked on. Fetching large
+   * collections can take long.
    */
   signAt: number;
 }
 
 interface PeerState {
-  /** The requests being worked on, each with the time when the peer was last told so. */
+  /**
+   * The requests being worked on, each with the time when it arrived or the peer was last told to keep
+   * waiting.
+   */
   readonly open: Map<number, number>;
   /**
    * The open requests for all records of a range, queued separately for the repair worker and the stream
@@ -77,10 +80,7 @@ interface PeerState {
 export interface StreamedKeys {
   /** Number of received keys for which this node had no record. */
   added: number;
-  /**
-   * Number of received keys that changed an existing record, because they were written or repaired during the
-   * move.
-   */
+  /** Number of received records that changed a record which this node already had. */
   renewed: number;
 }
 
@@ -109,11 +109,14 @@ export interface RepairContext {
   readonly past: TreeSnapshots;
   readonly shared: (peer: PeerId) => SharedSlots;
   /**
-   * Whether this node is a replica of the slot. It sends key lists and records, and accepts pushed records,
-   * only for such slots.
+   * Whether this node is a replica of the slot. For other slots it refuses requests for key lists and
+   * records, and rejects pushed records.
    */
   readonly isReplica: (slot: number) => boolean;
-  /** Whether the slot is moving to or from the peer. */
+  /**
+   * Whether the peer is not an established replica of the slot, which means that it is gaining the slot or
+   * has given it up. Its traffic for the slot then counts as rebalancing instead of repair.
+   */
   readonly isMoving: (peer: PeerId, slot: number) => boolean;
 }
 
@@ -169,7 +172,7 @@ export class Responder {
     const { open } = state;
     if (open.size >= MAX_OPEN || open.has(request)) return false;
     const { wire, worker, streamer, isReplica, isMoving } = this.ground;
-    // The peer takes this node for a replica of the slot, so the two use different rings.
+    // The peer wrongly takes this node for a replica of the slot, so the two must be using different rings.
     if (!isReplica(range.slot)) return wire.sendEnd(peer, request, End.Cannot) >= 0;
     const isStream = isMoving(peer, range.slot);
     if (!isStream) this.engage(peer, Depth.Leaves);
@@ -217,7 +220,10 @@ export class Responder {
     });
   }
 
-  /** Handles a record that the peer has pushed because this node lacks it. */
+  /**
+   * Merges a record that the peer has pushed because the two nodes' copies differ. Returns false on a
+   * protocol error.
+   */
   onPushed(peer: PeerId, sent: SentRecord | Offer): boolean {
     const { pushes } = this.stateOf(peer);
     let push = pushes.get(sent.request);
@@ -252,8 +258,8 @@ export class Responder {
     const push = pushes.get(request);
     if (push !== undefined && push.expected >= 0) return false;
     if (push === undefined || records !== push.received) {
-      // This node took the peer for down in the middle of the push and dropped its state. The peer did not
-      // notice, so report that no record is confirmed.
+      // Records of the push are missing, for example because this node took the peer for down and dropped its
+      // state. So report that no record is confirmed.
       pushes.delete(request);
       return this.ground.wire.sendEnd(peer, request, End.Done, 0, 0) >= 0;
     }

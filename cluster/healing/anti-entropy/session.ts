@@ -41,8 +41,8 @@ export class Progress {
   /** The slots that contain keys which could not be repaired. */
   readonly slotsFailed = new Set<number>();
   /**
-   * The slots that differ and are not repaired yet, each with its number of differing leaves. The number is 0
-   * if the leaves have not been compared yet.
+   * The slots that are not repaired yet, each with the number of Merkle leaves in its remaining ranges. The
+   * number is 0 if the leaves have not been compared yet.
    */
   readonly behind = new Map<number, number>();
 
@@ -73,8 +73,8 @@ interface Open extends PeerCall {
 }
 
 /**
- * Called when a session ends. `failure` is null on success. `refused` means that the peer was busy or the
- * session was aborted, so it may simply be retried.
+ * Called when a session ends. `failure` is null on success. `refused` means that the peer declined a request
+ * or the session was aborted, so a retry may succeed.
  */
 export type SessionEnd = (failure: string | null, refused: boolean) => void;
 
@@ -140,7 +140,10 @@ export class Session {
       this.fail('the request could not be sent to the peer');
   }
 
-  /** Requests records from the peer. In a stream, the request first waits for the throttle. */
+  /**
+   * Requests records from the peer. If the slots are moving between nodes, the request first waits for the
+   * throttle.
+   */
   askRecords(send: (wire: Wire, peer: PeerId, request: number) => number, answers: Answers): void {
     if (!this.plan.isStream) return this.ask(send, answers);
     this.work((done) => {
@@ -159,7 +162,7 @@ export class Session {
     return came === 0 ? Number.POSITIVE_INFINITY : (records * received) / came;
   }
 
-  /** Queues a job that reads the disk. The job is skipped if the session has ended by its turn. */
+  /** Queues a job behind the throttle. The job is skipped if the session has ended by its turn. */
   work(job: Job): void {
     this.worker.add((done) => (this.closed ? done(0, 0) : job(done)));
   }
@@ -208,7 +211,10 @@ export class Session {
     this.close(failure, false);
   }
 
-  /** Ends the session without counting it as a failure, so that it can be started again. */
+  /**
+   * Ends the session as if the peer had refused it, so that it does not use up one of a requested repair's
+   * tries.
+   */
   abort(reason: string): void {
     this.close(reason, true);
   }

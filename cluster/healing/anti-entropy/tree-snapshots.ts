@@ -15,11 +15,17 @@ export class TreeSnapshots {
 
   constructor(
     private readonly trees: SlotTrees,
-    /** Whether the Merkle trees cover all records, and none of these records can have been lost since. */
+    /**
+     * Whether the Merkle trees cover all records, and no record was found damaged and no commit has failed
+     * since the node started.
+     */
     private readonly exact: () => boolean,
   ) {}
 
-  /** Saves the current sums of the slots that `isReplica` marks. */
+  /**
+   * Saves the current Merkle sums of the slots that `isReplica` marks. Saves none if the trees may be
+   * inexact.
+   */
   take(isReplica: Uint8Array): void {
     const sums = { a: new Uint32Array(SLOTS), b: new Uint32Array(SLOTS) };
     for (let slot = 0; slot < SLOTS; slot++) {

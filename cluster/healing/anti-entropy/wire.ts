@@ -41,18 +41,20 @@ export const End = {
   /** The sender has pushed all records of this request. The receiver answers once it has logged them. */
   Pushed: 0,
   /**
-   * The answer is complete, and carries a count of records. If fewer arrived, the others could not be read or
-   * sent.
+   * The request is finished. After a request for records, the message counts those that should have arrived.
+   * After a push, it counts those that the receiver has logged.
    */
   Done: 1,
   /** The request is still being worked on, so the asking node should keep waiting. */
   Working: 2,
-  /** The request is refused. A later attempt may succeed. */
+  /** The request was refused, or the disk could not be read. A later attempt may succeed. */
   Cannot: 3,
 } as const;
 export type End = (typeof End)[keyof typeof End];
 
-/** Maximum number of tree branches or slots in one request. The answer is then about 130 KB. */
+/**
+ * Maximum number of tree branches or slots in one request. The answer for this many branches is about 130 KB.
+ */
 export const MAX_PLACES = 128;
 /** Maximum number of key hashes in one message. */
 export const MAX_HASHES = 4096;
@@ -61,8 +63,8 @@ export const MAX_HASHES = 4096;
 export interface SentRecord {
   readonly request: number;
   /**
-   * True if the receiver did not request the record: the sender's tree comparison showed that the receiver
-   * lacks it.
+   * True if the sender pushes the record unasked because the two nodes' copies differ; false if it answers a
+   * request.
    */
   readonly pushed: boolean;
   readonly db: number;

@@ -16,13 +16,17 @@ const FIRST_RECORDS = 32;
 /** The moving average of records per job covers about this many jobs. */
 const JOBS = 8;
 
-/** A job calls this exactly once, with the bytes and records that it has sent. */
+/**
+ * A job calls this exactly once, with the bytes that it has sent and the number of records to charge to the
+ * throttle.
+ */
 export type Done = (bytes: number, records: number) => void;
 export type Job = (done: Done) => void;
 
 /**
- * Runs the disk scans of repair, at most `width` at a time, so that the disk can still serve clients. No scan
- * starts while the throttle is exceeded, but running scans finish.
+ * Runs throttled background jobs of repair and rebalancing, mostly disk scans. At most `width` run at a time,
+ * so that the disk can still serve clients. No job starts while the throttle is exceeded, but running jobs
+ * finish.
  *
  * Jobs and requests for records are charged in advance, at their average cost. Otherwise many would start
  * together while the throttle is open, and the debt would then block it for a long time.
@@ -32,7 +36,7 @@ export class Worker {
   sent = 0;
   /** Total bytes received that were charged to the throttle. */
   received = 0;
-  /** Number of received records that were charged to the throttle. */
+  /** Number of received records, and pieces of large records, that were charged to the throttle. */
   records = 0;
   private readonly jobs: Job[] = [];
   /** Callbacks that request the next piece of a large record. They wait here for the throttle. */
@@ -42,8 +46,8 @@ export class Worker {
   /** Moving average of the records per job. Jobs without records are not counted. */
   private usual = FIRST_RECORDS;
   /**
-   * Number of requests for records. `came` counts the records received, and `expected` those charged in
-   * advance that have yet to arrive.
+   * Number of requests for records sent so far. `came` counts the records received, and `expected` those
+   * charged in advance that have yet to arrive.
    */
   private asked = 0;
   private came = 0;
