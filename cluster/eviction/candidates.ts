@@ -29,8 +29,8 @@ export interface Candidate extends ListedKey {
 const WINDOW_KEYS = 2000;
 const WINDOW_BYTES = 4 << 20;
 /**
- * An expiry index row that is less than this many ms before the key's real expiry is still used to rank the
- * key. A key whose expiry is constantly renewed never has an exact row.
+ * Under `volatile-ttl`, an outdated expiry index row still makes its key a candidate if it is less than this
+ * many ms before the key's real expiry. A key whose expiry is constantly renewed never has an exact row.
  */
 const NEARLY_MS = 1000;
 /**
@@ -69,7 +69,10 @@ type Found = (error: Error | null, candidates: Candidate[]) => void;
  * record before it evicts the key.
  */
 export class Candidates {
-  /** Number of laps that the cursor has made through all keys, including fractions. */
+  /**
+   * Number of laps that the scans for victims have made through the keys or the expiry index, including
+   * fractions.
+   */
   laps = 0;
   /**
    * The cursor: the next row to read. If it is undefined, the scan starts at a random slot, so that different
@@ -78,12 +81,13 @@ export class Candidates {
   private hand: Buffer | undefined;
   private expiryHand: Buffer | undefined;
   /**
-   * The expiry index has no candidate before this time (Unix ms). Scans start here, to avoid skipping over
-   * deleted rows.
+   * The expiry index has no candidate before this time (Unix ms). Scans for `volatile-ttl` start here, to
+   * avoid skipping over deleted rows.
    */
   private firstExpiry = 0;
   /**
-   * The lowest eviction priority among the keys chosen last. Keys with a much lower priority are not chosen.
+   * The lowest eviction priority among the keys chosen last, reduced each time that none is chosen. Keys with
+   * a much lower priority are spared.
    */
   private bar = 0;
   /**
@@ -116,7 +120,10 @@ export class Candidates {
     return this.counts.ofClients('total');
   }
 
-  /** Appends a key to the in-memory list, because it is new or was examined and not evicted. */
+  /**
+   * Appends a new or spared key to the in-memory list, if one is in use. Discards the list if it grows too
+   * large.
+   */
   keep(key: DataKey, hlc: number): void {
     const { list } = this;
     if (list === undefined || key.db === INTERNAL_DB) return;
@@ -131,7 +138,7 @@ export class Candidates {
     if (version !== undefined) this.keep(key, version.hlc);
   }
 
-  /** Returns the number of keys on this node that the policy allows to be evicted. */
+  /** Returns the number of keys on this node that the policy does not protect from eviction. */
   countFor({ order, isVolatile }: Policy): number {
     if (order === undefined) return 0;
     if (!isVolatile) return this.liveKeys;

@@ -13,14 +13,14 @@ import { type Policy, policyNamed } from './policy.js';
 import { type DeleteHost, VictimDeletes } from './victim-deletes.js';
 
 /**
- * Eviction starts at this fraction below `maxmemory`, so that writes seldom wait, and stops at twice that
+ * Eviction starts at this fraction below `maxmemory`, so that writes seldom wait, and aims for twice that
  * distance. `MAX_MARGIN_BYTES` caps the margin.
  */
 const MARGIN = 1 / 64;
 const MAX_MARGIN_BYTES = 4 << 20;
 /**
- * Writes wait at most this many ms at a time for eviction. After that the size at which writes wait is raised
- * to the current size plus the margin (`MARGIN`).
+ * If the live bytes stay above the size at which writes wait for this many ms, that size is raised to the
+ * live bytes plus the margin (`MARGIN`), so that writes continue.
  */
 const MAX_HOLD_MS = 1000;
 /**
@@ -54,8 +54,9 @@ export class Eviction implements NodePart {
   private bound = 0;
   private policy: Policy = policyNamed('noeviction');
   /**
-   * Writes wait while the live bytes exceed this value. It normally equals `maxmemory`. If that is set below
-   * the current size, this value follows the size down to it.
+   * Writes wait for eviction while the live bytes exceed this value. It normally equals `maxmemory`. It is
+   * higher after that limit was lowered or writes have waited too long, and then follows the live bytes back
+   * down.
    */
   private ceiling = Number.POSITIVE_INFINITY;
   /** Since when the live bytes have exceeded the ceiling, by `Clock.elapsed`; undefined if they do not. */
@@ -89,8 +90,8 @@ export class Eviction implements NodePart {
   }
 
   /**
-   * True if this node or a live peer exceeds its `maxmemory` and can evict nothing. Redis answers OOM in that
-   * state.
+   * True if this node, or a live peer with other keys or settings, exceeds its `maxmemory` and can evict
+   * nothing. Redis answers OOM in that state.
    */
   get isOverBound(): boolean {
     return this.peers.isFull || (this.bound > 0 && this.isFull);

@@ -58,9 +58,14 @@ interface Batch {
  * a pause.
  */
 export class Evictor {
-  /** Counts the keys that were deleted to keep this node within `maxmemory`. */
+  /**
+   * Counts the keys that were evicted at this node's request. A delete that was not confirmed is not counted.
+   */
   readonly counters = { evicted: 0 };
-  /** True if the last attempt failed or found no victim, so that writes should not wait for the evictor. */
+  /**
+   * True from a failed or fruitless attempt to evict until the next successful one. Writes do not wait for
+   * the evictor meanwhile.
+   */
   isStalled = false;
   /** True while a batch of keys is being evicted. */
   isDeleting = false;

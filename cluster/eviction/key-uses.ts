@@ -34,13 +34,13 @@ const USES_AT_ONCE = 4096;
 
 /**
  * Tracks when and how often the clients of all nodes use keys. A node reports each use to the key's replicas,
- * in batches that may be lost. Nothing is stored on disk: a key without an entry counts as last used when it
- * was written.
+ * in batches that may be lost. Nothing is stored on disk. A key with no recorded use counts as last used when
+ * it was written.
  */
 export class KeyUses {
   /**
-   * The policy for which uses are tracked. It is undefined if no node has a `maxmemory`, and then nothing is
-   * tracked.
+   * The policy for which uses are tracked: this node's if it has a `maxmemory`, otherwise that of a peer with
+   * one. If it is undefined, nothing is tracked.
    */
   policy: Policy | undefined;
   private table: UseTable | undefined;
@@ -74,7 +74,10 @@ export class KeyUses {
       );
   }
 
-  /** Records that a command is about to use the key, whose current record is `record`. */
+  /**
+   * Records a command's use of the key for the key's replicas. Ignores keys that are not live, and reads
+   * under a least-recently-modified policy.
+   */
   touch({ db, slot, key }: StoredKey, record: KeyRecord | null, isWrite: boolean, now: number): void {
     if (!isWrite && this.policy!.order === 'lrm') return;
     if (liveVersion(record, this.context.store.writers) === undefined) return;
@@ -90,7 +93,7 @@ export class KeyUses {
     }
   }
 
-  /** Sets a key's idle time and LFU counter on all of its replicas, as given to RESTORE. */
+  /** Sets a key's idle time and LFU counter on its reachable replicas, as given to RESTORE. */
   restore({ db, slot, key }: StoredKey, idleMs = 0, count = LFU_FIRST): void {
     const id = useId(db, fnv1a(key));
     const topology = this.context.topology();

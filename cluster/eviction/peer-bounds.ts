@@ -41,8 +41,9 @@ interface Heard {
  */
 export class PeerBounds {
   /**
-   * Number of live peers that have a `maxmemory`. The next fields hold the policy of one such peer, and
-   * whether any live peer is behind or full.
+   * Number of live peers that have a `maxmemory`. The next fields hold the policy of one peer with a
+   * `maxmemory` (a live one if possible), whether writes must wait for a peer's eviction, and whether a peer
+   * is full.
    */
   bounded = 0;
   policy: Policy | undefined;

@@ -74,7 +74,10 @@ export class UseTable {
     return coldest;
   }
 
-  /** Enlarges the table. Returns false if it is less than half full, or has reached its maximum size. */
+  /**
+   * Enlarges the table and returns true. Does nothing and returns false if the table is less than half full,
+   * or has reached its maximum size.
+   */
   private grow(): boolean {
     const { ids, times, counts } = this;
     const length = Math.min(2 * ids.length, Math.floor(this.maxBytes() / ENTRY_BYTES / WAYS) * WAYS);

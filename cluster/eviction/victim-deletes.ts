@@ -51,7 +51,10 @@ export class VictimDeletes {
     private readonly node: DeleteHost,
   ) {}
 
-  /** Has each victim deleted by its coordinator. `done` may be called before this returns. */
+  /**
+   * Asks each victim's coordinator to delete it, unless it has changed. `done` may be called before this
+   * returns.
+   */
   delete(victims: readonly Victim[], done: Deleted): void {
     const { firstLive, self } = this.context.topology();
     const parts = new Map<PeerId, Victim[]>();
