@@ -13,9 +13,10 @@ const PAUSES_MS = [60, 60, 60, 60, 120, 250, 500, LONG_PAUSE_MS, LONG_PAUSE_MS, 
 const AGAIN_MS = 250;
 /**
  * A member that has made this many attempts fail is left out of the snapshot, if the other members suffice.
+ * Failures due to a pause that was too short (`WRITTEN`) do not count.
  */
 const MAX_FAULTS = 4;
-/** After this many attempts, slow members are left out of the snapshot too. */
+/** After this many attempts, slow members are left out of the snapshot, if the other members suffice. */
 const WITHOUT_SLOW_FROM = 2;
 
 /**
@@ -55,7 +56,10 @@ export interface Views {
  * before its own view, and is complete in that view.
  */
 export class Cut {
-  /** The unique name of the running attempt; undefined between attempts. */
+  /**
+   * The unique name of the latest attempt to take the snapshot; undefined before the first one and after a
+   * failed one.
+   */
   name: string | undefined;
   private attempts = 0;
   private isMinority = false;

@@ -25,7 +25,9 @@ import {
 import { type FlushMarks, merge, sameRecord } from '../versions/index.js';
 import type { Source, Sources, Stretch } from './sources.js';
 
-/** A batch ends once the large collections in it add up to this many bytes. */
+/**
+ * A batch ends once its large values, and its keys merged from several members, add up to this many bytes.
+ */
 const BATCH_BYTES = 256 * 1024;
 const NO_ROWS = Buffer.alloc(0);
 
@@ -39,8 +41,8 @@ export interface SnapshotKey {
    */
   readonly record: KeyRecord;
   /**
-   * The version that an ordinary client sees. It is undefined if the newest sibling is a tombstone while an
-   * older one is live. A large hash still contains its expired fields, possibly nothing else, so the reader
+   * The version that an ordinary client sees. It is undefined if the key looks deleted although a concurrent
+   * version is live. A large hash still contains its expired fields, possibly nothing else, so the reader
    * must skip those that expire by `Snapshot.now`.
    */
   readonly shown: Version | undefined;
@@ -144,8 +146,8 @@ export class KeyReader {
   }
 
   /**
-   * Merges fetched rows and appends them to `keys`. `bytes` is the total size of the large collections
-   * already in `keys`.
+   * Merges fetched rows and appends them to `keys`. `bytes` is the size so far that counts towards
+   * `BATCH_BYTES`.
    */
   private mergeSome(keys: SnapshotKey[], bytes: number, done: Pulled): void {
     while (this.at < this.copies.length && bytes < BATCH_BYTES) {
@@ -228,7 +230,8 @@ export class KeyReader {
   }
 
   /**
-   * Decodes a copy's record. If the row is damaged, this marks its source as failed and returns undefined.
+   * Decodes one member's row. If it is damaged, this marks that member as failed for the slot and returns
+   * undefined. A damaged key name fails all members.
    */
   private decode(row: DataKey, copy: Copy): KeyRecord | undefined {
     const { value, source } = copy;

@@ -32,7 +32,10 @@ export class MemberView {
   private summary: Summary | undefined;
   private hold: Hold | undefined;
   private pauseMs = 0;
-  /** Whether this node has written nothing since it began to take the view. */
+  /**
+   * Whether the view is taken and this node has written nothing since it began to take it. After `resume` the
+   * answer stays fixed until `close`.
+   */
   private isUnchanged: () => boolean = () => false;
 
   constructor(
@@ -64,7 +67,7 @@ export class MemberView {
   }
 
   /**
-   * Takes the view of this node's rows. `isEverybody` means that all members take part, so any write
+   * Takes a read-only view of this node's rows. `isEverybody` means that all members take part, so any write
    * replicated to this node is also in its coordinator's view.
    */
   take(isEverybody: boolean, reply: Reply): void {
@@ -82,8 +85,8 @@ export class MemberView {
   }
 
   /**
-   * Resumes writes after all members have taken their views. Returns the view's summary, or `WRITTEN` if this
-   * node has written since taking it.
+   * Resumes writes after all members have taken their views. Returns `YES` with the view's summary, or
+   * `WRITTEN` if this node has written or its ring has changed since it took the view.
    */
   resume(): string {
     const isUnchanged = this.isUnchanged();

@@ -4,13 +4,13 @@ import type { KeyReader, Pulled } from './key-reader.js';
 
 /** A snapshot is closed if no batch is read from it for this many ms. */
 const FORGOTTEN_MS = 600_000;
-/** Interval at which members are told that their views are still needed, in ms. */
+/** Interval at which members are told to keep their read-only views of the rows for this snapshot, in ms. */
 const KEEP_EVERY_MS = 5000;
 /** If the node serves clients at most this many records per second, the snapshot is read at full speed. */
 const FEW_SERVED = 200;
 /**
- * At most this many ms of the time since the last batch count as work. The rest is assumed to have been
- * waiting.
+ * When the rest between two batches is computed, at most this many ms of the time since the last batch count
+ * as work. The remainder is assumed to have been waiting.
  */
 const LONGEST_WORK_MS = 25;
 
@@ -32,7 +32,10 @@ export class Snapshot {
   /** The error that further reads get once the snapshot is closed; null while it is open. */
   private ended: string | null = null;
   private waiting: Pulled | null = null;
-  /** When the last batch was started. `served` is the count of records served to clients at that time. */
+  /**
+   * When the last batch was started, or the snapshot was opened. `served` is the count of records served to
+   * clients at that time.
+   */
   private pulledMs: number;
   private served: number;
   private keptMs: number;

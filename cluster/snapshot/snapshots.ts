@@ -50,7 +50,7 @@ export class Snapshots implements NodePart {
     return this.views.facts;
   }
 
-  /** Number of views that this node keeps open for snapshots. */
+  /** Number of read-only views of its rows that this node keeps open for snapshots. */
   get viewsKept(): number {
     return this.views.size;
   }

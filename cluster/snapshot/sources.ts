@@ -37,8 +37,8 @@ export class Sources {
   }
 
   /**
-   * Marks all sources as unreadable. This is used if a row may have been missed, which no other source can
-   * make up for.
+   * Marks all sources as unreadable. This is used if a row's key is damaged, since the row cannot then be
+   * looked up in another source.
    */
   failAll(reason: string): void {
     for (const source of this.all) this.troubles.set(source, new Map([[SLOTS, reason]]));

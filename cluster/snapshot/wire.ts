@@ -25,8 +25,8 @@ export type Question =
   | { readonly ask: 'read'; readonly name: string; readonly from: string; readonly to: string };
 
 /**
- * The longest pause of writes that is requested, in ms. While members are busy it is renewed, as long as the
- * asking node confirms that it still waits.
+ * The longest pause of writes that a snapshot requests, in ms. While members are busy it is renewed, as long
+ * as the node that takes the snapshot confirms that it still waits.
  */
 export const LONG_PAUSE_MS = 1000;
 
@@ -41,8 +41,8 @@ export const YES = '+';
  */
 export const AWAITED = `${YES}awaited`;
 /**
- * The answer of a member that wrote after taking its view. The pause was too short, so this does not count
- * against the member.
+ * The answer of a member that wrote, or whose ring changed, after it took its view of the rows. It does not
+ * count as a fault of the member, since usually the pause was too short.
  */
 export const WRITTEN = 'was written to meanwhile';
 
@@ -100,7 +100,10 @@ export class Summary {
     return !this.has(slot, UNSUMMED) && this.half(slot, 1) === 0 && this.half(slot, 5) === 0;
   }
 
-  /** Whether both views have the same versions in the slot. */
+  /**
+   * Whether both views are known to have the same versions in the slot. Two different views never are if
+   * either lacks a reliable Merkle sum.
+   */
   equals(other: Summary, slot: number): boolean {
     if (other === this) return true;
     if (this.has(slot, UNSUMMED) || other.has(slot, UNSUMMED)) return false;
