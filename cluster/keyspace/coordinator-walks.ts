@@ -16,7 +16,7 @@ export class CoordinatorWalks {
     private readonly isCaughtUp: () => boolean,
   ) {}
 
-  /** True if the cluster has a coordinator for all keys and it is another node. */
+  /** True if the cluster is unsharded and its live coordinator is another node. */
   get isElsewhere(): boolean {
     return this.node.topology.hasSteps && this.coordinator !== SELF && this.coordinator !== NOBODY;
   }

@@ -18,8 +18,8 @@ const PAUSE_MS = 1000;
  */
 const ON_ITS_WAY_MS = 50;
 /**
- * The most that slow replies can move the flush mark ahead, in ms. Waiting for a busy member must not use up
- * `max-clock-drift`.
+ * The flush mark is moved ahead by the time that reading the peers' clocks took, but by at most this many ms.
+ * Waiting for a busy member must not use up `max-clock-drift`.
  */
 const MAX_LEAD_MS = 200;
 /**
@@ -46,10 +46,14 @@ interface AskedPause {
  */
 export class Flushing {
   /**
-   * Resends the marks until each peer confirms them. A peer whose clock is behind refuses them for a while.
+   * Resends the flush marks until each peer confirms them. A peer whose clock is behind refuses them for a
+   * while.
    */
   readonly spreader: Spreader;
-  /** Counts the flushes for which this node has paused its peers. The count makes their names unique. */
+  /**
+   * Counts the flushes for which this node has asked its peers to pause their writes. The count makes the
+   * flushes' names unique.
+   */
   private begun = 0;
   /** The names of this node's unfinished flushes. */
   private readonly underWay = new Set<string>();
@@ -140,7 +144,7 @@ export class Flushing {
         const tookMs = Math.ceil(this.clock.elapsed() - begun);
         // Read the local clock again, because this node kept writing while it waited.
         mark = Math.max(mark, this.aboveAll());
-        // Estimate the slowest clock at this moment by adding the time since the first reading.
+        // Estimate the slowest clock at this moment by adding the time since the clocks were requested.
         const slowest = hlcToMs(earliest) + tookMs;
         // Refuse a mark too far ahead of the slowest clock. That node would accept it only later, and would
         // then lose the writes made in between.
@@ -160,7 +164,7 @@ export class Flushing {
 
   /**
    * Returns this node's clock reading for a flushing node. Unless `name` is empty, it also pauses local
-   * writes until that flush's mark arrives.
+   * writes until that flush's mark arrives or the pause times out.
    */
   tellClock(name: string): string {
     if (name === '') return JSON.stringify(this.aboveAll());
@@ -170,7 +174,7 @@ export class Flushing {
 
   /**
    * Applies the marks of a flush for which writes were paused, and resumes the writes. An empty list means
-   * that the flush was cancelled.
+   * that the flush was cancelled. `done` gets an error if the pause had already ended.
    */
   raisePaused(name: string, marks: readonly number[], done: (f: Failure) => void): void {
     const isInTime = this.pause.has(name);

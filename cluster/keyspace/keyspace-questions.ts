@@ -2,9 +2,12 @@ import { packStrings, unpackStrings } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
 import type { CallFailure, Peers, TopologyWaiter } from '../rpc/index.js';
 
-/** How long a query about moved slots is retried while the topology stays the same, in ms. */
+/**
+ * How long a query is retried while the topology stays the same, if the peer was gone or did not have the
+ * slots, in ms.
+ */
 const RING_PATIENCE_MS = 2000;
-/** The interval between retries of a query about moved slots, in ms. */
+/** The longest wait before a query is retried whose peer was gone or did not have the slots, in ms. */
 const ASK_AGAIN_MS = 50;
 
 /**
@@ -42,13 +45,17 @@ export const Query = {
   CoordinatorSize: 21,
 } as const;
 
-/** The answer of a node that, according to its own ring, is not a replica of all requested slots. */
+/**
+ * The answer of a node that is not ready, or that by its own ring is not an established replica of all
+ * requested slots.
+ */
 export const MOVED = 'moved';
 /** The answer of a node that is still filling a new disk, while a more complete replica is up. */
 export const FILLING = 'filling';
 
 /**
- * Returns true if a query failed because the peer died or stopped, so another replica can be asked instead.
+ * Returns true if a query could not be sent or its connection was lost, so another replica can be asked
+ * instead.
  */
 export function isGone(failure: CallFailure | null): boolean {
   return failure === 'connection-lost' || failure === 'not-sent';

@@ -21,7 +21,10 @@ import {
 } from './keyspace-questions.js';
 import { type Counted, HASHES, type LocalDone, LocalKeyspace, type ShownByPolicy } from './local-keyspace.js';
 
-/** RANDOMKEY picks among this many scanned keys. A larger batch gets past runs of deleted keys sooner. */
+/**
+ * RANDOMKEY scans for about this many keys and picks one. A larger batch gets past runs of deleted keys
+ * sooner.
+ */
 const CHOICE = 50;
 /** The maximum number of keys requested per scan when listing the keys of a slot. */
 const SLOT_KEYS_STEP = 10_000;
@@ -90,7 +93,7 @@ export class ClusterKeyspace implements NodePart {
   /**
    * Returns the next keys of a cluster-wide scan (see `server/execution/call/keyspace.ts`). `type` filters by
    * value type. With more nodes than replicas, a node holds only short runs of adjacent slots. If one run has
-   * too few keys, the following slots are requested from all their nodes in parallel.
+   * too few keys and no `type` is given, the following slots are requested from their nodes in parallel.
    */
   scan(
     db: number,
@@ -134,8 +137,8 @@ export class ClusterKeyspace implements NodePart {
   }
 
   /**
-   * Scans the slots from `first` onwards on all their nodes in parallel. If any node fails, it returns no
-   * keys and a cursor at `first`, so that the next call scans that slot normally.
+   * Scans as many slots from `first` on as should hold `count` keys, on their nodes in parallel. If any node
+   * fails, it returns no keys and a cursor at `first`, so that the next call scans that slot normally.
    */
   private scanAhead(
     db: number,
@@ -402,8 +405,9 @@ export class ClusterKeyspace implements NodePart {
   }
 
   /**
-   * Checks whether this node can answer a peer's query about these slots. Returns `MOVED` if it is not a
-   * replica of all of them, `FILLING` if its copy is incomplete and `anyway` is false, and otherwise null.
+   * Checks whether this node can answer a peer's query about these slots. Returns `MOVED` if it is not ready
+   * or not an established replica of all of them. Returns `FILLING` if a more complete replica is up and
+   * `anyway` is false, and otherwise null.
    */
   private objection(slots: readonly number[], anyway: boolean): string | null {
     const { node } = this;
@@ -434,7 +438,7 @@ export class ClusterKeyspace implements NodePart {
     return topology.empty.has(server) && topology.missesReplica(slot) ? NOBODY : server;
   }
 
-  /** Returns the first slot after `slot` that a node other than `server` must be asked for. */
+  /** Returns the first slot after `slot` that is not read from `server`, or `SLOTS` if there is none. */
   private endOfRun(slot: number, server: number): number {
     let end = slot + 1;
     while (end < SLOTS && this.serverOf(end) === server) end++;

@@ -48,7 +48,7 @@ export class LocalKeyspace {
 
   /**
    * Visits a database's keys from the cache, which is ten times as fast as a disk scan. `isAll` is false if
-   * the cache lacks some keys or there are more than `most`.
+   * the cache lacks some keys, there are more than `most`, or a commit failed meanwhile.
    */
   eachCached(db: number, most: number, visit: (key: string) => void, done: (isAll: boolean) => void): void {
     const { store } = this;
