@@ -23,11 +23,11 @@ export interface Clock {
 
 /** Measurements and liveness signals of the node's own process. */
 export interface Vitals {
-  /** Records that the main thread is still running its ticks. */
+  /** Records a tick of the node, which shows that the main thread is not in a long task. */
   tick(): void;
   /** Returns the CPU time that the process has used since it started, in ms. */
   processorMs(): number;
-  /** Returns the total time that the process was suspended, as opposed to busy, in ms. */
+  /** Returns the total time for which the process has been suspended or hung, as opposed to busy, in ms. */
   stoppedMs(): number;
   /** Sets the bus addresses that receive heartbeats while the main thread is in a long task. */
   pulseTo(addresses: readonly string[]): void;

@@ -27,8 +27,8 @@ export interface NodePart {
   /** The message types that the node routes to this part's `onMessage`. */
   readonly messages?: readonly number[];
   /**
-   * If true, the part also gets messages and ticks before there is a ring, and messages from nodes outside
-   * the ring.
+   * If true, the part gets ticks and messages even while this node has no ring. It also gets messages from
+   * nodes outside the ring.
    */
   readonly beforeRing?: boolean;
   /** Handles a message. Returns false if the message is malformed, which closes the connection. */
@@ -38,12 +38,15 @@ export interface NodePart {
    * and messages arrive.
    */
   formed?(): void;
-  /** Called after a ring change. Anything derived from `before` is stale. */
+  /** Called after a ring change. `before` is the previous topology, and anything derived from it is stale. */
   ringChanged?(topology: Topology, before: Topology): void;
   /** Called when a member can take requests: it is connected, and messages get through in both directions. */
   peerUp?(peer: PeerId): void;
   peerDown?(peer: PeerId): void;
-  /** Called when a connection opens, even if no messages get through yet. The failure detector uses it. */
+  /**
+   * Called when a member is connected and serving, or a connected node becomes a member. Messages need not
+   * get through yet; the failure detector checks that.
+   */
   linkUp?(peer: PeerId): void;
   linkDown?(peer: PeerId): void;
   /**

@@ -8,7 +8,9 @@ import type { Level, Sharding } from './ring/index.js';
 export interface ClusterSettings {
   readonly replicas: number;
   readonly vnodes: number;
-  /** The sharding mode that a newly formed cluster starts in. */
+  /**
+   * Whether this node wants a sharded cluster: `yes`, `no`, or `auto` to leave it to the number of members.
+   */
   readonly sharding: Sharding;
   /** Patterns of key prefixes that put matching keys into one slot. See `setSlotPrefixes`. */
   readonly slotPrefixes: string;
@@ -32,7 +34,7 @@ export interface ClusterSettings {
   readonly maxClockDrift: () => number;
   /** The interval between heartbeats on an idle connection to a peer, in ms. */
   readonly heartbeatInterval: number;
-  /** A task or disk write that takes longer than this counts as hung, in ms. */
+  /** How long a long task or a disk write may show no progress before it counts as hung, in ms. */
   readonly hangTimeout: number;
   readonly phiThreshold: () => number;
   /** The interval between gossip rounds, in ms. */
@@ -42,15 +44,24 @@ export interface ClusterSettings {
   /** The size of the cache of short records in their disk format, in bytes. */
   readonly rowCacheSize: () => number;
   readonly appendfsync: () => SyncMode;
-  /** Clients are throttled when more than this many bytes of writes are waiting for the disk. */
+  /**
+   * The limit on the bytes of writes that wait for the disk. Above it, clients are throttled. Above it plus a
+   * margin, this replica also asks coordinators to send their writes later.
+   */
   readonly maxPendingWriteBytes: () => number;
-  /** How many bytes of records are encoded for the disk and replicas in one turn of the event loop. */
+  /**
+   * How many bytes of records are encoded for the disk and replicas in one turn of the event loop. The last
+   * record may exceed the limit.
+   */
   readonly turnWriteBytes: () => number;
-  /** The minimum time that a tombstone is kept, in ms. See `healing/grace.ts`. */
+  /**
+   * The minimum time that a tombstone is kept, in ms. With `auto`, the node chooses a short time itself. See
+   * `healing/grace.ts`.
+   */
   readonly gcGrace: () => number | 'auto';
   /**
-   * The rate of new tombstones per second at which their grace period drops to the minimum. The simulator
-   * lowers it, since it creates few.
+   * With `gc-grace auto`, the rate of new tombstones per second at which their grace period drops to the
+   * minimum. The simulator lowers it, since it creates few.
    */
   readonly hurryAt?: number;
   /** The bandwidth limit for delivering hints, in bytes per second. */
@@ -69,10 +80,11 @@ export interface ClusterSettings {
   /** The bandwidth limit for moving slots between nodes, in bytes per second. */
   readonly streamThrottle: () => number;
   /**
-   * A node asks to coordinate more slots if that saves forwarding this many writes per second; 0 disables it.
+   * A node takes over the coordination of more slots only if that saves forwarding at least this many writes
+   * per second; 0 disables such handovers.
    */
   readonly handoverMinWrites: () => number;
-  /** The share of a busy node's time that rebalancing can use, in percent. */
+  /** The share of a busy node's time that rebalancing or a snapshot can use, in percent. */
   readonly streamShare: () => number;
   readonly eviction: EvictionSettings;
 }

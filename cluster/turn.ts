@@ -8,7 +8,10 @@ export type Stage = 'commands' | 'disk' | 'peers' | 'clients';
 
 interface Step {
   readonly run: () => void;
-  /** Returns true if work remains for the next turn. It is null for a callback that runs in every turn. */
+  /**
+   * Returns true if work remains, so that the callback also runs in the next turn. It is null for a callback
+   * that runs in every turn.
+   */
   readonly isLeft: (() => boolean) | null;
   isDue: boolean;
 }
@@ -51,7 +54,7 @@ export class Turn {
 
   /**
    * Adds a callback that runs only on request. Calling the returned function schedules it for the end of this
-   * turn. It also runs in later turns while `isLeft` returns true.
+   * turn. While `isLeft` returns true, it runs again whenever the stages next run.
    */
   addOnDemand(stage: Stage, run: () => void, isLeft: () => boolean = () => false): () => void {
     const step = { run, isLeft, isDue: false };

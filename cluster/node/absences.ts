@@ -24,8 +24,8 @@ export class Absences {
 
   /**
    * `Topology.membershipVersion` without the increments caused by long tasks of the main thread. The Paxos
-   * registers use it, because their ballots already stop an outdated leader. Verifying the keys of a large
-   * request is itself a long task, so it would otherwise restart forever.
+   * registers can ignore those, because their ballots already stop an outdated leader. They must, because
+   * verifying the keys of a large request is itself a long task, and would restart forever.
    */
   get leaseVersion(): number {
     return this.topology().membershipVersion - this.longTasks;

@@ -417,8 +417,8 @@ export class Assembly {
   }
 
   /**
-   * Starts communication with peers. `forwarded` runs a command that another node sent here, and `answered`
-   * handles the queries that belong to the server.
+   * Starts communication with peers. `forwarded` runs a command that another node sent here. `answered` is
+   * offered each query of a peer before the cluster's parts are.
    */
   start(
     forwarded: CallHandlers['forwarded'],
@@ -442,8 +442,8 @@ export class Assembly {
   }
 
   /**
-   * Tells the peers to stop sending requests, and waits for the open ones. Call it before `stop` in a
-   * graceful shutdown.
+   * Tells the peers to stop sending requests, and waits a limited time for the open ones. Call it before
+   * `stop` in a graceful shutdown.
    */
   retire(done: () => void): void {
     this.node.retire(done);
@@ -455,8 +455,8 @@ export class Assembly {
   }
 
   /**
-   * Finishes a clean shutdown: refuses new writes, waits for pending ones, and saves the clock, key counts
-   * and Merkle trees.
+   * Finishes a clean shutdown: refuses new writes, waits for pending ones, and saves the hybrid clock. It
+   * also saves the key counts and Merkle trees if they are exact.
    */
   saveFacts(done: Done): void {
     this.store.seal(() => {

@@ -32,7 +32,10 @@ export class Availability implements NodePart {
    * When this node was last able to serve at its default consistency levels, on the scale of `Clock.elapsed`.
    */
   private servedMs = Number.NEGATIVE_INFINITY;
-  /** Caches the results of `servesLevel` until the `membershipVersion` changes. */
+  /**
+   * Caches the results of `servesLevel`. It is cleared when the membership or the set of voters may have
+   * changed.
+   */
   private readonly served = new Map<Level, boolean>();
   private version = 0;
 
@@ -45,7 +48,10 @@ export class Availability implements NodePart {
     membership.lacks = this.ownLack;
   }
 
-  /** Returns true if requests at these consistency levels can currently succeed. */
+  /**
+   * Returns true if this node reaches enough replicas for reads and writes at these consistency levels. In a
+   * sharded cluster, more than half of the slots suffice.
+   */
   serves({ readLevel, writeLevel }: Levels = DEFAULTS): boolean {
     const { readQuorum, writeQuorum } = this.settings;
     return (
@@ -64,8 +70,8 @@ export class Availability implements NodePart {
   }
 
   /**
-   * How long the node has been unable to serve its default consistency levels, in ms. It is infinite if the
-   * node has never served.
+   * How long the node has been unable to serve its default consistency levels, in ms. It is 0 while the node
+   * serves, and infinite if it has not served since it started.
    */
   get outageMs(): number {
     return this.serves() ? 0 : this.context.clock.elapsed() - this.servedMs;

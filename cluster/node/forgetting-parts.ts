@@ -51,7 +51,10 @@ export class ForgettingParts {
     filling.onAllLost = () => witness.allLost();
   }
 
-  /** Records on disk that this data folder is outdated, and then asks the process to restart. */
+  /**
+   * Records on disk that this data folder is outdated, and then asks the process to restart. If the write
+   * fails, it only logs an error.
+   */
   outlived(by: Outlived): void {
     const { engine, log, outlived } = this.inputs;
     const { folderMarks } = this.others.records;

@@ -24,7 +24,7 @@ import type { NodeInputs } from './node-inputs.js';
 
 /** The callbacks through which the store notifies and queries other parts of the node. */
 interface StoreEvents {
-  /** Called with the expiry time of a stored record. */
+  /** Called with the earliest expiry time of a record that is being written, if the record has one. */
   readonly expires: (expireAt: number) => void;
   /** Called if the scan that counts the records fails. */
   readonly unreadable: (error: Error) => void;
@@ -117,8 +117,8 @@ export class LocalStore {
     Math.max(this.folderMarks.upTo, this.hlc.furthest(this.inputs.clock.now() - this.grace.longMs));
 
   /**
-   * Returns true if a deleted key needs no tombstone. That can be so on a node without peers, where no other
-   * replica can bring the key back.
+   * Returns true if a deleted key needs no tombstone: the node has no peers that could bring the key back,
+   * `gc-grace` is `auto`, and the key is not watched.
    */
   private forgetsAtOnce({ key }: RecordEntry): boolean {
     if (!this.events.isAlone() || !this.grace.isShort || this.events.isWatched(key)) return false;
@@ -126,7 +126,7 @@ export class LocalStore {
     return true;
   }
 
-  /** Records that the disk has lost versions that this node created. */
+  /** Records that versions which this node created may be missing from its disk. */
   readonly lostSome = (): void => {
     if (this.own.lostSome()) this.inputs.lostSome();
   };

@@ -22,14 +22,14 @@ export interface NodeInputs {
   readonly turn: Turn;
   readonly vitals: Vitals;
   /**
-   * Returns the fraction of time since the last call, from 0 to 1, in which this node or a process that it
-   * waits for was busy.
+   * Returns the fraction of the time since the last call, from 0 to 1, in which this node or its machine was
+   * busy.
    */
   readonly busy: () => number;
   /** The node's id, as 32 hex digits. */
   readonly nodeId: string;
   readonly incarnation: number;
-  /** The sequence number of this start of the data folder. */
+  /** The number of this start. It rises each time a process starts on this data folder. */
   readonly startNumber: number;
   /** The number at which this process begins to number its requests to peers. See `RequestNumbers`. */
   readonly firstRequest: number;
@@ -45,20 +45,21 @@ export interface NodeInputs {
   readonly ports?: () => Pick<MemberFacts, 'tlsPort' | 'sentinel'>;
   readonly saved: SavedFacts;
   /**
-   * Called when peers have seen a later start of this node than its data folder records. The node must
-   * restart with an even later start number and a higher incarnation.
+   * Called when the data folder turns out to be outdated: peers have seen a later start of this node, or the
+   * folder predates a purged tombstone. The node must restart, with a start number and an incarnation above
+   * those in `by`.
    */
   readonly outlived: (by: Outlived) => void;
   /**
-   * Called when this node was removed from the ring and must stop. `left` is true if it was up during the
-   * removal and has handed over its data.
+   * Called when this node was removed from the ring and must stop. `left` is true if it followed the ring
+   * change to its last phase, and false if it only learned of the result.
    */
   readonly removed: (left: boolean) => void;
   /** The member that this node replaces if its data folder is empty, or an empty string for none. */
   readonly replaces: string;
   /**
-   * Called when the disk has lost versions that this node created. The next start must use a higher
-   * incarnation, even after a clean shutdown.
+   * Called when versions that this node created may be missing from its disk. The next start must use a
+   * higher incarnation, even after a clean shutdown.
    */
   readonly lostSome: () => void;
   /**

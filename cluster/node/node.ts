@@ -49,9 +49,7 @@ interface NodeOptions extends CoordinatorOptions, Pick<ClusterSettings, OwnSetti
   readonly savedStarts: SavedStarts | undefined;
   readonly clocks: ClockGuard;
   readonly marks: FolderMarks;
-  /**
-   * Called when peers have seen a later start of this node than its data folder records. See `MemberEvents`.
-   */
+  /** Called when a peer refuses this node because its data folder is outdated. See `MemberEvents`. */
   readonly outlived: (by: Outlived) => void;
   readonly removed: (left: boolean) => void;
   readonly sawEpoch: (peer: PeerId, epoch: number) => void;
@@ -59,13 +57,16 @@ interface NodeOptions extends CoordinatorOptions, Pick<ClusterSettings, OwnSetti
 
 const NOTHING = (): void => {};
 
-/** The delay before this replica declines a linearizable request that it cannot lead, in ms. */
+/**
+ * The delay, in ms, before this node hands a forwarded linearizable request that it could not complete back
+ * to the sender.
+ */
 const DECLINE_AFTER_MS = 20;
 const NOT_REPLICA = 'NOQUORUM the write was sent to a node that does not hold its key; it was not applied';
 
 /**
- * How long a node waits to become the coordinator of a forwarded request before declining it, in ms. Noticing
- * a lost connection takes a fraction of this time.
+ * How long, in ms, a node that may not coordinate a forwarded request waits for a membership change before
+ * declining it. That covers a lost connection which the sender noticed first.
  */
 const TAKE_PATIENCE_MS = 100;
 
@@ -92,7 +93,8 @@ export class Node {
   /** True once the node is shutting down. No new work may start after that. */
   stopped = false;
   /**
-   * Returns the error reply with which all requests are currently refused, or null if requests are accepted.
+   * Returns the error with which requests are refused while a switch between sharded and unsharded is stuck,
+   * or null if requests are accepted.
    */
   objection: () => string | null = () => null;
   private isRemoved = false;
@@ -211,12 +213,18 @@ export class Node {
     return this.topologyNow !== undefined && !this.isRemoved;
   }
 
-  /** True while the node is restarting and will be ready shortly. See `Members.start`. */
+  /**
+   * True while the starting node only waits for its first contact with the members, and so will be ready
+   * shortly.
+   */
   get settling(): boolean {
     return this.members.settling;
   }
 
-  /** The seeds that this node has not reached yet. Clients see them while the cluster is forming. */
+  /**
+   * The addresses of the ring's members that this node has not reached yet, or of the founders while it has
+   * no ring.
+   */
   get missing(): readonly string[] {
     return this.members.missing;
   }
@@ -237,9 +245,9 @@ export class Node {
   }
 
   /**
-   * Starts a forwarded request unless its sender has given up. A node that is neither a replica of the keys
-   * nor becomes their fallback declines, so that another node can take the request. A fallback never takes a
-   * linearizable request.
+   * Calls `begin` if this node may coordinate the forwarded request: as a replica of its keys or, unless the
+   * request is linearizable, as their fallback. Otherwise, or if the request has expired, hands it back to
+   * the sender.
    */
   takeForwarded(request: Request, call: IncomingCall, begin: () => void): void {
     const decline = (): void => call.decline();
@@ -269,7 +277,7 @@ export class Node {
       again: () => (this.mayCoordinate(request) ? begin() : decline()),
       giveUp: decline,
     };
-    // If the request cannot wait, fail it. A declined request would come straight back.
+    // Fail the request if the queue of waiters is full. A declined request would come straight back.
     if (!this.forwarder.hold(waiter)) request.finish(Failure.parse(NOT_REPLICA));
   }
 
@@ -355,8 +363,8 @@ export class Node {
   }
 
   /**
-   * Discards a message that this node cannot process yet. Peers send no requests before a node serves, but
-   * they do replicate writes to it and wait for a reply, so those are declined explicitly.
+   * Discards a message that arrived while this node is not ready, or that its sender is not allowed to send.
+   * The end of a batch of writes is refused explicitly, because the sender waits for a reply.
    */
   private decline(peer: PeerId, type: number, body: FrameReader): boolean {
     return type === Message.WriteEnd ? this.replica.declineShipment(peer, body) : true;

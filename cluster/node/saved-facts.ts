@@ -30,8 +30,8 @@ const ABANDONED_ROW = metaKey('abandoned clock');
 const COUNTS_ROW = metaKey('counts');
 const TREES_ROW = metaKey('trees');
 /**
- * The row with the summary of which keys can be on disk. It starts with the checksums of the counts and trees
- * that it belongs to, because older releases update those and leave this row stale.
+ * The row with the summary of which keys can be on disk. It starts with the checksums of the key counts and
+ * Merkle trees that were saved with it, because older releases rewrite those two and leave this row stale.
  */
 const KEYS_ROW = metaKey('keys');
 
@@ -63,8 +63,8 @@ export interface SavedFacts {
   /** The node's votes on the next ring, or undefined if the disk has no record of votes. */
   readonly ringVotes: Votes | undefined;
   /**
-   * The starts of peers that this node has seen. It is undefined if the row is missing or damaged, and they
-   * are then learned again.
+   * The process starts of peers that this node has seen, by which it recognizes a peer with an outdated data
+   * folder. It is undefined if the row is missing or damaged, and they are then learned again.
    */
   readonly starts: SavedStarts | undefined;
   /**
@@ -165,8 +165,8 @@ export function readFacts(
 
 /**
  * Prepares for a restart after the disk has lost unknown data. It deletes the key counts and Merkle trees,
- * and marks the votes as lost, with a synced write. The next start must use a new incarnation, and recovers
- * as it would from a restored backup.
+ * schedules a check of large values, and marks the Paxos votes as lost, with a synced write. The next start
+ * must use a new incarnation, and recovers as it would from a restored backup.
  */
 export function forgetFacts(engine: StorageEngine, done: Done): void {
   const batch = engine.batch();

@@ -19,7 +19,7 @@ export const ClusterLevel = {
   Line: 8,
   /**
    * From this level, busy members report their progress, so that requests wait for them
-   * (`cluster/rpc/progress.ts`).
+   * (`cluster/rpc/progress.ts`). A few other features of the same release also test this level.
    */
   Progress: 8,
   /**

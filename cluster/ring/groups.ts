@@ -12,7 +12,7 @@ import { slotOf } from './slot.js';
  */
 export const ONLY_GROUP = 0;
 
-/** Whether the key can belong to this group, in either a sharded or an unsharded cluster. */
+/** Whether the key belongs to this group in at least one of the two modes, sharded and unsharded. */
 export function mayBeIn(group: number, key: string): boolean {
   return group === ONLY_GROUP || slotOf(key) === group;
 }

@@ -1,5 +1,5 @@
-// Which nodes hold which slot: the ring, the topology that a node makes of it, and how many replicas a level
-// asks for.
+// Which nodes hold which slot: the ring, each node's view of it (the topology), and how many replicas a
+// consistency level needs.
 
 export {
   areClusterLevels,

@@ -8,10 +8,10 @@ import type { Topology } from './topology.js';
 const known = new WeakMap<Topology, { readonly version: number; readonly masters: Uint16Array }>();
 
 /**
- * Returns, for each slot, the member that cluster clients are told is its master. An unsharded cluster has
- * one coordinator, but every node serves every key, and `redis-benchmark --cluster` needs several masters. So
- * each replica is reported as the master of one slot range. While it is down, the next replica takes that
- * range.
+ * Returns, for each slot, the member that cluster clients are told is its master. In a sharded cluster that
+ * is `Topology.masters`. An unsharded cluster has one coordinator, but every node serves every key, and
+ * `redis-benchmark --cluster` needs several masters. So each replica is reported as the master of one slot
+ * range. While it is down or slow, the next replica takes that range.
  */
 export function mastersOf(topology: Topology): Uint16Array {
   if (!topology.unsharded) return topology.masters;

@@ -15,13 +15,20 @@ export interface ReplicaList {
    * is needed on each side. Without a change, both are the number of replicas.
    */
   readonly sides: readonly [number, number];
-  /** The number of replicas on the old and on the new side, without the members that are permanently lost. */
+  /**
+   * The number of replicas on the old and on the new side of a ring change, without the members that are
+   * permanently lost.
+   */
   readonly held: readonly [number, number];
   /**
-   * The number of members that are replicas on both sides of a ring change. They come first in `replicas`.
+   * The number of members that are replicas both before and after a ring change, and so of all replicas if
+   * the slots do not move. They come first in `replicas`.
    */
   readonly shared: number;
-  /** The number of replicas that is certain to include a majority of both the old and the new side. */
+  /**
+   * The number of replicas that is certain to include a majority, on both the old and the new side of any
+   * ring change. It is at most the number of replicas that are not permanently lost.
+   */
   readonly majority: number;
 }
 
@@ -59,7 +66,7 @@ export function placed(
 
 /**
  * Combines the old and the new placement for the joint phases of a ring change. A slot's replicas are those
- * of `from` that are not `gone`, followed by those of `to`. A slot that does not move keeps its list.
+ * of `from` that are not `gone`, together with those of `to`. A slot that does not move keeps its list.
  *
  * Members on both sides come first, and so coordinate. A leader that stopped being a replica could not learn
  * the outcome of its last round.

@@ -4,7 +4,8 @@ import type { Member } from './topology.js';
 
 const PHASES: readonly string[] = ['stable', 'copying', 'joint', 'sealed', 'clearing'] satisfies Phase[];
 /**
- * The most members before or after a ring change. The numbers of all nodes ever met must fit into 16 bits.
+ * The most members that a ring may list, before and after a change each. The limit is low because each node
+ * numbers all nodes that it has ever met in 16 bits.
  */
 const MAX_MEMBERS = 4096;
 /** The maximum length of a member's name, address or rack. */

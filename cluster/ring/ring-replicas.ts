@@ -31,11 +31,14 @@ export interface Taken {
  * order.
  */
 export interface Offer {
-  /** For each slot, the replica that the new member would displace. */
+  /**
+   * For each slot, the replica that the new member would displace, or `NOBODY` if the slot has too few
+   * replicas.
+   */
   readonly out: Uint16Array;
   /**
    * For each slot, the ring distance within which the new member needs a token to become a replica. Infinity
-   * means any.
+   * means that it becomes one wherever its tokens are.
    */
   readonly within: Float64Array;
 }

@@ -55,7 +55,8 @@ export function seat<M extends RingMember>(copies: RingReplicas, newcomer: M): M
   let least = Number.POSITIVE_INFINITY;
   for (let tried = 0, name = 0; tried < TRIALS; name++) {
     const tokens = name === 0 ? newcomer.name : `${newcomer.name}~${name}`;
-    // These tokens may belong to a member that replaced an earlier node with the same name.
+    // Skip a token seed that is in use. A member inherits the seed of the node that it replaced, which may
+    // have had the new member's name.
     if (inUse.has(tokens)) continue;
     tried++;
     const seated = { ...newcomer, tokens };

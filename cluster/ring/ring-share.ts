@@ -42,15 +42,15 @@ export function dueReplicas(members: readonly Weighed[], replicas: number): numb
 }
 
 /**
- * Returns, for each weight, the probability of being among the first `count` that a walk meets. `chance` is
- * the probability that each is still available.
+ * Returns, for each weight, the probability that its owner is among the first `count` that a walk around the
+ * ring meets. `chance` is the probability that each owner is still a candidate.
  */
 function met(weights: readonly number[], count: number, chance = weights.map(() => 1)): number[] {
   if (count === 0) return weights.map(() => 0);
   const within = (way: number) => weights.map((weight, i) => chance[i] * (1 - Math.exp(-weight * way)));
   const sum = (list: readonly number[]) => list.reduce((total, one) => total + one, 0);
   const possible = sum(chance);
-  // All candidates are needed, apart from rounding errors.
+  // If `count` takes all candidates, each is certain to be met. The margin allows for rounding errors.
   if (count >= possible - 1e-9) return [...chance];
   let [near, far] = [0, 1];
   while (sum(within(far)) < count) far *= 2;

@@ -25,8 +25,8 @@ export interface RingState {
   /** The members that own the slots. They also vote on the next epoch. */
   readonly current: readonly Member[];
   /**
-   * The future owners of the slots in `copying`, `joint` and `sealed`, and the former owners in `clearing`.
-   * It is null in `stable`.
+   * The future owners of the slots in `copying`, `joint` and `sealed`. In `clearing` it has the former owners
+   * or, after a rollback, those that were planned. It is null in `stable`.
    */
   readonly other: readonly Member[] | null;
   /**

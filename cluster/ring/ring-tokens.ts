@@ -15,7 +15,7 @@ export interface RingMember {
   readonly weight: number;
 }
 
-/** The lowest weight. With `MOST_WEIGHT`, one node may have a thousand times the capacity of another. */
+/** The lowest weight of a member. The highest, `MOST_WEIGHT`, is a thousand times as much. */
 export const LEAST_WEIGHT = 0.1;
 export const MOST_WEIGHT = 100;
 

@@ -35,7 +35,10 @@ export interface Ring {
  */
 export const LISTED = 64;
 
-/** Computes the preference lists of all slots. This runs once per ring epoch, never per request. */
+/**
+ * Computes the preference lists of all slots, each of at most `listed` members. It is too slow to run per
+ * request.
+ */
 export function buildRing(members: readonly RingMember[], vnodes: number, listed = LISTED): Ring {
   const { tokens, owners } = sortTokens(members, vnodes);
   const walk = new Walk(members, Math.min(listed, members.length));

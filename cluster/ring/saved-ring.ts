@@ -56,10 +56,10 @@ export function parseSavedRing(value: unknown): SavedRing | undefined {
 }
 
 /**
- * Returns an error text if the node must not start with the settings `given`, or else null. With different
- * `replicas` or `vnodes`, slots would be assigned to nodes that lack their data. That does not apply to a
- * single node, and a number of replicas in the ring overrides the setting. With fewer `databases`, the keys
- * in the missing ones would look flushed.
+ * Returns an error text if the node must not start with the settings `given`, or else null. Other
+ * `slot-prefixes` would put keys into other slots, and with fewer `databases` keys would look flushed. Other
+ * `replicas` or `vnodes` would assign slots to nodes that lack their data. Those two are not checked for a
+ * single node, nor is `replicas` if the ring has its own number.
  */
 export function shapeObjection({ ring, shape }: SavedRing, given: LastingShape): string | null {
   const [prefixes, kept] = [given.slotPrefixes ?? '', shape?.slotPrefixes ?? ''];
@@ -76,8 +76,8 @@ export function shapeObjection({ ring, shape }: SavedRing, given: LastingShape):
 }
 
 /**
- * Applies a single node's current rack and weight to its saved ring. That moves no slot, and affects only
- * nodes that join later. Settings at their default leave the saved value as it is (see
+ * Returns the saved ring with this rack and weight, if it is stable and has one member. That moves no slot,
+ * and affects only nodes that join later. Settings at their default leave the saved value as it is (see
  * `Membership.overruled`).
  */
 export function placedAlone(saved: SavedRing, { rack, weight }: Pick<Member, 'rack' | 'weight'>): SavedRing {
@@ -92,8 +92,8 @@ export function placedAlone(saved: SavedRing, { rack, weight }: Pick<Member, 'ra
 }
 
 /**
- * Applies a single node's current `sharding` setting to its saved ring. A cluster that grows from this node
- * inherits the mode.
+ * Returns the saved ring in the given mode if it is stable and has one member, and otherwise unchanged. A
+ * cluster that grows from this node inherits the mode.
  */
 export function inModeAlone(saved: SavedRing, unsharded: boolean): SavedRing {
   const { unsharded: _, ...ring } = saved.ring;

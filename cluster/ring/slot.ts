@@ -25,7 +25,10 @@ export function setSlotPrefixes(patterns: string): void {
   prefixes = patterns.split(' ').flatMap((pattern) => (pattern === '' ? [] : [pattern.split('*')]));
 }
 
-/** Returns the length of the key's prefix that matches a pattern, or 0 if no pattern matches. */
+/**
+ * Returns the length of the key's prefix that matches a pattern of `slot-prefixes`, or 0 if no pattern
+ * matches.
+ */
 function prefixLength(key: string): number {
   for (const [first, ...others] of prefixes) {
     if (!key.startsWith(first)) continue;

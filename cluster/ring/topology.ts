@@ -61,10 +61,7 @@ export class Topology {
   private lined: Uint16Array | undefined;
   /** By slot, 1 if this node is a replica. */
   readonly isReplica: Uint8Array;
-  /**
-   * By slot, 1 if this node stores the slot: it is a replica, is becoming one, or was one before the current
-   * ring change.
-   */
+  /** By slot, 1 if this node is a replica before, during or after the current ring change. */
   readonly keeps: Uint8Array;
   /**
    * By member number, 1 if the node is in the ring. Other nodes may be known and even connected, but get no
@@ -91,17 +88,20 @@ export class Topology {
   /** The number of live members whose disks refuse writes. `SlowMembers` keeps it current. */
   failingDisks = 0;
   /**
-   * Slow members that have themselves reported that they cannot work. Commands would fail there, not merely
-   * wait.
+   * The slow members that have themselves reported that they cannot work. They are chosen as coordinators
+   * only after all other slow members.
    */
   unable: readonly number[] = [];
   /** The `membershipVersion` at which the set of slow members last changed, or 0 if it never did. */
   slowSince = 0;
-  /** By member number, 1 if the member has a new disk and is still receiving its data (see `filling.ts`). */
+  /**
+   * By member number, 1 if the member may lack data, for example while it fills a new disk from its peers
+   * (see `filling.ts`).
+   */
   readonly filling: Uint8Array;
   /**
-   * The members that cannot vote until they have recovered their votes. `empty` has those that also lack
-   * their data (see `Availability`).
+   * The members that cannot vote in Paxos until they have recovered their earlier votes from peers, as after
+   * a start with a new disk. `empty` has those that also lack their data (see `Availability`).
    */
   voteless = NO_MEMBERS;
   empty = NO_MEMBERS;
@@ -117,7 +117,8 @@ export class Topology {
    */
   clusterLevel = NEWEST_CLUSTER_LEVEL;
   /**
-   * True once this node is about to stop. The other members then coordinate its slots and write without it.
+   * True once this node is about to stop. The other members then coordinate its slots, except where they have
+   * no majority without it.
    */
   private retired = false;
   private readonly current: Placement;
@@ -191,7 +192,9 @@ export class Topology {
     return epoch + 1 < this.ring.epoch;
   }
 
-  /** Whether this node has left the ring, and stays only until it has cleared its slots. */
+  /**
+   * Whether the ring change is in its last phase (`clearing`), and this node will not be a member afterwards.
+   */
   get isLeaving(): boolean {
     const { phase, current } = this.ring;
     return phase === 'clearing' && !current.some(({ name }) => name === this.members[this.self].name);
@@ -207,8 +210,9 @@ export class Topology {
   }
 
   /**
-   * Whether all writes at a majority go through the single register, as steps (`rpc/steps.ts`). This holds
-   * even with one replica, for the sake of a joining node's clients.
+   * Whether the cluster is unsharded and has several members. Writes at a majority then go through its single
+   * register, as steps (`rpc/steps.ts`). This holds even with one replica, for the sake of a joining node's
+   * clients.
    */
   get hasSteps(): boolean {
     return this.unsharded && !this.alone;
@@ -293,7 +297,8 @@ export class Topology {
   }
 
   /**
-   * Returns the slot's replicas. While the slot moves, returns only the old ones, which have all its data.
+   * Returns the slot's replicas among the ring's `current` members. During a ring change these are the old
+   * replicas, which have all its data, until `clearing` begins.
    */
   sources(slot: number): Uint16Array {
     return this.current.lists[this.current.listOf[slot]].replicas;
@@ -306,8 +311,8 @@ export class Topology {
   }
 
   /**
-   * Returns a live replica that has the slot's complete data, or `NOBODY` if all are down. Members that are
-   * only gaining the slot are never chosen, and those that are filling a new disk only as a last resort.
+   * Returns a live member of `sources(slot)`, or `NOBODY` if all are down. Members that are filling a new
+   * disk are chosen only as a last resort.
    */
   firstLiveSource(slot: number): number {
     const sources = this.sources(slot);
@@ -316,16 +321,16 @@ export class Topology {
   }
 
   /**
-   * Whether this node is an established replica of the slot. It is not while it fills a new disk and another
-   * live replica has the complete data.
+   * Whether this node can supply the slot's data: it is one of `sources(slot)`. If it is filling a new disk
+   * or about to stop, it counts only if no other live source has the complete data.
    */
   isSource(slot: number): boolean {
     return this.sources(slot).includes(this.self) && !this.lacksOf(this.sources(slot));
   }
 
   /**
-   * Whether this node may answer a read at level ONE from its own data. It must be a replica, and not be
-   * filling a new disk while another replica is complete.
+   * Whether this node may answer a read at level ONE from its own data. It must be a replica. If it is
+   * filling a new disk or about to stop, it may answer only if no other live replica has the complete data.
    */
   answersAlone(slot: number): boolean {
     return this.isReplica[slot] === 1 && !this.lacksOf(this.replicas(slot));
@@ -422,8 +427,8 @@ export class Topology {
   }
 
   /**
-   * Whether this node is the slot's coordinator. If so, it treats a record that it has verified as the newest
-   * until `membershipVersion` changes.
+   * Whether this node is the slot's coordinator and is not about to stop. If so, it treats a record that it
+   * has verified as the newest until `membershipVersion` changes.
    */
   coordinates(slot: number): boolean {
     return this.firstLive[slot] === this.self && !this.retired;
@@ -479,8 +484,8 @@ export class Topology {
   }
 
   /**
-   * Whether this node must keep coordinating although it is about to stop, because the others have no
-   * majority without it. `order` lists the possible fallbacks.
+   * Whether this node must keep coordinating although it is about to stop, because the other live replicas
+   * and fallbacks are fewer than `majority`. `order` lists the possible fallbacks.
    */
   private isNeeded(replicas: Uint16Array, order: readonly number[] | Uint16Array, majority: number): boolean {
     if (!this.retired || !replicas.includes(this.self)) return false;

@@ -52,7 +52,7 @@ export function leaderOf(topology: Topology): number {
 
 /**
  * Returns a text for operators that says which live members cannot vote, what they wait for, and what to do.
- * Returns null if all can vote.
+ * Returns null if all live members can vote, or this node has no peers.
  */
 export function votingTrouble({ voteless, alive, peers, members, alone }: Topology): string | null {
   const addresses = (some: readonly number[]): string =>

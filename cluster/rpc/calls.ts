@@ -17,8 +17,8 @@ const SERVED_PATIENCE_MS = 2000;
 const POLL_MS = 50;
 
 /**
- * The kind of query that asks a sender whether it still waits for certain calls. The number is frozen, like
- * those in `keyspace-questions.ts`.
+ * The kind of query that asks a peer whether it still waits for certain calls that it has forwarded. The
+ * number must never change, like those in `keyspace-questions.ts`.
  */
 const AWAITED_QUERY = 9;
 /**
@@ -45,8 +45,8 @@ const SHORT_ANSWER = 4096;
 interface Call extends PeerCall {
   readonly done: CallDone;
   /**
-   * True if it is safe to send the call to another node as well: it changes nothing, or it is a step, which
-   * its register applies at most once.
+   * True if it is safe to send the call to another node as well: it is a forwarded read, or a step, which its
+   * register applies at most once. It is false for queries.
    */
   readonly isRead: boolean;
   isClaimed?: boolean;
@@ -126,9 +126,9 @@ export class Calls {
   }
 
   /**
-   * Sends a command to its coordinator, which must start it within `budgetMs`. The limit is a duration
-   * because clocks differ. The receiver uses the time of sending only to compare it with earlier messages
-   * (see `TransitAges`).
+   * Sends a command to its coordinator. The command times out there after `budgetMs`, unless the cluster is
+   * making progress on a backlog. The limit is a duration because clocks differ. The receiver uses the time
+   * of sending only to compare it with earlier messages (see `TransitAges`).
    */
   readonly forward = (
     peer: PeerId,
@@ -199,8 +199,8 @@ export class Calls {
     });
     call.step = step;
     if (!call.isDoubtful) this.handlers?.forwarded(call);
-    // A step (a request for a Paxos register) runs at most once even if it was also sent elsewhere, so a late
-    // confirmation by the sender is enough.
+    // The sender may have given up, so ask it first. A step (a request for a Paxos register) runs at most
+    // once even if it was also sent elsewhere, so for a step a late answer is enough.
     else if (step !== undefined) call.askSender((isAwaited) => this.goOn(call, isAwaited));
     else call.confirm((isAwaited) => this.goOn(call, isAwaited));
     return true;
@@ -252,8 +252,8 @@ export class Calls {
   }
 
   /**
-   * Forgets what was known about the connection to the peer, because the next one may lead to a restarted
-   * process.
+   * Handles the end of the connection to the peer. It forgets the peer's clock offset, and the calls that
+   * came on that connection must be confirmed before they run.
    */
   linkDown(peer: PeerId): void {
     this.ages.forget(peer);

@@ -62,17 +62,23 @@ export class Failure {
     return this.texts.map((text, i) => text + (this.effects[i] ?? '')).join('');
   }
 
-  /** True if the error says that the write was not applied, so a retry is safe. */
+  /**
+   * True if the error says "the write was not applied" or "it was not applied", so a retry is safe. Other
+   * effect phrases do not count.
+   */
   get isNotApplied(): boolean {
     return this.effects.includes(Effect.NotApplied) || this.effects.includes(Effect.ItNotApplied);
   }
 
-  /** True if too few replicas answered in time. A retry may succeed. */
+  /**
+   * True if the error code is `NOQUORUM`, as when replicas or the coordinator did not answer in time. A retry
+   * may succeed.
+   */
   get lacksQuorum(): boolean {
     return this.code === 'NOQUORUM';
   }
 
-  /** True if the failure comes from a command that threw a `Refusal`, on this node or another. */
+  /** True if the error ends with "nothing was applied", as that of a command that threw a `Refusal` does. */
   get isRefusal(): boolean {
     return this.effects.at(-1) === Effect.NothingApplied && this.texts.at(-1) === '';
   }
@@ -98,16 +104,16 @@ export class Failure {
   }
 
   /**
-   * Returns this failure with "may have been applied" as its effect, for a write whose earlier attempt may
-   * have succeeded.
+   * Returns this failure with "may have been applied" instead of a phrase that rules out any effect, for a
+   * write whose earlier attempt may have succeeded. A failure without such a phrase is returned unchanged.
    */
   doubted(): Failure {
     return this.withEffect(isCertain, Effect.InDoubt);
   }
 
   /**
-   * Returns this failure with "a part of it may have been applied" as its effect, for a long command of which
-   * other pieces may have succeeded.
+   * Like `doubted`, but the new phrase is "a part of it may have been applied". It is for a long command of
+   * which other pieces may have succeeded.
    */
   doubtedInPart(): Failure {
     return this.withEffect(isCertain, Effect.ItInDoubt, 'a part of ');

@@ -1,4 +1,4 @@
-// The errors for requests that found no coordinator, or got no reply from it.
+// The errors with which the forwarder fails a request.
 import { Effect, Failure } from './failure.js';
 import type { CallFailure } from './peer-calls.js';
 

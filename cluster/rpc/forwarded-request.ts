@@ -14,14 +14,19 @@ export abstract class ForwardedRequest {
    * When the request times out, unless the cluster is making progress on a backlog (see `Progress.cutoff`).
    */
   deadline = 0;
-  /** True if an earlier attempt got no reply and may have been applied. */
+  /**
+   * True if the request is a write and an earlier attempt, whose outcome is unknown, may have been applied.
+   */
   doubtful = false;
   /**
    * True if an earlier attempt at this step ended with an unknown outcome. Unlike `doubtful`, this is also
    * set for reads.
    */
   wasLost = false;
-  /** The replicas that declined the request because they cannot lead the slot's register at the moment. */
+  /**
+   * The replicas that have handed this linearizable request back, for example because they cannot lead the
+   * slot's register. Further attempts skip them until all have been tried.
+   */
   passedBy: Set<number> | undefined;
   /**
    * The request's place in its lane, which keeps a connection's pipelined writes in order. Null if it is in
@@ -47,13 +52,16 @@ export abstract class ForwardedRequest {
   window: StepWindow | null = null;
   number = 0;
   /**
-   * True once a leader has died or gone silent while it had this step. The deadline restarts only the first
-   * time.
+   * True once an attempt at this step has got no reply from its leader. Only the first such attempt can
+   * restart the deadline.
    */
   hasLostLeader = false;
   /** How many leaders were lost in a way that this step may have caused, for example by its size. */
   suspectLosses = 0;
-  /** When the request had first been declined by all live replicas, or 0 if that has not happened. */
+  /**
+   * When all live replicas had first declined the request, on the `Clock.elapsed` clock, or 0 if that has not
+   * happened.
+   */
   leaderlessMs = 0;
   /**
    * If true, a step with an unknown outcome is retried until the outcome is known, for at most `MAX_WAIT_MS`.

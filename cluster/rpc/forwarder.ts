@@ -30,8 +30,8 @@ import { type PeerId, SELF } from './transport.js';
 import type { UnreadTime } from './unread-time.js';
 
 /**
- * The most waiters that `hold` accepts. Requests of this node's clients do not count; `max-requests` bounds
- * them.
+ * The most waiters that `hold` accepts, except while the forwarder is paused. Requests that were passed to
+ * `start` do not count.
  */
 const MAX_WAITING = 4096;
 
@@ -55,7 +55,10 @@ const LEADERLESS_MS = 500;
 /** Stands in for the reply of a step that ran on this node and has already answered its client. */
 const ALREADY_ANSWERED = '=';
 
-/** An operation that waits for a node to come up or go down, and is then retried. */
+/**
+ * An operation that waits for a change of the topology, such as a node coming up or going down, and is then
+ * retried.
+ */
 export interface TopologyWaiter {
   /** Waiters of the same slot are retried in arrival order. Null if the order does not matter. */
   readonly slot: number | null;
@@ -78,9 +81,15 @@ export interface TopologyWaiter {
  */
 export class Forwarder {
   readonly counters = { sent: 0, retried: 0, held: 0 };
-  /** The number of requests that were sent to their coordinator and have no reply yet. */
+  /**
+   * The number of requests that were sent to their coordinator and have no reply yet. It includes steps that
+   * this node leads itself.
+   */
   underWay = 0;
-  /** The number of requests that wait on this node for a coordinator to become available. */
+  /**
+   * The number of requests passed to `start` that wait for a coordinator, for queue space, or for the end of
+   * a pause.
+   */
   waitingRequests = 0;
   private isPaused = false;
   private waiting: TopologyWaiter[] = [];
@@ -108,7 +117,7 @@ export class Forwarder {
     private readonly requestTimeout: () => number,
     private readonly progress: Pick<Progress, 'cutoff' | 'timeLeft' | 'isBusy'>,
     private readonly unread: Pick<UnreadTime, 'ofClient'>,
-    /** Counts every request by its slot, whichever node runs it. */
+    /** Counts each request that goes through `start` or `runsHere` by its slot, whichever node runs it. */
     private readonly traffic: { count(slot: number): void },
     /** Returns a uniform random number in [0, 1). */
     chance: () => number = () => 0,
@@ -161,7 +170,8 @@ export class Forwarder {
   }
 
   /**
-   * Call when a node has come up, gone down or become reachable again. Retries the waiting requests in order.
+   * Retries the waiting requests in order. Call it when a slot's coordinator may have changed, or has become
+   * reachable again.
    */
   changed(): void {
     this.epoch = this.topology().membershipVersion;
@@ -188,7 +198,10 @@ export class Forwarder {
     else if (now >= this.retryAt) this.tryAgain();
   }
 
-  /** Queues a waiter until the membership changes. Returns false if the queue is full. */
+  /**
+   * Queues a waiter until the waiting requests are next retried, usually after a membership change. Returns
+   * false if the queue is full.
+   */
   hold(waiter: TopologyWaiter): boolean {
     if (this.waiting.length - this.waitingRequests >= MAX_WAITING && !this.isPaused) return false;
     this.keep(waiter);
@@ -452,7 +465,7 @@ export class Forwarder {
     this.counters.retried++;
     const isOver = failure === 'slow' || failure === 'timeout' || this.ownerOf(request) !== owner;
     if (isOver && !this.holds(request.slot)) this.attempt(request);
-    // The coordinator has not been declared dead yet, so wait for the membership to change.
+    // The coordinator has not changed yet, or earlier requests are waiting, so queue the request.
     else this.wait(request, CALL_FAILURES[failure]);
   }
 

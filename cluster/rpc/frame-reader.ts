@@ -8,7 +8,7 @@ const EMPTY = Buffer.alloc(0);
  * reused for all messages.
  */
 export class FrameReader {
-  /** Becomes false once a read goes past the end of the message. */
+  /** Becomes false once a read fails, because it goes past the end of the message or a string is too long. */
   ok = true;
   private buffer: Buffer = EMPTY;
   private view: DataView = new DataView(EMPTY.buffer, EMPTY.byteOffset, 0);

@@ -20,7 +20,7 @@ const GIVEN_UP = '0';
 
 /** A command that another node has forwarded to this node for one of its clients. */
 export class IncomingCall {
-  /** True if the sender already has the answer by another message, so no reply is sent. */
+  /** True if the sender already has the answer from a `WriteAnswer` message, so no reply is sent. */
   isAnswered = false;
   /**
    * True if this node will not run the command. It replies `DECLINED`, in case the sender is still waiting.
@@ -29,7 +29,10 @@ export class IncomingCall {
   /** Identifies the connection to the sender on which the call arrived or was last confirmed. */
   link = 0;
   step: StepId | undefined;
-  /** How many confirmations from the sender arrived too late because a node was busy. */
+  /**
+   * How many times the sender's confirmation that it still waits arrived too late to be trusted, while some
+   * node was busy.
+   */
   lateAnswers = 0;
   /**
    * The value of `Vitals.stoppedMs` when this node asked the sender never to retry the call elsewhere, or -1
@@ -60,21 +63,24 @@ export class IncomingCall {
   }
 
   /**
-   * True if the sender may have stopped waiting for this call, and must be asked before it runs (see
-   * `IncomingCalls`).
+   * True if the sender must be asked whether it still waits before this call runs (see `IncomingCalls`). It
+   * may have given up, its earlier calls wait for confirmation, or replies to it are piling up.
    */
   get isDoubtful(): boolean {
     return this.calls.doubts(this);
   }
 
-  /** Whether a register must first ask the sender if it still waits for this call (see `SenderCheck`). */
+  /**
+   * Whether a register must first ask the sender if it still waits for this call: the sender was last known
+   * to wait `request-timeout` ago or earlier, or replies to it are piling up (see `SenderCheck`).
+   */
   isStale(now: number): boolean {
     return this.calls.isStale(this, now);
   }
 
   /**
-   * Asks the sender whether it still waits for this call, and repeats the question until an answer arrives
-   * promptly.
+   * Asks the sender whether it still waits for this call, and asks again while the answers arrive too late to
+   * be trusted. `goOn` gets false if the sender has given up or does not answer, or if the call times out.
    */
   confirm(goOn: (isAwaited: boolean) => void): void {
     this.calls.confirm({ call: this, goOn, needsPromptAnswer: true });
@@ -102,7 +108,10 @@ export interface IncomingWorld {
   mayClaim(): boolean;
   /** Returns `request-timeout`, in ms. */
   requestTimeout(): number;
-  /** Asks the peer which of the calls in `ids`, a comma-separated list, it still waits for. */
+  /**
+   * Asks the peer which of the calls in `ids`, a comma-separated list, it still waits for. With `isClaim`,
+   * the peer also promises never to retry those that are plain writes elsewhere.
+   */
   ask(peer: PeerId, ids: string, done: CallDone, isClaim: boolean): void;
   /**
    * True if replies to the peer are waiting for queue space. A question queues behind them, so asking before
@@ -207,8 +216,7 @@ export class IncomingCalls {
         call.awaitedAt = askedAt;
         call.link = this.linkOf(peer);
       }
-      // A call that arrived after the question was sent may run if it is recent. Otherwise the next question
-      // covers it.
+      // Run the call if it needs no further confirmation. Otherwise ask again, unless it has timed out.
       if (!call.isDoubtful || (i < asked && !needsPromptAnswer)) goOn(true);
       else if (call.deadline > this.world.progress.cutoff()) this.confirm(doubt);
       else goOn(false);

@@ -36,20 +36,23 @@ export class Lane {
    * Nothing is sent until it is 0.
    */
   private holds = 0;
-  /** If true, nothing is sent until all requests in flight have returned. */
+  /**
+   * True if a request in flight was declined or lost, or the next one has another destination or reply log.
+   * Nothing is sent until all requests in flight have returned.
+   */
   private isBroken = false;
   /**
-   * The sequence number (`place`) of the latest request that was answered, and of the latest whose outcome is
-   * unknown. Each is -1 if there is none.
+   * The sequence number (`place`) of the latest request that was answered or started on this node, and of the
+   * latest that failed and may have been applied. Each is -1 if there is none.
    */
   private lastDone = -1;
   private lastInDoubt = -1;
-  /** True if at least one request in this lane was a write. */
+  /** True if a write has entered this lane since it was last empty. */
   hasWrites = false;
   private isMoving = false;
   /**
-   * When the lane's latest step was answered, on the `Clock.elapsed` clock. The timeouts of later requests
-   * count from then.
+   * When the lane's latest step was answered or its last `hold` was released, on the `Clock.elapsed` clock. A
+   * request that is retried gets at least `request-timeout` from then.
    */
   answeredMs = Number.NEGATIVE_INFINITY;
 
@@ -121,7 +124,7 @@ export class Lane {
     if (laneEntries.length === 0 && this.holds === 0) this.emptied();
   }
 
-  /** Resumes the waiting requests, in order, for as long as the lane may send. */
+  /** Resumes the requests that wait in this lane, in order, for as long as the lane may send. */
   move(): void {
     if (this.isMoving) return;
     this.isMoving = true;
@@ -146,8 +149,8 @@ export class Lanes {
   private bySlot: Map<number, Lane> | null = null;
 
   /**
-   * The lane for the steps of an unsharded cluster. Nearly every write uses it, so it is kept even when
-   * empty.
+   * The lane of slot 0, which also takes all steps of an unsharded cluster. There nearly every write uses it,
+   * so it is kept even when empty.
    */
   private first: Lane | undefined;
 

@@ -15,7 +15,10 @@ export const Message = {
    * shipment:u32 records:u32 -- Ends a batch of writes. The receiver commits the batch and acknowledges it.
    */
   WriteEnd: 2,
-  /** shipment:u32 ok:u8 -- Acknowledges or refuses a batch of writes. For `ok` above 1 see `WriteAnswer`. */
+  /**
+   * shipment:u32 ok:u8 -- Acknowledges a batch of writes, or refuses it if `ok` is 0. Above 1, `ok` is 1 plus
+   * the number of early replies (`WriteAnswer`) that were delivered.
+   */
   WriteAck: 3,
   /**
    * request:u32 epoch:u32 want:u8 db:u8 slot:u16 key -- Reads a key from a replica. `want` selects the form
@@ -42,15 +45,15 @@ export const Message = {
    */
   Forward: 9,
   /**
-   * request:u32 payload -- The reply to a forwarded command. An empty payload means that it was declined
-   * (`forwarder.ts`).
+   * request:u32 payload -- The reply to a forwarded command. The payload is the command's reply, or a marker
+   * that hands the command back to its sender (`Bounce` in `steps.ts`).
    */
   ForwardReply: 10,
   /** request:u32 kind:u8 payload -- Asks a peer a question that belongs to no single key. */
   Query: 11,
   /** request:u32 payload -- The reply to a `Query`. */
   QueryReply: 12,
-  /** Carries the sender's greeting as JSON. It is sent when the sender's view of the members has changed. */
+  /** Carries the sender's greeting (the JSON of the handshake) again, after something in it has changed. */
   News: 13,
   /**
    * clock:f64 hears:u8 sumA:u32 sumB:u32 and, unless the sums suffice, for each member name generation:f64
@@ -151,7 +154,7 @@ export const Message = {
    */
   Accept: 34,
   /**
-   * request:u32 vote:u8 promised -- The receiver's vote in answer to `Accept`, with the ballot that it has
+   * request:u32 vote:u8 promised -- Answers `Accept` with the sender's vote and the ballot that it has
    * promised.
    */
   Accepted: 35,
@@ -294,7 +297,10 @@ export const Message = {
   CopyAsk: 82,
   /** Answers a `CopyAsk`. The last `CopyAsk` of a copy gets no answer. */
   CopyTold: 83,
-  /** isBusy:u8 -- Reports that the sender has made progress on a backlog (`progress.ts`). */
+  /**
+   * isBusy:u8 -- Reports that the sender has made progress on a backlog, or that one of its peers is busy
+   * (`progress.ts`). `isBusy` is 1 only if the sender's own work has delayed its replies.
+   */
   Progress: 84,
   /**
    * shipment:u32 -- Sent instead of `WriteAck` if the replica's disk is behind and it took none of the batch.

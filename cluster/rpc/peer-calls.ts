@@ -10,8 +10,8 @@ import type { PeerId } from './transport.js';
 export type GivenUp = 'connection-lost' | 'slow' | 'timeout';
 
 /**
- * Why a call got no reply. `crowded` means that the peer's send queue is full. After `crowded`, `not-sent`
- * and `too-long`, the peer has certainly not seen the call.
+ * Why a call got no reply. `crowded` means that this node's send queue for the peer is full. After `crowded`,
+ * `not-sent` and `too-long`, the peer has certainly not seen the call.
  */
 export type CallFailure = 'not-sent' | 'crowded' | 'too-long' | GivenUp;
 

@@ -14,8 +14,8 @@ const BUSY_MS = 600;
 /**
  * Tracks when any live member last made progress on a backlog (`membership/progress-reports.ts`).
  *
- * Guarantee: a request times out only when its deadline has passed and no member has made progress for
- * `request-timeout`. This decides only how long requests wait. No safety argument may rest on it.
+ * A request whose deadline has passed keeps waiting until no member has made progress for `request-timeout`;
+ * `cutoff` has the exceptions. This decides only how long requests wait. No safety argument may rest on it.
  */
 export class Progress {
   // All times in this class are on the `Clock.elapsed` clock.
@@ -25,7 +25,7 @@ export class Progress {
   private readonly busyMs: number[] = [];
   private tickedMs = Number.POSITIVE_INFINITY;
   private stoppedAtTick = 0;
-  /** When this process last resumed after being stopped for `request-timeout` or longer. */
+  /** When this process last resumed after being suspended for `request-timeout` or longer. */
   private resumedMs = Number.NEGATIVE_INFINITY;
 
   constructor(
@@ -40,7 +40,10 @@ export class Progress {
     this.ownMs = this.clock.elapsed();
   }
 
-  /** Records a peer's progress report. `isBusy` is true if the peer's work also delays its replies. */
+  /**
+   * Records a peer's progress report, or a sign of life that it sent during a long task. `isBusy` is true if
+   * the peer is computing, which delays its replies.
+   */
   heard(peer: PeerId, isBusy: boolean): void {
     this.peersMs = this.clock.elapsed();
     if (isBusy) this.busyMs[peer] = this.peersMs;
@@ -61,8 +64,8 @@ export class Progress {
 
   /**
    * Returns the time up to which deadlines count as expired. That is the current time once no member has made
-   * progress for `patienceMs`. Deadlines that passed while this process was suspended for `request-timeout`
-   * or longer always expire, because their clients may have moved on.
+   * progress for `patienceMs`. Until then, a deadline expires only if it is `MAX_WAIT_MS` old, or passed
+   * before the end of a suspension of this process that lasted `request-timeout` or longer.
    */
   cutoff(patienceMs = this.requestTimeout()): number {
     const now = this.clock.elapsed();

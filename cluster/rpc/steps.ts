@@ -37,8 +37,8 @@ export function hasSlotSteps(topology: Topology, slot: number): boolean {
 }
 
 /**
- * Whether an unsharded cluster has a live majority, but too few of those nodes have a working disk. Reads
- * then bypass the register.
+ * Whether an unsharded cluster has a majority of live replicas, but no majority of live replicas with a
+ * working disk. Reads then bypass the register.
  */
 export function lacksWriters(topology: Topology): boolean {
   if (!topology.unsharded || topology.failingDisks === 0) return false;
@@ -63,11 +63,13 @@ export interface Step {
  * fallback for the key, it cannot lead the key's register, or the request came too late.
  */
 export const DECLINED = '';
-/** The reply of a leader that proposed the step but cannot find out whether it was applied. */
+/**
+ * The reply of a leader that cannot find out whether the step was applied, by this attempt or an earlier one.
+ */
 export const IN_DOUBT = '?';
 /**
- * The reply of a leader that did not run the step, because it has not run the connection's previous step or
- * the step's deadline had passed. The sender may offer the step to the same leader again.
+ * The reply of a leader that did not run the step, for example because it has not run the connection's
+ * previous step, or the step's deadline had passed. The sender may offer the step to the same leader again.
  */
 export const OUT_OF_TURN = '^';
 /**

@@ -22,8 +22,8 @@ export type HelloVerdict =
   | { readonly accept: false; readonly reason: string };
 
 /**
- * The result of an attempt to connect to an address. Every attempt is reported. The address is dialled again
- * when needed, except after `self` and `duplicate`.
+ * The result of an attempt to connect to an address. Every failed attempt is reported, and `up` once per
+ * connection. The address is dialled again when needed, except after `self` and `duplicate`.
  */
 export type DialOutcome =
   /** The node at this address is connected, through this attempt or an existing connection. */
@@ -79,9 +79,9 @@ export interface Transport {
    * undefined if the peer is not connected or its queue is full (which is counted). Get the writer anew for
    * each message, because the connection may have changed.
    *
-   * Set `isEnd` for a message that completes or answers earlier ones and would never be resent. It is
-   * accepted even if the queue is full: one large message may fill the queue, and is useless without the rest
-   * of its batch.
+   * With `isEnd`, the writer is returned even if the queue is full. Set it for a message that must not be
+   * dropped, such as a reply or the end of a batch: one large message may fill the queue, and is useless
+   * without the rest of its batch.
    */
   writer(peer: PeerId, isEnd?: boolean): FrameWriter | undefined;
   /**
@@ -89,10 +89,16 @@ export interface Transport {
    * full, or the message is too long.
    */
   send(peer: PeerId, message: Buffer): boolean;
-  /** Sends all queued messages, with one socket write per peer. The node calls it at the end of a turn. */
+  /**
+   * Sends the queued messages, with one socket write per peer. If a peer's last write is still in progress,
+   * its messages follow that write. The node calls this at the end of a turn.
+   */
   flush(): void;
   isUp(peer: PeerId): boolean;
-  /** True if the peer is connected but its send queue is full, so that `writer` refuses messages. */
+  /**
+   * True if the peer is connected but its send queue is full, so that `writer` refuses messages without
+   * `isEnd`.
+   */
   isFull(peer: PeerId): boolean;
   /**
    * Returns a counter of the signs of life on the current connection to the peer, or 0 if the peer is down.

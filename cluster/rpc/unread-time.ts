@@ -63,15 +63,16 @@ export class UnreadTime {
 
   /**
    * Returns the longest time, in ms, that a peer's message which is being read can have waited in its socket.
+   * Returns 0 for less than `MIN_PAUSE_MS`.
    */
   ofPeer(elapsed: number): number {
     return pauseOrZero(elapsed - this.polledAt);
   }
 
   /**
-   * Returns how long a client's command may have waited while this process was stopped, in ms. The client may
-   * have connected during the stop. Time in which the node was busy does not count, because clients wait for
-   * a busy Redis too.
+   * Returns how long a client's command may have waited while this process was stopped, in ms, or the time
+   * passed to `begin` if that is longer. The client may have connected during the stop. Time in the socket
+   * while the node was busy does not count, because clients wait for a busy Redis too.
    */
   ofClient(elapsed: number): number {
     const unreadMs = pauseOrZero(elapsed - this.acceptedAllAt);

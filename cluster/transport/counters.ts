@@ -9,11 +9,13 @@ export interface Counters {
   queueFull: number;
   /** How often `send` refused a message that was longer than `maxFrameBytes`. */
   tooLong: number;
-  /** The number of incoming connections accepted. */
+  /**
+   * The number of incoming connections that have begun the handshake between nodes, after any TLS handshake.
+   */
   taken: number;
   /**
-   * The number of handshakes that failed from invalid data, a wrong secret, an incompatible version or a
-   * timeout.
+   * The number of incoming connections that ended before they had authenticated, for example from invalid
+   * data, a wrong secret, a TLS error or a timeout.
    */
   failedHandshakes: number;
   /** The number of unauthenticated connections that were closed to make space for newer ones. */

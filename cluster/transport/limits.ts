@@ -16,17 +16,20 @@ export interface TransportLimits {
    */
   readonly maxFrameBytes: number;
   /**
-   * `writer` and `send` refuse messages once this many bytes are queued for the peer. The last message, and
-   * those that complete it, may exceed the limit (see `Transport.writer`).
+   * `writer` and `send` refuse messages once this many bytes are queued for the peer. The last accepted
+   * message may exceed the limit, and messages with `isEnd` ignore it (see `Transport.writer`).
    */
   readonly maxQueuedBytes: number;
   /** The longest greeting accepted from a peer, in bytes. A longer one closes the connection. */
   readonly maxHelloBytes: number;
-  /** The time allowed from dialling or from the first byte until the handshake is complete, in ms. */
+  /**
+   * The time allowed for the handshake, in ms. It counts from dialling, or from when an incoming connection
+   * is accepted and has completed any TLS handshake.
+   */
   readonly handshakeMs: number;
   /** The most incoming connections that may be unauthenticated at a time. One more closes the oldest. */
   readonly maxHalfOpen: number;
-  /** A ping is sent after this many ms in which nothing else was sent. */
+  /** The heartbeat period, in ms. A ping is sent at the end of each period in which nothing else was sent. */
   readonly heartbeatMs: number;
   /** A connection is closed after this many ms in which nothing was received. */
   readonly heartbeatTimeoutMs: number;
@@ -48,8 +51,7 @@ export const DEFAULT_LIMITS: TransportLimits = {
   handshakeMs: 3000,
   // Enough for all nodes of a cluster to connect at the same time.
   maxHalfOpen: 64,
-  // With five heartbeats a second, a dead peer is reliably detected within a second. The cost is five packets
-  // of 60 bytes.
+  // Five heartbeats a second let a node notice a silent peer quickly, and cost only five packets of 60 bytes.
   heartbeatMs: 200,
   // The node stops using a silent peer much earlier. This timeout only cleans up connections that will not
   // recover.

@@ -11,10 +11,7 @@ import { bindingOf } from './socket-listener.js';
 /** How long a closing connection may take to deliver its remaining data before it is destroyed, in ms. */
 const LINGER_MS = 1000;
 
-/**
- * The settings and callbacks that a `Link` needs. Callbacks run from the event loop, never from inside
- * `flush`.
- */
+/** The settings and callbacks that a `Link` needs from its owner. No callback runs from inside `flush`. */
 export interface LinkOwner {
   readonly limits: TransportLimits;
   readonly counters: Counters;
@@ -46,13 +43,18 @@ export class Link implements HandshakeHost {
    * `pairing.ts`).
    */
   wish = -1;
-  /** True once this node has told the peer that it wants to use this connection. */
+  /**
+   * True once this node has accepted the peer's greeting. It stays false on a link that carries only pulses.
+   */
   accepted = false;
-  /** When the handshake completed, in ms. */
+  /** When the handshake completed, on the `Clock.elapsed` clock. */
   upSince = 0;
-  /** True if `out` has unsent messages and the transport has listed this link for its next flush. */
+  /** True while the transport has this link on its list for the next flush. */
   dirty = false;
-  /** Counts signs of life from the peer. It rises with every chunk received. */
+  /**
+   * Counts signs of life from the peer: each chunk received, each pulse of a busy peer, and each heartbeat
+   * period in which reading is paused.
+   */
   signs = 0;
   readonly out: FrameWriter;
   private phase: 'handshake' | 'up' | 'closed' = 'handshake';

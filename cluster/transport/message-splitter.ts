@@ -6,8 +6,8 @@ type Deliver = (buffer: Buffer, start: number, end: number) => boolean;
 
 const NOTHING = Buffer.alloc(0);
 /**
- * The most bytes allocated up front for an incomplete message. Beyond that, memory grows only with the bytes
- * that arrive.
+ * The most bytes allocated up front for an incomplete message. Beyond that, the buffer doubles only when the
+ * bytes that arrive have filled it.
  */
 const FIRST_RESERVE = 1024 * 1024;
 /** The smallest allocation, so that small messages do not grow the buffer a few bytes at a time. */

@@ -5,7 +5,7 @@
  * is replaced at once if a new one shows that the peer has lost it.
  */
 export interface Candidate {
-  /** True if the node with the smaller id, which makes the decision, dialled this connection. */
+  /** True if this node dialled the connection. In `settle`, this node is the one with the smaller id. */
   readonly dialler: boolean;
   /** The peer's boot id, which changes when its process restarts. */
   readonly boot: string;

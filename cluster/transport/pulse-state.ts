@@ -5,7 +5,9 @@ import type { TlsFiles } from './socket-listener.js';
  * thread has not ticked since the last check.
  */
 export const PULSE_MS = 100;
-/** If neither thread has run for this many ms, the whole process was stopped. */
+/**
+ * If neither thread has called `noteRunning` for this many ms, the process counts as stopped for that time.
+ */
 const STOP_MS = 3 * PULSE_MS;
 
 const TICKS = 0;

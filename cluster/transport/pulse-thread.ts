@@ -7,7 +7,8 @@ import type { TcpTransportOptions } from './tcp-transport.js';
 /**
  * Lets peers distinguish a busy node from a dead one. While the main thread is in a long task, a second
  * thread (`pulse-worker.ts`) sends them signs of life, called pulses. A process that is killed, stopped or
- * cut off sends none. Pulses also stop when a task has processed no key or element for `hang-timeout`.
+ * cut off sends none. Pulses also stop when a task has processed no key or element for `hang-timeout`, or has
+ * run for ten times that long.
  */
 export class PulseThread implements Vitals {
   readonly processorMs = processorMs;

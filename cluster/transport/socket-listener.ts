@@ -68,7 +68,10 @@ export interface SocketListenerOptions {
   readonly isOpen?: () => boolean;
   /** Returns how many connections may be waiting to complete a TLS handshake. One more closes the oldest. */
   maxWaiting(): number;
-  /** Called when a connection is rejected because its TLS handshake failed. */
+  /**
+   * Called when a connection is rejected before it has completed a TLS handshake: the handshake failed or
+   * never began, or too many were pending.
+   */
   readonly refused: (from: string, reason: string) => void;
 }
 

@@ -64,7 +64,7 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
   private closed = false;
   private cancelTick: () => void = () => {};
   private readonly links = new Set<Link>();
-  /** The incoming links that have not authenticated yet, oldest first. */
+  /** The incoming links whose other end has not yet proved that it knows the cluster secret, oldest first. */
   private readonly strangers = new Set<Link>();
   private readonly byNode = new Map<NodeIdHex, Link>();
   private readonly byPeer: (Link | undefined)[] = [];
@@ -118,8 +118,8 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
   }
 
   /**
-   * Listens on `host:port` and returns the port; 0 picks a free one. Connections are refused until `attach`
-   * is called. Rejects if the port cannot be bound.
+   * Listens on `host:port` and returns the port; 0 picks a free one. Connections are reset until `attach` is
+   * called. Rejects if the port cannot be bound.
    */
   async listen(host: string, port: number): Promise<number> {
     const got = await this.socketListener.listen(host, port);
