@@ -238,7 +238,10 @@ export class Flushing {
         this.clock.setTimer(PASSED_ON_MS, () => done(null));
       else if (missed === 0) done(null);
       else
-        done(ownFailure ?? `NOQUORUM ${missed} nodes did not confirm; they may still hold what was flushed`);
+        done(
+          ownFailure ??
+            `NOQUORUM ${missed} of the nodes did not confirm; they may still hold what was flushed`,
+        );
     };
     this.raise(marks, (failure) => {
       ownFailure = failure;

@@ -235,7 +235,7 @@ export class ClusterKeyspace implements NodePart {
         return askAgain(this.node, membershipVersion, this.context, until, again, giveUp);
       }
       const parsed = parseFound(answer);
-      if (parsed === undefined) done(unreachable(slot), 0, []);
+      if (parsed === undefined) done(unanswered(slot), 0, []);
       else done(null, parsed[0], parsed[1]);
     });
   }
@@ -452,5 +452,9 @@ function isPlaced(topology: Topology, slot: number): boolean {
 }
 
 function unreachable(slot: number): string {
-  return `NOQUORUM no replica of slot ${slot} is reachable; nothing was read`;
+  return `NOQUORUM no replica of slot ${slot} that has its data is reachable; nothing was read`;
+}
+
+function unanswered(slot: number): string {
+  return `NOQUORUM a replica of slot ${slot} did not answer or could not list its keys; nothing was read`;
 }
