@@ -6,7 +6,7 @@ import { Readiness, type ReadinessParts } from './readiness.js';
 import { FOLLOWS, Succession, type SuccessionNode } from './succession.js';
 import { type Effect, NO_EFFECT, sumOf, type Traffic } from './traffic.js';
 
-/** The length of one period of counting requests, in ms. */
+/** The minimum length of one period of counting requests, in ms. */
 const PERIOD_MS = 1000;
 /** How many periods in a row must favour a handover. A short burst is not worth one. */
 const PERIODS = 3;
@@ -23,8 +23,8 @@ const KEEP_SHARE = 0.1;
 /** The pause after a handover, in ms. Handovers are costly, because every key must be verified again. */
 const REST_MS = 10_000;
 /**
- * The pause before peers are asked again after a handover proved not worthwhile, in ms: a fixed part, and a
- * part for each peer.
+ * After the peers' answers have shown that a handover is not worthwhile, they are not asked again for
+ * `AGAIN_MS`, plus `AGAIN_BY_PEER_MS` for each peer.
  */
 const AGAIN_MS = 3000;
 const AGAIN_BY_PEER_MS = 20;
@@ -37,7 +37,10 @@ const LONGEST_PAUSE_MS = 300_000;
 const EFFECT = 'effect';
 
 export interface FollowSettings {
-  /** How many requests per second a handover must affect. 0 turns handovers off. */
+  /**
+   * The minimum number of requests per second that a handover must affect. 0 turns handovers off, and makes a
+   * preferred coordinator give its slots back.
+   */
   readonly handoverMinWrites: () => number;
   /** The `request-timeout` setting, in ms. */
   readonly requestTimeout: () => number;
@@ -54,7 +57,8 @@ export class FollowTraffic implements NodePart {
   readonly handover: Handover;
   readonly succession: Succession;
   /**
-   * Whether clients find the leader through the Sentinel port. A handover would then make them all reconnect.
+   * Whether clients have used some member's Sentinel port. In an unsharded cluster this turns handovers off,
+   * because each one would make those clients reconnect.
    */
   doClientsFollow = false;
   private readonly node: HandoverNode;
@@ -117,8 +121,8 @@ export class FollowTraffic implements NodePart {
   }
 
   /**
-   * Asks all healthy members how the handover would affect their clients' requests, and sums the answers.
-   * Reports no effect if any member fails to answer.
+   * Asks the live peers that are not slow how the handover would affect their clients' requests, and adds
+   * their answers to `own`. Reports no effect if one of them fails to answer.
    */
   private askForEffect(
     { peers, alive, slow }: Topology,

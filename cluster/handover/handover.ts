@@ -11,8 +11,8 @@ export const HANDOVER_QUERY = 11;
 /** The usual timeout for each of a handover's first two phases (hold and confirm), in ms. */
 const PHASE_MS = 100;
 /**
- * On slow links a phase of a handover may take this many round trips, if that is longer than `PHASE_MS`. A
- * write in flight needs up to three.
+ * On slow links a phase of a handover may take this many round trips, if that is longer than `PHASE_MS`. The
+ * hold phase waits for writes in flight, which need up to three round trips.
  */
 const PHASE_ROUND_TRIPS = 5;
 /**
@@ -58,7 +58,10 @@ export class Handover {
   readonly counters = { done: 0, abandoned: 0 };
   /** Whether this node has told its peers that it is the preferred coordinator. */
   isAnnounced = false;
-  /** Whether a handover has put this node first in the line of succession, and it is still first. */
+  /**
+   * Whether a handover has made this node the leader of an unsharded cluster, and it is still first in the
+   * line of succession (the order in which members take over).
+   */
   private hasWonLead = false;
   private isUnderWay = false;
   private phaseMs = PHASE_MS;
@@ -75,7 +78,10 @@ export class Handover {
     private readonly requestTimeout: () => number,
   ) {}
 
-  /** Whether this node coordinates because it receives most of the writes. */
+  /**
+   * Whether this node has claimed the role of preferred coordinator, or still leads an unsharded cluster as a
+   * result of such a claim.
+   */
   get isPreferred(): boolean {
     return this.isAnnounced || this.hasWonLead;
   }
@@ -86,8 +92,8 @@ export class Handover {
   }
 
   /**
-   * Whether this node may become the preferred coordinator: all members are up and healthy, and no slot is
-   * moving.
+   * Whether this node may become the preferred coordinator: the ring is not changing, this node's disk takes
+   * writes, and no member is unreachable, slow, or still filling a new disk.
    */
   get mayTake(): boolean {
     const { ring, peers, alive, anySlow, anyFilling } = this.context.topology();
@@ -99,7 +105,7 @@ export class Handover {
   /**
    * Stops being the preferred coordinator if this node's disk fails, since all writes to its slots would
    * fail. Does the same if the node is slow or cut off, since on its return it would take all slots back
-   * without a handover.
+   * without a handover. The preference also ends once it is needless (see `leadByLine`).
    */
   tick(): void {
     const { slow, self, alive, peers, unsharded, line } = this.context.topology();
@@ -123,8 +129,8 @@ export class Handover {
   }
 
   /**
-   * Starts a handover that makes this node preferred, or ends its preference. `done` is told whether it
-   * succeeded. `roundTripMs` is the round trip to the farthest member.
+   * Starts a handover that makes this node the preferred coordinator, or gives that role up if `isPreferred`
+   * is false. `done` is told whether it succeeded. `roundTripMs` is the round trip to the farthest member.
    */
   begin(isPreferred: boolean, done: (isDone: boolean) => void, roundTripMs = 0): void {
     if (this.isUnderWay || (isPreferred && !this.mayTake)) return done(false);
@@ -203,8 +209,8 @@ export class Handover {
   }
 
   /**
-   * Sends a handover phase to all live members, and to this node last. Calls `done` once, with whether all
-   * healthy members agreed in time.
+   * Sends a handover phase to all live members, and to this node last. Calls `done` once, with whether this
+   * node and all live peers that are not slow agreed in time.
    */
   private askAll(step: string, done: (allAgree: boolean) => void): void {
     const { clock, topology } = this.context;

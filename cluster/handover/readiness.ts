@@ -12,15 +12,18 @@ export interface ReadinessParts {
  */
 export class Readiness {
   /**
-   * The `membershipVersion` at the start of the last successful comparison. The node may have missed writes
-   * since.
+   * The topology's `membershipVersion` when the last successful comparison with the leader began. If the
+   * version has changed since, this node may have missed writes and must compare again.
    */
   private comparedAt = 0;
   private isComparing = false;
 
   constructor(private readonly parts: ReadinessParts) {}
 
-  /** Whether the node may take the lead. If a comparison is needed for that, this starts one. */
+  /**
+   * Returns true if this node has caught up enough to take the lead, which is always so in a sharded cluster.
+   * Starts a comparison with the leader if one is needed.
+   */
   catchUp({ membershipVersion, firstLive, unsharded, self }: Topology): boolean {
     if (!unsharded || firstLive[ONLY_GROUP] === self) return true;
     if (this.isComparing || !this.parts.voteRecovery.mayVote(ONLY_GROUP)) return false;

@@ -27,9 +27,9 @@ function hasLine({ unsharded, clusterLevel }: Topology): boolean {
 }
 
 /**
- * Keeps the line of succession current while this node leads an unsharded cluster. The leader puts itself
- * first, and returning members last. It needs the consent of a majority, so a node that is cut off cannot
- * change the line.
+ * Keeps the line of succession (the order in which members take over as leader) current while this node leads
+ * an unsharded cluster. The leader puts itself first, and returning members last. It needs the consent of a
+ * majority, so a node that is cut off cannot change the line.
  */
 export class Succession {
   private formedMs: number | undefined;
@@ -75,16 +75,16 @@ export class Succession {
   }
 
   /**
-   * Returns the term for a new line of succession. It is at least the current time, so it also exceeds older
-   * terms that only an absent member remembers.
+   * Returns the term (version number) for a new line of succession. It is at least the current Unix time in
+   * ms, so it also exceeds older terms that only an absent member remembers.
    */
   private nextTerm(): number {
     return Math.max(this.node.members.line.current.term + 1, Math.floor(this.context.clock.now()));
   }
 
   /**
-   * Returns the line of succession that this node should announce, or null if the current one is right or
-   * another node leads.
+   * Returns the line of succession that this node should announce. Returns null if the current one is right,
+   * another node leads, or the cluster keeps no such line.
    */
   private dueLine(): PeerId[] | null {
     const topology = this.context.topology();

@@ -6,8 +6,8 @@ export interface Effect {
   /** Requests per second that would get a different coordinator. */
   readonly moved: number;
   /**
-   * Forwards per second that the change would save; negative if it would add some. A forward within a rack
-   * counts half.
+   * Forwards per second that the change would save; negative if it would add some. A forward is a request
+   * sent to another node to coordinate, and counts half within a rack.
    */
   readonly saved: number;
 }
@@ -22,7 +22,7 @@ export function sumOf(a: Effect, b: Effect): Effect {
 export class Traffic {
   private counting = new Uint32Array(SLOTS);
   private anyCounting = false;
-  /** The request counts of the last completed period, by slot. */
+  /** The request counts, by slot, of the last completed period that had any requests. */
   private counted = new Uint32Array(SLOTS);
   private countedMs = 0;
 
@@ -40,8 +40,8 @@ export class Traffic {
   }
 
   /**
-   * Estimates from the last period how this node's requests would be affected if the member became preferred,
-   * or stopped being so.
+   * Estimates from the last period how this node's requests would be affected if the member became the
+   * preferred coordinator, or stopped being it if `isPreferred` is false.
    */
   effectOf(topology: Topology, member: number, isPreferred: boolean): Effect {
     if (this.countedMs === 0) return NO_EFFECT;
