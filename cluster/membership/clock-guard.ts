@@ -3,8 +3,8 @@ import type { Log } from '../environment.js';
 /** A round trip longer than this many ms is too imprecise to measure a peer's clock, and is ignored. */
 const MAX_ROUND_TRIP_MS = 5000;
 /**
- * A round trip within this many ms also shows that the local clock was not set during it, however small
- * `max-clock-drift` is.
+ * A node's clock counts as agreeing only after a round trip of at most this many ms, or `max-clock-drift` if
+ * that is longer. In a longer trip the local clock might have been set.
  */
 const QUICK_MS = 250;
 /** Matches the reason with which a peer refuses this node for its clock, and captures the offset. */
@@ -42,7 +42,10 @@ export class ClockGuard {
     return this.off.has(address) && !this.foundBefore.has(address);
   }
 
-  /** Whether a round trip has shown, since the local clock was last set, that the node has the same time. */
+  /**
+   * Whether a round trip has shown, since the local clock was last set, that the node's clock is within the
+   * allowed drift.
+   */
   agrees(address: string): boolean {
     return this.agreeing.has(address);
   }
@@ -54,8 +57,8 @@ export class ClockGuard {
   }
 
   /**
-   * Estimates the offset of the local clock in ms. Returns 0 unless most of the other nodes, and at least
-   * two, disagree with it.
+   * Estimates the offset of the local clock in ms. Returns 0 unless at least two nodes, and more than half of
+   * the `others`, were found to be off from it.
    */
   ownOffBy(others: number): number {
     if (this.off.size < 2 || this.off.size * 2 <= others) return 0;

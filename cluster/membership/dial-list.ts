@@ -3,8 +3,8 @@ import type { Greeting } from './greeting.js';
 import type { Membership } from './membership.js';
 
 /**
- * Decides which addresses this node dials: those of the ring's members and, while some member has not been
- * met, all addresses to which it may have moved.
+ * Decides which addresses this node dials: those of the ring's members, or of the founders while there is no
+ * ring. While some member has not been met, the other seeds are dialled too, since it may have moved there.
  */
 export class DialList {
   /** For each dialled address, the id of the node that last answered there. */
@@ -37,8 +37,8 @@ export class DialList {
   }
 
   /**
-   * Handles the outcome of dialling an address. A failed address at which no member is expected is not
-   * dialled again, since another cluster may use it later.
+   * Handles the outcome of dialling an address. Once all members of the ring have been met, a failed address
+   * at which no member is expected is not dialled again, since another cluster may use it later.
    */
   ended(address: string, outcome: DialOutcome): void {
     if (outcome.kind === 'up') this.ledTo.set(address, outcome.nodeId);

@@ -3,17 +3,20 @@ import { grown, type PeerId, type RequestNumbers, sample } from '../rpc/index.js
 import { PhiDetector } from './phi-detector.js';
 
 /**
- * Indirect probes of a peer start at this phi, so that their answers have arrived by the time the peer
- * becomes suspect.
+ * Indirect probes of a silent peer start at this phi (level of suspicion), so that their answers have arrived
+ * by the time the peer becomes suspect.
  */
 const ASK_PHI = 1;
-/** Number of members that are asked to probe a silent peer (SWIM's k). */
+/** Maximum number of members that are asked to probe an unreachable peer (SWIM's k). */
 const ASKED = 3;
-/** How long to wait for the answers to an indirect probe. */
+/** How long an indirect probe waits for answers before the peer can be declared down, in ms. */
 const ANSWER_MS = 500;
-/** Time between two indirect probes of the same peer. */
+/** The minimum time between two indirect probes of the same peer, in ms. */
 const ASK_AGAIN_MS = 1000;
-/** If there is no other member to ask, an unreachable peer is declared down after this long. */
+/**
+ * If no other member can be asked to probe it, a peer is declared down after it has been unusable for this
+ * many ms.
+ */
 const ALONE_MS = 10_000;
 /**
  * A new member is not probed indirectly for this long, because it may not have connected to all members yet.
@@ -31,20 +34,20 @@ export interface DetectorEffects {
   signs(peer: PeerId): number;
   /** Called when the peer becomes usable for requests, or stops being usable. */
   usable(peer: PeerId, is: boolean): void;
-  /** Called when this node starts or stops hearing the peer, so that the peer can be told. */
+  /** Called when a connected peer falls silent or is heard again, so that the peer can be told. */
   hearing(peer: PeerId): void;
   /** Sends the peer a direct probe, which asks for a sign of life. */
   probe(peer: PeerId, number: number): void;
   /** Asks `helper` to probe `target`. */
   askFor(helper: PeerId, target: PeerId, number: number): void;
-  /** Declares the peer down, because no member that was asked can hear it. */
+  /** Declares the peer down, because an indirect probe found no member that hears it. */
   down(peer: PeerId): void;
   isDown(peer: PeerId): boolean;
 }
 
 /**
- * An indirect probe of a silent peer. It is not a `PeerCall`, because several members answer it, some twice,
- * and silence is a result too.
+ * A probe of a silent or disconnected peer through other members. It is not a `PeerCall`, because several
+ * members answer it, some twice, and silence is a result too.
  */
 interface IndirectProbe {
   readonly number: number;
@@ -78,7 +81,7 @@ export class FailureDetector {
   /** Indexed by peer: 1 if the peer reports that it cannot hear this node. */
   private deaf = new Uint8Array();
   private used = new Uint8Array();
-  /** Indexed by peer: when it became unusable. */
+  /** Indexed by peer: when it last became unusable, or when monitoring began, on the detector's clock. */
   private lostAt = new Float64Array();
   /** Indexed by peer: the time before which it is not probed indirectly. */
   private sparedUntil = new Float64Array();
@@ -204,7 +207,10 @@ export class FailureDetector {
     return true;
   }
 
-  /** Whether this node can confirm to another member that the peer is alive. In case of doubt it cannot. */
+  /**
+   * Whether this node hears the peer, and has heard it too recently to suspect it. If not, a member that asks
+   * for an indirect probe of the peer gets a negative answer.
+   */
   vouchesFor(peer: PeerId): boolean {
     return this.hears(peer) && this.phiOf(peer) < ASK_PHI;
   }
@@ -253,8 +259,8 @@ export class FailureDetector {
   }
 
   /**
-   * Starts an indirect probe of the peer, or declares the peer down if the answers to the running probe
-   * justify that.
+   * Starts or repeats an indirect probe of the peer if one is due, or declares the peer down if the answers
+   * to the running probe justify that.
    */
   private probeIndirectly(peer: PeerId): void {
     if (this.effects.isDown(peer) || this.awake < this.sparedUntil[peer]) return;

@@ -5,7 +5,10 @@ import type { Greeting } from './greeting.js';
 
 export const MARKS_ROW = metaKey('folder marks');
 
-/** Maximum number of node ids whose marks are kept. The lowest mark is dropped first. */
+/**
+ * Maximum number of node ids whose required folder marks (see `FolderMarks`) are kept. The lowest mark is
+ * dropped first.
+ */
 const MAX_MARKS = 4096;
 
 /**
@@ -21,19 +24,22 @@ export interface Forgotten {
    */
   readonly marks: Readonly<Record<string, number>>;
   /**
-   * When all replicas of some slot last lost their data, in Unix ms. A key in a data folder from before that
-   * time may be missing on the replicas although it was never deleted.
+   * When a node last found that all replicas of some slot had lost their data, in Unix ms. A key in a data
+   * folder from before that time may be missing on the replicas although it was never deleted.
    */
   readonly lostAt?: number;
 }
 
 export interface SavedMarks extends Forgotten {
   readonly nodeId: string;
-  /** The mark of this node's own data folder. */
+  /**
+   * The mark of this node's own data folder: a number that the node raises before it agrees to forget
+   * tombstones.
+   */
   readonly mark: number;
   /**
-   * True if the node deleted keys without tombstones while it had no peers, and `marks` does not reflect that
-   * yet.
+   * True if the node deleted keys without tombstones while it had no peers, and has not yet raised its
+   * folder's mark to make earlier copies of the folder count as old.
    */
   readonly wasAlone?: boolean;
 }
@@ -63,7 +69,10 @@ export class FolderMarks {
    * (`healing/old-folder.ts`).
    */
   isCleaning: boolean;
-  /** True once a peer has reported that this folder is old. The process is then about to end. */
+  /**
+   * True once a peer has shown that this data folder is older than a forgotten tombstone. The process is then
+   * about to end.
+   */
   isRefused = false;
   mark: number;
   upTo: number;
@@ -87,14 +96,14 @@ export class FolderMarks {
   }
 
   /**
-   * Whether the saved proposals must be discarded. An old folder has given up its votes, and its proposals
-   * could bring deleted keys back.
+   * Whether the saved Paxos proposals must be discarded, because the data folder is older than a forgotten
+   * tombstone. Such a folder has given up its votes, and its proposals could bring deleted keys back.
    */
   static voidsProposals(saved: SavedMarks | undefined): boolean {
     return isOldFolder(saved);
   }
 
-  /** True while the node must not serve, because its data folder is old. */
+  /** True while the node must not serve, because its data folder is older than a forgotten tombstone. */
   get holdsNode(): boolean {
     return this.isCleaning || this.isRefused;
   }
@@ -131,8 +140,8 @@ export class FolderMarks {
   }
 
   /**
-   * Raises this folder's mark. When `done` is called without an error, the mark and all earlier writes are
-   * synced.
+   * Raises this folder's mark, as the node must before it agrees to forget tombstones. When `done` is called
+   * without an error, the mark and all earlier writes are synced. Fails if the folder is old.
    */
   advance(done: (error: Error | null, mark: number) => void): void {
     if (this.holdsNode) return done(new Error('the data folder is old'), 0);
@@ -151,8 +160,8 @@ export class FolderMarks {
   }
 
   /**
-   * Merges in a summary of forgotten tombstones, and logs it ahead of all later writes. Returns true if a
-   * mark or `lostAt` has risen.
+   * Merges in a summary of forgotten tombstones. Any change is written to disk ahead of all later writes,
+   * without a sync. Returns true if a required folder mark or `lostAt` has risen.
    */
   learn({ upTo, marks, lostAt = 0 }: Forgotten): boolean {
     const news = Object.entries(marks).filter(([nodeId, mark]) => mark > this.markOf(nodeId));
@@ -174,7 +183,10 @@ export class FolderMarks {
     this.save(false);
   }
 
-  /** Must be called before a single node deletes a key without a tombstone. */
+  /**
+   * Records that this node, which has no peers, deletes keys without leaving tombstones. Call it before such
+   * a delete.
+   */
   forgetsAlone(): void {
     if (this.wasAlone) return;
     this.wasAlone = true;
@@ -182,8 +194,9 @@ export class FolderMarks {
   }
 
   /**
-   * Raises the mark when a single node gets peers, so that copies from its time alone count as old. `upTo` is
-   * a hybrid clock reading later than all of its deletes.
+   * Called when a single node gets peers. If it has deleted keys without tombstones, this raises its folder's
+   * mark, so that copies from its time alone count as old. `upTo` is a hybrid clock reading later than all of
+   * its deletes.
    */
   endAlone(upTo: number, noted: () => void): void {
     if (!this.wasAlone || this.holdsNode) return;
@@ -202,7 +215,8 @@ export class FolderMarks {
   }
 
   /**
-   * Records, with a sync, that the folder has been cleaned of all keys that were deleted before this mark.
+   * Records, with a sync, that deleted keys have been removed from this old folder, and gives the folder this
+   * mark. Cleaning goes on if a higher mark is required by then.
    */
   cleaned(mark: number, done: Done): void {
     this.mark = mark;

@@ -19,7 +19,10 @@ export interface Names {
   memberOf(name: string): PeerId | undefined;
 }
 
-/** Maximum length of the facts that one member gossips about itself, in bytes. */
+/**
+ * Maximum length of the facts that one member gossips about itself, in bytes. A received state with longer
+ * facts is ignored.
+ */
 const MAX_FACTS = 4096;
 
 export const GOSSIP_MESSAGES: readonly number[] = [
@@ -60,8 +63,8 @@ export function writeGossip(out: FrameWriter, message: GossipMessage, names: Nam
 }
 
 /**
- * Parses a gossip message. Returns 'garbled' if it is malformed, and null if it concerns an unknown member
- * and should be ignored.
+ * Parses a gossip message. Returns 'garbled' if it is malformed, and null if it is a probe message that names
+ * an unknown member. In other messages, the entries of unknown members are left out.
  */
 export function readGossip(type: number, body: FrameReader, names: Names): GossipMessage | 'garbled' | null {
   const message = readBody(type, body, names);

@@ -1,10 +1,13 @@
 import type { PeerId } from '../rpc/index.js';
 import type { Digest, MemberState } from './gossip-table.js';
 
-/** Maximum number of entries in one gossip message. The rest goes with the next exchange. */
+/**
+ * Maximum number of digests, or of wanted members, that are read from one gossip message. A message with more
+ * counts as malformed.
+ */
 export const MAX_ENTRIES = 4096;
 /**
- * Maximum number of member states in one message. The limit is lower because states are longer than digests.
+ * Maximum number of member states that one message carries or asks for. The rest follows in later exchanges.
  */
 export const MAX_STATES = 256;
 
@@ -12,7 +15,10 @@ export const MAX_STATES = 256;
 interface Header {
   /** The sender's clock, Unix ms. */
   readonly clock: number;
-  /** Whether the sender can hear the receiver. This detects a connection that works only one way. */
+  /**
+   * False if the receiver is connected to the sender but has fallen silent for it. This detects a connection
+   * that works only one way.
+   */
   readonly hears: boolean;
 }
 
@@ -25,8 +31,8 @@ export interface Syn extends Header {
   readonly sumA: number;
   readonly sumB: number;
   /**
-   * Digests of some members. If this is null and the checksums differ, the receiver replies with a Syn that
-   * has its own digests.
+   * Digests (state versions) of some or all members. If this is null and the checksums differ, the receiver
+   * replies with a Syn that has its own digests.
    */
   readonly digests: readonly Digest[] | null;
 }
@@ -67,9 +73,12 @@ export interface ProbeAnswer {
   readonly kind: 'probe-answer';
   readonly number: number;
   readonly asker: PeerId;
-  /** False if the member that was asked to probe cannot hear the target either. */
+  /**
+   * True if the probed member has responded. False if the member that was asked to probe it has not heard
+   * from it lately; a true answer can still follow.
+   */
   readonly heard: boolean;
-  /** Requests per second that the sender serves. */
+  /** Requests per second that the sender serves. A member that relays the answer puts in its own figure. */
   readonly load?: number;
 }
 

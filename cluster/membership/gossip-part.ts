@@ -21,7 +21,10 @@ export interface GossipPartOptions extends NodeContext {
   readonly heartbeatMs: number;
   readonly phiThreshold: () => number;
   readonly gossipInterval: () => number;
-  /** Called when the peer has answered a probe that was sent with `GossipPart.probe`. */
+  /**
+   * Called with each probe answer that the failure detector is not waiting for. These include the answers to
+   * `GossipPart.probe`.
+   */
   readonly sign: (peer: PeerId, number: number) => void;
   readonly loads: PeerLoads;
   readonly node: {
@@ -44,8 +47,8 @@ export class GossipPart implements NodePart, Names {
    */
   private readonly factsRead: { text: string; facts: MemberFacts | undefined }[] = [];
   /**
-   * When this process started, in Unix ms. It is the gossip generation, and rises with each restart unless
-   * the clock is set back.
+   * When this process started, in Unix ms. It is the initial gossip generation, by which peers tell this
+   * process's state from that of earlier ones.
    */
   private readonly bornAt: number;
 
@@ -61,7 +64,7 @@ export class GossipPart implements NodePart, Names {
     return this.byName.get(name);
   }
 
-  /** Returns whether this node considers the named member up, suspect or down. */
+  /** Returns whether this node considers the named member up, suspect or down. An unknown name is suspect. */
   stateOf(name: string): State {
     const member = this.byName.get(name);
     return member === undefined ? 'suspect' : this.gossip!.stateOf(member);
@@ -89,7 +92,10 @@ export class GossipPart implements NodePart, Names {
     });
   }
 
-  /** Returns the facts that the member gossips about itself, or undefined if none have arrived yet. */
+  /**
+   * Returns the facts that the member gossips about itself, or undefined if none have arrived or they cannot
+   * be parsed.
+   */
   factsOf(member: PeerId): MemberFacts | undefined {
     if (this.gossip === undefined) return undefined;
     const text = this.gossip.table.factsOf(member);

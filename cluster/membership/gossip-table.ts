@@ -2,8 +2,8 @@ import { fnv1a } from '../../storage/values/index.js';
 import { grown, type PeerId } from '../rpc/index.js';
 
 /**
- * A generation further in the future than this is ignored as corrupt, because no restart could ever supersede
- * it (CASSANDRA-8113).
+ * A member state whose generation (start time) is more than this many ms in the future is ignored as corrupt,
+ * because no restart could ever supersede it (CASSANDRA-8113).
  */
 const MAX_GENERATION_AHEAD_MS = 366 * 86_400_000;
 
@@ -15,7 +15,10 @@ export interface Digest {
    * is known.
    */
   readonly generation: number;
-  /** Rises each time the member changes its own state. */
+  /**
+   * Orders the member's states within one generation. The member raises it when its facts change, and to
+   * refute a report that it is down.
+   */
   readonly version: number;
   /** True if some node has declared the member down at this version. */
   readonly down: boolean;
@@ -135,7 +138,10 @@ export class GossipTable {
     if (member !== this.self) this.set({ ...this.state(member), down: true });
   }
 
-  /** Merges a member's state from another node. Returns true if it was newer than the local entry. */
+  /**
+   * Merges a member's state from another node. Returns true if it was valid and newer than the local entry. A
+   * newer state about this node itself is refuted instead of stored.
+   */
   merge(state: MemberState, now: number): boolean {
     if (state.generation > now + MAX_GENERATION_AHEAD_MS) return false;
     if (!this.has(state.member) || this.compare(state) >= 0) return false;

@@ -14,8 +14,8 @@ import { type Digest, GossipTable, type MemberState } from './gossip-table.js';
 import type { State } from './member-view.js';
 
 /**
- * Number of peers that a node gossips with in each round. With three, an update reaches a thousand members in
- * four or five rounds.
+ * Maximum number of usable peers that a node gossips with in each round. With three, an update reaches a
+ * thousand members in four or five rounds.
  */
 const FANOUT = 3;
 /**
@@ -33,7 +33,7 @@ export interface GossipOptions {
   readonly tickMs: number;
   readonly heartbeatMs: number;
   readonly threshold: () => number;
-  /** Time between two gossip rounds, in ms. */
+  /** The average time between two gossip rounds, in ms. */
   readonly interval: () => number;
   readonly random: Random;
   readonly requests: RequestNumbers;
@@ -45,9 +45,14 @@ export interface GossipEffects {
   send(peer: PeerId, message: GossipMessage): boolean;
   signs(peer: PeerId): number;
   usable(peer: PeerId, is: boolean): void;
-  /** Called when this node declares the peer down, because no member that was asked can hear it. */
+  /**
+   * Called when this node declares the peer down, because an indirect probe found no member that hears it.
+   */
   heldDown(peer: PeerId): void;
-  /** Called with a peer's answer to a probe that the failure detector did not send. */
+  /**
+   * Called with each probe answer that the failure detector is not waiting for. These include the answers to
+   * `Gossip.probe`.
+   */
   sign(peer: PeerId, number: number): void;
   /**
    * Called with a reading of the peer's clock that was requested at local time `askedAt`. The peer may be

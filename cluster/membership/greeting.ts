@@ -9,7 +9,10 @@ import {
   UNNAMED_CLUSTER_LEVEL,
 } from '../ring/index.js';
 
-/** A node's description of itself. It is sent when two nodes connect, and again whenever it changes. */
+/**
+ * A node's description of itself. It is sent when two nodes connect, and again when the node has a change to
+ * report.
+ */
 export interface Greeting {
   readonly nodeId: string;
   readonly incarnation: number;
@@ -42,15 +45,18 @@ export interface Greeting {
    */
   readonly hasReplicas?: boolean;
   /**
-   * The sorted bus addresses of all members that the sender knows. Once there is a ring, the list may be cut
-   * short.
+   * The sorted bus addresses of the founders that the sender knows. Once it has a ring, they are those of the
+   * ring's members, and the list may be cut short.
    */
   readonly addresses: readonly string[];
   /** True once the cluster has formed for the sender. Only then can it answer requests. */
   readonly formed: boolean;
   /** True if the sender is shutting down. It still answers open requests, but must not be sent new ones. */
   readonly stopping?: boolean;
-  /** True if the sender coordinates all slots of which it is a replica (see `cluster/handover`). */
+  /**
+   * True if the sender claims to be the preferred coordinator of all slots of which it is a replica (see
+   * `cluster/handover`).
+   */
   readonly preferred?: boolean;
   /**
    * Set if the sender's disk is new or restored: it has yet to recover its `votes`, or its `data` as well.

@@ -5,7 +5,8 @@ import type { Membership } from './membership.js';
 
 /**
  * Passes on to all peers the newest line of succession, the order in which members take over as coordinator.
- * The line names processes by their boot numbers, which this class translates into member numbers.
+ * The line names each process by its boot number, a random number chosen at its start. This class translates
+ * those into member numbers.
  */
 export class LineNews {
   constructor(

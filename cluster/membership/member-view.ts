@@ -16,9 +16,12 @@ export interface MemberFacts {
   /** The member's additional client port for TLS, if it has one. */
   readonly tlsPort?: number | undefined;
   readonly sentinel?: SentinelFacts | undefined;
-  /** True if the member's disk refuses writes. */
+  /** True if the member's disk refuses writes, or did so within the last few seconds. */
   readonly diskFails?: boolean | undefined;
-  /** The names of the members that this member finds slow (see `slow-members.ts`). */
+  /**
+   * The names of the members that this member finds slow, possibly including itself. The list may be cut
+   * short (see `slow-members.ts`).
+   */
   readonly slow?: readonly string[];
   /**
    * Identifies the rules by which the member merges concurrent versions; undefined if it does not report
@@ -28,8 +31,8 @@ export interface MemberFacts {
   /** The version of RingKV that the member runs; undefined if it does not report it. */
   readonly release?: string | undefined;
   /**
-   * The kinds of cross-slot command that the member knows to be in use. It is set only while the cluster is
-   * unsharded.
+   * The kinds of cross-slot command that the member knows clients to have used in the unsharded cluster;
+   * undefined if there are none.
    */
   readonly crossSlot?: readonly CrossSlotUse[] | undefined;
 }
@@ -38,11 +41,11 @@ export interface MemberFacts {
 export interface SentinelFacts {
   readonly port: number;
   /**
-   * Since when the member has served without interruption, in Unix ms. A sharded cluster names the member
-   * with the earliest time as its primary.
+   * Since when the member has served without interruption, in Unix ms; 0 while it does not serve. A sharded
+   * cluster names the serving member with the earliest time as its primary.
    */
   readonly since: number;
-  /** True if a client has asked any member's Sentinel port for the primary. */
+  /** True if the member knows that clients have used some member's Sentinel port. */
   readonly isUsed: boolean;
 }
 
@@ -63,7 +66,10 @@ export interface RingProgress {
   /** Number of slots that the member has yet to process, out of `total`. */
   readonly left: number;
   readonly total: number;
-  /** Bytes of records that the member has received for this ring change. */
+  /**
+   * Bytes of records that the member has received in this phase of the ring change. In the `clearing` phase,
+   * bytes sent count too.
+   */
   readonly bytes: number;
 }
 
@@ -87,6 +93,6 @@ export interface MemberView {
 export interface NodeLoad {
   /** Number of keys of which the member holds a copy, in all databases. */
   readonly keys: number;
-  /** Size of the member's database on disk. */
+  /** Size of the member's database on disk, in bytes. */
   readonly diskBytes: number;
 }

@@ -29,8 +29,8 @@ export interface MemberEvents {
   formed(topology: Topology): void;
   ringChanged(topology: Topology): void;
   /**
-   * Called when this node is no longer in the ring. `left` is true if it left in an orderly way and handed
-   * over its data.
+   * Called when this node is no longer in the ring. `left` is true if it was leaving, and the ring change had
+   * reached the `clearing` phase, in which it hands over its data.
    */
   removed(left: boolean): void;
   /** Called with the epoch of the ring that the peer uses. */
@@ -38,11 +38,14 @@ export interface MemberEvents {
   /** Called when a member is connected and has formed the cluster too, so that it can take requests. */
   up(peer: PeerId): void;
   down(peer: PeerId): void;
-  /** Called with each greeting of a member, whether or not it has changed. */
+  /**
+   * Called with each greeting of a member once this node serves, whether or not it has changed. It is also
+   * called for every other member when this node begins to serve.
+   */
   says(peer: PeerId, greeting: Pick<Greeting, 'stopping' | 'preferred'>): void;
   /**
-   * Called when peers have seen a later state of this node than its data folder has. The node must restart
-   * with a start number and an incarnation above those in `by`.
+   * Called when a peer has refused this node because its data folder is outdated, for example a restored
+   * backup. The node must restart with a start number and an incarnation above those in `by`.
    */
   outlived(by: Outlived): void;
 }
@@ -62,11 +65,14 @@ const OF_MEMBERS: ReadonlySet<number> = new Set([Message.Hint, Message.HintOffer
  * is not logged.
  */
 const NOT_YET = 'it is still finding out which of the seeds it is';
-/** How long a restarted node waits for members that neither answer nor refuse the connection, in ms. */
+/**
+ * How long a node that has loaded its ring, or received its first, waits before it serves without the members
+ * that neither answer nor refuse the connection, in ms.
+ */
 const SETTLE_MS = 1000;
 /**
- * How long a node with an empty disk waits before it forms a cluster of its own, in ms. An existing cluster
- * would dial it within that time.
+ * How long a node that has no ring and knows no other node waits before it forms a cluster of its own, in ms.
+ * It may be a member that lost its disk, and its cluster would dial it within that time.
  */
 const ALONE_MS = 3000;
 /**
@@ -103,7 +109,10 @@ export class Members implements RingHost {
   private kept: RingState | undefined;
   private now = 0;
   private startedAt = 0;
-  /** The peers that have left the ring, each with the time at which it will be disconnected. */
+  /**
+   * The peers outside the ring that may still finish their clients' requests, each with the time at which it
+   * will be disconnected.
+   */
   private readonly farewells = new Map<PeerId, number>();
 
   constructor(
@@ -196,7 +205,7 @@ export class Members implements RingHost {
     return OF_CLIENTS.has(type) && this.greetings[peer]!.epoch > this.ring!.epoch;
   }
 
-  /** The connected nodes that have no ring yet, and want to join this one. */
+  /** The connected nodes that have no ring yet and are not members, and so are waiting to join. */
   get applicants(): readonly Member[] {
     return this.numbers.addresses.flatMap((_, peer) =>
       this.context.transport.isUp(peer) && !this.isMember(peer) && this.greetings[peer]?.epoch === 0
@@ -365,8 +374,8 @@ export class Members implements RingHost {
     this.context.log.info({ node: greeting.nodeId, address: greeting.busAddress }, 'peer connected');
     // Send this node's greeting again, because it may have changed since the handshake of this connection.
     this.sendNews(peer);
-    // The cluster level may have risen since the peer was admitted. If the peer is too old for it, its next
-    // greeting ends the connection.
+    // The cluster level (the feature version that all members use) may have risen since the peer was
+    // admitted. If the peer is too old for it, its next greeting ends the connection.
     if (this.membership.levelObjection(greeting) === null) this.heard(peer, greeting);
     this.tried(greeting.busAddress);
   }
@@ -380,9 +389,9 @@ export class Members implements RingHost {
   onNews(peer: PeerId, body: FrameReader): boolean {
     const greeting = parseGreeting(body.latin1());
     if (!body.finished || greeting === undefined) return false;
-    // Check again that the peer's data folder is not old only if the peer was cleaning it. Other peers were
-    // checked at the handshake, and the folder mark required of them may have risen since this message was
-    // sent.
+    // Check for an outdated data folder only if the peer was cleaning one. Other peers were checked at the
+    // handshake, and could fail wrongly here: the folder mark required of them may have risen since they sent
+    // this message.
     const byMark = this.greetings[peer]?.cleaning === true ? this.options.marks.objection(greeting) : null;
     this.greetings[peer] = greeting;
     const objection = this.membership.levelObjection(greeting) ?? byMark;
@@ -405,8 +414,9 @@ export class Members implements RingHost {
   }
 
   /**
-   * Reports the peer's epoch, so that a peer with an older ring is sent the current one, even if it is no
-   * longer a member. A node that only applies to join is not sent the ring.
+   * Reports the peer's epoch, so that a peer with an older ring is sent the current one. That includes a
+   * former member, which also gets time to finish its clients' requests. A node that only applies to join is
+   * not sent the ring.
    */
   private compareEpochs(peer: PeerId, epoch: number): void {
     if (epoch > 0 || this.isMember(peer)) this.events.sawEpoch(peer, epoch);
@@ -487,8 +497,8 @@ export class Members implements RingHost {
   }
 
   /**
-   * Raises the cluster level if possible. The new level is written to disk and sent to each peer before
-   * anything that depends on it.
+   * Raises the cluster level (the feature version that all members use) if possible. The new level is written
+   * to disk and sent to each peer before anything that depends on it.
    */
   private raiseLevel(): void {
     const { membership, context } = this;

@@ -52,8 +52,9 @@ export class Membership {
   private ringNow: RingState | undefined;
   private clusterName = '';
   /**
-   * The cluster level that is saved on disk. In an older folder it stays below `clusterLevel` until a member
-   * is met. So a node that has skipped 0.14.0 by mistake can return to its cluster with that version.
+   * The cluster level that is saved on disk. In a folder from an older release it stays below `clusterLevel`
+   * until a member is met. So a node that was upgraded past 0.14.0 by mistake can still be started with
+   * 0.14.0 and rejoin its cluster.
    */
   private level: number;
   /** The ring's members by name, each with the node id and client address from its latest greeting. */
@@ -68,7 +69,10 @@ export class Membership {
   preferred = false;
   lacks: Greeting['lacks'];
   line: Line = NO_LINE;
-  /** Why the founders form no cluster although all have met; null if nothing prevents it. */
+  /**
+   * Why the founders' `sharding` settings keep them from forming a cluster although all have met; null
+   * otherwise.
+   */
   discord: string | null = null;
   /**
    * The saved ring of a former single node that has been given seeds. It is held here until the node learns
@@ -114,12 +118,15 @@ export class Membership {
     return this.ringNow === undefined ? [...this.addresses] : namesOf(this.ringNow);
   }
 
-  /** The current ring; undefined until the cluster has formed. */
+  /** The current ring; undefined until this node has formed, loaded or received one. */
   get ring(): RingState | undefined {
     return this.ringNow;
   }
 
-  /** This node's name in the ring. */
+  /**
+   * This node's bus address, which is its name in the ring. It is the announced address unless a seed or the
+   * saved ring gives another.
+   */
   get ownName(): string {
     return this.ownAddress ?? this.announced;
   }
@@ -161,7 +168,7 @@ export class Membership {
     return found;
   }
 
-  /** The seed addresses that belong to no member of the ring. */
+  /** The seeds, and addresses learned from other founders, that belong to no member of the ring. */
   get strays(): readonly string[] {
     return [...this.addresses].filter((address) => !this.has(address));
   }
@@ -182,7 +189,7 @@ export class Membership {
   /**
    * Raises the cluster level to that of a connected member, or, if all members are connected, to the highest
    * that all support. An absent member might come back with any build. `connected` returns a member's
-   * greeting. Returns true if the level has risen.
+   * greeting, or undefined if it is not connected. Returns true if the level has risen.
    */
   raiseLevel(connected: (name: string) => Greeting | undefined): boolean {
     if (this.ringNow === undefined || this.level >= this.supportedLevel) return false;
@@ -233,7 +240,10 @@ export class Membership {
     this.settling = false;
   }
 
-  /** The addresses that have not been reached yet. They are shown in the log and in errors for clients. */
+  /**
+   * The addresses of the ring's members, or of the founders while there is no ring, from which this process
+   * has had no greeting yet.
+   */
   get missing(): readonly string[] {
     const reached = new Set([...this.greetings.values()].map((greeting) => greeting.busAddress));
     return this.known.filter((address) => address !== this.ownAddress && !reached.has(address)).sort();
@@ -324,8 +334,8 @@ export class Membership {
   }
 
   /**
-   * The seed that led to this node, if it differs from the address that the operator has set for it;
-   * otherwise undefined.
+   * While there is no ring: the seed that led to this node, if it differs from the address that the operator
+   * has told the node to announce. Otherwise undefined.
    */
   get alias(): string | undefined {
     return this.isNamed && this.ringNow === undefined && this.ownAddress !== this.announced
@@ -351,7 +361,8 @@ export class Membership {
   }
 
   /**
-   * Adds an admitted node to the founders while there is no ring. It stays one even if its connection fails.
+   * Adds an admitted node to the founders while there is no ring. The node stays a founder even if its
+   * connection fails.
    */
   letIn(greeting: Greeting): void {
     if (this.ringNow === undefined) this.addresses.add(greeting.busAddress);
@@ -410,8 +421,8 @@ export class Membership {
   }
 
   /**
-   * Once a former single node knows its address, this continues its cluster with a new ring that has the node
-   * under that name.
+   * Continues the cluster of a former single node that has been given seeds, once the node knows its own
+   * address. The next ring has the node under that address.
    */
   private nameAlone(): void {
     if (this.nameless === undefined || !this.knowsItself) return;

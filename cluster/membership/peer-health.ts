@@ -3,8 +3,8 @@ import type { PeerId } from '../rpc/index.js';
 /** The moving average of a peer's response delay covers about this many ticks. */
 const MEMORY = 20;
 /**
- * A peer can count as slow once its average delay exceeds this many ms. A single stall of half a second is
- * enough for that.
+ * A peer can count as slow once its average delay exceeds this many ms. A single stall of a little over half
+ * a second is enough for that.
  */
 const SLOW_MS = 35;
 /**
@@ -13,9 +13,8 @@ const SLOW_MS = 35;
  */
 const TIMES_SLOWER = 5;
 /**
- * Longer delays are capped at this many ms, so that one late message does not make a peer slow. A needless
- * change of coordinator leaves the outcome of running commands unknown (the simulator shows this with seed 2
- * of its test of steps at SERIAL).
+ * Delays are capped at this many ms, so that one late message does not make a peer slow. A needless change of
+ * coordinator would leave the outcome of running commands unknown.
  */
 const LONGEST_WAIT_MS = 100;
 /**
@@ -28,12 +27,15 @@ const LONGEST_REST_MS = 300_000;
 const FORGIVEN_MS = 60_000;
 
 interface Health {
-  /** The peer's current response delay in ms. `average` is its moving average. */
+  /** The peer's latest response delay in ms, capped at `LONGEST_WAIT_MS`. `average` is its moving average. */
   waitMs: number;
   average: number;
   isSlow: boolean;
   relapses: number;
-  /** The start of the peer's current healthy period. It restarts when a relapse is forgiven. */
+  /**
+   * For a slow peer, when it last answered late. For a healthy one, when it was first seen, recovered, or
+   * last had a relapse forgiven.
+   */
   wellSinceMs: number;
 }
 
@@ -49,8 +51,8 @@ export class PeerHealth {
   private readonly known = new Map<PeerId, Health>();
 
   /**
-   * True if some peer's delay is above normal. All peers must then be probed, so that there are delays to
-   * compare it with.
+   * True if some peer's average delay exceeds `SLOW_MS / TIMES_SLOWER`. All peers must then be probed, so
+   * that there are delays to compare it with.
    */
   isAnyLate = false;
 

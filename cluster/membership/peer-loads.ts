@@ -25,7 +25,9 @@ export class PeerLoads {
     private readonly elapsedMs: () => number,
   ) {}
 
-  /** Requests per second that this node serves, including those of the current turn of the event loop. */
+  /**
+   * The moving average of the requests per second that this node serves, including those since the last tick.
+   */
   get own(): number {
     const { load, served, atMs } = this.last;
     return Math.floor(
@@ -45,8 +47,9 @@ export class PeerLoads {
   }
 
   /**
-   * Whether the peer has a high load that is at least twice that of a third of the members. Requiring half of
-   * them would fail, because a hot key keeps two of three nodes busy.
+   * Whether the peer reports at least `BUSY_LOAD` requests per second, and a third or more of the members
+   * whose load is known have at most half its load. Requiring half of the members would fail, because a hot
+   * key keeps two of three nodes busy.
    */
   isBusy(peer: PeerId): boolean {
     const load = this.told.get(peer)?.load ?? 0;

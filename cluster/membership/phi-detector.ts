@@ -28,7 +28,10 @@ export class PhiDetector {
    * late.
    */
   private readonly minDeviationMs: number;
-  /** Longer silences are sampled as this long, so that one pause of a minute does not hide the next. */
+  /**
+   * Longer silences are recorded as this many ms, so that one very long pause does not make the next one look
+   * normal.
+   */
   private readonly longestMs: number;
   private last = new Float64Array();
   private sampledAt = new Float64Array();
@@ -65,7 +68,10 @@ export class PhiDetector {
     return now - this.last[peer];
   }
 
-  /** Restarts the peer's silence after a new connection, and keeps its past intervals. */
+  /**
+   * Counts the peer's silence from `now`, because it has just connected. Its past heartbeat intervals are
+   * kept.
+   */
   greet(peer: number, now: number): void {
     this.last[peer] = now;
     this.sampledAt[peer] = now;
@@ -73,8 +79,9 @@ export class PhiDetector {
   }
 
   /**
-   * Records a sign of life. One sample is taken per heartbeat interval: the longest silence in it, but at
-   * least the interval itself. So the end of heavy traffic does not look like a failure.
+   * Records a sign of life. At most one sample is taken per heartbeat interval: the longest silence since the
+   * previous sample, but at least the interval itself. So the end of heavy traffic does not look like a
+   * failure.
    */
   heard(peer: number, now: number): void {
     const silence = now - this.last[peer];

@@ -5,7 +5,7 @@ import type { Greeting } from './greeting.js';
 
 /** One run of a node's process, as its peers remember it. */
 export interface ProcessStart {
-  /** The start number of the node's data folder. It is called `life` on disk and on the wire. */
+  /** Counts the starts of the node's data folder. Other comments call it the start number. */
   readonly life: number;
   /**
    * A random number for this start. It tells apart two copies of one folder, which have the same start
@@ -41,7 +41,10 @@ export interface Outlived {
  * times. The oldest id of a non-member is dropped first.
  */
 const MAX_STARTS = 4096;
-/** A replaced disk is assumed to have been started at most this many times without meeting this node. */
+/**
+ * When a node's disk is replaced, this is added to the old disk's recorded start number. The old disk is then
+ * refused even if it was started up to this many times without meeting this node.
+ */
 const UNSEEN_STARTS = 1000;
 /** A boot number that no real process has. */
 const NO_BOOT = -1;
@@ -66,8 +69,9 @@ export class ProcessStarts {
   }
 
   /**
-   * Returns the reason to refuse the node, or null if it may connect. `byMark` is the objection of
-   * `FolderMarks`. Both are reported together, so that the node needs only one restart.
+   * Returns the reason to refuse a node whose data folder is older than its latest known start, or null.
+   * `byMark` is the reason that `FolderMarks` has to refuse it, if any. It is included in the result, so that
+   * the node needs only one restart for both.
    */
   objection({ nodeId, life, boot }: Greeting, byMark: string | null = null): string | null {
     const known = this.starts.get(nodeId);

@@ -6,17 +6,24 @@ import type { ClusterSettings } from '../settings.js';
 
 /** The minimum time between two progress reports, in ms. */
 const REPORT_MS = 200;
-/** A process that uses this many ms of processor time between two ticks has a backlog. */
+/**
+ * If the process uses at least this many ms of processor time between two ticks, it counts as working on a
+ * backlog.
+ */
 const SATURATED_MS = 0.8 * TICK_MS;
-/** If two ticks are this many ms apart, peers notice that this node answers late. */
+/**
+ * If two ticks are at least this many ms apart while the processor is saturated, this node tells its peers
+ * that it is busy.
+ */
 const LONG_TURN_MS = 1.5 * TICK_MS;
 /** A disk or connection that has been occupied for this many ms has a backlog. */
 const BACKLOG_MS = 200;
 /**
- * If the process uses this share of a processor while a commit waits, RocksDB is taking in or merging rows.
+ * If the process uses at least this share of a processor while a commit waits, RocksDB is assumed to be
+ * writing or compacting rows, which counts as progress.
  */
 const DATABASE_SHARE = 0.05;
-/** Reading this many records from disk between two ticks counts as work on a backlog. */
+/** Reading at least this many records from disk between two ticks counts as work on a backlog. */
 const MANY_LOADS = 256;
 
 /**
@@ -35,9 +42,15 @@ export class ProgressReports implements NodePart {
    */
   private committed = { atMs: 0, processorMs: 0 };
   private diskIdleMs = 0;
-  /** Indexed by peer: when its connection was last free of long messages. */
+  /**
+   * Indexed by peer: the last tick at which its connection had no partly sent or received message, or the
+   * peer was not alive.
+   */
   private readonly linkIdleMs: number[] = [];
-  /** The topology whose members the pulse thread was last given; undefined if it must be given them again. */
+  /**
+   * The topology from which the pulse thread last got the peers that it sends signs of life to; undefined if
+   * that list must be renewed.
+   */
   private pulsedIn: Topology | undefined;
 
   constructor(

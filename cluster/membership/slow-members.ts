@@ -11,27 +11,27 @@ import type { PeerLoads } from './peer-loads.js';
  */
 const LATE_TICK_MS = 1.5 * TICK_MS;
 /**
- * The time between two probes of a peer is this many ms times the number of peers. So a node sends at most
- * 500 probes a second.
+ * The minimum time between two new probes of the same peer is this many ms times the number of peers. That
+ * limits a node to about 500 new probes a second.
  */
 const ASK_SHARE_MS = 2;
 /** An unanswered probe is repeated after this many ms. */
 const REPEAT_MS = 1000;
 /**
- * If a slow peer leaves a probe unanswered for this many ms, this node stops waiting for the requests that it
- * has sent there, so that clients wait less than a second.
+ * If a slow peer leaves a probe unanswered for this many ms, this node stops waiting for the calls that it
+ * has sent there, so that clients wait less than a second. `abandonSilentPeers` has the exceptions.
  */
 const SILENT_MS = 700;
 /**
- * A silent slow peer gets this many heartbeat intervals if that is longer than `SILENT_MS`. Operators
- * lengthen the interval to tolerate silent nodes.
+ * Calls to a slow peer that has stopped answering are given up after this many heartbeat intervals, if that
+ * is longer than `SILENT_MS`. Operators lengthen the interval to tolerate silent nodes.
  */
 const SILENT_HEARTBEATS = 3.5;
 /** Maximum number of slow members that a node names in its gossip, to keep the gossip short. */
 const MAX_NAMED = 16;
 /**
- * A disk counts as failing until it has refused no write for this many ms. A nearly full disk still accepts
- * some writes.
+ * A disk counts as failing until it has refused no write for this many ms, because a nearly full disk still
+ * accepts some writes. A disk that delayed a consensus round also counts as slow for at least this long.
  */
 const DISK_REST_MS = 3000;
 
@@ -40,7 +40,10 @@ type Accusations = ReadonlyMap<PeerId, readonly PeerId[]>;
 
 /** A part of the node that sends requests to peers and waits for their answers. */
 interface Waiting {
-  /** Returns how long this part has been waiting for an answer from the peer, in ms. */
+  /**
+   * Returns how long this part's oldest unanswered request to the peer has been waiting, in ms; 0 if there is
+   * none.
+   */
   waitsFor(peer: PeerId): number;
 }
 
@@ -62,7 +65,7 @@ export interface SlowMembersOptions extends NodeContext {
   readonly ask: (peer: PeerId, number: number) => void;
   /** Returns the facts that the member last gossiped about itself. */
   readonly factsOf: (member: PeerId) => MemberFacts | undefined;
-  /** Gossips at once, after this node has changed its list of slow members. */
+  /** Gossips at once, after this node has changed the list of members that it finds slow. */
   readonly tell: () => void;
 }
 
@@ -101,8 +104,9 @@ export class SlowMembers implements NodePart {
   isDiskFailing = false;
   private isCopying = false;
   /**
-   * Set while this node's disk counts as slow. It holds the last group commit before the one that delayed a
-   * consensus round, and the time when this state ends.
+   * Set while this node's disk counts as slow because it delayed a consensus round. `committedSeq` is the
+   * last commit that had finished by then. `untilMs` is when this state ends, and is put off while the disk
+   * is stuck on the next commit.
    */
   private lag: { readonly committedSeq: number; untilMs: number } | null = null;
   private tickedMs = 0;
@@ -115,7 +119,9 @@ export class SlowMembers implements NodePart {
 
   constructor(private readonly options: SlowMembersOptions) {}
 
-  /** The names of the members that this node finds slow, possibly including itself, for gossip. */
+  /**
+   * The names of up to `MAX_NAMED` members that this node finds slow, possibly including itself, for gossip.
+   */
   get accused(): readonly string[] {
     return this.named.slice(0, MAX_NAMED).map((peer) => this.options.topology().members[peer].name);
   }
@@ -217,8 +223,8 @@ export class SlowMembers implements NodePart {
   }
 
   /**
-   * Returns the longest time that any request or probe has been waiting for the peer, in ms; 0 if none is
-   * waiting.
+   * Returns the peer's current delay in ms: the longest wait of an unanswered request, or the duration of the
+   * latest probe if that is longer. Also sends a probe if one is due.
    */
   private waitOf(peer: PeerId, now: number): number {
     const { node, registers } = this.options;
@@ -232,8 +238,8 @@ export class SlowMembers implements NodePart {
   }
 
   /**
-   * Returns how long the last probe of the peer took or has been waiting, in ms. Sends the next probe if one
-   * is due.
+   * Returns how long the last probe of the peer took or has been waiting, in ms; 0 if there is none. Sends
+   * the next probe if one is due.
    */
   private signMs(peer: PeerId, now: number): number {
     const sign = this.signs.get(peer);
@@ -272,8 +278,8 @@ export class SlowMembers implements NodePart {
   }
 
   /**
-   * Marks the slow members in the topology. Requests that wait for a newly slow member are also sent to other
-   * members.
+   * Marks the slow members in the topology. Reads and calls that wait for a newly slow member are told, so
+   * that they can try other members.
    */
   private avoidSlowMembers(accusations: Accusations, topology: Topology): void {
     const { coordinator, calls, forwarder } = this.options.node;
@@ -293,7 +299,7 @@ export class SlowMembers implements NodePart {
     const accusations = new Map<PeerId, readonly PeerId[]>();
     if (this.named.length > 0) accusations.set(topology.self, this.named);
     for (const peer of topology.peers) {
-      // Ignore the reports of members that are down.
+      // Ignore the reports of members that this node cannot reach.
       const names = topology.alive[peer] === 1 ? (factsOf(peer)?.slow ?? []) : [];
       if (names.length === 0) continue;
       const accused = names.map((name) => topology.numberOf(name)).filter((member) => member !== undefined);
