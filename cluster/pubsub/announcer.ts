@@ -2,7 +2,8 @@ import { Message, type PeerId, type Transport } from '../rpc/index.js';
 import type { Kind, Listeners } from './listeners.js';
 
 /**
- * The size limit for the names in one subscription message, in bytes. Further names go into the next message.
+ * The size limit for the channel names and patterns in one subscription message, in bytes. Further names go
+ * into the next message, and a longer name is sent alone.
  */
 const MAX_MESSAGE_BYTES = 64 * 1024;
 const MAX_MESSAGE_NAMES = 10_000;
@@ -15,7 +16,10 @@ const AGAIN_AFTER_MS = 1000;
 
 /** Tracks which of this node's subscriptions have been sent to one peer. */
 interface Told {
-  /** The channels and patterns whose subscriber counts have changed since they were last sent to the peer. */
+  /**
+   * The channels and patterns whose subscriber counts have yet to be sent to the peer, because they have
+   * changed or the full list is being sent.
+   */
   readonly due: Map<string, readonly [kind: Kind, name: string]>;
   /**
    * `count` is the number of messages sent to the peer. `before` is the number of the message that the next
@@ -46,7 +50,10 @@ export interface AnnouncerOptions {
   /** Schedules a call of `flush` at the end of this turn, before the frames are sent. */
   readonly plan: () => void;
   readonly elapsed: () => number;
-  /** Returns how long a new subscriber waits for the peers to confirm its subscription, in ms. */
+  /**
+   * Returns how long a new subscriber normally waits at most for the peers to confirm its subscription, in
+   * ms.
+   */
   readonly patience: () => number;
   /**
    * Returns the time up to which deadlines count as expired. Busy peers extend the wait beyond `patience`

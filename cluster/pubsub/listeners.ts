@@ -30,7 +30,8 @@ export class Listeners {
   }
 
   /**
-   * Returns how many subscribers receive a message on this channel, including matching pattern subscriptions.
+   * Returns how many subscribers receive a message on this channel. Matching pattern subscriptions count too,
+   * except for shard channels.
    */
   reached(kind: Kind, channel: string, matches: (pattern: string, text: string) => boolean): number {
     let clients = this.of(kind, channel);

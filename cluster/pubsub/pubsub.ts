@@ -28,7 +28,10 @@ export class PubSub implements NodePart {
   readonly messages = [Message.Listeners, Message.ListenersHeard, Message.Publish];
   /** Delivers a message that was published on another node to this node's subscribers. */
   deliver: (kind: ChannelKind, channel: string, message: string) => void = () => {};
-  /** Called when the subscriptions on another node have changed. */
+  /**
+   * Called when the subscriptions on another node may have changed: after each update from a peer, and when a
+   * peer disconnects.
+   */
   listenersChanged: () => void = () => {};
   private readonly own = new Listeners();
   private readonly peers = new Map<PeerId, Listeners>();
@@ -58,14 +61,17 @@ export class PubSub implements NodePart {
     this.announcer.changed(kind, name);
   }
 
-  /** Calls `done` when the live peers have confirmed this node's subscriptions. See `Announcer.whenHeard`. */
+  /**
+   * Calls `done` when the live peers have confirmed this node's subscriptions, or on timeout. See
+   * `Announcer.whenHeard`.
+   */
   whenHeard(done: () => void): void {
     this.announcer.whenHeard(done);
   }
 
   /**
-   * Sends a message to the other nodes that have subscribers for it. Returns the number of those subscribers,
-   * as far as this node knows.
+   * Sends a message to the peers that have subscribers for it, or whose subscriptions are not fully known.
+   * Returns the number of known subscribers on the peers to which it could be sent.
    */
   publish(kind: ChannelKind, channel: string, message: string): number {
     let clients = 0;
@@ -87,7 +93,7 @@ export class PubSub implements NodePart {
     this.announcer.flush();
   }
 
-  /** True if subscription updates are still unsent because a peer's queue was full. */
+  /** True if some subscription update has not been sent to every connected peer yet. */
   get hasUntold(): boolean {
     return this.announcer.hasUntold;
   }
