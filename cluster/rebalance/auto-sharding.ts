@@ -20,7 +20,10 @@ export interface AutoShardingWorld {
   readonly log: Log;
   readonly control: Pick<RingControl, 'regroup'>;
   readonly uses: Pick<CrossSlotUses, 'all' | 'tick'>;
-  /** Returns the names of the members and joining nodes whose `sharding` setting has this value. */
+  /**
+   * Returns the names of the members and joining nodes whose `sharding` setting has this value. It finds none
+   * for `yes`, which nodes do not report.
+   */
   readonly whoWants: (sharding: Sharding) => readonly string[];
 }
 

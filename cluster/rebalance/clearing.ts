@@ -16,14 +16,24 @@ import {
  * began earlier can still add such rows.
  */
 const SCAN_EVERY_MS = 2000;
-/** How often the task checks whether a slot has become empty without its help, in ms. */
+/**
+ * How often the task forgets the Paxos state of slots that this node does not own, and checks which of those
+ * slots have no rows left to clear, in ms.
+ */
 const LOOK_EVERY_MS = 500;
-/** The pause before a slot is retried after a row was in use or the disk failed, in ms. */
+/**
+ * The pause before a slot is tried again after a failed scan, or after an attempt to drop its rows has left
+ * some, in ms.
+ */
 const PAUSE_MS = 200;
-/** How many slots are scanned concurrently. A scan mostly waits for the disk and the event loop. */
+/**
+ * The maximum number of slots that are scanned concurrently for rows without hints. A scan mostly waits for
+ * the disk and the event loop.
+ */
 const AT_ONCE = 8;
 /**
- * This many adjacent slots are compared with the same replica, so that the rows to drop are adjacent on disk.
+ * Slots are assigned to replicas for comparison in runs of this many adjacent slots, so that the rows to drop
+ * tend to be adjacent on disk.
  */
 const TOGETHER = 64;
 const NOTHING = [0, 0] as const;
@@ -33,7 +43,8 @@ class Foreign {
   /** True if a scan found a row in the slot that has no hint, and so is not held as a fallback. */
   hasUnhintedRows = false;
   /**
-   * True if a replica has all local rows of the slot, as of the moment when its checksums were `a` and `b`.
+   * True if a replica has all rows that this node had in the slot when the slot's local checksums were `a`
+   * and `b`.
    */
   isSafe = false;
   a = 0;
@@ -61,12 +72,15 @@ export class Clearing implements MigrationTask {
   done = false;
   total = 0;
   private readonly foreign = new Map<number, Foreign>();
-  /** Slots that hold only hinted rows, each with its checksums at the time of that finding. */
+  /**
+   * Slots whose local rows all have hints, because this node holds them as a fallback. Each is stored with
+   * its checksums at that time, and is skipped while they stay the same.
+   */
   private readonly fallbacks = new Map<number, readonly [a: number, b: number]>();
   private readonly backoff = new PeerBackoff();
   private readonly epoch: number;
   private readonly dropping: Dropping;
-  /** The slots that are queued for a scan. */
+  /** The slots that are queued to be scanned for rows without hints. */
   private unseen: number[] = [];
   private looking = 0;
   private comparing = false;
@@ -135,8 +149,8 @@ export class Clearing implements MigrationTask {
   }
 
   /**
-   * Forgets the slot's Paxos state immediately, since other nodes vote on it. If no rows are left either, the
-   * slot is finished.
+   * Tries to forget the slot's Paxos state without waiting for its rows, since other nodes vote on the slot.
+   * Once neither that state nor rows to clear are left, the slot is finished.
    */
   private releaseSlot(slot: number): void {
     const { registers } = this.world;
@@ -238,8 +252,8 @@ export class Clearing implements MigrationTask {
   // --- dropping the rows ---
 
   /**
-   * Returns true if the slot has not changed since it was compared. A changed slot is marked for another
-   * comparison.
+   * Returns true if neither the slot's rows nor the ring have changed since the slot was compared with a
+   * replica. A changed slot is marked for another comparison.
    */
   private isUnchanged(slot: number): boolean {
     const foreign = this.foreign.get(slot);

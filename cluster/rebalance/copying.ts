@@ -14,8 +14,8 @@ import {
  */
 const LITTLE_KEYS = 1000;
 /**
- * Copying ends after a pass that takes at most this long, in ms. The `sealed` phase compares all slots
- * anyway, and transfers the writes of so short a time.
+ * Copying ends after a pass over all slots that takes at most this long, in ms. Few writes arrive in so short
+ * a time, and the `sealed` phase transfers them anyway.
  */
 const SHORT_MS = 60_000;
 /**
@@ -36,7 +36,7 @@ const MAX_PASSES = 5;
 export class Copying implements MigrationTask {
   done: boolean;
   readonly total: number;
-  /** The slots that the current pass has not copied yet. */
+  /** The slots that the current pass over all gained slots has not copied yet. */
   private todo: Set<number>;
   private pass = 1;
   private found = 0;

@@ -5,8 +5,8 @@ import { isJoint, majority, type Topology } from '../ring/index.js';
  * Returns true if, with these members down, some slot has no quorum but would have one after a rollback of
  * the ring change.
  *
- * While old and new replicas serve together, a quorum needs one more replica. The case arises if a rack with
- * both the old and the new owner of a slot fails, or if a node dies while it replaces a dead one.
+ * While old and new replicas serve together, a quorum can need more replicas than before. The case arises if
+ * a rack with both the old and the new owner of a slot fails, or if a node dies while it replaces a dead one.
  */
 export function costsQuorum(topology: Topology, down: readonly number[]): boolean {
   const { ring, gone } = topology;

@@ -5,7 +5,10 @@ import { recall } from '../replication/index.js';
 import { stateOf } from '../versions/index.js';
 import type { MigrationWorld } from './migration-task.js';
 
-/** How many disk scans run concurrently. A scan mostly waits for the disk and the event loop. */
+/**
+ * The maximum number of disk scans that run concurrently. A scan mostly waits for the disk and the event
+ * loop.
+ */
 const AT_ONCE = 4;
 /** The cost of dropping a row for the throttle, relative to the cost of sending or receiving a row. */
 const DROPPED = 1;
@@ -16,7 +19,10 @@ export interface Pass {
   dropped: number;
   /** The number of rows that were kept because this node holds them as a fallback. */
   hinted: number;
-  /** The number of other rows that were kept, because they were in use or the disk failed. */
+  /**
+   * The number of rows without a hint that were kept, for example because they were in use. After a disk
+   * error it is no exact count, but at least 1.
+   */
   busy: number;
 }
 
@@ -95,7 +101,10 @@ export class Dropping {
     return this.world.topology().epoch === this.epoch;
   }
 
-  /** Returns true if the row can be dropped: no operation is using it, and the ring has not changed. */
+  /**
+   * Returns true if the row can be dropped: no operation or unfinished write is using it, and the ring has
+   * not changed.
+   */
   private isFree(entry: RecordEntry): boolean {
     if (!this.isValid || stateOf(entry).replicate !== null) return false;
     // If an earlier write of this key failed on this disk, keep the row so that the replicas get that write

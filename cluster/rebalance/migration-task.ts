@@ -28,7 +28,10 @@ export interface MigrationWorld {
   readonly streams: Pick<AntiEntropy, 'streamWith' | 'streamed'>;
   readonly voteRecovery: Pick<VoteRecovery, 'takeOver' | 'complete'>;
   readonly registers: Pick<Registers, 'remembers' | 'forget'>;
-  /** The task for the `joint` and `sealed` phases of sharding or unsharding the cluster. */
+  /**
+   * The task for the `joint` and `sealed` phases of sharding or unsharding the cluster. Unlike other tasks,
+   * it is reused for every such change.
+   */
   readonly regrouping: MigrationTask;
   readonly store: RecordStore;
   readonly trees: SlotTrees;
@@ -37,7 +40,7 @@ export interface MigrationWorld {
   /** Returns true once the Merkle trees cover all local rows. */
   readonly known: () => boolean;
   readonly hints: Pick<HintStore, 'isHinted' | 'loaded' | 'count'>;
-  /** Returns the latest ring epoch that the peer is known to use. */
+  /** Returns the ring epoch that the peer last reported in its gossip, or 0 if it has reported none. */
   readonly epochOf: (peer: number) => number;
   /** Returns a string that changes whenever the peer restarts in a way that could have lost data. */
   readonly identityOf: (peer: number) => string;
@@ -68,7 +71,7 @@ export class PeerBackoff {
     return elapsedMs >= (this.until.get(peer) ?? 0);
   }
 
-  /** Returns the number of consecutive failed streams with the peer. */
+  /** Returns the number of consecutive streams with the peer that failed, entirely or for some slots. */
   failuresOf(peer: number): number {
     return this.failures.get(peer) ?? 0;
   }

@@ -5,8 +5,8 @@ import type { MigrationTask, MigrationWorld } from './migration-task.js';
 import { Sealing } from './sealing.js';
 
 /**
- * The interval between updates of the reported progress, in ms. Each update is gossiped to all members. The
- * start and the end of a task are reported without this delay.
+ * The interval between updates of the gossiped progress, in ms. The start and the end of a task, and the
+ * progress of sharding or unsharding, are reported without this delay.
  */
 const SAY_EVERY_MS = 1000;
 /** The task for a phase in which a node only has to learn the new ring. */

@@ -14,17 +14,18 @@ export function regroupMs(requestTimeoutMs: number): number {
 }
 
 /**
- * How long clients stay paused beyond the rollback deadline, in ms; busy members extend it. After that,
- * commands with keys are refused until the vote ends.
+ * How much longer than `regroupMs` clients stay paused while the outcome of a sharding change is unknown, in
+ * ms; busy members extend it. After that, commands with keys are refused until the outcome is known.
  */
 const VOTE_MS = 3000;
 /**
- * After the change is decided, the longest time that clients stay paused for members that have not learned of
- * it, in ms.
+ * After a sharding change is decided or rolled back, the longest time that clients stay paused for live
+ * members that have not learned the outcome, in ms.
  */
 const LAST_NEWS_MS = 1000;
 /**
- * The polling interval during the change, in ms. It is much shorter than a tick because clients are paused.
+ * How often the node checks the progress of sharding or unsharding, in ms. It is much shorter than a tick
+ * because clients are paused.
  */
 const POLL_MS = 2;
 
@@ -38,13 +39,19 @@ export interface RegroupingWorld {
   /** Returns the request timeout in ms. */
   readonly requestTimeout: () => number;
   readonly store: Pick<RecordStore, 'sync'>;
-  /** Returns true if a request that this node forwarded or coordinates is still unanswered. */
+  /**
+   * Returns true while this node has a forwarded request or a coordinated write in flight, or its forwarder
+   * is paused or has queued requests.
+   */
   readonly isBusy: () => boolean;
   /** Returns true if this node has all its votes and knows the outcome of every proposal that it accepted. */
   readonly isSettled: () => boolean;
-  /** Returns the latest ring epoch that the peer is known to use. */
+  /** Returns the ring epoch that the peer last reported in its gossip, or 0 if it has reported none. */
   readonly epochOf: (peer: number) => number;
-  /** Returns true if the change must be rolled back because of cross-slot uses that members have reported. */
+  /**
+   * Returns true if this node began the sharding automatically, and must roll it back because a client has
+   * used keys of several slots together.
+   */
   readonly isVetoed: () => boolean;
   readonly takeBack: () => void;
   /** Sends this node's progress to all members immediately. */
@@ -70,7 +77,10 @@ export class Regrouping implements MigrationTask {
    * refused.
    */
   refusal: string | null = null;
-  /** Returns true if any command with keys has started and not finished. The server sets this callback. */
+  /**
+   * Returns true if a command with keys is in progress, not counting blocked ones such as a waiting BLPOP.
+   * The server sets this callback.
+   */
   hasCommands: () => boolean = () => false;
   /** The latest epoch for which this node has finished its task. */
   private doneEpoch = 0;
@@ -173,7 +183,7 @@ export class Regrouping implements MigrationTask {
     this.world.tell();
   }
 
-  /** Returns true if every live member uses this node's ring or a newer one. */
+  /** Returns true if every live member has reported that it uses this node's ring or a newer one. */
   private allKnow(): boolean {
     const { peers, alive, epoch } = this.world.topology();
     return peers.every((peer) => alive[peer] === 0 || this.world.epochOf(peer) >= epoch);

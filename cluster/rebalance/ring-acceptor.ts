@@ -13,7 +13,7 @@ export interface AcceptedRing {
 
 /** An acceptor's durable state in the vote on one epoch's ring. Earlier epochs are already decided. */
 export interface Votes {
-  /** The epoch being voted on, or 0 if the acceptor has no record of any vote. */
+  /** The epoch that this record of votes is about, or 0 if the acceptor has no record of any vote. */
   readonly epoch: number;
   readonly promised: Ballot;
   readonly accepted: AcceptedRing | null;
@@ -42,7 +42,10 @@ export interface RingVote {
  * an epoch below the highest one that it has voted on.
  */
 export class RingAcceptor {
-  /** Undefined if the disk has no record of votes. The node must not vote in that state. */
+  /**
+   * The stored votes. It is undefined if the disk has no record of votes, and the node must not vote in that
+   * state.
+   */
   private votes: Votes | undefined;
 
   constructor(
@@ -59,7 +62,10 @@ export class RingAcceptor {
     return this.votes === undefined;
   }
 
-  /** True if the acceptor still has every promise and acceptance that it ever made. */
+  /**
+   * True if the acceptor has lost no promise or acceptance that could still matter, or has recovered them
+   * all.
+   */
   get whole(): boolean {
     return this.votes?.whole === true;
   }

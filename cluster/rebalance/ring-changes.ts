@@ -24,8 +24,9 @@ export const WAIT =
   'another change of the ring has gone too far to include this one: wait until it is done, or roll it back';
 
 /**
- * Returns the members that will own the slots after the change in progress. Returns null if that change
- * cannot be extended: it is past copying, or it changes the number of replicas.
+ * Returns the members that will own the slots after the change in progress, or the current members if there
+ * is none. Returns null if the change cannot be extended: it is past copying, or it changes the number of
+ * replicas.
  */
 export function targetOf(ring: RingState): readonly Member[] | null {
   if (ring.phase === 'stable') return ring.current;
@@ -34,7 +35,8 @@ export function targetOf(ring: RingState): readonly Member[] | null {
 
 /**
  * Computes the next ring for a membership change. It starts a new change, or gives a new target to one that
- * is still copying.
+ * is still copying. Returns null if nothing has to change, and a string with the reason if the change is
+ * refused.
  */
 export function stepTowards(ring: RingState, change: RingChange<Member>, founded: RingShape): Outcome {
   const shape = { ...founded, replicas: replicasToBe(ring, founded.replicas) };

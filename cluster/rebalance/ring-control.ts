@@ -16,8 +16,9 @@ import { stepToMode, stepToReplicas, stepTowards, undone } from './ring-changes.
 import type { RingRegister } from './ring-register.js';
 
 /**
- * `failure` is null if the change has started or finished. Otherwise it gives the reason, or says that the
- * outcome is unknown. `note` is a warning for the operator, or null.
+ * Receives the outcome of a requested ring change. `failure` is null if the change has started or was not
+ * needed. Otherwise it gives the reason, or says that the outcome is unknown. `note` is a warning for the
+ * operator, or null.
  */
 export type RingControlDone = (failure: string | null, note: string | null) => void;
 
@@ -64,7 +65,10 @@ export class RingControl {
     this.change({ kind: 'join', member }, done);
   }
 
-  /** Removes a live member, which first hands its data over to the others. */
+  /**
+   * Starts removing a live member, which first hands its data over to the others. Refuses a member that is
+   * not up.
+   */
   leave(node: string, done: RingControlDone): void {
     this.withMember(node, done, (name) => {
       const state = this.world.stateOf(name);
@@ -77,7 +81,10 @@ export class RingControl {
     });
   }
 
-  /** Removes a permanently lost member. Its slots are copied from the remaining replicas. */
+  /**
+   * Starts removing a permanently lost member, which must be down. Its slots are copied from the remaining
+   * replicas.
+   */
   remove(node: string, done: RingControlDone): void {
     this.withMember(node, done, (name) => {
       const refusal = this.mustBeDown(

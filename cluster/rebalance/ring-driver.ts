@@ -10,13 +10,13 @@ import { replicasMissed, slotsToSeal } from './sealing.js';
 /** How often the driver checks whether the ring can enter its next phase, in ms. */
 const LOOK_MS = 100;
 /**
- * Each voter waits this much longer than the previous one before it proposes the next phase, in ms. This
- * avoids competing proposals.
+ * The live voters take turns by name to propose the next phase or a rollback. Each waits this many ms longer
+ * than the one before it, which avoids competing proposals.
  */
 const STAGGER_MS = 250;
 /**
  * How long the next phase waits for a live member that does not use the current ring, for example because its
- * disk is failing, in ms.
+ * disk is failing, in ms. A busy member gets `MAX_WAIT_MS` instead.
  */
 const BEHIND_PATIENCE_MS = 10_000;
 /**
@@ -38,7 +38,8 @@ export interface RingDriverWorld {
   readonly views: () => readonly (MemberView | undefined)[];
   readonly change: (change: RingChange, done: RingChanged) => void;
   /**
-   * Returns true if a majority of the new members has the ACL users. If not, the call starts copying them.
+   * Returns true if a majority of the new members has the ACL users. If not, it starts copying them, unless a
+   * copy is running or has just failed.
    */
   readonly hasCarriedUsers: () => boolean;
   readonly writeQuorum: () => Level;
@@ -74,7 +75,10 @@ export class RingDriver {
   /** The deadline at which unfinished sharding or unsharding is rolled back. */
   private regroupUntilMs = 0;
   private lookedMs = Number.NEGATIVE_INFINITY;
-  /** Since when no member has been blocking the next phase. Undefined while one is. */
+  /**
+   * Since when no member has been blocking the next phase. Undefined while one is, and reset after each
+   * proposal.
+   */
   private freeMs: number | undefined;
   private isProposing = false;
   /**
@@ -89,8 +93,8 @@ export class RingDriver {
   constructor(private readonly world: RingDriverWorld) {}
 
   /**
-   * True if every live member uses the current ring, or the wait for it has timed out. The ring must not
-   * change again before that.
+   * True if every live member has reported that it uses the current ring, or the wait for that member has
+   * timed out. The ring must not change again before that.
    */
   get isKnown(): boolean {
     const topology = this.world.topology();

@@ -5,7 +5,7 @@ import type { RingControl } from './ring-control.js';
 
 /** How often a node repeats its request to join, in ms. */
 const ASK_MS = 1000;
-/** After this many unsuccessful join requests, the node tries another member. */
+/** A joining node sends this many requests to one member before it asks the next. */
 const PATIENCE = 5;
 /** The maximum length of the text in a join request or its reply, in characters. */
 const MAX_TEXT = 1024;
@@ -20,7 +20,7 @@ export interface RingJoiningWorld {
   readonly replaces: string;
   /**
    * Returns the connected peers that can admit this node to their cluster. The list is empty once this node
-   * is a member.
+   * has a ring.
    */
   readonly hosts: () => readonly number[];
   /**
@@ -54,8 +54,8 @@ export class RingJoining {
   constructor(private readonly world: RingJoiningWorld) {}
 
   /**
-   * The reason why this node has not yet joined the cluster that it found. It is null if the node is a member
-   * or has found no cluster.
+   * The reason why this node has not yet joined the cluster that it found, or why its founders cannot form
+   * one. It is null if the node is a member, or knows of no such reason.
    */
   get waitsFor(): string | null {
     if (this.world.hosts().length === 0) return this.world.discord();

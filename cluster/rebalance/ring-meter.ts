@@ -14,7 +14,7 @@ export interface RingFigures extends PhaseProgress {
   readonly phase: Phase;
   /** A description of the change, or an empty string if no change is in progress. */
   readonly change: string;
-  /** The recent transfer rate. */
+  /** The recent transfer rate; 0 until there are enough samples. */
   readonly bytesPerSecond: number;
   /** The estimated time until this phase ends at the recent rate, or null if there is no estimate. */
   readonly secondsLeft: number | null;

@@ -58,7 +58,10 @@ export function changeText(ring: RingState): string {
     .join(', ');
 }
 
-/** Sums the progress that the members report for the current phase. */
+/**
+ * Sums the progress that the members report for the current phase. A member that has not reported on this
+ * phase counts with all its slots left.
+ */
 export function progressOf(topology: Topology, views: readonly MemberView[]): PhaseProgress {
   const { ring, self, peers } = topology;
   if (ring.phase === 'stable') return NOTHING;
@@ -78,7 +81,10 @@ export function progressOf(topology: Topology, views: readonly MemberView[]): Ph
   return { left, total, bytes };
 }
 
-/** Returns the number of slots that a member must process in this phase. */
+/**
+ * Estimates the number of slots that a member must process in this phase, from the slots that it gains or
+ * loses.
+ */
 function slotsToProcess(topology: Topology, member: number): number {
   const { phase } = topology.ring;
   if (phase === 'joint') return 0;

@@ -5,7 +5,7 @@ import { VOTE_LIFE_MS } from './ring-vote-recovery.js';
 
 /**
  * Computes the next ring from the current one. Returns null if no change is needed, or a string with the
- * reason for refusing. It is called again if another change is decided first.
+ * reason for refusing. It is called again for each attempt, possibly with a newer ring.
  */
 export type RingChange = (ring: RingState) => RingState | string | null;
 
@@ -15,7 +15,10 @@ export type RingChange = (ring: RingState) => RingState | string | null;
  */
 export type RingChanged = (failure: string | null) => void;
 
-/** How long a change is retried before it times out, in ms. */
+/**
+ * How long a ring change can be queued and retried before it times out, in ms. Busy members extend the wait
+ * (see `voteCutoff`).
+ */
 const PATIENCE_MS = 15_000;
 /** If any voter has refused an attempt, the attempt is abandoned once it is this old, in ms. */
 const DUEL_MS = 300;
@@ -33,8 +36,9 @@ export const IN_DOUBT = 'the ring change timed out, but may still happen: check 
 export interface ProposalWorld {
   readonly ring: () => RingState;
   /**
-   * Returns true if all live members use the current ring (`RingDriver.isKnown`). The next change waits for
-   * that, because all peers refuse the requests of a node that is two epochs behind.
+   * Returns true if all live members use the current ring, or the wait for them has timed out
+   * (`RingDriver.isKnown`). The next change waits for that, because all peers refuse the requests of a node
+   * that is two epochs behind.
    */
   readonly isKnown: () => boolean;
   /** The name in this node's ballots. It is unique to this process of this node. */
@@ -52,7 +56,10 @@ interface Wanted {
   readonly change: RingChange;
   readonly done: RingChanged;
   readonly deadline: number;
-  /** The ring that was proposed for this change, as long as it can still be decided. Otherwise null. */
+  /**
+   * The ring that voters were asked to accept for this change. It is null before that, and once another ring
+   * is known to have won that epoch.
+   */
   proposed: RingState | null;
 }
 
@@ -115,7 +122,7 @@ export class RingProposals {
     if (attempt !== undefined) this.send(attempt, (voter) => voter === name && !attempt.yes.has(voter));
   }
 
-  /** Ends the changes that the new ring fulfils, and starts the next waiting change. */
+  /** Ends the changes whose proposed ring is the new one, and starts the next waiting change. */
   ringChanged(ring: RingState, now: number): void {
     this.attempt = undefined;
     this.backoff = new Backoff();

@@ -20,7 +20,8 @@ const VOTES = ['none', 'yes', 'no'] as const;
 export interface RingRegisterOptions extends Omit<NodeContext, 'topology'> {
   readonly host: RingHost;
   /**
-   * Returns true if the live members know the current ring, so that it can change again. See `ProposalWorld`.
+   * Returns true if the live members know the current ring or the wait for them has timed out, so that the
+   * ring can change again.
    */
   readonly isKnown: () => boolean;
   readonly nodeId: string;
@@ -57,7 +58,7 @@ export class RingRegister {
   private decidedHere = 0;
   private isSaving = false;
   private comparedMs = 0;
-  /** When the ring was last sent to each peer, and with which epoch. */
+  /** For each peer, when it was last sent a ring, and the epoch of that ring. */
   private readonly toldMs = new Map<number, { epoch: number; ms: number }>();
   private readonly askedMs = new Map<number, number>();
 

@@ -13,7 +13,8 @@ import type { AcceptedRing, RingAcceptor } from './ring-acceptor.js';
 /** A proposer counts a vote only if it arrives within this time after the attempt began, in ms. */
 export const VOTE_LIFE_MS = 5000;
 /**
- * How long after its start a node waits until no round can still count votes of its previous process, in ms.
+ * How long a node that has lost its votes waits after its start before it copies those of others, in ms. By
+ * then no Paxos round can still count a vote of its previous process.
  */
 const WAIT_MS = roundsOverMs(VOTE_LIFE_MS);
 /** How often an unanswered recovery request is resent, in ms. */
@@ -58,7 +59,10 @@ export interface RingVoteRecoveryOptions {
 export class RingVoteRecovery {
   /** The voters' replies about `epoch`, by voter name. */
   private readonly told = new Map<string, Remembered>();
-  /** The ids of the requests whose replies are still valid. */
+  /**
+   * The ids of the recovery requests whose replies count. They are dropped when the epoch changes, and when
+   * `WAIT_MS` has passed.
+   */
   private readonly asked = new Set<number>();
   private epoch = 0;
   private startedMs: number | undefined;

@@ -8,14 +8,20 @@ import { type MigrationTask, type MigrationWorld, nextBatch, PeerBackoff } from 
  * other replicas suffice.
  */
 const MAX_FAILURES = 5;
-/** The wait before asking a replica again that is still recovering its own votes, in ms. */
+/**
+ * The pause before a replica is asked again for its promises and proposals after an incomplete transfer, for
+ * example because it is still recovering its own, in ms.
+ */
 const ASK_AGAIN_MS = 1000;
 /** How often the task checks whether each slot has been pulled from enough replicas, in ms. */
 const LOOK_EVERY_MS = 500;
 
 /** The progress of pulling votes and rows from one old replica. */
 class Source {
-  /** True once the replica has been asked for its promises and proposals. A retry waits until `askAtMs`. */
+  /**
+   * True while the request for the replica's promises and proposals is running, or after it has succeeded.
+   * After a failure, the retry waits until `askAtMs`.
+   */
   isAsked = false;
   askAtMs = 0;
   /** True once the replica's promises and proposals are on this node's disk. */
