@@ -3,7 +3,10 @@ import type { Stats } from '../../monitoring/observe/index.js';
 import type { SettingValues } from '../../settings/config/index.js';
 import { ByteWindow } from './byte-window.js';
 
-/** The node counts as lagging once this many ticks in a row were late. A single late tick is only a pause. */
+/**
+ * The node counts as lagging once this many ticks in a row were more than `max-lag` late. A single late tick
+ * is only a pause.
+ */
 const LATE_TICKS = 3;
 /** The most commands that a lagging node starts between two ticks. */
 const LAGGING_COMMANDS = 256;
@@ -69,8 +72,8 @@ export class Admission {
   constructor(
     private readonly limits: Pick<SettingValues, 'maxRequests' | 'maxLag' | 'maxPendingWriteBytes'>,
     /**
-     * Returns the number of requests in progress on this node, including those that other nodes have
-     * forwarded.
+     * Returns the number of operations that this node is coordinating, for its own clients or for other
+     * nodes, plus the calls that it has sent to other nodes and that have no reply yet.
      */
     private readonly requests: () => number,
     private readonly stats: Pick<Stats, 'held' | 'heldByLag'>,
@@ -108,8 +111,8 @@ export class Admission {
   }
 
   /**
-   * Whether the session may start KEYS, whose reply is gathered in memory. If not, the session is woken when
-   * it may.
+   * Whether the session may start KEYS, whose reply is gathered in memory. At most `most` sessions run KEYS
+   * at once. If this returns false, the session is queued, and is woken later to ask again.
    */
   admitsListing(session: Applicant, most: number): boolean {
     const [first = session] = this.waitingToList;
@@ -188,8 +191,8 @@ export class Admission {
   }
 
   /**
-   * Whether the commands in progress are below the byte limit. The last command may exceed it, so a command
-   * of any size can start eventually.
+   * Whether the commands in progress are below the byte limit, and unread replies are within their budget.
+   * The last command may exceed the byte limit, so a command of any size can start eventually.
    */
   private get hasBytesLeft(): boolean {
     return (

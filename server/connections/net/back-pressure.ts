@@ -52,7 +52,10 @@ export class BackPressure {
     return true;
   }
 
-  /** Resumes the waiting writes if there is room again. Called when a batch has gone to the disk. */
+  /**
+   * Resumes the waiting writes if there is room again. Called in the disk stage of each turn, and after
+   * logged writes were handed to RocksDB.
+   */
   drained(): void {
     if (!this.holding || this.isFull) return;
     this.holding = false;

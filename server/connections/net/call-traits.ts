@@ -5,8 +5,8 @@ import type { Admission, Applicant } from './admission.js';
 import type { Hold } from './pending-slots.js';
 
 /**
- * Whether the call's reply may contain data from these slots. A script always may, because it can read
- * undeclared keys.
+ * Whether the call's reply may contain data from these slots. Always true for a script, which can read
+ * undeclared keys, and for a command that always runs alone, such as EXEC.
  */
 export function mayReadSlots(call: CommandCall, slots: ReadonlySet<number>): boolean {
   if (call.row.alone || call.row.isScript) return true;
@@ -19,8 +19,8 @@ export function usesKeys({ row }: CommandCall): boolean {
 }
 
 /**
- * Whether `Admission` counts the command while it runs. Blocking commands are not counted, or they could keep
- * out the write that they wait for.
+ * Whether `Admission` counts the command while it runs. It counts those that use keys, except blocking
+ * commands, which could keep out the write that they wait for.
  */
 export function countsForAdmission(call: CommandCall): boolean {
   const { row, argv, server } = call;
@@ -68,8 +68,8 @@ export function isStep(call: CommandCall, executor: Executor): boolean {
 }
 
 /**
- * Whether the forwarder is holding back writes to one of the call's slots. The call could then take a
- * different route than earlier commands, and overtake them.
+ * Whether the call is a write or is linearizable, and the forwarder is holding back requests for one of its
+ * slots. The call could then take a different route than earlier commands, and overtake them.
  */
 export function mayBeDiverted({ row, argv, db, isWrite, serial }: CommandCall, { node }: Executor): boolean {
   const { forwarder } = node;

@@ -18,8 +18,8 @@ export function isKeptOut({ users, settings }: ServerContext, host: string | und
 }
 
 /**
- * Applies a change of its ACL user to a connection. Closes the connection if the user was deleted, or may no
- * longer use its subscriptions.
+ * Updates a connection after its ACL user has changed. Closes the connection if the user was deleted, or has
+ * lost the right to a channel or pattern that the connection subscribes to.
  */
 export function follow(session: Session, changes: UserChanges, server: ServerContext): void {
   const { client } = session;

@@ -25,8 +25,8 @@ export class ClientPorts {
   ) {}
 
   /**
-   * Opens all client ports. Resolves with the number of `port`, or 0 if that port is off. Rejects if an
-   * address cannot be bound.
+   * Opens all client ports. Resolves with the port number that was bound for the `port` setting, or 0 if that
+   * port is off. Rejects if an address cannot be bound.
    */
   async listen(): Promise<number> {
     const { values, tls } = this;
@@ -41,7 +41,7 @@ export class ClientPorts {
     }
   }
 
-  /** The number of new connections that have not begun TLS yet. */
+  /** The number of accepted connections that have not completed a TLS handshake yet. */
   get arriving(): number {
     return this.listeners.reduce((sum, { arriving }) => sum + arriving, 0);
   }

@@ -9,7 +9,10 @@ import { BEHIND_BYTES, type Reader, type SlowReaders } from './slow-readers.js';
 import { UnreadOutput } from './unread-output.js';
 import type { Uploader, Uploads } from './uploads.js';
 
-/** The socket of a blocked session is no longer read once this many unparsed bytes are buffered. */
+/**
+ * While a session cannot start its next command, its socket is paused once more than this many unparsed bytes
+ * are buffered.
+ */
 const PAUSE_BYTES = 64 * 1024;
 
 /** The most bytes that Node.js reads from a socket at once. */
@@ -18,8 +21,8 @@ const WHOLE_CHUNK_BYTES = 64 * 1024;
 const CHUNKS_IN_A_TURN = 4;
 
 /**
- * A client that reads nothing of a long reply for this long is disconnected. Until the reply ends, the disk
- * cannot free the pages of the value that is being sent.
+ * A client is disconnected if the next part of its long reply has waited this many ms for it to read. Until
+ * the reply ends, the disk cannot free the pages of the value that is being sent.
  */
 const STALL_MS = 600_000;
 
@@ -53,7 +56,7 @@ export class Connection implements Uploader, Reader {
   private paused = false;
   /** True once this node has begun to close the connection. */
   ended = false;
-  /** Observes the traffic while the node is stopping, and is null otherwise. */
+  /** Set by `Draining` to observe the traffic while the node is stopping. Null until then. */
   watcher: ConnectionWatcher | null = null;
   private wholeChunks = 0;
   /** False once the connection accepts no further commands from the socket. */

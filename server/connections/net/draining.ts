@@ -17,18 +17,19 @@ const IDLE_MS = 250;
  */
 const GUESSING_MS = 600;
 /**
- * From this many ms after the stop began, a client that hardly ever pauses is disconnected right after a
- * reply.
+ * From this many ms after the stop began, a client that has hardly paused in at least `ENOUGH_COMMANDS`
+ * commands is disconnected right after a reply.
  */
 const LAST_REPLY_MS = 1000;
 /**
  * From this many ms after the stop began, a client that pauses, but after no particular command, is
- * disconnected right after a reply.
+ * disconnected right after a reply. It must have sent at least `ENOUGH_COMMANDS` commands.
  */
 const LAST_PAUSE_MS = 1750;
 /**
- * From this many ms after the stop began, a connection accepts no more commands, and closes once it has
- * answered the accepted ones.
+ * From this many ms after the stop began, or from half of `patienceMs` if that is sooner, a connection
+ * accepts no more commands, and closes once it has answered the accepted ones. Slow clients get longer: see
+ * `ENOUGH_COMMANDS`.
  */
 const LAST_COMMANDS_MS = 2000;
 

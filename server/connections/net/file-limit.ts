@@ -1,6 +1,9 @@
 import { readFileSync } from 'node:fs';
 
-/** File descriptors reserved for the database and for connections to other nodes. */
+/**
+ * File descriptors reserved for the database and for connections to other nodes. If the limit on open files
+ * is less than twice this number, half of the limit is reserved instead.
+ */
 const KEPT_FREE = 512;
 
 /**

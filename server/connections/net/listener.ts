@@ -89,7 +89,10 @@ export class Listener implements SessionHost {
     });
   }
 
-  /** The number of further clients that can be accepted. */
+  /**
+   * The number of further clients that can be accepted. It is negative if `maxclients` was lowered below the
+   * number of connected clients.
+   */
   get room(): number {
     return clientsThatFit(this.host.server.settings.values.maxclients) - this.clients.size;
   }
@@ -139,7 +142,10 @@ export class Listener implements SessionHost {
     return this.host.holdsKeys();
   }
 
-  /** Whether any client has a command with keys in progress. */
+  /**
+   * Whether any client has a command with keys in progress. A blocked command that waits for an element does
+   * not count.
+   */
   get touchesKeys(): boolean {
     for (const session of this.connections.keys()) if (session.touchesKeys) return true;
     return false;
@@ -164,7 +170,10 @@ export class Listener implements SessionHost {
     for (const session of this.connections.keys()) this.wake(session);
   }
 
-  /** Closes clients that have been idle for longer than `timeout`. Call this about once a second. */
+  /**
+   * Closes clients that have been idle for longer than `timeout`, except subscribers and monitors. Call this
+   * about once a second.
+   */
   closeIdle(): void {
     const { server } = this.host;
     const { timeout } = server.settings.values;
@@ -179,8 +188,8 @@ export class Listener implements SessionHost {
   }
 
   /**
-   * Disconnects subscribed and blocked clients when this node is cut off. They send no command that could be
-   * refused, so they would never ask a Sentinel for another node.
+   * If the Sentinel port is on, disconnects subscribed and blocked clients when this node is cut off from the
+   * cluster. They send no command that could be refused, so they would never ask a Sentinel for another node.
    */
   private closeStranded(): void {
     const { server } = this.host;

@@ -21,9 +21,9 @@ export function hasToMove(client: ClientState, { settings, availability }: Serve
 }
 
 /**
- * Handles an error reply that may be due to an outage. During a failover the connection is closed without the
- * reply, as if Redis had died, because libraries recover from that and not from an error. Later the error is
- * sent, with its cause added.
+ * Handles an error reply that may be due to an outage. A client that has to move to another node
+ * (`hasToMove`) is disconnected. In the first `FAILOVER_MS` it gets no reply, as if Redis had died, because
+ * libraries recover from that and not from an error. A NOQUORUM error gets its cause added, if that is known.
  */
 export function explainOutage(reply: ReplyWriter, client: ClientState, server: ServerContext): void {
   const line = reply.errorLine;

@@ -12,8 +12,9 @@ import type { RequestKeys } from '../../../cluster/replication/index.js';
 export type Hold = 'read' | 'write' | 'exclusive' | 'step' | 'slot step';
 
 /**
- * After a script has found its slot busy, this many scripts on that slot, including that one, run as a
- * `slot step`. The later ones may find the slot free, but each may begin a new burst.
+ * After a script has had to wait for its slot, this many scripts on that slot, counting that one, run as a
+ * `slot step` and so can be pipelined. That holds even if they find the slot free, because each may be the
+ * first of a new burst.
  */
 const LONE_SCRIPTS = 4;
 

@@ -1,7 +1,10 @@
 import type { ServerContext } from '../../execution/call/index.js';
 import { type ReplyBytes, ReplyWriter } from '../resp/index.js';
 
-/** The shortest interval between two batches of `NOQUORUM` replies to one client, in ms. */
+/**
+ * The interval between two batches of `NOQUORUM` replies to one client, in ms. A batch is sent sooner if its
+ * buffer is full or another message has to follow it.
+ */
 const PACE_MS = 100;
 
 /**

@@ -56,8 +56,9 @@ export function endStream(call: CommandCall, client: ClientState, owner: CallOwn
 }
 
 /**
- * Replies with a redirection to another node, and fails the client's open transaction, if any. That need not
- * wait for earlier commands, because commands are only queued while a transaction is open.
+ * Replies with a redirection to another node, and fails the client's open transaction, if any. Unlike
+ * `reject`, this need not wait for earlier commands: inside a transaction they have been queued and are not
+ * running.
  */
 export function redirect(call: CommandCall, line: string): void {
   const { transaction } = call.client;

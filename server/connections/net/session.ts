@@ -173,8 +173,8 @@ export class Session implements CallOwner, Applicant {
   }
 
   /**
-   * Records that input received so far will start later. If it lay unread while the process was suspended,
-   * that time is then added to the commands' age.
+   * If the input received so far may have lain unread while the process was suspended, records for how long.
+   * That time is added to the age of its commands when they start.
    */
   noteUnreadTime(): void {
     const { node, server } = this.host.executor;
@@ -251,8 +251,8 @@ export class Session implements CallOwner, Applicant {
   }
 
   /**
-   * Closes the session after its client has gone. Commands in progress still finish, and their replies are
-   * dropped.
+   * Closes the session when its connection ends. Commands in progress still finish, and their replies are
+   * dropped. A blocking command stops waiting.
    */
   close(): void {
     this.closed = true;

@@ -1,13 +1,13 @@
 /** A client counts as behind once it has this many bytes of unread replies. */
 export const BEHIND_BYTES = 1024 * 1024;
 /**
- * If a client reads nothing for this many ticks, its commands resume, because it may be writing its whole
- * pipeline before it reads.
+ * If a client that is behind reads nothing for this many ticks, its commands resume, unless the shared budget
+ * is used up. The client may be writing its whole pipeline before it reads.
  */
 const PATIENCE_TICKS = 20;
 /**
- * A client that reads nothing for this many ticks is disconnected if other clients are waiting for the
- * memory.
+ * A client that is behind and has read nothing for this many ticks is disconnected if the shared budget for
+ * unread replies is used up.
  */
 const LAST_TICKS = 400;
 

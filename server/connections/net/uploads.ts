@@ -4,8 +4,8 @@
  */
 const UPLOAD_BYTES = 256 * 1024;
 /**
- * An upload that is being read loses its place in the queue unless it receives `UPLOAD_BYTES` within this
- * many ticks.
+ * An upload that may be read counts as stalled if it grows by less than `UPLOAD_BYTES` within this many
+ * ticks.
  */
 const PATIENCE_TICKS = 10;
 /**
@@ -16,7 +16,10 @@ const LAST_TICKS = 400;
 
 /** The part of a connection that `Uploads` uses. */
 export interface Uploader {
-  /** True while this node is not reading the connection because other commands must finish first. */
+  /**
+   * True while the connection's next command waits for this node, and not for the client or for a blocking
+   * command. The upload then does not count as stalled.
+   */
   readonly waitsForNode: boolean;
   /** Makes the connection call `mayRead` again, to see whether it may resume reading. */
   wake(): void;
@@ -27,8 +30,8 @@ export interface UploadLimits {
   /** The byte budget that all uploads except the oldest share. */
   sharedBytes(): number;
   /**
-   * An upload whose client has stopped sending leaves the queue, and keeps its buffered data, only if all
-   * uploads together hold at most this many bytes.
+   * The most bytes that all uploads together may hold for a stalled upload to leave the queue with its
+   * buffered data. Above that, it stays in the queue and may be disconnected (`LAST_TICKS`).
    */
   stalledBytes(): number;
   /** Whether a running long command is using the memory that the oldest upload would get. */

@@ -10,9 +10,15 @@ const COMMAND_BYTES = 2048;
 const ARGUMENT_BYTES = 256;
 /** Memory overhead of one argument while its command waits to start. */
 const STRING_BYTES = 32;
-/** A command above this size gets a full estimate, which includes all copies of its data. */
+/**
+ * Outside transactions, a command whose rough estimate exceeds this many bytes gets a full estimate, which
+ * includes all copies of its data.
+ */
 const HEAVY_BYTES = 1024 * 1024;
-/** A session may read this many keys at once before its reads are charged for values of unknown length. */
+/**
+ * A read is charged extra for values of unknown length if it has more keys than this. So is a read in a
+ * pipeline of more commands than this, until the pipeline's first command has finished.
+ */
 const TRUSTED_READS = 16;
 /** The assumed size of a KEYS reply if no output limit is set. */
 const UNLIMITED_LISTING_BYTES = 256 << 20;
@@ -34,8 +40,9 @@ export class Weights {
   private isReplySizeUnknown = true;
 
   /**
-   * Estimates the memory of a newly read command. Returns an error line if it does not fit into
-   * `memory-limit`, and otherwise null.
+   * Estimates the memory of a newly read command. Returns an error line if a command above `HEAVY_BYTES`,
+   * outside a transaction, needs more memory than one request may use. Otherwise returns null, as it always
+   * does for a client that `takesAnySize` exempts.
    */
   take(call: CommandCall, underWay: number): string | null {
     const { row, argv, client, server } = call;

@@ -29,7 +29,10 @@ export interface CallOwner {
    * start.
    */
   ran(call: CommandCall): void;
-  /** Called once the final reply is in `call.reply`. */
+  /**
+   * Called once the call has finished. Its reply is in `call.reply`, except for any part that
+   * `call.restOfReply` has yet to write.
+   */
   finished(call: CommandCall): void;
 }
 
@@ -55,7 +58,10 @@ export class CommandCall extends CommandFrame implements Routable {
   moved: Route['moved'];
   step: Route['step'];
   onForward: Routable['onForward'];
-  /** True if the call goes through a register although its consistency level does not require that. */
+  /**
+   * True if `promote` has sent the call through a register although its consistency level does not require
+   * that.
+   */
   isPromoted = false;
   isJoint = false;
   /** True if other commands of the same connection may be in progress at the same time. */
@@ -66,7 +72,7 @@ export class CommandCall extends CommandFrame implements Routable {
    */
   isSlotStep = false;
   owner!: CallOwner;
-  /** True once the command has taken effect. Its reply may still be pending. */
+  /** True once the command has taken effect, or has finished without any. Its reply may still be pending. */
   hasRun = false;
   done = false;
   /**
@@ -348,8 +354,8 @@ export class CommandCall extends CommandFrame implements Routable {
   }
 
   /**
-   * Records the write and its level for the client. A write without keys has no consistency level, and counts
-   * as ONE.
+   * Records the write's consistency level in `syncedCopies`, which tracks how many copies the client's writes
+   * have. A write without keys has no level, and counts as ONE.
    */
   private noteWrite(): void {
     const level = !this.row.hasKeys ? ONE : this.serial ? SERIAL : this.writeLevel;

@@ -24,8 +24,8 @@ import { startScript } from './scripts/script-request.js';
 import { registerRefusal } from './step-memory.js';
 
 /**
- * A command larger than this is split into pieces if possible, because a message between nodes holds at most
- * 512 MB.
+ * A command whose keys and values need more bytes than this is split into pieces if possible, because a
+ * message between nodes holds at most 512 MB.
  */
 const MOST_MESSAGE_BYTES = 480 << 20;
 /** Approximate overhead of one key in a proposal, in addition to its name and value. */
@@ -40,18 +40,17 @@ export class Executor implements ExecHost {
   readonly largeSteps: LargeSteps;
   readonly work: LongWork;
   readonly frames: CommandFrame[] = [];
-  /** Schedules the pieces of long writes. Unlike `work`, it first waits until the disk has room. */
+  /**
+   * Schedules the pieces of long writes. Unlike `work`, it delays a piece while RocksDB is falling behind.
+   */
   readonly writeWork: Pick<LongWork, 'soon'>;
 
   constructor(
     readonly server: ServerContext,
     readonly node: Node,
-    /**
-     * Returns why this node has not yet joined the cluster that it has found. Returns null if it has joined,
-     * or has found no cluster.
-     */
+    /** Returns the reason why this node has not joined a cluster yet, or null if there is none to report. */
     private readonly joinWaitsFor: () => string | null,
-    /** Delays a piece of a long write until the disk has room for it. */
+    /** Runs a piece of a long write, at once or after a delay if RocksDB is falling behind. */
     disk: { pace(piece: () => void): void } = { pace: (piece) => piece() },
     defer: Clock['defer'] = setImmediate,
   ) {
@@ -153,7 +152,7 @@ export class Executor implements ExecHost {
     else call.fail(refusal);
   }
 
-  /** Routes a call with keys that has already been admitted, or a part of such a call. */
+  /** Routes a call with keys that has already passed `objection`, or a part of such a call. */
   startAdmitted(call: CommandCall): void {
     const { row } = call;
     if (isLongSet(call)) return new LongSet(this, call).start();
@@ -219,8 +218,8 @@ export class Executor implements ExecHost {
     // A command with too many keys for one step is split into pieces instead, if it can be.
     if (isLong(call) && registerRefusal(this.server, (argv.length - 1) / row.spec.keys.step, 0) !== null)
       return false;
-    // Reads are steps if they are pipelined, are scripts or have several keys. But a single-key read at ALL
-    // must ask every replica, even in a pipeline.
+    // A read can become a step only if it is pipelined, is a script or SORT, or has several keys. Being
+    // pipelined counts only if the read's level is exactly a majority: a read at ALL must ask every replica.
     const isTogether =
       (call.isPipelined && !call.isWrite && this.coordinator.aboveMajority(call) === 0) ||
       row.reaches ||
@@ -257,8 +256,9 @@ export class Executor implements ExecHost {
   }
 
   /**
-   * Answers a read from the hot-key cache, and returns whether it did. The cache serves reads at ONE of keys
-   * that this node is not a replica of. A write invalidates its keys.
+   * Answers a read from the hot-key cache, and returns whether it did. The cache serves single-key reads at
+   * ONE of hot keys that this node is not a replica of. For a write, this method drops its keys from the
+   * cache.
    */
   private answerFromHotCache(call: CommandCall): boolean {
     const { hotKeys, hotReads } = this.server;
@@ -314,8 +314,8 @@ export class Executor implements ExecHost {
   }
 
   /**
-   * Whether a read has to be forwarded because this node is no replica of the key, or is still filling a new
-   * disk. Reading a part of a large value here would otherwise transfer the whole value.
+   * Whether a plain read that may need only a part of a large value must be forwarded, because this node is
+   * no replica of the key or is still catching up. Reading here would transfer the whole value.
    */
   private mustForwardRead({ row, keys, serial }: CommandCall): boolean {
     // OBJECT FREQ needs a replica too, because only replicas count a key's accesses.

@@ -58,7 +58,8 @@ import type { Staging } from './staging.js';
 import { WorkingSet } from './working-set.js';
 
 /**
- * A standalone command that changes at most this many elements needs so little memory that it is not counted.
+ * Outside transactions and scripts, an edit of at most this many elements or string ranges is not counted
+ * against `max-command-memory`, because it needs so little.
  */
 export const FEW_EDITS = 64;
 /**
@@ -217,7 +218,7 @@ export abstract class KeyAccess implements Whole {
     else this.server.stats.misses++;
   }
 
-  /** Returns the key's whole record with all siblings, for commands that show versions. */
+  /** Returns the key's whole record with all siblings, or null if it has no record. */
   recordOf(key: string, db = this.db): KeyRecord | null {
     return this.record(this.placeOf(key, db));
   }
@@ -245,8 +246,8 @@ export abstract class KeyAccess implements Whole {
     const index = this.placeOf(key);
     const edits = neededEdits(all, server.topology()?.missesReplica(this.keys.at(index).slot) === true);
     if (edits.length === 0 && kept === undefined) return;
-    // Only commands that add data are bounded: consumer groups can still read and acknowledge a full stream,
-    // and it can be trimmed, as in a Redis that is out of memory.
+    // On a stream, the collection's size limit applies only to commands that add data. Consumer groups can
+    // still read and acknowledge a full stream, and it can be trimmed, as in a Redis that is out of memory.
     const isBounded = type !== STREAM || this.row.spec.flags.includes('denyoom');
     const adds = isBounded && edits.some(({ to }) => to !== null);
     if (this.whole !== this || edits.length > FEW_EDITS) {
@@ -256,7 +257,7 @@ export abstract class KeyAccess implements Whole {
     this.changeAt(index, (record, dot) => {
       const content = edited(record, now, dot, type, edits, this.writers, undefined, kept);
       // Never refuse a removal. It may be the second half of a move, and a collection merged after a
-      // partition may already exceed the bound.
+      // partition may already exceed the size limit.
       return adds ? this.allowed(key, content) : content;
     });
   }

@@ -9,8 +9,8 @@ import { argumentBytes, loadedBytes, registerRefusal, valueMemory, valuesRefusal
 /** The most records that are loaded at once to measure a step. */
 const KEYS_AT_ONCE = 512;
 /**
- * The next queued request need not wait for one that needs less than this share of a request's memory limit
- * and has at most `SMALL_STEP_KEYS` keys.
+ * A request is light if it needs less than this share of one request's memory limit, and has at most
+ * `SMALL_STEP_KEYS` keys. The next request in the queue does not wait for a light one to finish.
  */
 const LIGHT_SHARE = 1 / 32;
 
@@ -57,8 +57,8 @@ export class LargeSteps {
   }
 
   /**
-   * Queues a request to be measured and started. After it has started, the next request waits until `end` is
-   * called.
+   * Queues a request to be measured, and then started or refused. Unless the request turns out to be light
+   * (`LIGHT_SHARE`), the next one waits until `end` is called.
    */
   add(
     request: Request,
@@ -80,8 +80,8 @@ export class LargeSteps {
   }
 
   /**
-   * Returns whether the step fits into memory, and refuses it if not. A refused step that runs in pieces
-   * instead keeps its place in the queue.
+   * Returns whether the step fits into memory, and calls its `refuse` if not. A refused step that is already
+   * queued stays there until `end` is called, because it may run in pieces instead.
    */
   private fits({ request, sentBytes, refuse }: LargeStep, textBytes: number): boolean {
     const refusal =

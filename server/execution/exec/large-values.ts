@@ -40,7 +40,10 @@ class LongValue implements Value {
   }
 }
 
-/** The total bytes of these short patches and of the chunks in which they begin. */
+/**
+ * Estimates the bytes that these patches write: their own length, plus one whole chunk for each chunk in
+ * which a patch begins.
+ */
 function bytesOfChunks(patches: readonly RangeWrite[]): number {
   const firsts = new Set(patches.map(([offset]) => Math.floor(offset / CHUNKS.bytes)));
   return patches.reduce((sum, [, bytes]) => sum + bytes.length, firsts.size * CHUNKS.bytes);

@@ -38,7 +38,10 @@ const CHUNKED_BYTE = 4 / 3;
  */
 const CHUNKED_AT = new Map(Object.entries({ set: 2, setnx: 2, setex: 3, psetex: 3 }));
 
-/** The first arguments of a command (its name, one key and one value) are not charged separately. */
+/**
+ * This many arguments of each command (typically its name, one key and one value) are charged only for their
+ * bytes, with no overhead per argument.
+ */
 const FREE_ARGUMENTS = 3;
 
 /** The size of a command, or of the commands of a transaction, and the memory that they need. */
@@ -86,7 +89,8 @@ export class RequestMemory implements RequestSize {
     for (const { length } of argv) bytes += length;
     const at = this.chunkedAt(row);
     this.addSizes(row, argv.length, bytes, at === undefined ? 0 : (argv[at]?.length ?? 0));
-    // Charge for the keys of commands whose number of keys depends on their arguments.
+    // Charge for the keys of a multi-key command. If its key range is counted from the end of the arguments,
+    // as in MGET, `argumentPrice` has already done so.
     if (row.hasKeys && !row.oneKey && row.spec.keys.last >= 0)
       this.objects += row.keysOf(argv, 0).length * this.prices.key;
     return this;
@@ -145,7 +149,7 @@ export class RequestMemory implements RequestSize {
   }
 }
 
-/** Whether the command may have keys. For a command with subcommands, one of the subcommands may. */
+/** Whether the command may have keys, either itself or through a subcommand or the command inside KV.AT. */
 function carriesKeys({ hasKeys, subcommands, spec }: CommandRow): boolean {
   return hasKeys || subcommands.length > 0 || spec.name === 'kv.at';
 }
@@ -156,8 +160,8 @@ function isCutAsNeeded({ spec }: CommandRow): boolean {
 }
 
 /**
- * Whether the client is exempt from size limits. Commands that come from a loaded file or from
- * `ringkv import --follow` cannot be sent in smaller parts.
+ * Whether the client's requests are accepted however much memory `RequestMemory` estimates for them. Commands
+ * that come from a loaded file or from `ringkv import --follow` cannot be sent in smaller parts.
  */
 export function takesAnySize({ isLoader, followRun }: ClientState): boolean {
   return isLoader || followRun !== 0;

@@ -25,8 +25,8 @@ const SENT_VALUE_COPIES = 6;
 /** Memory overhead of one argument, for the header of its string. */
 const ARGUMENT_BYTES = 16;
 /**
- * A large collection counts as a value of this many bytes. `WorkingSet` counts its elements when they are
- * used.
+ * A large collection or a string stored in chunks counts as a value of this many bytes. `WorkingSet` counts
+ * its contents when they are used.
  */
 const LARGE_COLLECTION_BYTES = 1024;
 
@@ -90,7 +90,10 @@ export function hasOlderPeers(server: ServerContext): boolean {
   return hasPeers(server) && server.topology()!.clusterLevel < ClusterLevel.LargeSteps;
 }
 
-/** Returns a refusal if a request of this size exceeds `max-command-memory`, and otherwise null. */
+/**
+ * Returns a refusal if a request has more than `SMALL_STEP_KEYS` keys and exceeds `max-command-memory`, and
+ * otherwise null.
+ */
 export function sizeRefusal(server: ServerContext, keys: number, textBytes: number): Refusal | null {
   if (keys <= SMALL_STEP_KEYS) return null;
   const needed = stepBytes(keys, textBytes);

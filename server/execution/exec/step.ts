@@ -236,8 +236,8 @@ export abstract class Step implements Request, Whole {
   }
 
   /**
-   * Throws a `Refusal` unless `more` further keys fit into memory. Their values are assumed to be as long as
-   * those already loaded.
+   * Throws a `Refusal` unless `more` further keys fit into memory. Their size is estimated from the keys
+   * already loaded. A total of up to `SMALL_STEP_KEYS` keys is not checked.
    */
   protected expectKeys(more: number): void {
     const { places } = this.operation!;

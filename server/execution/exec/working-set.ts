@@ -91,7 +91,10 @@ export class WorkingSet {
     );
   }
 
-  /** Throws a `Refusal` if a new collection of `count` elements is too large to write at once. */
+  /**
+   * Throws a `Refusal` if a new collection of `count` elements is too large for a cluster to write at once. A
+   * single node is not checked.
+   */
   expectStored(key: string, count: number): void {
     const { server } = this;
     const most = server.settings.values.maxStoredElements;

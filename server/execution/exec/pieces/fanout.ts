@@ -56,7 +56,10 @@ export class Fanout extends LongCommand {
     return true;
   }
 
-  /** Splits the arguments from `start` to `end` into one command for each coordinating node. */
+  /**
+   * Splits the arguments from `start` to `end` into one command for each coordinating node, or for each key
+   * during a ring change.
+   */
   private partsOf(start: number, end: number): Iterable<readonly string[]> {
     const { width } = this;
     const { argv } = this.whole;
@@ -105,8 +108,8 @@ export class Fanout extends LongCommand {
   }
 
   /**
-   * Whether a part that missed its quorum is retried once, key by key. One slow replica then does not fail a
-   * whole long command.
+   * Whether a part that missed its quorum is retried, key by key, so that one slow replica does not fail a
+   * long command. The command must have several pieces, and the part must be unapplied or harmless to repeat.
    */
   private mayRepeat({ overwrites, row }: CommandCall, reply: ReplyBytes): boolean {
     const failure = this.hasSeveralPieces ? Failure.inReply(reply) : undefined;

@@ -7,7 +7,7 @@ import { LoadedValues, valuesRefusal } from '../step-memory.js';
 import { isLongSet } from './long-set.js';
 import { Pieces } from './pieces.js';
 
-/** A command with more arguments than this runs in pieces. */
+/** A command with more arguments than this is long, if it also meets the other conditions of `isLong`. */
 const LONG_ARGUMENTS = 2048;
 /** The most arguments in one piece. */
 const MOST_ARGUMENTS = 512;
@@ -22,8 +22,8 @@ type Join = 'sum' | 'ok' | 'list';
 const READS: Readonly<Record<string, Join>> = { exists: 'sum', touch: 'sum', mget: 'list' };
 
 /**
- * Whether the command has very many keys and can be split between any two of them. Such a command runs alone
- * on its connection.
+ * Whether the command has very many keys, is not linearizable, and can be split between any two keys. Such a
+ * command runs alone on its connection.
  */
 export function isLong({ row, argv, serial }: Pick<CommandCall, 'row' | 'argv' | 'serial'>): boolean {
   return argv.length > LONG_ARGUMENTS && !serial && canBeCut({ row, argv });
@@ -35,8 +35,8 @@ export function canBeCut({ row, argv }: Pick<CommandCall, 'row' | 'argv'>): bool
 }
 
 /**
- * Whether the command must be the only one in progress on its connection. That includes a `LargeStep`, which
- * later commands would overtake.
+ * Whether the command must be the only one in progress on its connection. That includes a command with so
+ * many keys that `LargeSteps` measures it first: later commands would overtake it meanwhile.
  */
 export function runsAlone(call: CommandCall): boolean {
   const { row, argv, db, server } = call;

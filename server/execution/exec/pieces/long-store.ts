@@ -19,7 +19,10 @@ import { withPagesExplained } from '../working-set.js';
 import { Pieces } from './pieces.js';
 
 const NOT_APPLIED = 'the write was not applied';
-/** After this many failed attempts to build the collection on disk, the command builds it in memory. */
+/**
+ * The most times that the collection is built on disk. If the last result is out of date too (see
+ * `isUnchanged`), the command builds the collection in memory.
+ */
 const MOST_TRIES = 3;
 
 /** The state of a new collection that is being written to disk. */

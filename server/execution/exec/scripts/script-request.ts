@@ -11,8 +11,8 @@ import { finishOrRunLong } from './long-script.js';
 import { callerOf, withScriptReports } from './script-caller.js';
 
 /**
- * Whether a script or SORT may touch keys in any slot, so that no later command of its connection may
- * overtake it. In a sharded cluster a script stays in the slot of its declared keys.
+ * Whether a script or SORT must be assumed to touch keys in any slot, so that no later command of its
+ * connection may overtake it. Returns false only for a script with declared keys in a sharded cluster.
  */
 export function mayTouchAnything({ argv, row, server }: CommandCall): boolean {
   if (!row.isScript || countedKeys(2, argv).length === 0) return true;
@@ -31,8 +31,8 @@ export function slotForSteps({ argv, row, serial, server }: CommandCall): number
 }
 
 /**
- * Starts EVAL, FCALL or SORT as a transaction of one command. A script that may write goes through its slot's
- * register. A read-only script runs on this node, at the client's read level.
+ * Starts EVAL, FCALL or SORT as a transaction of one command. In a cluster, a script that may write goes
+ * through its slot's register.
  */
 export function startScript(executor: ExecHost, call: CommandCall, lanes?: Lanes): void {
   const { argv, row, db, client, settings, now } = call;

@@ -158,7 +158,8 @@ export class CrossSlotExec {
         if (!isLastTry && outcome instanceof Failure && mayRepeat(commands, outcome)) return run(true);
         end((i) => replyAt(outcome!, i));
       });
-    // In a very long transaction, retry a part once, so that one slow slot does not fail it.
+    // In a transaction of more than `width` commands, a part may be retried once, so that one slow slot does
+    // not fail the transaction.
     run(this.queued.length <= this.host.width);
   }
 }

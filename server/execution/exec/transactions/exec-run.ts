@@ -45,9 +45,9 @@ const PADS: ReadonlySet<string> = new Set(['setbit', 'setrange', 'bitfield']);
 const OUT_OF_TIME = new NotAtHand();
 
 /**
- * Runs the queued commands of an EXEC atomically, on all their records at once. The transaction is
- * linearizable if a key is watched or one of its commands is linearizable. A `Refusal` of one command aborts
- * the transaction, and nothing is applied.
+ * Runs the commands of an EXEC, or a single script or SORT, atomically on all their records at once. In a
+ * cluster the run is linearizable if a key is watched or one of its commands is linearizable. A `Refusal` of
+ * one command aborts the run, and nothing is applied.
  */
 export class ExecRun extends Step implements Routable {
   doubtful = false;

@@ -20,8 +20,9 @@ const COMMANDS_AT_ONCE = 256;
 const ARGUMENTS_AT_ONCE = 1024;
 
 /**
- * Runs an EXEC with very many commands in pieces, on a single node. If a command might be refused, all pieces
- * first run as a trial. The keys stay locked from the trial on, so the real run sees the same records.
+ * Runs a transaction in pieces on a single node, usually because it is very long. If a command might be
+ * refused, all pieces first run as a trial, which writes nothing. The keys stay locked from the trial on, so
+ * the real run sees the same records.
  */
 export class LongExec extends Pieces {
   private trial: Trial | null;

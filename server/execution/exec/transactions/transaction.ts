@@ -30,8 +30,8 @@ const ARGUMENT_BYTES = 32;
 const RUN_INSIDE_MULTI = new Set(['exec', 'discard', 'multi', 'watch', 'quit', 'reset']);
 
 /**
- * A transaction with more commands than this is processed in pieces, so that other clients are served in
- * between.
+ * A transaction with more commands than this is processed in pieces where possible, so that other clients are
+ * served in between. An unsharded cluster never does that.
  */
 const LONG_EXEC = 1024;
 /**
@@ -58,8 +58,8 @@ const FLUSH_WITH_KEYS =
 /**
  * A connection's MULTI and WATCH state (https://redis.io/docs/latest/develop/interact/transactions/). EXEC
  * runs all queued commands atomically on the coordinator of their slot. On a single node or an unsharded
- * cluster the keys may be in any slots. A sharded cluster runs each slot's commands as a separate
- * transaction, unless a key is watched.
+ * cluster the keys may be in any slots. If they are in several slots of a sharded cluster, each slot's
+ * commands run as a separate transaction, or EXEC fails with CROSSSLOT (see `mayBeCut`).
  */
 export class Transaction implements ClientTransaction {
   private queued: QueuedCommand[] | null = null;
@@ -324,7 +324,7 @@ export class Transaction implements ClientTransaction {
 
   /**
    * Runs the commands as a transaction, here or on their coordinator. A very long transaction is processed in
-   * pieces, so that other clients are served in between.
+   * pieces where possible, so that other clients are served in between.
    */
   place(
     call: CommandCall,

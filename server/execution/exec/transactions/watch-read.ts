@@ -50,9 +50,9 @@ export function isChanged(then: string, now: string): boolean {
 export type WatchDone = (outcome: Failure | readonly string[]) => void;
 
 /**
- * Reads the fingerprints of the keys of a WATCH. In a cluster it reads through the slot's register, as EXEC
- * does. So an earlier acknowledged write is never mistaken for a change, and an unchanged fingerprint means
- * an unchanged key.
+ * Reads keys and their fingerprints, for a WATCH or a long script. In a cluster a WATCH reads through the
+ * slot's register, as EXEC does. So an earlier acknowledged write is never mistaken for a change, and an
+ * unchanged fingerprint means an unchanged key.
  */
 export class WatchRead implements Routable {
   readonly keys = new RequestKeys();
