@@ -27,7 +27,7 @@ const MAX_WAITING = 64;
 
 export const RING_BUSY = 'too many ring changes are queued: try again later';
 export const NOT_DECIDED =
-  'the ring change timed out because no majority of the members answered; nothing was changed';
+  'the ring change timed out because no majority of the members voted for it; nothing was changed';
 export const NOT_KNOWN = 'some members have not received the previous ring change yet: try again';
 export const NOT_READABLE =
   'the change exceeds the limits of the ring: too many members, or an address or rack name that is too long';
