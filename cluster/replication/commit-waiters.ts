@@ -8,13 +8,10 @@ const NOT_IN_THE_LOG = Failure.of(
 
 /**
  * Holds back the replies of reads that saw a write which is not in the local log yet. Otherwise a client
- * could see a value that a crash then undoes.
+ * could see a value that a crash then undoes. A write that changed nothing waits here like a read.
  */
 export class CommitWaiters {
-  /**
-   * `from` and `seq` are the numbers of the first and the last group commit that contain writes which the
-   * read saw.
-   */
+  /** `from` and `seq` are the numbers of the first and the last group commit that the read waits for. */
   private waiting: { readonly from: number; readonly seq: number; readonly operation: Operation }[] = [];
 
   get size(): number {

@@ -54,7 +54,7 @@ export class Coordinator extends Versioning {
   underWay = 0;
   /** The number of unfinished operations that write or go through a register. */
   writing = 0;
-  /** The total number of keys in all requests since the process started. */
+  /** The total number of keys in the requests that this coordinator has started. */
   begun = 0;
   readonly shipments: Shipments;
   readonly reads: QuorumReads;
@@ -127,8 +127,8 @@ export class Coordinator extends Versioning {
   }
 
   /**
-   * The number of things still awaited from a disk or a peer, including those whose client already has its
-   * reply.
+   * The number of read requests, key verifications, shipments and delayed replies that wait for a disk or a
+   * peer. It includes those whose client already has its reply.
    */
   get inFlight(): number {
     return this.reads.underWay + this.freshnessGates.size + this.shipments.underWay + this.commitWaiters.size;
@@ -152,8 +152,8 @@ export class Coordinator extends Versioning {
     this.underWay++;
     if (request.isWrite || request.serial) this.writing++;
     if (request.step !== undefined || (request.serial && !isSingle(request, topology))) {
-      // Queue the operation in the register at once, to keep its order. Its pages usually load while the
-      // previous consensus round is running.
+      // Queue the operation in the register at once, to keep its order. The collection pages that it needs
+      // usually load while the previous consensus round is running.
       if (path !== undefined) this.coldPages.load(path, () => {});
       return this.agree(operation, topology);
     }
@@ -233,7 +233,8 @@ export class Coordinator extends Versioning {
   }
 
   /**
-   * Called each time something that the operation waits for is ready. After the last one, the operation runs.
+   * Called each time something that the operation waits for is ready. After the last one, the operation runs,
+   * unless a final check refuses it or makes it wait again.
    */
   fetched(operation: Operation): void {
     if (--operation.pending > 0) return;
@@ -445,8 +446,8 @@ export class Coordinator extends Versioning {
   }
 
   /**
-   * After a disk write has failed, refuses operations that need the local disk. One at a time is let through,
-   * to test whether the disk has recovered.
+   * Called after a disk write has failed. Refuses a write whose quorum needs the local disk. While the store
+   * is idle, the write is let through, to test whether the disk has recovered.
    */
   private checkDisk(operation: Operation, topology: Topology): void {
     if (this.store.idle || othersSuffice(operation, topology)) return;
@@ -465,8 +466,8 @@ export class Coordinator extends Versioning {
     let from = Number.MAX_SAFE_INTEGER;
     for (let i = 0; i < operation.count; i++) {
       const { dirtySeq, entry } = operation.places[i];
-      // The read saw a local write whose commit may have failed. A pinned entry would show the reloaded
-      // record, but the result of a quorum read does not.
+      // Fail a quorum read that saw a local write whose commit may have failed. A read with a pinned entry
+      // needs no such check, because the entry shows the reloaded record.
       if (entry === undefined && dirtySeq > operation.begunSeq && dirtySeq <= failedSeq)
         return operation.fail(TAKEN_BACK);
       if (dirtySeq <= committedSeq) continue;

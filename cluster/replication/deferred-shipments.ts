@@ -11,8 +11,8 @@ interface Sender {
 }
 
 /**
- * Shipments that could not be sent to a live peer because the peer had no room. As long as a client waits for
- * such a shipment, the peer may still confirm it, and is sent it once there is room.
+ * Shipments (batches of writes) that a live peer had no room for, or turned away because its disk was behind.
+ * As long as a client waits for such a shipment, it is sent to the peer once there is room.
  *
  * Like a hint, the late shipment carries the keys' current records, which include or replace its writes. So
  * no old version stays in memory, or arrives after the tombstone that deleted it was purged.

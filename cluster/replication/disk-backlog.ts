@@ -3,8 +3,8 @@ import { ClusterLevel } from '../ring/index.js';
 import { Message } from '../rpc/index.js';
 
 /**
- * Writes from other nodes may exceed `max-pending-write-bytes` by this much, which is one full queue between
- * nodes.
+ * Writes from other nodes are turned away once the bytes waiting for the disk exceed
+ * `max-pending-write-bytes` by this much. It is the size of one full send queue between nodes.
  */
 const OTHERS_BYTES = 64 * 1024 * 1024;
 

@@ -14,7 +14,7 @@ const GAVE_UP =
 const TOO_LATE =
   'NOQUORUM the node responsible for the key could not start the write in time; it was not applied';
 
-/** The most operations waiting for one key that are resumed in a turn of the event loop. */
+/** The most waiting operations of one key that are resumed in one turn after a successful verification. */
 const LET_IN_AT_ONCE = 256;
 
 /** The queue of operations that wait until the local record of one key has been loaded and verified. */
@@ -24,9 +24,10 @@ interface FreshnessGate {
 }
 
 /**
- * Keeps writes waiting until the local record of their key has been verified. Verification reads enough
- * replicas to overlap with every acknowledged write, or all reachable ones if those are fewer. One such read
- * serves all writes that wait for the key.
+ * Keeps writes waiting until the local record of their key has been loaded and verified. Verification reads
+ * enough replicas to overlap with every acknowledged write, or all reachable ones if those are fewer. One
+ * such read serves all writes that wait for the key. A key with a single replica normally only has to be
+ * loaded.
  */
 export class FreshnessGates {
   private open = new Map<RecordEntry, FreshnessGate>();
@@ -49,7 +50,7 @@ export class FreshnessGates {
     private readonly clock: Pick<Clock, 'defer'>,
   ) {}
 
-  /** The number of keys for which writes are waiting. */
+  /** The number of keys whose writes wait for the local record to be loaded or verified. */
   get size(): number {
     return this.open.size;
   }
@@ -74,8 +75,8 @@ export class FreshnessGates {
     operation.pending = 1;
     for (let i = 0; i < operation.count; i++) {
       const entry = operation.places[i].entry!;
-      // An unreadable record needs no verification: the write is either refused or overwrites the lost
-      // record.
+      // A key with one replica needs no verification. Nor does an unreadable record: the write is either
+      // refused or overwrites the lost record.
       if (entry.record === undefined || topology.sizeOf(entry.slot) === 1) continue;
       const isVerified = stateOf(entry).verifiedEpoch === topology.membershipVersion;
       if (isVerified && !entry.unsettled) continue;
@@ -195,8 +196,8 @@ export class FreshnessGates {
     for (let left = LET_IN_AT_ONCE; left > 0 && gate.operations.length > 0; left--) {
       const topology = this.topology();
       const [{ request, needed }] = gate.operations;
-      // Linearizable operations need no new verification: with several replicas they go to the key's
-      // register.
+      // The ring or the live members may have changed, so the key may need a new verification. Linearizable
+      // operations need none: with several replicas they go to the key's register.
       if (!request.serial && !isFresh(gate.entry, topology)) return this.verify(gate, needed, topology);
       this.goOn(gate.operations.shift()!, cutoff);
     }

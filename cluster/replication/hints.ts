@@ -22,7 +22,8 @@ export type HintAnswer = (typeof HintAnswer)[keyof typeof HintAnswer];
 export interface Hints {
   /**
    * Stores a hint that `replica` lacks the entry's newest record, with the next group commit. Returns false
-   * if there are too many hints already, or the replica has been away too long.
+   * if there are too many hints already, or if this node is a replica of the key and `replica` has been down
+   * for longer than `hint-window`.
    */
   keep(replica: number, entry: RecordEntry): boolean;
   /**
@@ -35,6 +36,6 @@ export interface Hints {
    * commit.
    */
   secure(entry: RecordEntry): boolean;
-  /** No more hints can be kept. */
+  /** True if the hints have reached their size limit, so that `keep` refuses new ones. */
   readonly full: boolean;
 }

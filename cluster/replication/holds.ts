@@ -59,8 +59,9 @@ export class Holds {
   }
 
   /**
-   * Called before an operation runs during a long command. Returns true if the operation needs a locked key;
-   * it is then resumed when the long command ends. A piece of the long command itself locks its keys here.
+   * Called before an operation runs during a long command. Returns true if the operation needs a locked key,
+   * and it or the long command writes; it is then resumed when the long command ends. A piece of the long
+   * command itself locks its keys here.
    */
   delays(operation: Operation): boolean {
     const hold = this.current!;

@@ -18,7 +18,10 @@ export class IncomingShipment {
   expected = -1;
   /** The number of received records that wait for the local record to be loaded. */
   loading = 0;
-  /** The number of the last local group commit that contains any of the shipment's records. */
+  /**
+   * The number of the local group commit that must be logged before the shipment is acknowledged, or 0 if
+   * there is none.
+   */
   seq = 0;
   ok = true;
   isTurnedAway = false;
@@ -31,7 +34,10 @@ export class IncomingShipment {
 
   constructor(
     readonly isHint: boolean,
-    /** The ring epoch in which the coordinator began the shipment. */
+    /**
+     * The ring epoch in which the coordinator began the shipment. It is infinite for a hint, which is valid
+     * under any ring.
+     */
     readonly epoch: number,
     /** When the shipment's first message arrived, by `Clock.elapsed`. */
     readonly startedMs: number,
@@ -44,7 +50,8 @@ export class IncomingShipment {
   }
 
   /**
-   * Counts a received record without applying it, so the shipment will not be confirmed. Always returns true.
+   * Counts a received record without applying it, so the shipment will not be confirmed. Returns true, which
+   * tells the message handler's caller that the message was well-formed.
    */
   refuse(): boolean {
     this.received++;
@@ -53,8 +60,8 @@ export class IncomingShipment {
   }
 
   /**
-   * Called after a failed commit. The shipment fails if any of its records was applied, since that may be
-   * lost.
+   * Called after a failed commit. Fails the shipment if it depends on any local commit, since its records may
+   * be lost.
    */
   failIfApplied(): void {
     if (this.seq > 0) this.ok = false;

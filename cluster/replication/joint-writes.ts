@@ -19,9 +19,9 @@ export class JointWrites {
   }
 
   /**
-   * Notes that the operation, which already has a shipment, also belongs to this one. Returns true if the
-   * caller must add the operation to it, and false if that is done already or will be done after the
-   * operation has run.
+   * Notes that the operation, which already has a shipment, also has writes in `shipment`. Returns true if
+   * the caller must call `shipment.add`. Returns false if `shipment` is the operation's first one, or was
+   * joined before.
    */
   join(operation: Operation, shipment: Carrier): boolean {
     let joint = this.open.get(operation);

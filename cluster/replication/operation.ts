@@ -13,8 +13,8 @@ import type { Place, WriteOrder } from './write-order.js';
  */
 export interface Route {
   /**
-   * The request must not start once `Progress.cutoff` has reached this time (by `Clock.elapsed`). Undefined
-   * or 0 means that no deadline is set yet.
+   * When the request times out, by `Clock.elapsed`. It is compared with `Progress.cutoff`, so progress in the
+   * cluster can extend it. Undefined or 0 means that no deadline is set yet.
    */
   deadline?: number;
   /**
@@ -33,10 +33,10 @@ export interface Route {
 }
 
 /**
- * A request to the coordinator. The coordinator fetches the records of `keys`, and calls `run` once,
- * synchronously. It calls `finish` when the outcome is certain, which for a write means that enough replicas
- * have logged it. The coordinator keeps its own state for the request in an `Operation`, which it passes to
- * `run`.
+ * A request to the coordinator. The coordinator fetches the records of `keys` and calls `run`, which works
+ * synchronously. It calls `finish` when the request has failed or succeeded; a write succeeds once enough
+ * replicas have logged it. The coordinator keeps its own state for the request in an `Operation`, which it
+ * passes to `run`.
  */
 export interface Request extends Route {
   readonly keys: RequestKeys;
@@ -47,13 +47,14 @@ export interface Request extends Route {
    */
   readonly serial: boolean;
   /**
-   * True if the request is `serial` only so that it reads or writes its keys atomically. Otherwise it
-   * promises no more than its level does.
+   * True if the request goes through a register (`serial`) only so that it reads or writes its keys
+   * atomically. It is then only as consistent as its read or write level, not linearizable.
    */
   readonly isJoint?: boolean;
   /**
-   * Whether the request may safely run twice (see `ForwardedRequest`). A read-only transaction has `reads`
-   * here, although its `isWrite` is true.
+   * Whether the request may be sent again after a lost connection: `reads` if it changes nothing, `yes` if it
+   * is a write that can safely run twice. A read-only transaction has `reads`, although its `isWrite` is
+   * true.
    */
   readonly repeatable?: 'yes' | 'reads' | 'no';
   /** True for a write whose effect does not depend on the old values of its keys (see `overwrite.ts`). */
@@ -73,9 +74,7 @@ export interface Request extends Route {
    * (`large/cold-pages.ts`).
    */
   readonly elementNames?: readonly string[] | undefined;
-  /**
-   * For a plain write of one key, the queue that keeps it in order with the other writes of the same sender.
-   */
+  /** For a client's plain write of one key, the queue that keeps the sender's writes to a slot in order. */
   readonly order?: WriteOrder | undefined;
   readonly readLevel: Level;
   readonly writeLevel: Level;
@@ -100,8 +99,8 @@ export interface Request extends Route {
   /** Ends the request. A failure overrides any reply that `run` has produced. */
   finish(failure: Failure | null): void;
   /**
-   * Called instead of `run` and `finish` for a single-key read that need not wait. This saves allocating an
-   * `Operation`.
+   * Called instead of `run` and `finish` for a single-key read that this node can answer alone and from its
+   * cache. This saves allocating an `Operation`.
    */
   readAtOnce?(record: KeyRecord | null): void;
 }
@@ -116,9 +115,9 @@ export function askAgain(next: Route, before: Route, operation: Operation | null
 
 /** One key of an operation, with the record that the coordinator has fetched for it. */
 export class KeyPlace implements StoredKey {
-  /** The pinned local entry. It is set for writes, and for reads that this node answers alone. */
+  /** The pinned local entry. It is set for plain writes, and for plain reads that this node answers alone. */
   entry: RecordEntry | undefined = undefined;
-  /** The record that a quorum read returned. It is used when `entry` is undefined. */
+  /** The record that a quorum read or the register supplied. It is used when `entry` is undefined. */
   found: KeyRecord | null = null;
   /** The local group commit that must be logged before `found` may be shown to the client. */
   foundSeq = 0;
@@ -175,7 +174,10 @@ export class NotAtHand {
 export class Drafts {
   /** The number of calls of `set` so far. */
   writes = 0;
-  /** The first draft is stored in fields, because most runs write at most one key and so need no map. */
+  /**
+   * The key index of the first draft, or -1. That draft is kept outside the map, because most runs write at
+   * most one key.
+   */
   private firstPlace = -1;
   private first: KeyRecord | null = null;
   private others: Map<number, KeyRecord | null> | undefined;
@@ -226,37 +228,47 @@ export class Operation implements LoadWaiter, ReadOwner {
   /** The request's keys with their records, in the request's order. */
   readonly places: KeyPlace[];
   readonly isWrite: boolean;
-  /** When the operation times out, by `Clock.elapsed`. It is 0 until the operation first has to wait. */
+  /** When the operation times out, by `Clock.elapsed`. 0 means that no deadline is set yet. */
   deadline: number;
   /**
-   * The number of fetches that the operation still waits for. `failure` is the error of the first one that
-   * failed.
+   * The number of things that the operation waits for before it can go on; each ends with a call of
+   * `fetched`. `failure` is the first error line, or null.
    */
   pending = 1;
   failure: string | null = null;
-  /** The number of replicas that must confirm the write. */
+  /**
+   * The number of replicas that must confirm the write. For an operation in a register, 0 means that a
+   * majority is enough.
+   */
   needed = 0;
   wrote = false;
   /** The buffered writes of a tentative run, or null if writes take effect at once. */
   private drafts: Drafts | null = null;
   /** True while a write that changed nothing waits until enough replicas have the records that it read. */
   isConfirming = false;
-  /** True if the operation may keep its position in the register's queue while missing data is loaded. */
+  /**
+   * True once the operation has been passed to a register. A run that lacks data can then wait for it (see
+   * `obtain`) and be repeated.
+   */
   mayWait = false;
   /**
-   * Loads the data that the last run lacked. That run has already added any missing keys to the operation.
+   * Set if the last run in a register could not complete: it loads or waits for what the run lacked, and then
+   * calls `done`. Null otherwise.
    */
   obtain: NotAtHand['obtain'] | null = null;
   /**
-   * True if earlier steps of the same slot have writes that are not chosen yet. A scan of the keyspace would
-   * miss those.
+   * True if this step runs in a slot's register behind steps whose writes are not chosen yet, or in a dry
+   * run. A scan of the keyspace would miss those writes.
    */
   isAhead = false;
-  /** The shipment that takes the operation's writes to the replicas, or null if it has written nothing. */
+  /**
+   * The shipment that takes the operation's writes to the replicas (the first one, if there are several). It
+   * is null until the operation writes, and while its writes go only through a register.
+   */
   shipment: Carrier | null = null;
   /**
-   * The request's write order, until the operation runs. `place` is its position there, if it has had to
-   * wait.
+   * The queue that keeps the sender's writes to a slot in order; cleared once the operation runs or fails.
+   * `place` is the operation's position in that queue, or null if it is not queued.
    */
   order: WriteOrder | undefined;
   place: Place | null = null;
@@ -305,8 +317,8 @@ export class Operation implements LoadWaiter, ReadOwner {
   }
 
   /**
-   * Called when a key with a single replica has been loaded. If its record is damaged, no other node has it,
-   * so it is lost.
+   * Called when the local record of a key that this node reads alone has been loaded. A damaged record is
+   * reported as lost, because the key has no other replica.
    */
   loaded(entry: RecordEntry): void {
     this.failure ??= entry.corrupt ? LOST_TEXT : entry.loadFailure;
@@ -356,8 +368,8 @@ export class Operation implements LoadWaiter, ReadOwner {
   }
 
   /**
-   * Buffers the record during a tentative run, and returns false outside of one. A null draft makes the key
-   * look absent, and must be removed with `takeDrafts` before the run ends.
+   * Buffers the record and returns true during a tentative run. Otherwise does nothing and returns false. A
+   * null draft makes the key look absent, and must be removed with `takeDrafts` before the run ends.
    */
   draft(index: number, next: KeyRecord | null): boolean {
     this.drafts?.set(index, next);
@@ -403,8 +415,8 @@ export class Operation implements LoadWaiter, ReadOwner {
   }
 
   /**
-   * Sends the request on to the new leader, because this node no longer leads its slot and has applied none
-   * of it. If the request cannot be sent on, it ends with `failure`.
+   * Sends the request on to its slot's leader, because this node cannot run it as the leader. If the request
+   * cannot be sent on, it ends with `failure`.
    */
   move(failure: Failure, bounce?: Bounce): void {
     const { moved } = this.request;

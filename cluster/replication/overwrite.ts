@@ -12,8 +12,8 @@ export function mayOverwrite(operation: Operation, entry: RecordEntry): boolean 
 }
 
 /**
- * Returns an error line if a failed group commit has evicted one of the operation's records since it was
- * fetched, or else null.
+ * Returns an error line if one of the operation's records is no longer loaded, as after a failed group
+ * commit, or else null. A lost record that the operation may overwrite is no error.
  */
 export function lostWhileWaiting(operation: Operation): string | null {
   for (let i = 0; i < operation.count; i++) {

@@ -22,7 +22,10 @@ export class QuorumPrecheck {
     private readonly hints: Hints,
   ) {}
 
-  /** Updates the list of peers that have no room. Returns true if one of them has room again or is down. */
+  /**
+   * Updates the list of live peers that have no room for more writes. Returns true if a peer has left that
+   * list.
+   */
   checkRoom(): boolean {
     const { peers, alive } = this.topology();
     const before = this.crowded;
@@ -43,7 +46,8 @@ export class QuorumPrecheck {
   }
 
   /**
-   * Returns an error line if the operation's writes cannot reach as many replicas as they need, or else null.
+   * Returns an error line if too few replicas are reachable for the operation's writes, or if this node is a
+   * fallback and has no room for more hints. Otherwise returns null.
    */
   refusal(operation: Operation): string | null {
     const topology = this.topology();
@@ -74,8 +78,8 @@ export function othersSuffice({ places, count, needed }: Operation, topology: To
 
 /**
  * Returns an error line if a write would need a timestamp that is too far in the future, or else null. Such a
- * timestamp would drag the hybrid clocks of this node and its peers ahead. A single node has no peers to
- * mislead, and is not checked.
+ * timestamp would drag the hybrid clocks of this node and its peers ahead. The check is skipped with one
+ * replica per key.
  */
 export function clockRefusal(
   { request, places, count, isWrite }: Operation,

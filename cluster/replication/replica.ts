@@ -14,16 +14,18 @@ import { ReplicaReads } from './reads/replica-reads.js';
 
 /** Used instead of a member number when a record is for this node itself, so that no hint is stored. */
 const NO_HINT = -1;
-/** An epoch that is never outdated. Hints use it, because they are accepted under any ring. */
+/**
+ * An epoch that is never outdated. Hints use it, because they are accepted whatever the sender's ring epoch.
+ */
 const NEVER_PAST = Number.POSITIVE_INFINITY;
 /**
- * The most unfinished shipments per peer. A peer waits for at most half as many, so beyond this the oldest is
- * dropped.
+ * The most incomplete shipments that are kept per peer; beyond this the oldest is dropped. A sender stops at
+ * about half as many (`peer-room.ts`).
  */
 const MAX_OPEN_SHIPMENTS = 4096;
 /**
- * The most client replies that one acknowledgement can report. It has one byte, whose values 0 and 1 mean
- * refused and confirmed.
+ * The most client replies that one acknowledgement can report as delivered. Its one byte is 0 for a refusal,
+ * or else 1 plus that number.
  */
 const MOST_TOLD = 254;
 /** This offset is added to the ids of hints, so that they cannot collide with the ids of shipments. */
@@ -38,7 +40,10 @@ const FIRST_HINT = 2 ** 32;
  */
 export class Replica {
   readonly counters = { applied: 0, readsServed: 0, driftRefused: 0 };
-  /** The number of records received in shipments. Hints and repairs are not counted. */
+  /**
+   * The number of records from shipments that were merged, whether or not they changed anything. Hints and
+   * read repairs are not counted, but write-backs are.
+   */
   written = 0;
   readonly reads: ReplicaReads;
   readonly bases: MissingBases;
@@ -163,8 +168,8 @@ export class Replica {
   }
 
   /**
-   * Applies a change to the loaded entry. If its base is missing, fetches the sender's record and tries once
-   * more, with `isLast` set.
+   * Applies a change of a large collection to the loaded entry. If this node lacks the record that the change
+   * builds on, fetches the sender's record and tries once more, with `isLast` set.
    */
   private takeChange(
     peer: number,
@@ -218,15 +223,14 @@ export class Replica {
     const shipment =
       this.incoming.get(peer)?.get(shipmentId) ??
       this.acksDue.find((due) => due.shipmentId === shipmentId && due.peer === peer)?.shipment;
-    // The shipment is already acknowledged. The coordinator will send the reply when the acknowledgement
-    // arrives.
+    // The shipment is already acknowledged or dropped, so leave the client's reply to the coordinator.
     if (shipment === undefined) return true;
     shipment.answers ??= [];
     shipment.answers.push(answer);
     return true;
   }
 
-  /** Refuses a shipment, because this node does not know yet which slots it holds. */
+  /** Handles a shipment's end marker while this node does not serve yet, by refusing the shipment. */
   declineShipment(peer: number, body: FrameReader): boolean {
     const shipmentId = body.u32();
     body.u32();
@@ -241,8 +245,8 @@ export class Replica {
   }
 
   /**
-   * Drops the unfinished shipments that began at or before `limitMs`. Their last message was lost, and their
-   * sender has stopped waiting.
+   * Drops the incomplete shipments that began at or before `limitMs`, since their sender has stopped waiting.
+   * Also does the periodic work for the disk backlog, collection fetches and delayed read answers.
    */
   expire(limitMs: number): void {
     this.backlog.tick();
@@ -264,7 +268,7 @@ export class Replica {
     return count;
   }
 
-  /** Drops the unfinished work of a peer that is down. That peer counts this node as not having answered. */
+  /** Drops the incoming shipments, fetches and delayed answers of a peer that is down. */
   peerDown(peer: number): void {
     this.incoming.delete(peer);
     this.bases.peerDown(peer);
@@ -284,8 +288,8 @@ export class Replica {
   }
 
   /**
-   * Called after a failed commit. Fails every shipment with an applied record, including incomplete ones,
-   * since that record may be lost.
+   * Called after a failed commit. Fails every shipment that depends on a local commit, including incomplete
+   * ones, since its records may be lost.
    */
   private failAppliedShipments(): void {
     for (const open of this.incoming.values()) for (const shipment of open.values()) shipment.failIfApplied();
@@ -412,7 +416,7 @@ export class Replica {
   private settle(peer: number, shipmentId: number, shipment: IncomingShipment): void {
     if (shipment.expected < 0 || shipment.loading > 0) return;
     const open = this.incoming.get(peer);
-    // The connection over which the shipment came may have closed meanwhile.
+    // The shipment may have been dropped meanwhile, because it expired or its sender is down.
     if (open?.get(shipmentId) !== shipment) return;
     open.delete(shipmentId);
     if (shipment.isTurnedAway && !shipment.isHint && this.backlog.defer(peer, shipmentId)) return;

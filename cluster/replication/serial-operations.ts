@@ -6,7 +6,10 @@ export interface SerialOperations {
   begin(operation: Operation): void;
   /** Returns the writer id for the versions of this key that linearizable operations create. */
   writerOf(db: number, key: string): number;
-  /** Stores the new record that the running linearizable operation has made for its `index`th key. */
+  /**
+   * Adds the record that the running linearizable operation has made for its `index`th key to the next
+   * proposal.
+   */
   write(index: number, record: KeyRecord): void;
   /**
    * Adds a key to the running linearizable operation. Returns false if its record is not available (see

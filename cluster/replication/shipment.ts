@@ -16,7 +16,7 @@ const NOBODY: readonly number[] = [];
  */
 export class Shipment implements Carrier {
   readonly acks: AckCount;
-  /** The entries of the keys that were written. */
+  /** The entries of the written keys. */
   readonly entries: RecordEntry[] = [];
   private operations: Operation[] = [];
   private readonly answeredAhead: IncomingCall[] = [];
@@ -28,7 +28,8 @@ export class Shipment implements Carrier {
   /** Live peers that had no room for the shipment, and may be sent it later (see `DeferredShipments`). */
   deferred = NOBODY;
   /**
-   * The number of records sent to each peer. A peer confirms the shipment only if it has received them all.
+   * The number of records in the shipment so far, which its end marker announces. A peer confirms the
+   * shipment only if it has received them all.
    */
   records = 0;
 
@@ -40,7 +41,7 @@ export class Shipment implements Carrier {
     /** One of the slots whose writes the shipment carries. */
     readonly slot: number,
     private readonly joint: JointWrites,
-    /** The value of `lossesOf(store)` before the shipment's first write. */
+    /** The store's count of failed commits and damaged records (`lossesOf`) when the shipment was created. */
     readonly losses: number,
   ) {
     this.acks = new AckCount(set.reachable);
@@ -89,7 +90,8 @@ export class Shipment implements Carrier {
         this.joint.leave(operation, this);
         continue;
       }
-      // If there is only one target, use it. The operation's first key may not be among those that it wrote.
+      // If all writes move to one shipment, use that. The operation's first key may not be among those that
+      // it wrote.
       operation.shipment = others.size === 1 ? [...others][0] : shipmentOf(operation.places[0].slot);
       operation.shipment.add(operation);
     }

@@ -14,8 +14,8 @@ import type { PeerRoom } from './peer-room.js';
 import { Shipment } from './shipment.js';
 
 /**
- * If a group commit takes longer than this many ms, later writes are sent to the peers without waiting for
- * it. Shorter waits pay off through larger batches.
+ * If a group commit takes this many ms or more, later writes may be sent to the peers without waiting for it
+ * (`sendAhead`). Shorter waits pay off through larger batches.
  */
 const SLOW_COMMIT_MS = 40;
 /**
@@ -24,7 +24,7 @@ const SLOW_COMMIT_MS = 40;
  */
 const MAX_AHEAD_BYTES = 4 * 1024 * 1024;
 /**
- * A shipment with a collection of more bytes than this is not sent before its local commit. The whole
+ * A shipment with a large collection of more bytes than this is not sent before its local commit. The whole
  * collection would be sent, instead of only its change.
  */
 const MAX_AHEAD_COLLECTION_BYTES = 64 * 1024;
@@ -132,9 +132,9 @@ export class Shipments {
   }
 
   /**
-   * If the local disk is slow, sends the gathered shipments before their group commit, so that the peers can
-   * form a quorum without this node. The local commit follows and counts as usual. Call this several times a
-   * second.
+   * If the running group commit is slow, sends the gathered shipments that `maySendAhead` allows before their
+   * own commit, so that the peers can form a quorum without this node. The local commit follows and counts as
+   * usual. Call this several times a second.
    */
   sendAhead(): void {
     if (this.commitBeganMs === -1 || this.elapsedMs() - this.commitBeganMs < SLOW_COMMIT_MS) return;
@@ -154,8 +154,9 @@ export class Shipments {
   }
 
   /**
-   * Called for each record of the group commit, with its encoding. Sends it to the peers, and stores hints
-   * for missing replicas.
+   * Called for each record of the group commit. If the record is in a shipment, sends it to the peers and
+   * stores hints for missing replicas. `bytes` is its encoding, or empty for a large collection, which is
+   * sent as a change from `base`.
    */
   commitRecord(entry: RecordEntry, bytes: Buffer, base: KeyRecord | null): void {
     const topology = this.context.topology();
@@ -305,7 +306,7 @@ export class Shipments {
       if (place.member !== self) this.send(place.member, place, shipment, entry, bytes);
   }
 
-  /** Sends a write of a large collection, as one change per sibling. */
+  /** Sends a write of a large collection, normally as one change per sibling. */
   private sendLarge(shipment: Shipment, entry: RecordEntry, base: KeyRecord | null): void {
     const { peers, fallbacks } = shipment.set;
     // Do not compute the changes if there is no peer to send them to.
@@ -321,8 +322,8 @@ export class Shipments {
   }
 
   /**
-   * Counts a record of the shipment. Room is checked only for the first record, so a peer is sent all records
-   * or none.
+   * Counts a record of the shipment. At the first record, defers the whole shipment for each peer that has no
+   * room.
    */
   private countRecord(shipment: Shipment): void {
     if (shipment.records++ > 0) return;

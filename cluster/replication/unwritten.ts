@@ -3,7 +3,7 @@ import { merge, type OwnWriters, stateOf } from '../versions/index.js';
 import { applyRecord } from './apply.js';
 import type { Operation } from './operation.js';
 
-/** The most bytes of unwritten records that are kept, as the record cache counts them. */
+/** The limit for the bytes of records that are kept because they could not be written to the disk. */
 const MAX_KEPT_BYTES = 4 * 1024 * 1024;
 
 /** For each entry, the function that releases the pages of its unwritten record. */
@@ -62,7 +62,8 @@ export class Unwritten {
       if (stateOf(entry).unwritten === null) this.kept.delete(entry);
       else this.bytes += bytes;
     }
-    // Require half of the limit to be free, so that this scan does not run again at once.
+    // Forget all kept versions unless more than half of the limit is free. Otherwise this scan would soon run
+    // again.
     if (this.bytes < MAX_KEPT_BYTES / 2) return;
     this.lostSome();
     for (const entry of this.kept.keys()) if (stateOf(entry).unwritten !== null) this.release(entry);

@@ -118,8 +118,8 @@ export abstract class Versioning {
   }
 
   /**
-   * Validates a causal context that a client sent for a key holding `record`, and returns the usable entries.
-   * Returns null if its timestamps are too far in the future.
+   * Validates a causal context that a client sent for a key holding `record`, and returns its trustworthy
+   * part. Returns null if its timestamps are too far in the future.
    */
   admitContext(context: readonly number[], record: KeyRecord | null): readonly number[] | null {
     const now = this.clock.now();

@@ -16,8 +16,8 @@ interface Parts {
 }
 
 /**
- * Flow control for a coordinator's plain writes: they wait while a replica that their quorum needs has no
- * room.
+ * Flow control for a coordinator's plain writes: they wait while too few replicas have room for their quorum.
+ * Forwarded writes also wait while the local disk is behind.
  */
 export class WriteFlow implements NodePart {
   readonly messages = [Message.WriteLater, Message.WriteRoom];

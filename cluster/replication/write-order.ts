@@ -1,6 +1,6 @@
 import type { Clock } from '../environment.js';
 
-/** The most waiting writes that are resumed in one turn of the event loop. */
+/** The most waiting writes of one queue that one call of `wake` resumes. */
 const AT_ONCE = 256;
 
 /** A write's position in the queue of its sender's waiting writes to one slot. */
@@ -27,7 +27,7 @@ export class WriteOrder {
    */
   private last: Map<number, Place> | null = null;
 
-  /** Whether a write of the slot has yet to run. */
+  /** Whether a write to the slot is waiting in this queue. */
   has(slot: number): boolean {
     return this.last?.has(slot) === true;
   }
@@ -41,7 +41,10 @@ export class WriteOrder {
     return place;
   }
 
-  /** Removes a write that has run or failed from the queue, and wakes the next one. */
+  /**
+   * Removes a write that is about to run or has failed. If it was first in the queue and the next write waits
+   * only for it, schedules that write.
+   */
   leave({ slot, ahead, behind }: Place, clock: Pick<Clock, 'defer'>): void {
     if (ahead !== null) ahead.behind = behind;
     if (behind !== null) behind.ahead = ahead;

@@ -22,8 +22,9 @@ export class WritePause {
   ) {}
 
   /**
-   * Pauses writes until `end` is called, or for at most `ms` in case the requesting node has died. While
-   * members are busy, the pause is renewed as long as `askOwner` confirms it.
+   * Pauses writes until `end` is called, or for `ms` in case the requesting node has died. If a member has
+   * reported progress during that time, and `askOwner` confirms that the pause is still needed, it is
+   * renewed.
    */
   begin(name: string, ms: number, askOwner?: AskOwner): void {
     const timer = this.clock.setTimer(ms, () => {

@@ -68,8 +68,8 @@ interface Part {
 export type Edit = Change | Insertion | Part;
 
 /**
- * Drops edits that only re-add an existing element, so that the command changes nothing, as in Redis. They
- * are kept while a replica is away, because that replica may be removing the element concurrently.
+ * Drops edits that only re-add an existing element, so that they cause no write, as in Redis. They are kept
+ * while a replica is away, because that replica may be removing the element concurrently.
  */
 export function neededEdits(edits: readonly Edit[], isReplicaAway: boolean): readonly Edit[] {
   return isReplicaAway || edits.every(changes) ? edits : edits.filter(changes);

@@ -51,8 +51,8 @@ export function incremented(
 ): Content {
   if (typeof addition !== 'object')
     return added(record, now, dot, startOf(record, now, dot, writers)!, addition, writers);
-  // Older nodes, which cannot read a version's stamps (`new-stamps.ts`), cannot read fractional counters
-  // either. So unless stamps are allowed, the sum is written as a string.
+  // The sum is written as a plain string on a single node (`mayStamp` is false), which has no concurrent
+  // increments to merge, or if the old or the new text cannot serve as a counter.
   const sum = dot.mayStamp === true ? plainDecimal(addition.sum) : undefined;
   const start = sum === undefined ? undefined : startOf(record, now, dot, writers);
   if (sum === undefined || start === undefined)

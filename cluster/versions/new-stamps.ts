@@ -18,7 +18,7 @@ import {
 export interface NewDot extends Dot {
   /**
    * Whether the version may store stamps: the times when the key was created, its value written and its
-   * expiry set. True if other nodes can write the key too, and all of them support stamps.
+   * expiry set. Only merging siblings needs them, so this is false on a single node.
    */
   readonly mayStamp?: boolean;
 }
@@ -68,8 +68,8 @@ export function newStamps(
 }
 
 /**
- * Whether the version has the type `next`, has never had an expiry, and replaced no earlier value. This holds
- * for most counters and collections.
+ * Whether the version has the type `next`, no expiry and no stored stamps. This holds for most counters and
+ * collections.
  */
 function hasNoHistory({ type, expireAt, stamps }: Version, next: Version['type']): boolean {
   return type === next && expireAt === 0 && stamps === undefined;

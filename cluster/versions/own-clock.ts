@@ -10,8 +10,8 @@ import type { HybridClock } from './hlc.js';
 const ALONE_WAITS_MS = 10_000;
 
 /**
- * How long most members must be absent before the remaining ones suffice to confirm the time, in ms. A few
- * members may share the same wrong time.
+ * If most members have not confirmed the clock this many ms after the start or the clock's last jump, a
+ * majority of those present is enough. The wait is long because a few members may share the same wrong time.
  */
 const FORSAKEN_WAITS_MS = 3_600_000;
 
@@ -68,9 +68,9 @@ export class OwnClock {
   }
 
   /**
-   * Whether the clock has jumped ahead and has not been confirmed since. The node must not vote then: the
-   * others might refuse the proposal until their clocks catch up, and nothing else could be chosen in its
-   * slot meanwhile.
+   * Whether the wall clock has jumped ahead and has not been confirmed since, or the hybrid clock is too far
+   * ahead of it. The node must not vote then: the others might refuse the proposal until their clocks catch
+   * up, and nothing else could be chosen in its slot meanwhile.
    */
   get mayBeAhead(): boolean {
     const { hlc, clock } = this.options;

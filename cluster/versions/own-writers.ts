@@ -36,8 +36,8 @@ export class OwnWriters {
 
   /**
    * Switches to new writer names, so that new versions do not claim to have seen earlier ones. Call it when
-   * the disk has lost unknown data, or the hybrid clock goes back. Returns false, and keeps the names, if
-   * they are still unused.
+   * this node may have lost or dropped versions that it wrote, or the hybrid clock goes back. Returns false,
+   * and keeps the names, if they are still unused.
    */
   lostSome(): boolean {
     if (!this.isReplicaUsed && this.fallback === undefined) return false;
@@ -63,8 +63,8 @@ export class OwnWriters {
   }
 
   /**
-   * Call when this node drops a record that it held as a fallback. Retires the fallback name if the record
-   * used it. Pass null for a damaged record, whose writers are unknown.
+   * Call when this node drops its copy of a record. Retires the fallback name if the record used it. Pass
+   * null for a damaged record, whose writers are unknown.
    */
   forgot(record: KeyRecord | null): void {
     if (this.fallback === undefined) return;

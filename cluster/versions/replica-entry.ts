@@ -10,7 +10,10 @@ const UNSTABLE = FREE_FLAG << 2;
  * state.
  */
 export class ReplicaEntry extends RecordEntry {
-  /** The `membershipVersion` at which this node last verified that its copy of the key is the newest. */
+  /**
+   * The `membershipVersion` at which this node last brought its copy of the key up to date from the other
+   * replicas, or 0 if it must do so again.
+   */
   verifiedEpoch = 0;
   /** The number of the leader's lease under which this key was last read from a majority, or 0. */
   lease = 0;
@@ -21,7 +24,10 @@ export class ReplicaEntry extends RecordEntry {
    * The entry stays pinned meanwhile.
    */
   unwritten: KeyRecord | null = null;
-  /** This node's pending proposals that touch the key (see `PendingProposals`). */
+  /**
+   * The proposals that touch the key and are pending on this node, whichever node made them (see
+   * `PendingProposals`).
+   */
   proposals: readonly object[] | null = null;
 
   /**
@@ -38,7 +44,7 @@ export class ReplicaEntry extends RecordEntry {
 
   /**
    * Whether, under the leader's current `lease`, every replica worth waiting for has had the chance to report
-   * its record of the key, or this node has written the key (see `LeaseReads`).
+   * its record of the key, or this leader has proposed a record for it (see `LeaseReads`).
    */
   get heard(): boolean {
     return (this.flags & HEARD) !== 0;

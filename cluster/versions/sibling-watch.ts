@@ -9,10 +9,10 @@ const LOG_EVERY_MS = 10_000;
  * Counts and logs keys that come to hold more siblings than `max-siblings`, and passes every change on to the
  * next observer.
  *
- * No sibling is dropped, since that would lose an acknowledged write, yet their number is bounded. Only
- * `KV.PUT` with a context that has not seen the existing versions adds a sibling, and it is refused at the
- * limit. Every other write replaces all versions that it finds. So after a partition a key has at most the
- * limit from each side.
+ * No sibling is dropped, since that would lose an acknowledged write, yet their number is bounded. The only
+ * write that adds a sibling to the record it finds is `KV.PUT` with a context that has not seen the existing
+ * versions, and it is refused at the limit. Merging concurrent writes adds up their siblings, so after a
+ * partition a key has at most the limit from each side.
  *
  * A record's context grows separately, by one writer for each process that wrote the key and then stopped
  * uncleanly or was a fallback. The tombstone collector removes writers that have no version left

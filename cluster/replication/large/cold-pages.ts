@@ -28,8 +28,8 @@ export interface ColdPath {
 interface Waiting extends ColdPath {
   readonly done: () => void;
   /**
-   * The remaining disk reads, one per tree level. If a page fails to load or is evicted again, the request
-   * reads it itself.
+   * How many more disk reads are made for this request, at first one per tree level. If a page is still
+   * missing after that, the request reads it itself.
    */
   readsLeft: number;
 }
@@ -85,8 +85,9 @@ export class ColdPages {
 }
 
 /**
- * Prefetches the pages for all changes of a proposal, before these are applied one by one. The read is
- * synchronous, so that the next proposal, which builds on this one, cannot overtake it.
+ * Prefetches the pages for the changes of a proposal, up to a bounded number of elements, before they are
+ * applied one by one. The read is synchronous, so that the next proposal, which builds on this one, cannot
+ * overtake it.
  */
 export class ColdChanges {
   private readsBefore = 0;

@@ -34,9 +34,9 @@ import { areNear, isHuge } from './huge.js';
 import { ifReadable } from './readable.js';
 
 /**
- * The difference between two versions of a large collection, sent to a replica that has the older one. Its
- * size does not depend on the size of the collection. It applies only to its base, the record with the
- * digests `baseA` and `baseB`.
+ * The difference between two versions of a large collection, sent to a replica that has the older one. It
+ * holds only the elements that differ. It applies only to its base: the record, or the single version, with
+ * the digests `baseA` and `baseB`.
  */
 export interface CollectionChange {
   readonly baseA: number;
@@ -261,8 +261,8 @@ export function coversChange(record: KeyRecord | null, { context }: CollectionCh
 }
 
 /**
- * Returns the record with the change applied. Returns undefined if the record is not the change's base, or a
- * page cannot be read.
+ * Returns the record with the change applied. Returns undefined if neither the record nor one of its versions
+ * is the change's base, if the types do not fit, or if a page cannot be read.
  */
 export function withChange(
   record: KeyRecord | null,

@@ -32,11 +32,14 @@ export const AT_ONCE: Pace = (_, next) => next();
 /** Once the peer has begun to answer, a copy fails if a request stays unanswered for this long, in ms. */
 const SILENCE_MS = 30_000;
 /**
- * While this node writes copied elements to its disk, it sends an empty request at this interval so that the
- * peer keeps its snapshot, in ms.
+ * While this node writes copied elements to its disk, it sends an empty request if it has sent none for this
+ * long, in ms. The peer then keeps its snapshot.
  */
 const ALIVE_MS = 10_000;
-/** Requests do not wait for a copy that has run for this long, in ms. Other replicas serve them instead. */
+/**
+ * A copy that has run for this long, in ms, counts as long. Consensus rounds and reads then try to do without
+ * the node that is copying.
+ */
 export const LONG_COPY_MS = 500;
 /**
  * The most passes in which a long copy fetches what has changed meanwhile. Without a limit it might never
@@ -70,7 +73,10 @@ export interface CopyOrder {
 }
 
 export interface Copy {
-  /** True once the peer has taken its snapshot of the record. The copy may miss the peer's later writes. */
+  /**
+   * True once the peer has answered, so that it has taken its snapshot of the record. The copy may miss the
+   * peer's later writes.
+   */
   readonly isBegun: boolean;
 }
 
@@ -88,7 +94,7 @@ interface Running extends Copy {
   /** When the copy started (`sinceMs`) and when it last sent a request (`askedMs`), by `Clock.elapsed`. */
   readonly sinceMs: number;
   askedMs: number;
-  /** The peer's id for its snapshot of the record (see `CopyTold`), or undefined until the first answer. */
+  /** The peer's id for its snapshot of the record, or undefined until the first answer. */
   loan: number | undefined;
   /** The number of requests sent so far. */
   asked: number;
@@ -122,8 +128,8 @@ export class Copies {
   ) {}
 
   /**
-   * Whether a large copy has been running for a while, which means that this node lacks much of a collection.
-   * With `key`, only copies of that key count.
+   * Whether a copy has run for `LONG_COPY_MS` and has received many elements, which means that this node
+   * lacks much of a collection. With `key`, only copies of that key count.
    */
   isBehind(key?: string): boolean {
     if (this.running.size === 0) return false;
@@ -328,8 +334,9 @@ export class Copies {
   }
 
   /**
-   * Makes the requested copy wait if another copy of its key is being written to the disk, and returns true
-   * in that case. Both peers would send the same elements; afterwards the second sends only what differs.
+   * Makes the requested copy wait, and returns true, if it has an `again` callback and another copy of its
+   * key is being written to the disk. Both peers would send the same elements; afterwards the second sends
+   * only what differs.
    */
   private parks(order: CopyOrder): boolean {
     if (order.again === undefined) return false;

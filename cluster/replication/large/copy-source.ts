@@ -25,8 +25,8 @@ import { judge, Verdict } from './ranges.js';
 import { ifReadable } from './readable.js';
 
 /**
- * The most copies that this node serves at once, for all peers. A further copy fails, and its peer retries
- * later.
+ * The most snapshots that this node keeps at once for copying peers. While it has this many, any new copy
+ * fails.
  */
 const MOST_AT_ONCE = 4096;
 /** A copy is dropped when its peer has sent no request for this long, in ms. */
@@ -48,8 +48,8 @@ interface Snapshot {
   turn: number;
   readonly hash: number;
   /**
-   * Returns the key's current record. The entry stays pinned, so that later versions share pages with the
-   * snapshot.
+   * Returns the key's record as it was last sent to the replicas. The entry stays pinned, so that later
+   * versions share pages with the snapshot.
    */
   readonly present: () => KeyRecord | null;
   readonly unpin: () => void;

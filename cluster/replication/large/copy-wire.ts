@@ -56,18 +56,27 @@ export interface ToldVersion {
 export interface CopyTold {
   readonly number: number;
   readonly turn: number;
-  /** The source node's id for its snapshot of the record. It is the same in all answers of one copy. */
+  /**
+   * The source node's id for its snapshot of the record. It stays the same during a copy, and is 0 in an
+   * answer that uses no snapshot.
+   */
   readonly loan: number;
   readonly isFailed: boolean;
-  /** One `Verdict` for each range that was compared. See `Judged`, also for `next`. */
+  /**
+   * One `Verdict` for each range that was compared. If the last range was sent only in part, `next` is the
+   * name of its first unsent element.
+   */
   readonly verdicts: readonly number[];
   readonly next: string | undefined;
   /**
    * An encoded change with the metadata and some elements of the record's largest collection. It is empty if
-   * the record has no large collection.
+   * the record has no large collection, or the request failed.
    */
   readonly change: Buffer;
-  /** All versions of the record. Only the answer with the last elements has them. */
+  /**
+   * All versions of the record. They are undefined except in the last answer of the comparison and of each
+   * catch-up pass.
+   */
   readonly versions: readonly ToldVersion[] | undefined;
 }
 

@@ -32,7 +32,10 @@ export class DelayedRepair {
     private readonly sender: RecordSender,
   ) {}
 
-  /** Schedules an offer to a replica that lacks some of `record`, which a read found and this node has. */
+  /**
+   * Schedules an offer to a replica that lacks some of `record`, which a read found and this node has. Does
+   * nothing if an offer of the key already waits for that replica, or too many offers wait.
+   */
   add({ db, slot, key }: KeyRead, peer: number, record: KeyRecord, nowMs: number): void {
     const name = `${peer} ${db} ${key}`;
     if (this.offers.has(name) || this.offers.size >= MOST) return;

@@ -4,8 +4,9 @@ import type { NodeContext } from '../../node-part.js';
 import { AT_ONCE, Copies, type Copy, type Pace } from './copies.js';
 
 /**
- * Called when a fetch ends. `isThere` is true if the peer's record arrived and was merged into the local one.
- * `bytes` counts the traffic.
+ * Called when the wait for a fetch ends. `isThere` is true if the peer's record, or the answer that it has
+ * none, has arrived. The record has then been merged, unless the local one was not loaded or the merge
+ * refused it. `bytes` counts the traffic.
  */
 export type Resume = (isThere: boolean, bytes: number) => void;
 
@@ -13,8 +14,8 @@ export type Resume = (isThere: boolean, bytes: number) => void;
 export interface Waiter {
   readonly resume: Resume;
   /**
-   * The throttle of a repair. Only repairs have one, and they wait without a time limit. All other waiters
-   * fail when the fetch outlasts the request timeout.
+   * The throttle for the copy. Repairs and urgent copies have one (`AT_ONCE` for the latter), and wait
+   * without a time limit. Waiters without one fail if the fetch takes too long (see `expire`).
    */
   readonly pace?: Pace | undefined;
   /**
@@ -31,11 +32,14 @@ interface Missing {
   /** When the fetch began, by `Clock.elapsed`. */
   readonly sinceMs: number;
   waiting: Waiter[];
-  /** Waiters that arrived after the peer took its snapshot. They get a new fetch when this one ends. */
+  /**
+   * Waiters that need a newer snapshot than the one that the peer has taken. They get a new fetch when this
+   * one succeeds.
+   */
   later: Waiter[];
   /**
-   * Repairs that joined the running fetch. They are retried if it fails, because it may have lost a message
-   * long before they joined.
+   * The waiters with a `pace` that joined the running fetch. They are retried if it fails, because it may
+   * have lost a message long before they joined.
    */
   readonly joined: Waiter[];
   copy: Copy | undefined;
@@ -52,16 +56,18 @@ interface Missing {
  */
 const MOST_RESTARTS = 2;
 /**
- * If more changes than this wait for a copy that has run for `CHANGES_WAIT_MS`, they are refused. Hints
- * deliver them later.
+ * If more waiters than this wait for a copy that has run for `CHANGES_WAIT_MS`, the changes among them are
+ * refused, unless a replica of the key is away. Hints deliver them later.
  */
 const MANY_CHANGES = 64;
 const CHANGES_WAIT_MS = 4000;
 
 /**
- * Fetches large collections when a change arrives that builds on a record which this node lacks. The sender
- * is asked once for all changes that arrive before its answer. Messages between two nodes keep their order,
- * so the answer includes them all. `copies.ts` transfers the record.
+ * Fetches a peer's record with a large collection, and merges it into the local one. This is needed when a
+ * change builds on a record that this node lacks, and for reads, repairs and consensus rounds.
+ *
+ * The sender of changes is asked once for all that arrive before its answer. Messages between two nodes keep
+ * their order, so the answer includes them all. `copies.ts` transfers the record.
  */
 export class MissingBases {
   private readonly missing = new Map<string, Missing>();
@@ -159,7 +165,7 @@ export class MissingBases {
 
   /**
    * Fails the fetches that were requested at or before `limitMs` and have no answer. Slow fetches go on, but
-   * only repairs keep waiting for them.
+   * only waiters with a `pace` keep waiting for them.
    */
   expire(limitMs: number): void {
     this.copies.expire(limitMs);

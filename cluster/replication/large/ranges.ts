@@ -123,7 +123,7 @@ export class OpenRanges {
     this.open = this.split({ start: 0, end: own.size }).reverse();
   }
 
-  /** Whether the latest request contained all ranges that were left. */
+  /** Whether no range is left to compare besides those in the latest request. Its answer may add more. */
   get areAllAsked(): boolean {
     return this.open.length === 0;
   }

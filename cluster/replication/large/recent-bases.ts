@@ -3,7 +3,7 @@ import type { KeyRecord, WriterTable } from '../../../storage/values/index.js';
 import { type CollectionChange, withChange } from './collection-change.js';
 import { splitSiblings } from './split-siblings.js';
 
-/** A record is kept for one to two times this many ticks, which is longer than a change is in transit. */
+/** A record is kept for up to twice this many ticks, which is normally longer than a change is in transit. */
 const KEPT_TICKS = 20;
 /**
  * A record is dropped early once one to two times this many newer ones have arrived. A change whose base was

@@ -20,8 +20,8 @@ const NONE: readonly KeyRecord[] = [];
  * string, a small collection) form one more record, which comes last and is sent whole.
  *
  * The records may arrive separately, and merging them in any order restores the original. Returns an empty
- * list if the record has no large collection, or has two versions by one writer, which separate contexts
- * cannot express. Such a record is sent whole.
+ * list if the record has no large collection, or if the merge would not restore it, as with two versions by
+ * one writer.
  */
 export function splitSiblings(record: KeyRecord | null): readonly KeyRecord[] {
   const large = largeSiblings(record);

@@ -7,8 +7,8 @@ import { ifReadable } from './readable.js';
 /** Waiting operations check their keys again at this interval, in ms. */
 const RETRY_MS = 100;
 /**
- * If a hash keeps its size for this long, its sweeper counts as stuck, in ms. The operation then runs, and
- * gets `TRYAGAIN`.
+ * If a hash keeps its size for this many ms, the removal of its expired fields counts as stuck. Waiting
+ * operations then run, and may get `TRYAGAIN`.
  */
 const PATIENCE_MS = 5000;
 

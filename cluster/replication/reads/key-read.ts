@@ -47,7 +47,10 @@ export class KeyRead implements LoadWaiter {
    * node's answer.
    */
   unwritten: KeyRecord | null = null;
-  /** The time of the read's latest event. Its next request to a replica is timed from here. */
+  /**
+   * When the read began, last got an answer, or last sent a delayed or extra request. Its next request to a
+   * replica is timed from here.
+   */
   elapsedMs: number;
   /** The request id under which `QuorumReads` tracks the loading of the local record. */
   ownRequest = 0;
@@ -68,13 +71,16 @@ export class KeyRead implements LoadWaiter {
   /** True once an extra replica has been asked because another was slow. */
   private hasAskedExtra = false;
   private finished = false;
-  /** The read's result, kept so that late answers can be compared with it for repair. */
+  /**
+   * The merge of all records received up to and after the reply. Late answers are compared with it for
+   * repair.
+   */
   private told: KeyRecord | null = null;
   /** The result that the owner gets once enough replicas have it. */
   reply: KeyRecord | null = null;
   /**
-   * Writes the result back to stale replicas before the reply. It is undefined if enough replicas have the
-   * result.
+   * Writes the result back to stale replicas before the reply. It is undefined unless the reply has to wait
+   * for that.
    */
   private writeBack: WriteBack | undefined;
   /** True once the owner has been given a result or a failure, or the read has been restarted. */
@@ -92,7 +98,7 @@ export class KeyRead implements LoadWaiter {
     /** The pinned local entry, or undefined if this node's record is not one of the answers. */
     readonly entry: RecordEntry | undefined,
     private readonly self: number,
-    /** The number of replicas that must answer. */
+    /** The number of answers that the read needs. Damaged replicas can lower it. */
     private needed: number,
     /** The number of the key's replicas, including those that are down. */
     private readonly replicas: number,
@@ -153,7 +159,7 @@ export class KeyRead implements LoadWaiter {
     this.proceed(answer);
   }
 
-  /** Handles a replica's list of the versions that it has. */
+  /** Handles a replica's list of the versions that it has, sent as an answer or during a write-back. */
   dots(replica: number, dots: RecordDots): void {
     if (this.writeBack?.isWaitingFor(replica)) return this.writeBack.heard(replica, dots);
     const answer = this.find(replica);
@@ -170,7 +176,7 @@ export class KeyRead implements LoadWaiter {
     this.proceed(answer);
   }
 
-  /** Called when the replica's large collection has been merged into the local record. */
+  /** Called when the copy of the replica's large collection into the local record has ended. */
   completed(replica: number): void {
     const answer = this.find(replica);
     if (answer === undefined || answer.answered || answer.full) return;
@@ -203,7 +209,10 @@ export class KeyRead implements LoadWaiter {
     this.lost(replica);
   }
 
-  /** Whether a spare may be asked in addition to this replica, which has not answered yet. */
+  /**
+   * Whether one more replica may be asked because `replica` is slow. A read does that at most once, and never
+   * in place of a local record that it must have.
+   */
   mayAskExtra(replica: number): boolean {
     if (this.finished || this.hasAskedExtra || this.nextSpare >= this.backups) return false;
     if (replica === this.self && this.ownIsNeeded) return false;
@@ -252,14 +261,13 @@ export class KeyRead implements LoadWaiter {
       if (!first.answered && this.ownIsNeeded) return;
       const isReopened = this.entry!.unsettled && this.failedSeq !== this.effects.failedSeq;
       if (first.answered && (this.entry!.record === undefined || isReopened)) {
-        // A failed group commit has evicted the local record, so load it again.
+        // A group commit has failed and the local record is evicted or unsettled again, so load it once more.
         first.answered = false;
         this.effects.loadOwn(this, this.entry!);
         return;
       }
     }
-    // Only digests have arrived, because the replica that was to send the record is slow. Ask a faster one
-    // for it.
+    // No full record has arrived, because the replica that was to send it is slow. Ask one that has answered.
     if (!full) return this.askFull(this.answers.find((answer) => answer.answered)!);
     const merged = this.merged();
     if (this.askDiffering(merged)) return;
@@ -276,8 +284,8 @@ export class KeyRead implements LoadWaiter {
   }
 
   /**
-   * Asks for more from each replica whose answer shows versions that `merged` lacks. Returns false if there
-   * is none.
+   * Asks for the versions or the record of each replica whose digest differs from `merged`, or which lists
+   * versions that `merged` lacks. Returns false if there is no such replica.
    */
   private askDiffering(merged: KeyRecord | null): boolean {
     let differs = false;
@@ -304,8 +312,8 @@ export class KeyRead implements LoadWaiter {
   private finish(merged: KeyRecord | null): void {
     this.finished = true;
     const own = this.find(this.self);
-    // Note this before repairing the local record: the reply need not wait for the local log to take other
-    // replicas' versions.
+    // Take the commit number before repairing the local record: the reply need not wait until other replicas'
+    // versions are in the local log.
     if (own?.answered === true) this.ownSeq = this.entry?.dirtySeq ?? 0;
     this.told = merged;
     this.reply = merged;
@@ -319,7 +327,10 @@ export class KeyRead implements LoadWaiter {
    */
   private spread(merged: KeyRecord): void {
     const stale: number[] = [];
-    /** Replicas that lack a change of a large collection, which is probably in transit to them. */
+    /**
+     * Replicas whose list of versions lacks part of the result. The missing change is probably in transit to
+     * them.
+     */
     const late: number[] = [];
     let holders = 0;
     for (const answer of this.answers) {
@@ -327,7 +338,7 @@ export class KeyRead implements LoadWaiter {
       if (answer.full ? sameRecord(this.recordOf(answer), merged) : answer.hasAll(merged)) holders++;
       else (answer.full ? stale : late).push(answer.replica);
     }
-    // Enough other replicas have logged it, so the reply does not depend on this node's disk.
+    // Enough other replicas have logged the result, so the reply does not depend on this node's disk.
     if (holders > Math.max(1, this.mustHold)) this.ownSeq = 0;
     let missing = Math.max(0, this.mustHold - holders);
     // Count the local record as repaired. The reply then waits until the repair is in the local log.

@@ -3,7 +3,10 @@ const EXACT_MS = 16;
 const EXACT_BITS = 4;
 const STEPS = 4;
 const BUCKETS = EXACT_MS + 12 * STEPS;
-/** When the histogram holds this many samples, all counts are halved, so that recent answers weigh more. */
+/**
+ * Once the histogram holds this many samples, the next refresh halves all counts, so that recent answers
+ * weigh more.
+ */
 const WINDOW = 2048;
 /** The fewest samples from which a 99th percentile is computed. */
 const ENOUGH = 100;
@@ -12,8 +15,8 @@ const REFRESH_EVERY = 64;
 /** The latency that is assumed for a replica with too few samples, in ms. */
 const UNKNOWN_MS = 50;
 /**
- * No replica counts as late before this many ms. Shorter delays come from the scheduler, and a second request
- * would cost more than it saves.
+ * The lower bound for a replica's estimated latency, in ms. Shorter delays come from the scheduler, and a
+ * second request would cost more than it saves.
  */
 const FLOOR_MS = 5;
 

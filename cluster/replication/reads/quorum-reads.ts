@@ -19,8 +19,8 @@ import { ShareBudget } from './share-budget.js';
 /** The interval at which open read requests are checked for late answers, in ms. */
 export const LOOK_MS = 5;
 /**
- * If the last check is more than this many ms ago, this process itself was paused, so no replica is marked as
- * late.
+ * If the previous check was more than this many ms ago, this process itself was probably paused, so the
+ * current check marks no replica as late.
  */
 const SLEPT_MS = 8 * LOOK_MS;
 /**
@@ -77,8 +77,8 @@ export class QuorumReads implements ReadEffects<KeyRead> {
   private readonly messages: ReadMessages;
   private readonly offers: DelayedRepair;
   /**
-   * Copies the elements of a large collection that the local entry lacks from the peer. `isThere` tells
-   * whether that succeeded.
+   * Copies from the peer the elements of a large collection that the local entry lacks. `isThere` is false if
+   * the copy failed or timed out.
    */
   fetchMissing: (peer: number, entry: RecordEntry, done: (isThere: boolean) => void) => void = () => {};
   private isCheckScheduled = false;
@@ -108,7 +108,7 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     return this.context.store.failedSeq;
   }
 
-  /** The number of unanswered requests to replicas. */
+  /** The number of unanswered requests to replicas, including loads of the local record. */
   get underWay(): number {
     return this.asked.size;
   }
@@ -141,7 +141,8 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     const entry = own ? this.context.store.pin(db, slot, key) : undefined;
     const { self } = topology;
     const size = topology.sizeOf(slot);
-    // Sloppy reads and reads of one replica promise nothing to later reads, so they need no write-back.
+    // Only reads that promise something to later reads need a write-back. Sloppy reads, reads of one replica
+    // and the verification of a key before a write do not.
     const mustHold = topology.sloppy || ownIsNeeded || needed === 1 ? 0 : topology.meeting(slot, needed);
     const now = this.elapsedMs();
     const read = new KeyRead(
@@ -193,8 +194,8 @@ export class QuorumReads implements ReadEffects<KeyRead> {
   }
 
   /**
-   * Sends a request, or queues it while the peer has no room, as happens briefly after a few long values. A
-   * queued request can become late. Returns false if it can never be sent.
+   * Sends a request, or queues it while the peer has no room, as happens briefly after a few long values.
+   * Time in that queue counts towards the peer's latency. Returns false if the request cannot be sent.
    */
   private send(read: KeyRead, peer: number, id: number, want: Unsent['want']): boolean {
     if (want === WRITE_BACK ? !this.room.has(peer) : this.context.transport.isFull(peer)) {
@@ -318,7 +319,7 @@ export class QuorumReads implements ReadEffects<KeyRead> {
       if (one.peer === peer && one.read.mayAskExtra(peer)) this.speculate(one);
   }
 
-  /** The keys of the reads under way. */
+  /** The keys of the reads that have an open or a scheduled request. */
   keysRead(): Set<string> {
     return new Set([...this.asked, ...this.soon].map(({ read }) => read.key));
   }

@@ -39,11 +39,17 @@ export class ReadAnswer {
   dots: RecordDots | undefined;
   /** The versions that the replica listed in its first answer. The read's result must cover these. */
   wanted: RecordDots | undefined;
-  /** The number of times that the replica was asked for its versions. */
+  /**
+   * The number of times that the replica was asked for its versions after its first answer. It is set to
+   * `PATIENCE` if the replica sent them in place of the record.
+   */
   asked = 0;
-  /** True once the replica's large collection has been merged into the reader's local record. */
+  /** True once a copy of the replica's large collection into the reader's local record has ended. */
   isCompleted = false;
-  /** The request that the replica answered with its versions instead, because the record was too long. */
+  /**
+   * The kind of request for the record that the replica last answered with its list of versions, because the
+   * record was too long. Undefined if it never did.
+   */
   refused: Want | undefined;
 
   constructor(
@@ -67,7 +73,10 @@ export class ReadAnswer {
     this.dots = dots;
   }
 
-  /** Whether the replica has listed its versions, and its differing elements have yet to be copied. */
+  /**
+   * Whether the read may copy this replica's large collection into the local record: the replica has answered
+   * with a list of its version ids (dots), and no such copy has completed yet.
+   */
   get mayComplete(): boolean {
     return this.dots !== undefined && !this.isCompleted;
   }

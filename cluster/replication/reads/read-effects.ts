@@ -9,7 +9,7 @@ export interface ReadEffects<Read> {
   readonly failedSeq: number;
   /**
    * Whether the answers are too weak to prove that a key is missing: all come from replicas with new disks,
-   * and some replica has not answered.
+   * and some replica has not answered. Always false if the read needs only one answer.
    */
   provesNothing(read: Read, answers: readonly ReadAnswer[], needed: number): boolean;
   /** Sends a read request to a peer. Returns false if the peer cannot be reached. */
@@ -17,15 +17,22 @@ export interface ReadEffects<Read> {
   /** Asks the peer for its list of versions after a short delay. */
   askSoon(read: Read, peer: number): void;
   /**
-   * Starts to copy the peer's large collection into the local record, and calls the read's `completed`
-   * afterwards. Returns false if this node is not a replica; the peer must then send the whole record.
+   * Starts to copy the peer's large collection into the local record, and then calls the read's `completed`,
+   * or `lost` on failure. Returns false if this node is not a replica or the read has no local entry; the
+   * peer must then send the whole record.
    */
   complete(read: Read, peer: number): boolean;
-  /** Loads the local record of the key. */
+  /**
+   * Waits for the key's pending proposals and loads its local record. Then calls the read's `loaded`, or
+   * `lost` if the proposals did not settle.
+   */
   loadOwn(read: Read, entry: RecordEntry): void;
   /** Reports that loading the local record has ended. */
   ownLoaded(read: Read): void;
-  /** Sends the merged record to a stale replica, which may be this node. */
+  /**
+   * Sends the merged record to a stale replica, which may be this node, without waiting for a confirmation.
+   * The repair may be skipped, for example for a fallback or a congested peer.
+   */
   repair(read: Read, replica: number, record: KeyRecord): void;
   /**
    * Like `repair`, but delays the repair of a large collection, because the missing change may be in transit.

@@ -30,7 +30,8 @@ export class ReadMessages {
   writeBack(read: KeyRead, replica: number, record: KeyRecord, id: number): boolean {
     const { transport } = this;
     let out = transport.writer(replica);
-    // A huge record is only offered if this node stores it, because the replica then copies it from here.
+    // If the record is huge and this node stores it, send just the ids of its versions (an offer); the
+    // replica then copies the elements from here. Otherwise the whole record must be sent.
     const isOffer = isHuge(record) && read.entry?.record != null;
     if (out === undefined || (!isOffer && isNeverWhole(record))) return false;
     const bytes = isOffer

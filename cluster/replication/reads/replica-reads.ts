@@ -10,8 +10,8 @@ import type { StoredKey } from '../request-keys.js';
 import { join, WANTS_FINAL, Want } from './read-answer.js';
 
 /**
- * The most bytes of delayed answers that are started for one peer per tick. This is half of a peer's send
- * queue.
+ * Once delayed answers of this many bytes have been started for one peer in a tick, the rest wait for the
+ * next tick. This is half of a peer's send queue.
  */
 const BYTES_PER_TICK = 32 * 1024 * 1024;
 
@@ -171,7 +171,10 @@ export class ReplicaReads {
     return record !== null && isNeverWhole(record) ? Want.Dots : Want.Record;
   }
 
-  /** Sends the answer. `record` is the entry's record, or the one it had before the wait for the log. */
+  /**
+   * Sends the answer, or delays it if it is a whole record and the peer's send queue is full. `record` may be
+   * older than the entry's current record.
+   */
   private tell(question: Question, entry: RecordEntry, record: KeyRecord | null): void {
     const { peer, request } = question;
     const want = this.formOf(question.want, record);

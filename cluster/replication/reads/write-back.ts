@@ -28,8 +28,8 @@ const PATIENCE = 3;
  */
 export class WriteBack {
   /**
-   * Maps each replica that has yet to confirm the record to the number of times that it was asked for its
-   * versions.
+   * Maps each replica whose confirmation is awaited to the number of times that it was asked for its
+   * versions, or to `PATIENCE` once the record has been sent to it.
    */
   private readonly waiting = new Map<number, number>();
 
@@ -41,8 +41,8 @@ export class WriteBack {
   ) {}
 
   /**
-   * Sends the record to the replicas in `lacking`. Those in `soon` are only polled, because the missing
-   * change is in transit to them.
+   * Sends the record to the replicas in `lacking`. Those in `soon` are first asked for their versions
+   * instead, because the missing change is probably in transit to them.
    */
   start(lacking: readonly number[], soon: readonly number[]): void {
     for (const replica of soon) this.askSoon(replica, 0);
