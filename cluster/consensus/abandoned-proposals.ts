@@ -5,9 +5,15 @@ import type { Pending } from './acceptor/pending.js';
 import { otherReplicas } from './leader/round-time.js';
 import { travelMs } from './proposal.js';
 
-/** How long a proposal stays pending before the first replica starts a round to decide it, in ms. */
+/**
+ * The least time that a proposal stays pending before the slot's first replica starts a round to decide it,
+ * in ms.
+ */
 const SETTLE_AFTER_MS = 300;
-/** Each further replica in the line of succession waits this much longer, ms. */
+/**
+ * Each later replica in the slot's order of coordinators waits this much longer than the one before it, in
+ * ms.
+ */
 const SETTLE_STAGGER_MS = 250;
 
 /**

@@ -25,7 +25,10 @@ export interface DisklessWorld extends Pick<NodeContext, 'store' | 'topology' | 
  */
 export class DisklessRead implements ReadOwner {
   private unanswered = 0;
-  /** How many of the operation's keys were read in an earlier pass. */
+  /**
+   * How many keys the operation had in the previous pass. A key that was added since makes another pass
+   * necessary.
+   */
   private known = 0;
   private hasChanged = false;
   /** Callbacks that release the pages held for the records read so far. */

@@ -37,8 +37,8 @@ export interface ProposalKey {
   readonly writer: number;
   readonly hlc: number;
   /**
-   * For a large collection, the record that the new one was derived from. A replica that has this base needs
-   * only the difference.
+   * The earlier record of a large collection that the new record builds on. A replica that has this base
+   * needs only the difference. Undefined if the record must be sent whole.
    */
   readonly base?: KeyRecord | undefined;
   /**

@@ -39,8 +39,8 @@ export interface AskAnswer {
   readonly proposals: readonly Proposal[];
   readonly records: readonly ToldRecord[];
   /**
-   * The dots of collections whose contents a brief reply omits, by the index of their key. Their places in
-   * `records` hold null.
+   * For each collection whose contents the reply omits, its dots (version ids), by the index of its key.
+   * Their places in `records` hold null.
    */
   readonly dots?: ReadonlyMap<number, RecordDots>;
   /**
@@ -88,8 +88,8 @@ export interface Prepare<Key = KeyHeld> {
   readonly keys: readonly Key[];
   /**
    * If set, requests a brief reply, which has only the dots of collections and holds proposals as changes.
-   * The value is a round: the requester knows that its own proposals from that round on were chosen, so the
-   * reply omits them.
+   * The value is the first ballot round of the requester's lease. The reply omits the requester's own
+   * proposals from that round on.
    */
   readonly since?: number;
 }
@@ -113,8 +113,9 @@ type KeyTold = Pick<RecordEntry, 'record' | 'hash'>;
 type Differing = Buffer | KeyRecord | undefined | typeof CORRUPT;
 
 /**
- * Encodes and decodes the Paxos messages of registers. A `send...` method returns false if the peer is
- * unreachable or the message is too long. A `read...` method returns undefined if the message is malformed.
+ * Encodes and decodes the Paxos messages of registers. `sendPrepare` and `sendAccept` return false if the
+ * peer is unreachable or the message is too long. A `read...` method returns undefined if the message is
+ * malformed.
  */
 export class RegisterWire {
   constructor(
@@ -255,8 +256,8 @@ export class RegisterWire {
   }
 
   /**
-   * Sends `Settled`, which says that the proposal was chosen. Given an epoch, sends `LeaderVote` instead,
-   * which identifies the round in the same way.
+   * Without `epoch`, sends `Settled`, which says that the proposal was chosen. With `epoch`, sends
+   * `LeaderVote`, which says only that the leader has voted for the proposal.
    */
   sendSettled(peer: number, { slot, ballot }: Proposal, epoch?: number): void {
     const out = this.begin(peer, epoch === undefined ? Message.Settled : Message.LeaderVote);

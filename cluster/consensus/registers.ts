@@ -55,8 +55,8 @@ export class Registers implements SerialOperations {
   readonly messages: readonly number[];
   readonly counters = { operations: 0, asks: 0, proposals: 0, orphans: 0, settledLate: 0 };
   /**
-   * Total number of keys that operations have run on since the process started. It shows progress within a
-   * pipeline, which is submitted at once but may run for seconds.
+   * Total number of keys that operations have run on since the process started. It counts towards the node's
+   * load, which it shows even in the middle of a long pipeline.
    */
   keysRun = 0;
   readonly held: PendingProposals;
@@ -105,7 +105,10 @@ export class Registers implements SerialOperations {
     this.acceptor.restore(saved, options.doubt);
   }
 
-  /** The number of unfinished operations and pending proposals on this node. */
+  /**
+   * The number of unfinished operations, pending proposals, and reads that wait for those proposals on this
+   * node.
+   */
   get inFlight(): number {
     let count = this.held.size;
     for (const leader of this.leaders.values()) count += leader.waiting;
@@ -119,8 +122,8 @@ export class Registers implements SerialOperations {
   }
 
   /**
-   * Queues an operation at its group's leader. The operation is refused unless all its keys are in one group
-   * of which this node is a replica.
+   * Starts an operation, normally by queuing it at this node's leader for its group of slots. The operation
+   * is refused unless all its keys are in one group of which this node is a replica.
    */
   begin(operation: Operation): void {
     const { topology, clock } = this.options;
@@ -195,9 +198,9 @@ export class Registers implements SerialOperations {
   }
 
   /**
-   * Calls `run` once the proposals that this node has accepted are decided, or after `request-timeout`. Key
-   * scans in an unsharded cluster wait for this, because clients may already have the replies to those
-   * writes.
+   * In an unsharded cluster, calls `run` once the proposals that this node has accepted are decided, or the
+   * wait times out. Key scans need this, because clients may already have the replies to those writes. In a
+   * sharded cluster, calls `run` at once.
    */
   whenCurrent(run: () => void): void {
     const leader = this.leaders.get(ONLY_GROUP);
@@ -247,7 +250,10 @@ export class Registers implements SerialOperations {
     for (const leader of this.leaders.values()) leader.peerDown(peer);
   }
 
-  /** How long the peer's vote has been outstanding on a proposal that was chosen without it, in ms. */
+  /**
+   * The longest time that the peer's vote has been outstanding on a proposal that was chosen without it, in
+   * ms. Returns 0 if no such vote is awaited.
+   */
   waitsFor(peer: number): number {
     const now = this.options.clock.elapsed();
     let waitsMs = 0;
@@ -351,8 +357,8 @@ export class Registers implements SerialOperations {
   }
 
   /**
-   * Whether readers should stop waiting for the slot's proposals. A cluster with sloppy quorums keeps serving
-   * when too few replicas are up to decide them.
+   * Whether readers should stop waiting for the slot's proposals. That is so if the cluster uses sloppy
+   * quorums and fewer than a majority of the slot's replicas are up.
    */
   private isHopeless(slot: number): boolean {
     const topology = this.options.topology();

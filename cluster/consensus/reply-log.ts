@@ -2,8 +2,8 @@ import { packStrings, unpackStrings } from '../../storage/values/index.js';
 import type { StepId } from '../rpc/index.js';
 
 /**
- * A reply longer than this many bytes is stored in a separate key, because every round rewrites the whole
- * reply log.
+ * A saved reply longer than this many bytes goes into a separate key if possible, because each save rewrites
+ * the whole reply log.
  */
 const LONG_ANSWER = 32 << 10;
 /**
@@ -13,8 +13,8 @@ const LONG_ANSWER = 32 << 10;
 const MAX_BYTES = 2 << 20;
 const SHORT_ANSWER = 256;
 /**
- * If a leader has missed more than this many of a sender's steps, it trims the reply log before it adds an
- * entry.
+ * If the sender's oldest awaited step is more than this many steps past the log's last entry, the log is
+ * trimmed at once. This keeps its array short.
  */
 const MAX_GAP = 1024;
 
@@ -32,7 +32,10 @@ class Note {
    * can safely run again.
    */
   isKept = false;
-  /** Whether the step ran in a `ReadBatch`, and so saw only chosen records. */
+  /**
+   * Whether the step is a read that ran without waiting for a round (`ReadBatch`), and so saw only chosen
+   * records.
+   */
   isEarly = false;
 
   constructor(
@@ -78,7 +81,10 @@ export class ReplyLog {
       this.notes[number - this.first] = Object.assign(new Note(parts[2 * i + 2]), { isKept: true });
   }
 
-  /** Call before a step runs. Returns false if the sender has given the step up or already has its reply. */
+  /**
+   * Call before a step runs. Notes which steps the sender still waits for, and returns false if this step is
+   * not one of them.
+   */
   admits({ number, floor }: StepId): boolean {
     this.floor = Math.max(this.floor, floor);
     if (this.floor > this.first + this.notes.length + MAX_GAP) this.trim();
@@ -107,8 +113,8 @@ export class ReplyLog {
   }
 
   /**
-   * Records the reply of a step that has run. The reply of a step that changed nothing may be dropped, unless
-   * an earlier attempt might still run, or the leader keeps no reply log in memory (as in a sharded cluster).
+   * Records the reply of a step that has run. The reply may be dropped, but only if the step changed nothing,
+   * is not a retried write, and belongs to an unsharded cluster.
    */
   note({ number, after, isRetry, isOfSlot }: StepId, answer: string, wrote: boolean, mayWrite = true): void {
     const fits = answer.length <= SHORT_ANSWER || this.bytes + answer.length <= MAX_BYTES;

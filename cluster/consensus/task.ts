@@ -6,9 +6,15 @@ import { NOT_KEPT } from './reply-log.js';
 
 /** An operation that is queued or running at a register's leader. */
 export class Task {
-  /** Whether the operation is known not to write. */
+  /**
+   * Whether the task is treated as a read. It is a read command, or a write that changed nothing and was
+   * queued again to have its reads confirmed.
+   */
   readsOnly: boolean;
-  /** Whether a majority has confirmed the leader's lease since the task arrived. */
+  /**
+   * Whether a majority has answered a prepare request for all the task's keys since the task arrived. Cleared
+   * if the task has to wait for a later round.
+   */
   confirmed = false;
   /**
    * Set when a round left this task out because no majority had confirmed its reads. The next prepare request
@@ -16,12 +22,16 @@ export class Task {
    */
   passedOver = false;
   /**
-   * Whether the task's reply depends only on its round, and so can be sent as soon as the round is chosen.
+   * Whether the round that the task joins also covers everything that it read, so that its reply can be sent
+   * as soon as the round is chosen.
    */
   decided = false;
   /** Whether the task keeps its place in the queue while something that its last run lacked is fetched. */
   isHeld?: boolean;
-  /** How many ticks the leader last waited for this task's sender to respond (see `SenderCheck`). */
+  /**
+   * How many ticks the latest `SenderCheck` allowed this task's sender for confirming that it still waits.
+   * Doubles with each check.
+   */
   patienceTicks?: number;
   /** The reply of an earlier attempt, found in the reply log. If set, the task does not run again. */
   replay?: string | undefined;
@@ -65,14 +75,17 @@ export function pinAdded({ operation, entries }: Task, store: RecordStore): void
     entries.push(store.pin(db, slot, key));
 }
 
-/** Whether the task is a step, which its sender can retry to learn the outcome from the reply log. */
+/**
+ * Whether the task is a step: a request with an id, which its sender can send again without it being applied
+ * twice.
+ */
 export function isStep({ operation }: Task): boolean {
   return operation.request.step !== undefined;
 }
 
 /**
- * Whether a step in a sharded cluster needs ordering, because it is a retry or its connection may have other
- * steps in flight. A lone first attempt runs like any other operation.
+ * Whether the task is a step that is a retry, or whose connection may have other steps in flight. In a
+ * sharded cluster, only such steps run in order (`SlotStepBatch`).
  */
 export function isInOrder({ operation }: Task): boolean {
   const id = operation.request.step?.id;
@@ -110,7 +123,9 @@ export function inDoubt({ operation }: Task): Failure {
   return Failure.of(NOT_CONFIRMED, operation.isWrite ? Effect.InDoubt : Effect.NothingRead);
 }
 
-/** Returns as many tasks from the front of the list as fit into one round. */
+/**
+ * Returns the tasks from the front of the list that one round may take, within `MAX_BATCH` and `MAX_KEYS`.
+ */
 export function firstOf(tasks: readonly Task[]): Task[] {
   let keys = 0;
   let count = 0;
@@ -153,7 +168,10 @@ export function takeFrom(tasks: Task[], isMeant: (task: Task) => boolean): Task[
 
 export interface EndWorld {
   readonly store: RecordStore;
-  /** Ends a chosen operation once as many replicas as its level requires have the entries' records. */
+  /**
+   * Ends an operation whose write was chosen and whose consistency level needs more than a majority. It first
+   * waits for that many replicas to have the entries' records.
+   */
   readonly confirm: (operation: Operation, entries: readonly RecordEntry[]) => void;
 }
 
@@ -178,7 +196,8 @@ export function endTask({ store, confirm }: EndWorld, task: Task, failure: Failu
   if (failure === null && replay !== undefined)
     return replay === NOT_KEPT ? operation.end(Failure.of(REPLY_LOST)) : operation.replay(replay);
   if (failure !== null || decided || operation.wrote) return operation.end(failure);
-  // A failed group commit has dropped a record that the task read under the lease.
+  // A failed group commit has dropped one of the records that the task read, which also reset its `lease` to
+  // 0.
   if (entries.some((entry) => stateOf(entry).lease === 0)) return operation.end(Failure.of(UNWRITTEN));
   if (entries.every(({ dirtySeq }) => dirtySeq <= store.committedSeq)) return operation.end(null);
   whenLogged(store, entries, (error) =>

@@ -5,13 +5,13 @@ import type { FactVoter } from './fact-voter.js';
 import type { FactWorld } from './shared-fact.js';
 import type { Proposal, VotedState } from './voted-state.js';
 
-/** A change fails after losing this many rounds to concurrent changes. */
+/** A change fails after this many attempts were disturbed by concurrent changes or by ring changes. */
 const MOST_ROUNDS = 30;
 /** Each lost round adds this much to the maximum wait before the next attempt, in ms. */
 const BACKOFF_MS = 20;
 /**
- * The maximum number of proposers that a proposal lists. If a proposer drops off the list while it retries,
- * its change is applied twice.
+ * The most proposers in a proposal's `includes` list. If a proposer drops off the list while it retries, its
+ * change may be applied twice.
  */
 const MOST_PROPOSERS = 64;
 
@@ -48,7 +48,7 @@ type Votes = ReadonlyMap<PeerId, boolean>;
  * a majority.
  */
 export class FactChange<Result> {
-  /** The edit's result for each proposal that was sent, by ballot round. */
+  /** The edit's result for each attempt that reached the accept phase, by ballot round. */
   private readonly results = new Map<number, Result>();
   private rounds = 0;
 

@@ -1,6 +1,9 @@
 import type { PeerId, Peers } from '../rpc/index.js';
 
-/** How often the fact is resent to a peer that has not confirmed it, in ms. */
+/**
+ * How often the fact is resent to a live peer that has not confirmed it, in ms. A change is sent at the next
+ * tick.
+ */
 const TELL_EVERY_MS = 1000;
 
 /**

@@ -23,7 +23,10 @@ const NOT_FORMED = 'CLUSTERDOWN the cluster has not formed yet; nothing was chan
 
 export interface VotedWorld extends ChangeWorld {
   readonly isConnected: (peer: PeerId) => boolean;
-  /** Returns true if this node has no ring yet and is connected to a member of a cluster. */
+  /**
+   * Returns true if a connected peer can admit this node to its cluster. Called only while the node has no
+   * ring.
+   */
   readonly isJoining: () => boolean;
 }
 
@@ -93,8 +96,8 @@ export class VotedFact implements NodePart {
   }
 
   /**
-   * Applies an edit to the text. In a single-node cluster, the new text is visible before this method
-   * returns.
+   * Applies an edit to the text, after this node's earlier changes. In a single-node cluster with no change
+   * queued, the new text is visible before this method returns.
    */
   change<Result>(edit: Edit<Result>, done: (outcome: FactOutcome<Result>) => void): void {
     const { world, voter, queue } = this;
@@ -115,8 +118,9 @@ export class VotedFact implements NodePart {
   }
 
   /**
-   * Returns true if a majority of the new members has the value, so that a ring change can leave the `sealed`
-   * phase. Otherwise it starts copying the value, by proposing it unchanged.
+   * Returns true if the ring change can leave its `sealed` phase: a quorum of the new members has the value,
+   * or this node has no listener. Otherwise it copies the value by proposing it unchanged, unless an attempt
+   * is running or has just failed.
    */
   isCarriedOver(): boolean {
     const { carried, world } = this;

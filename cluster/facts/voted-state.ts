@@ -36,7 +36,10 @@ export interface Note {
   readonly promised: Ballot;
   /** The ballot of the proposal that the sender holds. */
   readonly has: Ballot;
-  /** The proposal itself. It is sent only if the sender believes that the receiver lacks it. */
+  /**
+   * The proposal itself. It is sent in an accept request, and whenever the receiver is known to have only an
+   * older proposal.
+   */
   readonly proposal?: Proposal;
   readonly isCaughtUp: boolean;
 }

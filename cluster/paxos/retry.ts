@@ -22,14 +22,17 @@ export class Resending {
   }
 }
 
-/** Each consecutive lost round adds this much to a proposer's maximum back-off, in ms. */
+/**
+ * Each consecutive lost round adds this much to a proposer's maximum back-off, up to `BACKOFF_MAX_MS`, in ms.
+ */
 const BACKOFF_MS = 40;
 const BACKOFF_MAX_MS = 10 * BACKOFF_MS;
 /** If a proposer has led for longer than this many ms, its next lost round counts as the first in a row. */
 const STEADY_MS = 1000;
 /**
- * How many rounds a proposer skips after losing twice in a row. A busy leader's ballot rises with every
- * round, so a rival that cannot reach it must skip more rounds than the leader can run during one back-off.
+ * How many rounds a proposer skips after losing two or more times in a row. A busy leader's ballot rises with
+ * every round, so a rival that cannot reach it must skip more rounds than the leader can run during one
+ * back-off.
  */
 const LEAP = 4096;
 

@@ -12,7 +12,7 @@ interface Refusal {
   readonly promised: Ballot;
 }
 
-/** An abstention. The proposer treats it as if the acceptor had not replied. */
+/** An abstention: the acceptor does not vote yes, but reports no higher ballot either. */
 export const NO_VOTE: Refusal = { vote: 'none', promised: NO_BALLOT };
 
 /**

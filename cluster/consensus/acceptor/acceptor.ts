@@ -19,8 +19,8 @@ const MAX_PROPOSALS = 64;
  * An acceptor's reply:
  * - `yes`: promised or accepted, and synced to disk.
  * - `no`: it has promised the higher ballot `promised`.
- * - `none`: it may not vote, or its disk failed. This counts as no reply.
- * - `lacks`: it does not have the proposal's base records, and needs the whole proposal.
+ * - `none`: it abstains, for example because it may not vote or its disk failed.
+ * - `lacks`: it does not have the records that the proposal's changes apply to.
  */
 export interface Vote {
   readonly vote: 'yes' | 'no' | 'none' | 'lacks';
@@ -31,9 +31,9 @@ class Promised {
   ballot = NO_BALLOT;
   /** The highest promised ballot that is synced to disk. */
   safe = NO_BALLOT;
-  /** The last ballot that this process has accepted. */
+  /** The ballot of the last proposal that this process has accepted in the slot. */
   accepted = NO_BALLOT;
-  /** Whether the vote for `accepted` and its proposal are on disk. */
+  /** Whether the vote for `accepted` is a yes that has reached the disk, together with its proposal. */
   kept = false;
   /**
    * Callbacks that wait for the vote on `accepted` to reach the disk. Null once that write has succeeded or
@@ -57,7 +57,10 @@ export class Acceptor {
   constructor(
     private readonly store: RecordStore,
     readonly held: PendingProposals,
-    /** Whether this node still has every promise and vote that it ever gave in the slot. */
+    /**
+     * Whether the node allows votes in the slot. False if it may have lost earlier votes, if its clock may be
+     * ahead, or while the cluster switches between sharded and unsharded.
+     */
     private readonly remembersAll: (slot: number) => boolean,
     fetchFrom: FetchFrom,
   ) {
@@ -165,7 +168,10 @@ export class Acceptor {
     );
   }
 
-  /** Calls `done` with this node's vote, if the last proposal that it has accepted has this ballot. */
+  /**
+   * Calls `done` with this node's vote on the ballot, once that vote is known. Never calls `done` unless this
+   * is the last ballot that the node has accepted in the slot.
+   */
   whenVoted(slot: number, ballot: Ballot, done: (vote: Vote) => void): void {
     const promised = this.promises.get(slot);
     if (promised !== undefined && compareBallots(ballot, promised.accepted) === 0)

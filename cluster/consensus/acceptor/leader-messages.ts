@@ -2,8 +2,8 @@ import { PIECES } from '../../../storage/records/index.js';
 import { SLOTS } from '../../../storage/values/index.js';
 
 /**
- * The most queued messages from one leader for one slot. Further ones get no vote, and this node catches up
- * by other means.
+ * The most queued messages from one leader for one slot. Further messages are not handled: this node abstains
+ * on requests and ignores notices.
  */
 const MAX_WAITING = 192;
 

@@ -42,7 +42,10 @@ export class PendingProposals {
   taken = 0;
   private readonly bySlot = new Map<number, readonly Pending[]>();
   readonly readers: WaitingReaders;
-  /** Entries whose saved proposals are still being loaded from disk. */
+  /**
+   * Entries whose readers must wait, because saved proposals that touch them are still being restored after a
+   * start.
+   */
   private readonly heldBack = new Set<RecordEntry>();
   /** Proposals whose rows could not be deleted from disk. `tidy` tries again. */
   private undeleted: { readonly proposal: Proposal; readonly held: Pending }[] = [];
@@ -98,7 +101,10 @@ export class PendingProposals {
     return this.openWith(proposal) !== undefined;
   }
 
-  /** Whether this node may have voted for a proposal with the same content, under any ballot. */
+  /**
+   * Whether an undecided proposal with the same content is held, under any ballot, and the disk has not
+   * refused this node's vote for it.
+   */
   mayHaveVoted(proposal: Proposal): boolean {
     const same = this.openWith(proposal);
     return same !== undefined && same.refused !== 'vote';
@@ -174,8 +180,8 @@ export class PendingProposals {
   }
 
   /**
-   * Discards the undecided proposals of a slot that this node no longer replicates; the other replicas will
-   * decide them. Returns false if some chosen proposals are still being written to disk.
+   * Discards the slot's undecided proposals; the other replicas will decide them. Returns false if some
+   * chosen proposals are still being written to disk.
    */
   forget(slot: number): boolean {
     for (const held of this.of(slot)) {
@@ -188,8 +194,8 @@ export class PendingProposals {
   }
 
   /**
-   * Marks the proposal accepted under this ballot as chosen. If `spreads` is set, this node also sends its
-   * records to the other replicas.
+   * Marks the proposal accepted under this ballot as chosen, if this node holds it. If `spreads` is set, this
+   * node also sends its records to the other replicas.
    */
   chosen(round: Pick<Proposal, 'slot' | 'ballot'>, spreads: boolean): void {
     const held = this.under(round);
@@ -226,8 +232,8 @@ export class PendingProposals {
   }
 
   /**
-   * Whether a chosen proposal is about to make `record` the entry's record. The proposal's row stays on disk
-   * until the data row is written.
+   * Whether a proposal that is chosen but not yet merged is about to make `record` the entry's record. That
+   * proposal's row stays on disk until the data row is written.
    */
   isComing(entry: RecordEntry, record: KeyRecord): boolean {
     if (entry.record === undefined || !contextDominates(record.context, entry.record?.context ?? NO_CONTEXT))
@@ -406,8 +412,8 @@ export class PendingProposals {
   }
 
   /**
-   * Called when a proposal of these entries has ended. Wakes the readers of entries that have no other open
-   * proposal.
+   * Called when a proposal or a `holdBack` of these entries has ended. Wakes the readers of entries that have
+   * nothing else to wait for. `settled` is false if the outcome remains unknown.
    */
   private markSettled(entries: readonly RecordEntry[], settled: boolean): void {
     for (const entry of entries)

@@ -7,17 +7,26 @@ export const FEW_KEYS = 2048;
 
 /** A proposal that this node has accepted. It is kept until it is dropped, or its records are on disk. */
 export class Pending {
-  /** True until the proposal is merged into the records or dropped. Readers of its keys wait meanwhile. */
+  /**
+   * True until the proposal is merged into the records or dropped, and true again if the disk refuses the
+   * merged records. Readers of its keys normally wait meanwhile.
+   */
   open = true;
-  /** Whether the leader has announced that the proposal was chosen. */
+  /** Whether this node knows from a leader, or from the votes, that the proposal was chosen. */
   chosen = false;
   /** Whether this node must send the proposal's records to the other replicas. */
   spreads = false;
   /** Whether the proposal was dropped because it can never be chosen. */
   orphan = false;
-  /** Which write the disk has refused, if any: this node's only vote for the proposal, or its data rows. */
+  /**
+   * Which write the disk has refused: `vote` for this node's only vote on the proposal, `data` for the
+   * proposal's merged records, or null for neither.
+   */
   refused: 'vote' | 'data' | null = null;
-  /** The index of a record that was not loaded at the last check, or -1 if all were loaded. */
+  /**
+   * The index in `entries` of a record that was not loaded at the last check, or -1 if all were loaded. It is
+   * 0 before the first check.
+   */
   lacking = 0;
   /** The time (`Clock.elapsed`) at which the proposal's outcome was last checked. */
   checkedMs = 0;
@@ -32,8 +41,8 @@ export class Pending {
     /** Whether the proposal's row on disk holds changes instead of whole records (`proposal-bases.ts`). */
     public isChange: boolean,
     /**
-     * The bytes of the proposal's row on disk, unless they are too long to keep. Data rows reuse them instead
-     * of encoding again.
+     * The bytes of the proposal's row on disk, which spare encoding its records again for the data rows.
+     * Undefined if they were not kept, for example because they are too long.
      */
     public row: Buffer | undefined,
     /** The pinned cache entries of the proposal's keys, in the same order. */

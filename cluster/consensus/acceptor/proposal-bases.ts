@@ -129,8 +129,8 @@ export class ProposalBases {
   }
 
   /**
-   * Whether all base records of the proposal are on disk, so that a row with only its changes could be
-   * rebuilt after a crash.
+   * Whether all base records of the proposal are on disk, in data rows or in the rows of other proposals.
+   * Only then can a row with just the proposal's changes be rebuilt after a crash.
    */
   areSafe({ keys }: Proposal): boolean {
     return keys.every((one) => {

@@ -55,7 +55,7 @@ export interface SavedRegisters {
   readonly damaged: ReadonlySet<number>;
   /** Whether the disk is marked as holding every promise and vote. If false, some may be lost. */
   readonly whole: boolean;
-  /** Whether the disk has never stored a promise or a vote. */
+  /** Whether the disk has no promise, no proposal and no `MEMORY_ROW`, like a disk that has never voted. */
   readonly blank: boolean;
 }
 

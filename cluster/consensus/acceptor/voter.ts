@@ -223,8 +223,8 @@ export class Voter {
   }
 
   /**
-   * Whether this node is an acceptor for the slot and the sender's ring epoch is not outdated. A slot with a
-   * single replica needs no Paxos, and so has no acceptor.
+   * Whether this node is an acceptor for the slot, and the sender's ring epoch is at most one behind. A slot
+   * with a single replica needs no Paxos, and so has no acceptor.
    */
   private isAcceptorFor(slot: number, epoch: number): boolean {
     const topology = this.world.topology();

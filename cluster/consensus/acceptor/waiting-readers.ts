@@ -34,8 +34,8 @@ export class WaitingReaders {
   }
 
   /**
-   * Calls `run`, possibly synchronously, once enough is known about the entry's proposals, or once they
-   * cannot be decided.
+   * Calls `run`, possibly synchronously, once the entry's proposals are known as well as `certainty`
+   * requires, or cannot be decided at present. If the wait times out, `run` gets false.
    */
   add(entry: RecordEntry, run: WhenCertain, certainty: Certainty = 'stored'): void {
     if (!entry.unsettled) return run(true);
@@ -58,7 +58,7 @@ export class WaitingReaders {
     }
   }
 
-  /** Wakes the readers whose entries have no open proposal left. */
+  /** Wakes the readers whose entries have no undecided proposal left, and passes `isCertain` to them. */
   release(isCertain: boolean): void {
     if (this.readers.length === 0) return;
     const due = this.readers.filter(({ entry }) => !entry.unsettled);

@@ -28,8 +28,8 @@ export interface BatchWorld extends LeaderWorld {
 /** The leader's state that a batch uses. */
 export interface BatchState {
   /**
-   * The reply logs in memory, by id. Unlike their stored keys, they also hold the replies of steps that
-   * changed nothing.
+   * The reply logs in memory, by id. An unsharded cluster's leader keeps them between batches, including
+   * replies that are not saved in their keys. In a sharded cluster, each batch starts with an empty map.
    */
   readonly replyLogs: Map<number, ReplyLog>;
   /** The pinned, up-to-date cache entries of the reply logs that the batch's steps use. */
@@ -56,8 +56,8 @@ export const PROPOSAL_BYTES = 1 << 20;
 /** The estimated overhead of one key in a proposal (dots, context and lengths), in bytes. */
 const PROPOSAL_KEY_BYTES = 100;
 /**
- * How long a batch may run before further operations wait for the next round, in ms. A node that keeps its
- * peers waiting longer counts as slow.
+ * How long a `GroupBatch` normally runs before further operations wait for the next round, in ms. It also
+ * limits trial runs. A node that keeps its peers waiting longer counts as slow.
  */
 export const BATCH_MS = 20;
 /**
@@ -71,8 +71,8 @@ export const MAX_PROPOSAL_BYTES = 516 * (1 << 20);
  */
 const REPLY_LOGS_BYTES = 3 << 20;
 /**
- * Operations are refused on a key whose context has this many numbers (two for each writer). It is half of
- * what the format allows, and far more than normal use produces.
+ * Operations are refused on a key whose causal context has at least this many numbers (two for each writer).
+ * It is half of what the format allows, and far more than normal use produces.
  */
 const MAX_CONTEXT = 1 << 16;
 
@@ -83,11 +83,11 @@ const MAX_CONTEXT = 1 << 16;
 export abstract class Batch {
   /** The records that the batch has written, which the round will propose. */
   written = new Map<RecordEntry, ProposalKey>();
-  /** Tasks that have run and wait for the round's outcome. If the batch wrote nothing, they need no round. */
+  /** Tasks that have run, or found their reply in a reply log, and wait to be answered. */
   readonly waiting: Task[] = [];
   /**
-   * Tasks that return to the queue. They have not had their turn, or changed nothing and must run again on
-   * records that a majority has confirmed.
+   * Tasks that return to the queue. They have not had their turn, must wait for data or for an earlier step,
+   * or must run again on records that a majority has confirmed.
    */
   readonly again: Task[] = [];
   protected bytes = 0;
@@ -185,8 +185,8 @@ export abstract class Batch {
   }
 
   /**
-   * Returns a step's reply from its separate key, or undefined if the leader has not fetched that key for
-   * this batch.
+   * Returns a step's long reply from its separate key, or `NOT_KEPT` if that key is empty. Returns undefined
+   * if the leader has not fetched the key for this batch.
    */
   protected longAnswerOf({ replyLog, number }: StepId): string | undefined {
     const { replyLogEntries } = this.state;
@@ -225,9 +225,9 @@ export abstract class Batch {
   }
 
   /**
-   * Runs the tasks on trial until `untilMs`, to learn which keys they will need. Their writes are discarded,
-   * and for unverified keys they see this node's local record. Without this, scripts that each touch a new
-   * key would take one round each.
+   * Runs the tasks that allow it on trial until `untilMs`, to learn which keys they will need. Their writes
+   * are discarded, and they see this node's local record of keys not yet read from a majority. Without this,
+   * scripts that each touch a new key would take one round each.
    */
   protected dryRun(tasks: readonly Task[], untilMs: number): void {
     const { written, bytes } = this;

@@ -1,7 +1,7 @@
 import { ONLY_GROUP } from '../../ring/index.js';
 import type { LeaderWorld } from './leader-world.js';
 
-/** The shortest time between the starts of two comparisons, in ms. */
+/** The least time between the starts of two comparisons of this node's rows with a peer's, in ms. */
 const AGAIN_MS = 1000;
 
 /**
@@ -10,7 +10,10 @@ const AGAIN_MS = 1000;
  * leader's rows contain every chosen write, so it need not ask for single keys.
  */
 export class CatchUp {
-  /** The lease for which the comparisons are valid. A failed commit on this node also invalidates them. */
+  /**
+   * The lease under which the peers in `compared` were compared. A new lease, or a failed commit on this
+   * node, voids those comparisons.
+   */
   private lease = 0;
   private failedCommits = 0;
   private readonly compared = new Set<number>();

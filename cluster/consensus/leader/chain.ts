@@ -19,8 +19,8 @@ const MAX_CONTEXT = 32;
 export class Chain {
   private readonly root: RecordEntry;
   /**
-   * The pinned entries of the root key, the current chain key and, if it is due, the next one. They are valid
-   * only if the root is up to date under the lease.
+   * The pinned entries of the root key, the current chain key and, if it is due, the next one. They name the
+   * right keys only if the leader had the root's latest record when it created this object.
    */
   readonly entries: RecordEntry[];
   private readonly generation: number;

@@ -5,13 +5,13 @@ import { otherReplicas } from './round-time.js';
 import type { Round } from './rounds.js';
 
 /**
- * How long a replica may take to accept a chosen proposal before it is sent the records instead, in ms. Large
- * proposals get more time.
+ * How long a replica may take to accept a chosen proposal before it is sent the records instead, in ms. It
+ * gets more time for a large proposal, and while the cluster is busy.
  */
 const LATE_MS = 300;
 /**
- * The most chosen proposals of one slot that wait for late votes. Beyond that, the records of the oldest are
- * sent out.
+ * The most chosen proposals of one slot that wait for late votes, unless the cluster is busy. Beyond that,
+ * the records of the oldest are sent as an ordinary replicated write.
  */
 const MAX_LATE = 16;
 /**
@@ -19,7 +19,7 @@ const MAX_LATE = 16;
  * `MAX_LATE`, because sending the records would double the replicas' work.
  */
 const MAX_LATE_IF_BUSY = 1024;
-/** A replica that has missed a round counts as lagging for this long, ms. */
+/** After any replica has missed a round, `hasStraggler` stays true for this long, in ms. */
 const STRAGGLES_MS = 5000;
 
 interface Told {
@@ -119,7 +119,10 @@ export class CommitNotifier {
     return sinceMs > this.world.progress.cutoff(LATE_MS);
   }
 
-  /** How long the peer's vote has been outstanding on a proposal that was chosen without it, in ms. */
+  /**
+   * The longest time that the peer's vote has been outstanding on a proposal that was chosen without it, in
+   * ms. Returns 0 if no such vote is awaited.
+   */
   waitsFor(peer: number, now: number): number {
     for (const { late, sinceMs } of this.rounds.values()) if (late.has(peer)) return now - sinceMs;
     return 0;

@@ -1,8 +1,8 @@
 import type { LeaderWorld } from './leader-world.js';
 
 /**
- * The shortest time that a leader pauses after losing to a rival's higher ballot, in ms. Any pause also ends
- * once the cluster has done no long work for this long.
+ * The length of a leader's pause after its first loss to a rival's higher ballot, in ms. Later pauses are
+ * longer. Any pause ends early once the cluster has done no long work for this long.
  */
 const PAUSE_MS = 400;
 /**

@@ -12,7 +12,8 @@ import { BATCH_MS, Batch, GIVEN_UP, MAX_PROPOSAL_BYTES, PROPOSAL_BYTES } from '.
 const ROUND_BYTES_PER_MS = 25_000;
 
 /**
- * A batch in an unsharded cluster. All its operations, including reads, share the outcome of its round.
+ * A batch that runs its tasks in queue order. An unsharded cluster uses it for all operations, and a sharded
+ * one for steps that need ordering (`SlotStepBatch`).
  *
  * Guarantee: a step runs only after the previous step of its connection.
  */
@@ -80,8 +81,8 @@ export class GroupBatch extends Batch {
   }
 
   /**
-   * Consults the reply log. Returns true if the step must not run now, because it was given up, has already
-   * run, or is out of order.
+   * Consults the reply log, and handles a step that must not run: it was given up, has a logged reply, or is
+   * out of order. Returns false if the step has to run.
    */
   private isDecided(task: Task, id: StepId, replyLog: ReplyLog): boolean {
     if (!replyLog.admits(id)) {

@@ -35,11 +35,11 @@ export class GroupLeader extends Leader {
   private readonly catchUp: CatchUp;
   private readonly lagging: LaggingKeys;
   private readonly replyLogs = new Map<number, ReplyLog>();
-  /** The replicas that have promised since this node became leader. */
+  /** The replicas that have promised since this node became leader, and have not gone down since. */
   private readonly promised = new Set<number>();
   /**
-   * The round in which this leader first proposed the chain key, which every proposal writes (`chain.ts`).
-   * Once that round is chosen, no earlier leader's proposal can be chosen.
+   * The ballot round in which this leader first proposed the chain key (`chain.ts`), or Infinity if it has
+   * not yet. Once that round is chosen, no earlier leader's proposal can be chosen.
    */
   private linkRound = Number.POSITIVE_INFINITY;
   private readonly leaseCheck: LeaseCheck;
@@ -53,14 +53,11 @@ export class GroupLeader extends Leader {
   private beforeCheck = 0;
   private beforeRound = 0;
   /**
-   * Whether keys were fetched since the last batch. If so, the next batch does not wait for the keys of newer
-   * tasks; under load there are always more.
+   * Whether the leader has fetched records since the last batch. If so, the next batch does not wait for the
+   * records of newer tasks; under load there are always more.
    */
   private hasFetched = false;
-  /**
-   * The last time (`Clock.elapsed`) at which this node was the coordinator that all members send their steps
-   * to.
-   */
+  /** The last time (`Clock.elapsed`) at which `advance` found this node to be the cluster's coordinator. */
   private ledMs = Number.NEGATIVE_INFINITY;
 
   constructor(world: LeaderHost) {
@@ -108,8 +105,8 @@ export class GroupLeader extends Leader {
   override advance(): void {
     const { world, lagging } = this;
     if (world.topology().firstLive[ONLY_GROUP] === world.topology().self) this.ledMs = world.elapsedMs();
-    // Another node has become the coordinator, so return the steps to their senders. Two leaders would keep
-    // undoing each other's long steps.
+    // Another node is the coordinator, so return the steps that arrived while this node still was. Two
+    // leaders would keep undoing each other's long steps.
     else this.giveBack((task) => isStep(task) && task.sinceMs < this.ledMs);
     if (lacksWriters(world.topology())) {
       this.doubts.returnSteps(world);
@@ -147,8 +144,8 @@ export class GroupLeader extends Leader {
   }
 
   /**
-   * Answers the tasks after a lease check. One check runs at a time, in parallel with rounds, and covers the
-   * tasks that had run when it began.
+   * Queues tasks that wrote nothing, to be answered once a majority has confirmed that this node still leads.
+   * One such check runs at a time, in parallel with rounds, and covers the tasks that had run when it began.
    */
   private confirm(tasks: readonly Task[]): void {
     this.confirming = this.confirming.concat(tasks);
@@ -166,8 +163,8 @@ export class GroupLeader extends Leader {
   }
 
   /**
-   * Makes the unconfirmed reads that ran before the round share its outcome. Otherwise one could run again
-   * after a later step of its connection was answered.
+   * Adds the reads that ran before the round, and still wait for a lease check, to the round's tasks.
+   * Otherwise such a read could run again after a later step of its connection was answered.
    */
   protected override roundEnds(round: Round): void {
     if (this.beforeRound > 0) round.tasks = this.takeConfirming(this.beforeRound).concat(round.tasks);
@@ -278,8 +275,8 @@ export class GroupLeader extends Leader {
   }
 
   /**
-   * Returns the tasks at the front of the queue whose records are up to date. If it returns none, it has
-   * started to fetch the missing records.
+   * Returns the tasks at the front of the queue that can run, because their records and the internal keys in
+   * `own` are up to date. Returns none if it starts to fetch missing records instead.
    */
   private readyTasks(tasks: Task[], own: readonly RecordEntry[]): Task[] {
     const { knows } = this;

@@ -5,8 +5,8 @@ import { type Proposal, type ProposalKey, sameProposal } from '../proposal.js';
 import { knowsMoreSerial } from '../serial-names.js';
 
 /**
- * Undecided proposals that acceptors have reported to a new leader. The leader must resolve them before it
- * runs anything else.
+ * A set of undecided proposals from earlier rounds, each with its highest known ballot. A leader must resolve
+ * those that it inherits before it runs anything else.
  */
 export class InheritedProposals {
   private proposals: Proposal[] = [];
@@ -31,8 +31,8 @@ export class InheritedProposals {
   }
 
   /**
-   * Removes proposals from the front up to the first that must be proposed again, and returns the keys to
-   * propose. Returns an empty list if there is no such proposal.
+   * Removes proposals from the front, up to and including the first that must be proposed again, and returns
+   * its keys to propose. Returns an empty list if there is no such proposal.
    */
   takeNext(entries: readonly RecordEntry[], store: RecordStore): readonly ProposalKey[] {
     for (let at = 0; this.any; ) {
@@ -67,8 +67,8 @@ export class InheritedProposals {
 
 /**
  * Returns the keys of a proposal that must be proposed again, judging by `entries`, which hold a majority's
- * merged records. Returns none if the proposal is an orphan (`pending-proposals.ts`), or if the records
- * already contain it.
+ * merged records. Keys whose new record is already there, or was flushed, are left out. Returns none if the
+ * proposal can never be chosen (an orphan).
  */
 export function adoptable(
   { keys }: Proposal,

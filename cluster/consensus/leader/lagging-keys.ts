@@ -39,7 +39,10 @@ export class LaggingKeys {
     private readonly ended: () => void,
   ) {}
 
-  /** Whether any key can be lagging at present. Usually none can. */
+  /**
+   * Whether operations may have to wait for the copy of a huge collection: a copy is running, or the majority
+   * may need a replica that is behind.
+   */
   get arePossible(): boolean {
     return this.copying.size > 0 || this.isMajorityThin;
   }

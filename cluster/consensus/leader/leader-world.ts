@@ -36,7 +36,9 @@ export interface LeaderWorld extends LeaderContext {
   /** The wall-clock time, in Unix ms. */
   now(): number;
   elapsedMs(): number;
-  /** The time (`elapsedMs`) at which this node began to serve. */
+  /**
+   * The time (`elapsedMs`) at which this node began to serve, or the current time if it has not begun yet.
+   */
   formedMs(): number;
   /** Stops routing replies for the prepare request or proposal with this id. */
   over(id: number): void;
@@ -68,8 +70,8 @@ export interface LeaderWorld extends LeaderContext {
   spread(proposal: Proposal): void;
   end(task: Task, failure: Failure | null): void;
   /**
-   * Gives the task back to be run by another leader. It has had no effect, unless `bounce` says that it is in
-   * doubt.
+   * Gives the task back to be routed anew, or ends it with `failure` if it cannot be. The task has had no
+   * effect, unless `bounce` is `IN_DOUBT`.
    */
   move(task: Task, failure: Failure, bounce?: Bounce): void;
 }

@@ -45,12 +45,16 @@ export abstract class Leader {
   /** Whether a call of `advance` is scheduled for the end of this event-loop turn. */
   isPlanned = false;
   private state: State = 'ready';
-  /** The number that identifies the current lease, or 0 if this node holds none. */
+  /**
+   * The number that identifies the current lease (a ballot that a majority has promised), or 0 if this node
+   * holds none. It is replaced whenever all keys must be read from a majority again.
+   */
   protected lease = 0;
   /** The ballot for the next prepare request or proposal. */
   protected ballot: Ballot = NO_BALLOT;
   /**
-   * The ballot with which the lease was won. All rounds under this lease have this ballot or a higher one.
+   * The ballot with which this node won the lease, or is trying to win it. All rounds under the lease have
+   * this ballot or a higher one.
    */
   protected first: Ballot = NO_BALLOT;
   protected membershipVersion = 0;
@@ -68,8 +72,8 @@ export abstract class Leader {
   private readonly shortage = new VoteShortage();
   private round: Round | null = null;
   /**
-   * Whether the next batch has already waited for unsent plain writes. It waits only once; under load there
-   * are always more.
+   * Whether the next batch has already waited for plain writes of large collections to be sent to the
+   * replicas. It waits only once; under load there are always more.
    */
   private hasWaited = false;
   protected readonly doubts = new Doubts();
@@ -139,8 +143,8 @@ export abstract class Leader {
     const needed = topology.majorityOf(this.slot);
     const live = topology.liveReplicas(this.slot);
     if (live < needed) return this.handOn(`NOQUORUM ${live} of ${needed} needed replicas are reachable`);
-    // If this node may not vote yet, wait for that only right after a start. A new disk may take hours to
-    // fill.
+    // If this node may not vote and the other replicas suffice, let one of them lead, because a new disk may
+    // take hours to fill. Only right after a start is it worth waiting.
     const isNew = this.world.elapsedMs() - this.world.formedMs() < PATIENCE_MS;
     if (live > needed && !isNew && !this.world.acceptor.mayVote(this.slot)) return this.handOn(NOT_VOTING);
     if (this.world.leaseVersion() !== this.membershipVersion) {
@@ -175,9 +179,9 @@ export abstract class Leader {
   }
 
   /**
-   * Backs off when enough replicas are up but too few vote, as happens right after they start. Operations
-   * fail only after a while. The exception is a request that uses the register only for atomicity
-   * (`isJoint`): it fails at once, since it can run without the register.
+   * Gives up the lease and pauses briefly, because too few replicas voted or had intact records. Waiting
+   * tasks fail with `reason` only after `PATIENCE_MS`, except those that can run without the register
+   * (`canRunPlain`), which fail at once.
    */
   private backOff(reason: string): void {
     this.leave('preparing');
@@ -280,8 +284,8 @@ export abstract class Leader {
   protected roundEnds(_round: Round): void {}
 
   /**
-   * The last check before tasks run. Returns true if they must first wait for earlier plain writes to be
-   * sent, or for their senders to confirm that they still want them.
+   * The last check before tasks run. Returns true if they must first wait for plain writes of large
+   * collections to be sent, or for their senders to confirm that they still want them.
    */
   protected mustWait(tasks: readonly Task[]): boolean {
     const isAny = !this.hasWaited && tasks.some(({ entries }) => entries.some(isUnsent));
@@ -312,7 +316,8 @@ export abstract class Leader {
     this.enter('proposing');
     this.round = round;
     this.wanted = false;
-    // Waiting tasks need a new confirmation, because this one may be stale when their turn comes.
+    // Queued tasks need a new confirmation of the lease by a majority, because theirs may be stale after this
+    // round.
     for (const task of this.queue.waiting) task.confirmed = false;
     let refused: Vote | null = null;
     let isNow = true;
@@ -381,8 +386,9 @@ export abstract class Leader {
   // --- losing ---
 
   /**
-   * Gives up the lease, because another node leads or the round cannot finish. The outcome of the current
-   * round, if any, is then in doubt.
+   * Gives up the lease, for example because another node leads or the round cannot finish. `promised` is the
+   * rival's ballot, or `NO_BALLOT` if none is known. The outcome of the current round, if any, is then in
+   * doubt.
    */
   protected lose(promised: Ballot): void {
     const { world, round } = this;
@@ -435,7 +441,7 @@ export abstract class Leader {
    * be chosen.
    */
   resolved(proposal: Proposal, chosen: boolean): void {
-    // Another leader has decided the current round, although no vote has revealed that leader yet.
+    // The current round's proposal was decided before its votes came in, normally by another leader.
     if (this.round !== null && sameProposal(this.round.proposal, proposal)) this.lose(NO_BALLOT);
     this.duel.end();
     const tasks = this.doubts.takeOut(() => true, proposal);
@@ -477,7 +483,7 @@ export abstract class Leader {
 
   /**
    * Starts loading the records that are not cached, and returns true if the leader must wait for that. With
-   * `andSending` it also waits for unsent plain writes.
+   * `andSending`, it also waits for the unsent plain writes of large collections.
    */
   protected isLoading(entries: readonly RecordEntry[], andSending = false): boolean {
     const missing = entries.filter((one) => one.record === undefined || (andSending && isUnsent(one)));

@@ -74,7 +74,8 @@ export class LeaseReads {
   }
 
   /**
-   * Marks the entries of a new proposal as safe to show. Either the proposal is chosen, or the lease ends.
+   * Marks the entries of a new proposal as safe to show to clients. That holds once the proposal is chosen;
+   * if it is not, the lease ends and the keys are read again.
    */
   proposes(entries: Iterable<RecordEntry>): void {
     for (const entry of entries) {
@@ -83,7 +84,11 @@ export class LeaseReads {
     }
   }
 
-  /** Whether any task reads a key that not all replicas have reported under this lease. */
+  /**
+   * Whether the next prepare request should wait for more than a majority. That is so if some replica has not
+   * reported its proposals yet, and a linearizable read has a key for which the leader has not waited under
+   * this lease.
+   */
   isAnyUnheard(tasks: readonly Task[], lease: number): boolean {
     if (lease !== 0 && this.isWhole) return false;
     const isUnheard = (entry: RecordEntry): boolean =>

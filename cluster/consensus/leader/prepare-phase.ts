@@ -15,10 +15,14 @@ import { Ask, awaited, countIntact, isAwaited } from './rounds.js';
  */
 const PATIENT_MS = 50;
 /**
- * If a replica's record is damaged, how long to wait for another replica before giving up on that key, in ms.
+ * If damaged records leave a key without a majority, how long after its start the request still waits for
+ * further replicas, in ms. Half of `request-timeout` applies if that is less.
  */
 const SOUND_MS = 1000;
-/** The time that a replica may need for each key of a prepare request, in ms. */
+/**
+ * The time that a replica is allowed for each key of a prepare request before the request may be resent, in
+ * ms.
+ */
 const KEY_MS = 0.05;
 /**
  * How many times one prepare request fetches newer records from a replica. After that, the replica is asked
@@ -102,8 +106,8 @@ export class PreparePhase implements Question {
   }
 
   /**
-   * The entries whose fetches have delayed the request for `LONG_COPY_MS` or more, each with the peer that it
-   * comes from.
+   * The entries that are still being fetched for the current request, each with the peer that it comes from.
+   * Empty until the request has lasted `LONG_COPY_MS`.
    */
   get longCopies(): [entry: RecordEntry, peer: number][] {
     return this.ask !== null && this.ask.time.lasted >= LONG_COPY_MS ? [...this.behind] : [];

@@ -2,7 +2,7 @@ import { firstOf, isLate, type Task, takeFrom } from '../task.js';
 
 /**
  * When conditional writes lose to another write of the same key, this many of the losers are answered with
- * each round.
+ * the winner's round, and this many run again after each later round.
  */
 export const TOLD_AT_ONCE = 4;
 
@@ -21,7 +21,7 @@ export class RetryQueue {
    * connection.
    */
   private parked: Task[] = [];
-  /** The ids of the parked steps. */
+  /** The reply log id and step number of each parked step, joined by a space. */
   private readonly parkedSteps = new Set<string>();
 
   get length(): number {
@@ -90,8 +90,8 @@ export class RetryQueue {
   }
 
   /**
-   * Removes and returns the tasks whose deadline has passed. Also moves all tasks set aside by `putAside`
-   * back into the queue.
+   * Removes and returns the tasks whose deadline is at or before `now`. Also moves all tasks set aside by
+   * `putAside` back into the queue.
    */
   takeLate(now: number): Task[] {
     this.recall(this.beaten.length);

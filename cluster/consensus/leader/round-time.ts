@@ -13,8 +13,8 @@ export function otherReplicas(topology: Topology, slot: number): number[] {
 }
 
 /**
- * A vote counts for this long after its voter was last known to remember it, ms. A replica that has lost its
- * votes waits a little longer before it recovers them (`vote-recovery.ts`).
+ * A vote counts for this long after its round began, or after a ping that the voter answered, in ms. A
+ * replica that has lost its votes waits a little longer before it recovers them (`vote-recovery.ts`).
  */
 export const ROUND_LIFE_MS = 10_000;
 /**
@@ -38,14 +38,11 @@ type World = Pick<
  */
 export class RoundTime {
   private readonly startedMs: number;
-  /**
-   * For each voter, the time at which the last ping that it answered was sent, or -1 while a ping is in
-   * flight.
-   */
+  /** For each voter, the time at which its last completed ping was sent, or -1 while a ping is in flight. */
   private renewedMs: number[] | undefined;
   /**
-   * Ticks since the other replicas reached a majority without this node. No ticks occur while this node runs
-   * a long task.
+   * The number of ticks since the other replicas' votes made a majority while this node's own vote was
+   * missing. Unlike a clock, ticks stop while this node runs a long task.
    */
   private ticksBehind = 0;
   private hasLostVoter = false;
@@ -72,7 +69,10 @@ export class RoundTime {
     return this.voted.size >= topology.majorityOf(this.slot) && this.voted.has(topology.self);
   }
 
-  /** Whether so many replicas have failed that no majority including this node is possible. */
+  /**
+   * Whether no majority that includes this node is possible, because this node has failed or too many others
+   * have failed or are down.
+   */
   get isHopeless(): boolean {
     const { failed, slot } = this;
     const topology = this.world.topology();
@@ -101,8 +101,8 @@ export class RoundTime {
   }
 
   /**
-   * Call when a vote arrives. A voter that already counts as down is marked as lost here, because no
-   * `peerDown` will follow.
+   * Call when a vote arrives. If the voter already counts as down, no `peerDown` will follow, so note here
+   * that it may forget its vote.
    */
   heard(peer: number): void {
     if (this.world.topology().alive[peer] === 0) this.hasLostVoter = true;
@@ -140,8 +140,9 @@ export class RoundTime {
   }
 
   /**
-   * Returns the replicas to which the message should be resent. A replica that may still be receiving or
-   * handling it is skipped; that can take `workMs` without any sign of progress.
+   * Returns the replicas to which the message should be resent, or none if no resend is due. A replica that
+   * may still be receiving or handling the message is skipped; that can take `workMs` without any sign of
+   * progress.
    */
   again(now: number, workMs = 0): readonly number[] {
     const { world, voted, failed } = this;

@@ -12,8 +12,8 @@ import type { LeaderWorld } from './leader-world.js';
 import { otherReplicas, RoundTime } from './round-time.js';
 
 /**
- * How many times a round resends a proposal to a replica that lacks the base of a huge collection. After
- * that, the replica counts as failed.
+ * How many times a round resends a proposal with a huge collection to a replica that replies that it lacks
+ * the base records. After that, the replica counts as failed.
  */
 const MAX_RESENDS = 2;
 
@@ -34,7 +34,8 @@ export class Ask {
     /** The tasks that were waiting when the request was sent. */
     readonly tasks: readonly Task[],
     /**
-     * Whether to wait briefly for all live replicas, instead of ending as soon as a majority has answered.
+     * Whether to wait briefly for all live replicas that are not slow, instead of ending as soon as a
+     * majority has answered.
      */
     readonly patient: boolean,
   ) {
@@ -151,7 +152,7 @@ export class Round {
   }
 }
 
-/** Returns the live replicas that have neither answered nor failed. */
+/** Returns the slot's other live replicas that have neither promised nor failed in this prepare request. */
 export function awaited(topology: Topology, slot: number, { answers, failed }: Ask): readonly number[] {
   return otherReplicas(topology, slot).filter((peer) => !answers.has(peer) && !failed.has(peer));
 }

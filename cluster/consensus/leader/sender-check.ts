@@ -4,8 +4,8 @@ import type { LeaderWorld } from './leader-world.js';
 import type { RetryQueue } from './retry-queue.js';
 
 /**
- * How many ticks the leader holds all operations while it waits for senders to answer. The wait doubles each
- * time a healthy sender is too late.
+ * How many ticks the leader first holds all operations while it asks their senders whether they still wait.
+ * The time doubles each time that the same operation is checked again, unless its sender is marked as slow.
  */
 const PATIENCE_TICKS = 6;
 
@@ -21,8 +21,8 @@ export class SenderCheck {
   /** The senders that have yet to answer. */
   private readonly unanswered = new Set<number>();
   /**
-   * The operations whose senders have confirmed that they still wait, with nothing run since. Null if no
-   * check is in progress.
+   * The operations whose senders have confirmed that they still wait for a reply. Null if no check is in
+   * progress; the check ends as soon as operations run.
    */
   private awaited: Set<Task> | null = null;
   private ticksLeft = 0;

@@ -15,8 +15,8 @@ const MAX_JOINT_BYTES = 4 << 20;
  */
 export class SlotBatch extends Batch {
   /**
-   * Conditional writes that changed nothing because another task in the batch wrote their key first. They are
-   * answered in later rounds.
+   * Conditional writes that changed nothing while another task in the batch wrote one of their keys, except
+   * the first `TOLD_AT_ONCE`. They run again in later rounds.
    */
   readonly beaten: Task[] = [];
   /**
@@ -103,8 +103,8 @@ export class SlotBatch extends Batch {
   }
 
   /**
-   * Whether the task is a write that lost to another write in this batch. If none of its keys was written,
-   * there is no contention, and it is answered without delay.
+   * For a task that changed nothing: whether it is a write command, and another task in this batch has
+   * written one of its keys.
    */
   private isBeaten({ operation, entries }: Task): boolean {
     return operation.isWrite && entries.some((entry) => this.written.has(entry));

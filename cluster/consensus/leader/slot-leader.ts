@@ -14,7 +14,8 @@ import { SlotStepBatch } from './slot-step-batch.js';
 export class SlotLeader extends Leader {
   private isTurnOfSteps = false;
   /**
-   * Steps that scan the keyspace. They do so after the round, so that they see the writes of earlier steps.
+   * Steps that lack something other than a key, such as a scan of the keyspace. It is fetched only after the
+   * round, so that it shows the writes of earlier steps.
    */
   private scanningSteps: Task[] = [];
 

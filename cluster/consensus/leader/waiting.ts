@@ -31,8 +31,8 @@ export function expireTasks(
 ): void {
   const cutoff = world.progress.cutoff();
   for (const task of queue.takeLate(cutoff)) {
-    // If the deadline passed only because this process was paused, the sender may have time left. Return the
-    // step instead of failing it.
+    // If the task timed out while the cluster still makes progress, as after a pause of this process, a
+    // remote sender may have time left. Return its step instead of failing it.
     const isSendersToEnd =
       task.operation.request.incoming !== undefined && world.progress.quietMs < world.requestTimeout();
     if (isStep(task) && isSendersToEnd) world.move(task, tooLate(task), OUT_OF_TURN);

@@ -12,7 +12,10 @@ import { type Proposal, type ProposalKey, rebased } from '../proposal.js';
  * checked again at this interval, an intact one at growing intervals.
  */
 const CHECK_MS = 500;
-/** A proposal that stays unreadable for this long is given up, ms. */
+/**
+ * A proposal is given up after it has stayed unreadable for this long with all replicas up, in ms. This is
+ * also the longest interval between two checks.
+ */
 const PATIENCE_MS = 5000;
 
 interface Checked {

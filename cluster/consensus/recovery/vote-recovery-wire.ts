@@ -25,7 +25,10 @@ interface ToldSlot {
 /** One reply in a vote recovery: a peer's promises and proposals for a range of slots. */
 export interface Told<Slot = ToldSlot> {
   readonly request: number;
-  /** True if the sender knows of no vote that the requester could have forgotten, as in a new cluster. */
+  /**
+   * True if the sender's disk is not marked as holding all its votes, or if the sender found the cluster to
+   * be new while the requester had no votes either. If all peers say so, the cluster is new.
+   */
   readonly fresh: boolean;
   /** Whether the sender still has all its own promises and votes. */
   readonly whole: boolean;

@@ -26,7 +26,10 @@ export interface VoteRecoveryOptions extends TakeOverWorld {
 
 /** The progress of recovering this node's lost votes from one peer. */
 class Teller extends TakeOver {
-  /** True if the peer knows of no vote that this node could have forgotten, as in a new cluster. */
+  /**
+   * True once a reply of the peer had `Told.fresh` set. If all peers reply so, the cluster is new and there
+   * are no votes to recover.
+   */
   fresh = false;
   comparing = false;
   /**
@@ -77,8 +80,8 @@ export class VoteRecovery {
   private knownEmpty = new Set<number>();
   private isSaving = false;
   /**
-   * Set once recovery has finished but that is not yet saved on disk. Lists the peers that may have no Paxos
-   * state themselves.
+   * Set once recovery has finished, so that a failed write of `MEMORY_ROW` is retried. Lists the peers that
+   * may have no Paxos state themselves.
    */
   private ready: readonly number[] | undefined;
   private sharing: readonly number[] | undefined;
