@@ -2,7 +2,7 @@ import { Effect, Failure } from '../rpc/index.js';
 import type { Operation } from './operation.js';
 
 const NOT_IN_THE_LOG = Failure.of(
-  "NOQUORUM this node's disk did not save the key's latest write in time",
+  "NOQUORUM the key could not be read in time: this node's disk was still saving an earlier write of it",
   Effect.NothingRead,
 );
 

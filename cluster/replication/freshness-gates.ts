@@ -9,8 +9,7 @@ import { mayOverwrite } from './overwrite.js';
 import type { ReadOwner } from './reads/key-read.js';
 import type { QuorumReads } from './reads/quorum-reads.js';
 
-const GAVE_UP =
-  "NOQUORUM the key's replicas did not report its current value in time; the write was not applied";
+const GAVE_UP = "NOQUORUM the key's current value could not be determined in time; the write was not applied";
 const TOO_LATE =
   'NOQUORUM the node responsible for the key could not start the write in time; it was not applied';
 
