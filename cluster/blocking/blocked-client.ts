@@ -7,16 +7,17 @@ export interface Visit {
   readonly slot: number;
   /** The client's id on its own node. */
   readonly id: number;
-  /** The client's position in the wait queue, or 0 if it has none yet. */
+  /** The number that orders the client in the wait queue (lower is earlier), or 0 if it has none yet. */
   readonly ticket: number;
   /** If true, pop an element if it is the client's turn. If false, only put the client into the queue. */
   readonly takes: boolean;
 }
 
 /**
- * Receives the result of a visit. `ticket` is the client's position in the queue if nothing was popped, and
- * otherwise 0. `failure` is a whole error line, `OUTCOME_LOST` or null. `isRerouted` means that the visit may
- * have run on a node other than the slot's coordinator.
+ * Receives a coordinator's answer to a blocked client's request. `ticket` orders the client in the wait
+ * queue; it is 0 if the client was served or the request failed. `failure` is a whole error line,
+ * `OUTCOME_LOST` or null. `isRerouted` means that the request may have run on a node other than the slot's
+ * coordinator.
  */
 export type VisitDone = (ticket: number, failure: string | null, isRerouted?: boolean) => void;
 
@@ -24,8 +25,8 @@ export type VisitDone = (ticket: number, failure: string | null, isRerouted?: bo
 export const OUTCOME_LOST = 'lost';
 
 /**
- * How a blocking command ends. After `stopping` (its node stops) and `lost` the connection closes without a
- * reply.
+ * How a blocking command ends. `gone` means that the client has disconnected. After `stopping` (its node
+ * stops) and `lost` (the reply to its pop cannot be recovered) the connection closes without a reply.
  */
 export type Ending = 'served' | 'timeout' | 'gone' | 'stopping' | 'lost' | { readonly error: string };
 
@@ -57,12 +58,15 @@ export interface BlockedClientHost {
    * to a coordinator during the switch. `resume` is called when the switch is over.
    */
   delays(resume: () => void): boolean;
-  /** Schedules another attempt to queue the client, after a visit has failed. */
+  /** Schedules another attempt to queue the client, after a request to a coordinator has failed. */
   later(client: BlockedClient): void;
   ended(client: BlockedClient): void;
 }
 
-/** The error for a plain pop whose outcome is unknown. No reply log records such pops. */
+/**
+ * The error for a pop that is not linearizable and may or may not have taken an element. The replies of such
+ * pops are not stored, so the outcome cannot be looked up.
+ */
 const UNBLOCKED_IN_DOUBT =
   'UNBLOCKED the coordinator was lost while it served this client; an element may have been taken';
 
@@ -76,22 +80,23 @@ const LONGEST_TIMER_MS = 2 ** 31 - 1;
 interface Stand {
   readonly slot: number;
   /**
-   * What the next visit must ask for: an element, or only a place in the queue. Null if no visit is needed.
+   * What the next request to the slot's coordinator must ask for: an element, or only a place in the queue.
+   * Null if no request is needed.
    */
   wants: 'element' | 'place' | null;
   ticket: number;
   /** The coordinator that has queued the client, or `NOBODY` if the client is not queued. */
   coordinator: PeerId;
-  /** The coordinator to which a visit is in flight, if any. */
+  /** The coordinator to which a request for this slot is in flight, if any. */
   visited?: PeerId | undefined;
 }
 
 /**
  * A client that waits for an element, as seen by the node that it is connected to.
  *
- * Guarantees: it is served at most once, and nothing is popped for it after it is gone. Only one visit is in
- * flight at a time. It ends when it is served, times out or is unblocked, whatever happens to the
- * coordinators.
+ * Guarantees: it is served at most once, and no pop is started for it after it is gone. Only one request to a
+ * coordinator is in flight at a time. It ends when it is served, times out or is unblocked, whatever happens
+ * to the coordinators.
  */
 export class BlockedClient {
   private readonly stands: readonly Stand[];
@@ -103,7 +108,10 @@ export class BlockedClient {
   /** Whether the client has begun to wait because no element was available at once. */
   isBlocked = false;
   private isOver = false;
-  /** The requested way to end the command. A visit in flight that pops an element overrides it. */
+  /**
+   * How the command is to end, or null if `end` was not called. A request in flight overrides it if it pops
+   * an element or fails for good.
+   */
   private ending: Ending | null = null;
 
   constructor(
@@ -116,7 +124,10 @@ export class BlockedClient {
     this.deadline = timeoutMs === 0 ? 0 : host.clock.elapsed() + timeoutMs;
   }
 
-  /** Makes the outstanding visits to coordinators, one at a time. */
+  /**
+   * Sends the outstanding requests to the slots' coordinators, one at a time, or ends the command if `end`
+   * was called. When the first requests have all found no element, the client begins to wait.
+   */
   go(): void {
     // Guard against re-entry: a visit may complete synchronously and call `go` again.
     if (this.isGoing) return;
@@ -208,7 +219,8 @@ export class BlockedClient {
     const mayPass = PASSING.test(failure);
     if (mayPass && takes && MAY_HAVE_TAKEN.test(failure))
       return this.finish({ error: UNBLOCKED_IN_DOUBT }, NOBODY);
-    // Until the client has begun to wait, even a transient error ends the command, as it would any other.
+    // A transient error also ends the command, unless the client has begun to wait or was already queued for
+    // this slot.
     if (!mayPass || (!this.isBlocked && stand.ticket === 0)) return this.finish({ error: failure }, NOBODY);
     stand.coordinator = NOBODY;
     this.host.later(this);

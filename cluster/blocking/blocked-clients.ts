@@ -4,11 +4,20 @@ import { NOBODY, type Topology } from '../ring/index.js';
 import { type PeerId, RequestNumbers } from '../rpc/index.js';
 import { BlockedClient, type BlockedClientHost, type BlockingCommand } from './blocked-client.js';
 
-/** Roughly how often each client queues again in case a wake-up message was lost, in ms. */
+/**
+ * Roughly how often each client queues again at remote coordinators, in case a wake-up message was lost, in
+ * ms.
+ */
 const POLL_MS = 300_000;
-/** The most clients that queue again in one tick after a failover, so that other work is not starved. */
+/**
+ * The most clients that queue again in one tick after losing their places, as in a failover, so that other
+ * work is not starved.
+ */
 const MOVED_IN_A_TICK = 500;
-/** How soon a client that could not be queued tries again, in ms. */
+/**
+ * The interval in ms at which clients that could not be queued try again, and at which clients with an
+ * `isRestless` command have their keys checked again.
+ */
 const RETRY_MS = 1000;
 
 /** All blocked clients that are connected to this node, whichever nodes coordinate their keys. */
@@ -22,7 +31,7 @@ export class BlockedClients {
   private pollsDue = 0;
   /**
    * Allocates client ids. They are separate from request numbers, because a client may wait indefinitely and
-   * makes a new request for each visit.
+   * send many requests meanwhile.
    */
   private readonly ids = new RequestNumbers(1);
   private topologyThen: Topology | null = null;

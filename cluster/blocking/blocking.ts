@@ -19,7 +19,10 @@ import type { Turn } from '../turn.js';
 import { BlockedClients } from './blocked-clients.js';
 import { type Stock, WaitQueues } from './wait-queues.js';
 
-/** The client id that stands for all clients of a node in a `WaiterCalled` message. */
+/**
+ * In a `WaiterCalled` message, this client id tells the receiving node to queue again all its clients that
+ * waited at the sender.
+ */
 const ALL = 0;
 
 const NOTHING: ElementMap = new Map();
@@ -57,7 +60,10 @@ export class Blocking implements NodePart {
   readonly messages = [Message.WaiterCalled, Message.WaiterGone];
   readonly clients: BlockedClients;
   readonly queues: WaitQueues;
-  /** Nodes whose clients were dropped from this node's queues, and that have yet to be told so. */
+  /**
+   * Nodes whose clients were dropped from this node's queues or could not be sent a wake-up. Each has yet to
+   * be told to queue its clients again.
+   */
   private readonly untold = new Set<PeerId>();
 
   /** Also registers this object as a part of the node. */
@@ -114,8 +120,8 @@ export class Blocking implements NodePart {
   }
 
   /**
-   * Drops the queue state shared with the peer. The peer notices a closed connection by itself, so unlike in
-   * `peerDown` it need not be told.
+   * Drops the peer's clients from this node's queues, and queues again this node's clients that waited at the
+   * peer. The peer notices a closed connection by itself, so unlike in `peerDown` it need not be told.
    */
   linkDown(peer: PeerId): void {
     this.queues.forget(peer);

@@ -9,11 +9,14 @@ import { TICK_MS } from '../node-part.js';
 import type { PeerId } from '../rpc/index.js';
 
 /**
- * How long an element stays reserved for a woken client: about a second. It is measured in ticks, because a
- * busy node neither ticks nor reads the client's pop.
+ * How long elements stay reserved for a woken client: about a second. It is measured in ticks rather than ms,
+ * so that no reservation runs out while the node is too busy to read the client's pop.
  */
 const RESERVED_TICKS = 1000 / TICK_MS;
-/** The most clients of one key that are woken at a time. More are woken as these are served. */
+/**
+ * The most clients of one key that are woken at a time. More are woken as these are served. Readers of a
+ * stream have no such limit.
+ */
 const CALLED_AT_ONCE = 256;
 
 /** A key that a client waits for, with the type of collection from which it wants an element. */
@@ -22,7 +25,10 @@ export interface AwaitedKey {
   readonly slot: number;
   readonly key: string;
   readonly type: CollectionType;
-  /** For a stream, what the client waits for, in the form that `available` takes. Otherwise empty. */
+  /**
+   * For a stream, what the client waits for: entries after an id (`entriesAfter`), or entries for a consumer
+   * group (`entriesFor`). Otherwise empty or absent.
+   */
   readonly of?: string;
   /** The most elements that the client pops. The default is one. */
   readonly most?: number;
@@ -54,7 +60,10 @@ export interface WaitQueuesHost {
   now(): number;
   /** Requests a call of `flush` at the end of this event-loop turn. */
   plan(): void;
-  /** Turns the reporting of changed keys to `changed` on or off. */
+  /**
+   * Turns on or off the calls of `WaitQueues.changed` for changed keys. They are needed only while a queue
+   * exists.
+   */
   watch(isNeeded: boolean): void;
 }
 
@@ -67,8 +76,8 @@ interface Place extends Waiter {
   /** The tick at which the client was woken and elements were reserved for it, or 0 if none are reserved. */
   calledAt: number;
   /**
-   * Whether the client was ever woken. If so, its pop is allowed however late it comes; otherwise slow rounds
-   * could make clients lose their turns for ever.
+   * Whether the client was woken since it last joined this queue. If so, its pop is allowed however late it
+   * comes; otherwise slow pops could make clients lose their turns for ever.
    */
   wasCalled: boolean;
 }
@@ -81,14 +90,20 @@ const NOTHING: Stock = { type: null, count: 0 };
 /** The clients that wait for one key, ordered by their tickets (numbers issued in order of arrival). */
 class Queue {
   places = new Map<number, Place>();
-  /** The number of elements reserved for clients that have been woken. */
+  /** The number of elements reserved for woken clients: the sum of the most that each of them may pop. */
   called = 0;
-  /** For each value of `AwaitedKey.of`, the total number of elements that its waiting clients may pop. */
+  /**
+   * The total number of elements that the waiting clients may pop, by stream wait condition
+   * (`AwaitedKey.of`). Clients that wait for other types are counted under the empty string.
+   */
   readonly waiting = new Map<string, number>();
   /** The key's new record if it has changed since `stock` was computed, or else null. */
   news: { readonly record: KeyRecord | null } | null = null;
   stock: Stock = NOTHING;
-  /** Whether the key may have been flushed since the queue was last checked. */
+  /**
+   * Whether a database was flushed while stream readers waited here, and the queue has not been checked
+   * since.
+   */
   isInDoubt = false;
   private lastTicket = 0;
   private isSorted = true;
@@ -106,7 +121,8 @@ class Queue {
   add(place: Place): void {
     this.places.set(nameOf(place), place);
     this.waiting.set(place.of, (this.waiting.get(place.of) ?? 0) + place.most);
-    // A client that moved here from another coordinator keeps its old ticket, so the queue needs sorting.
+    // A client that queues again, as after a change of coordinator, keeps its old ticket (its number in the
+    // order of arrival), so the queue needs sorting.
     if (place.ticket < this.lastTicket) this.isSorted = false;
     else this.lastTicket = place.ticket;
   }
@@ -131,9 +147,9 @@ class Queue {
 /**
  * The queues of clients, from all nodes, that wait for keys which this node coordinates.
  *
- * Guarantee: clients are woken in order of arrival, and none takes an element that is due to an earlier one.
- * This class pops nothing: a woken client's node sends an ordinary pop, so no element is lost to a client
- * that is gone.
+ * Guarantee: clients are woken in order of arrival, and a client that was not woken takes no element that is
+ * due to another. A woken client that does not pop in time goes to the end of the queue. This class pops
+ * nothing: a woken client's node sends an ordinary pop, so no element is lost to a client that is gone.
  */
 export class WaitQueues {
   private readonly queues = new Map<string, Queue>();
@@ -153,8 +169,8 @@ export class WaitQueues {
   }
 
   /**
-   * Whether the client may pop from a key that has `count` elements. Clients that are already waiting come
-   * first.
+   * Whether the client may pop from a key that has `count` elements. A client that was woken may take any
+   * that are there. Any other client must leave enough for all other waiting clients.
    */
   mayTake(key: AwaitedKey, waiter: Waiter, count: number): boolean {
     const queue = this.queues.get(queueName(key));
@@ -216,7 +232,9 @@ export class WaitQueues {
     this.plan(queue);
   }
 
-  /** Wakes the client regardless of what the key holds. */
+  /**
+   * Wakes the client regardless of what the key holds, if it is in the key's queue and is not already woken.
+   */
   callNow(key: AwaitedKey, waiter: Waiter): void {
     const place = this.queues.get(queueName(key))?.places.get(nameOf(waiter));
     if (place?.calledAt === 0) this.callPlace(place);
@@ -340,8 +358,8 @@ export class WaitQueues {
 }
 
 /**
- * Tickets are clock readings with this many per millisecond, so that tickets from different coordinators sort
- * correctly after a failover.
+ * A ticket, which orders the clients in a queue, is the time of arrival in ms multiplied by this factor. So
+ * tickets from different coordinators stay comparable after a failover.
  */
 const TICKETS_A_MS = 1000;
 

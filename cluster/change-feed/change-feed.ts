@@ -8,8 +8,8 @@ import { Following } from './following.js';
 import { isVisibleChange } from './visible-change.js';
 
 /**
- * The source of a change event: a chosen proposal or another write changed the local record, or a peer
- * reported a change.
+ * The source of a change event. `proposal`: the local record changed while a linearizable (Paxos) write to
+ * the key was unsettled. `write`: any other change of the local record. `peer`: a peer reported the change.
  */
 export type ChangeOrigin = 'proposal' | 'write' | 'peer';
 
@@ -30,7 +30,10 @@ export interface ChangeListener {
   needs(slot: number): boolean;
 }
 
-/** A callback for every change of a local record that a reader could notice. */
+/**
+ * A callback for each change of a local record that a reader could notice. It is not called for flushes, or
+ * for the internal database.
+ */
 export type ChangeWatcher = (entry: RecordEntry, record: KeyRecord | null) => void;
 
 /** How often the node stops following slots that the listener no longer needs, in ms. */
@@ -191,7 +194,7 @@ export class ChangeFeed {
 
   /**
    * Tells the listener that a peer's events may have been missed. This affects the slots that the peer
-   * replicates, and slots with a replica down, where it might be a fallback.
+   * replicates, and all slots with a replica down, because the peer might stand in for that replica.
    */
   private lost(peer: PeerId): void {
     if (this.listener === null) return;

@@ -11,8 +11,8 @@ export const How = { These: 0, OnlyThese: 1, NotThese: 2 } as const;
 /** When this many changed keys are buffered, they are sent without waiting for the end of the turn. */
 const MAX_GATHERED = 10_000;
 /**
- * A message of changed keys is cut off once it reaches this many bytes, and the remaining keys go into the
- * next one.
+ * A message of changed keys ends once its keys total this many bytes, and the remaining keys go into the next
+ * one.
  */
 const MAX_MESSAGE_BYTES = 64 * 1024;
 const MAX_MESSAGE_KEYS = 10_000;
@@ -22,7 +22,10 @@ const PULSE_EVERY_MS = 1000;
 interface Follower {
   readonly session: number;
   readonly slots: SlotSet;
-  /** The number of messages sent to the follower in this session. */
+  /**
+   * The sequence number of the last report (of changed keys or of lost changes) to the follower in this
+   * session. Heartbeats do not raise it.
+   */
   number: number;
   /** True if a message could not be sent, and the follower has yet to be told that it missed changes. */
   lost: boolean;

@@ -4,8 +4,8 @@ import { How } from './followers.js';
 import { type SlotRange, SlotSet } from './slot-set.js';
 
 /**
- * A followed peer sends a pulse every second. After this long without a message from it, the subscription is
- * restarted, in ms.
+ * A followed peer sends a pulse (heartbeat) every second. After this many ms without a message from it or a
+ * subscription update to it, the subscription is restarted.
  */
 const SILENCE_MS = 5000;
 /**
@@ -17,7 +17,10 @@ const CROSSING_MS = 2000;
 /** The state of this node's subscription to one peer's changes. */
 interface Followed {
   session: number;
-  /** The sequence number of the last message received from the peer. */
+  /**
+   * The sequence number of the peer's last report in this session, as far as this node knows. 0 before the
+   * first.
+   */
   number: number;
   /** When the last `Follow` message was sent to the peer, on the scale of `Clock.elapsed`. */
   askedAt: number;
@@ -119,8 +122,8 @@ export class Following {
   }
 
   /**
-   * Tells the peers about newly followed slots. Only the first slot starts a new session, so that messages in
-   * flight stay valid.
+   * Tells the peers about newly followed slots. A new session starts only if no slot was followed before
+   * (`first`), because it invalidates the messages in flight.
    */
   private added(first: boolean, ranges: readonly SlotRange[]): void {
     for (const [peer, followed] of this.peers)

@@ -21,7 +21,10 @@ const ROW_OVERHEAD = 60;
 export interface Dropped {
   /** The key at which the next call continues, or null if no rows are left. */
   readonly next: Buffer | null;
-  /** The slot of each row that could not be deleted. A slot appears once per row. */
+  /**
+   * The slot of each row that was kept, because `mayGo` refused it or it failed to load. A slot appears once
+   * per row.
+   */
   readonly kept: readonly number[];
   readonly dropped: number;
   readonly bytes: number;

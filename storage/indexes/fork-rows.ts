@@ -14,8 +14,8 @@ import {
 } from '../records/index.js';
 
 /**
- * The rows that mark forks (see `ForkRows`) from earlier runs are first searched for after this many ticks,
- * when startup is over.
+ * This many ticks after startup, the node first searches the disk for rows that earlier runs have left behind
+ * while copying a large collection from a peer (see `ForkRows`).
  */
 const FIRST_LOOK_TICKS = 1200;
 /**

@@ -32,7 +32,10 @@ export class Hint {
    * and `UNSURE` if it fails.
    */
   rowSeq = ON_DISK;
-  /** Counts the writes of this key that the member has missed. */
+  /**
+   * Rises each time the member misses another write of this key, so that a delivery can tell whether it is
+   * still up to date. It restarts at 1 when the hint is loaded from disk.
+   */
   kept = 1;
 
   constructor(
@@ -44,7 +47,10 @@ export class Hint {
     readonly slot: number,
     /** When the hint was created, in Unix ms. */
     readonly sinceMs: number,
-    /** Hints are delivered in this order. */
+    /**
+     * A number that rises with each new hint. At startup, the hints read from disk are sorted by it for
+     * delivery.
+     */
     readonly order: number,
   ) {}
 
@@ -269,7 +275,7 @@ export class HintStore {
 
   /**
    * Updates the hints when their group commit ends. After a failure their rows are uncertain: deleted hints
-   * are restored, and added ones are rewritten by the next `keep`.
+   * are restored, and added ones are rewritten by the next `keep` or `secure` for their key.
    */
   private over({ seq, kept, forgotten }: Changes, error: Error | null): void {
     for (const hint of kept) if (hint.rowSeq === seq) hint.rowSeq = error === null ? ON_DISK : UNSURE;

@@ -22,9 +22,9 @@ export const KEY_OVERHEAD = 64;
 const ROWS_AT_ONCE = 1000;
 
 /**
- * Returns the size that a live key counts toward `maxmemory`. Of concurrent values only the newest counts.
- * The elements of a large collection in the old layout without pages are not included; `BodyWalk` measures
- * them.
+ * Returns the size that a live key counts toward `maxmemory`. Of concurrent values only the newest counts. A
+ * large value counts without its elements if only its head record was read and that stores no size;
+ * `BodyWalk` measures those of the old layout without pages.
  */
 export function liveBytes(keyBytes: number, record: KeyRecord): number {
   if (record instanceof SingleRecord && !isHead(record))

@@ -15,8 +15,8 @@ import { liveBytes } from './live-bytes.js';
  */
 const HEADER_BYTES = 17;
 /**
- * The possible numbers of per-database byte totals at the end of the saved form. Older versions expect 17,
- * which is used unless a higher database has keys.
+ * The saved counts end with one byte total per database, and these are the possible numbers of totals. Older
+ * releases expect 17, which is used unless a higher database has had keys.
  */
 const TRAILERS = [INTERNAL_DB + 1, DATABASES];
 
@@ -27,8 +27,8 @@ const TRAILERS = [INTERNAL_DB + 1, DATABASES];
  */
 export class LiveCounts implements RecordObserver {
   /**
-   * False while the byte totals are incomplete, until `Recounter` has measured them. They may lack large
-   * collections, or all keys that existed at startup.
+   * False while the byte totals need to be measured by `Recounter`. They may then lack large collections or
+   * all keys that existed at startup, or include data that is gone.
    */
   isMeasured = true;
   /**
@@ -37,7 +37,8 @@ export class LiveCounts implements RecordObserver {
    */
   mayBeTooHigh = false;
   /**
-   * An optional listener that is called when a key is created or deleted. `born` is undefined for a deletion.
+   * An optional listener that is called when a key is created or deleted, but not for a flush. `born` is the
+   * new version, or undefined for a deletion.
    */
   onLife: ((key: DataKey, born: Version | undefined) => void) | null = null;
   private readonly sizes = new Float64Array(DATABASES);
@@ -98,8 +99,8 @@ export class LiveCounts implements RecordObserver {
   }
 
   /**
-   * Asks `Recounter` to measure the byte totals again if they may be too high. That reads all records, so
-   * only a node above its `maxmemory` asks.
+   * Makes `Recounter` measure the byte totals again if they may be too high. That reads all records, so it is
+   * called only above `maxmemory`, or when a recount runs anyway.
    */
   measureIfInDoubt(): void {
     if (this.mayBeTooHigh) this.isMeasured = false;
@@ -140,7 +141,10 @@ export class LiveCounts implements RecordObserver {
     return Math.max(0, this.expiring[db] ?? 0);
   }
 
-  /** Returns the average expiry time of the database's expiring keys, in Unix ms. */
+  /**
+   * Returns the average expiry time of the database's expiring keys, in Unix ms. The database must have at
+   * least one.
+   */
   meanExpiry(db: number): number {
     return ((this.expirySums[db] ?? 0) * 1000) / this.withExpiry(db);
   }

@@ -50,7 +50,10 @@ export class Quarantine {
     step();
   }
 
-  /** Stores a copy of a damaged record. Returns false if the same copy is already stored. */
+  /**
+   * Stores a copy of a damaged record, in place of any earlier copy for that key, unless it alone exceeds the
+   * size limit. Returns false if the same bytes are already stored.
+   */
   keep({ slot, db, hash, key }: DataKey, record: Buffer, nowMs: number): boolean {
     const row = quarantineKey(dataKey(slot, db, hash, key));
     const value = Buffer.allocUnsafe(TIME_BYTES + record.length);

@@ -34,9 +34,9 @@ export function rowsOf({ db, slot, from, to }: HashRange): { from: Buffer; to: B
  * Lists up to `max` key hashes of the range with their sums, as of one moment. A damaged row is listed with a
  * special sum.
  *
- * It also corrects the sums of the Merkle leaves that the list covers completely. That is the only way to
- * remove the share of a record that was found damaged. `isSummed` is false if the correction was not
- * possible.
+ * It also corrects the sums of the Merkle leaves that the list covers completely. Short of a full recount,
+ * that is the only way to remove the share of a record that was found damaged. `isSummed` is false if the
+ * correction was not possible.
  */
 export function listRange(
   store: RecordStore,
@@ -123,8 +123,9 @@ class Listing {
   }
 
   /**
-   * Corrects each fully listed leaf by the difference between the listed records and the leaf's sum at that
-   * moment, which preserves later changes. Returns false if that is not safe.
+   * Corrects each fully listed Merkle leaf by the difference between the listed records and the leaf's sum
+   * when the listing began, which preserves later changes. Returns false and corrects nothing if it was
+   * unknown which records were on disk, or the database was flushed or corrected meanwhile.
    */
   rectify({ hashes, a, b, end }: RangeList): boolean {
     const { db, slot, from } = this.range;

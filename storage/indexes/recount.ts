@@ -17,11 +17,11 @@ import type { SavedSummaries, Summaries } from './summaries.js';
 /** The delay before retrying a recount that failed to read the disk, in ms. */
 const RETRY_MS = 60_000;
 /**
- * The longest time that a recount waits for background deletion to finish, in ms. Deletion can take hours in
- * a large database, and everything that needs the Merkle trees waits for the recount.
+ * The longest time that a recount waits for the rows of a flushed database to be deleted, in ms. That can
+ * take hours in a large database, and everything that needs the Merkle trees waits for the recount.
  */
 const PATIENCE_MS = 10_000;
-/** If more leaves than this have damaged records, everything is recounted instead of each leaf. */
+/** If more Merkle leaves than this wait to be recomputed, all records are recounted instead. */
 const MAX_DOUBTS = 1000;
 
 /**
@@ -43,7 +43,9 @@ type Basis = 'nothing' | 'flush' | 'rows';
  * for it.
  */
 export class Recounter {
-  /** The number of full recounts, and of single Merkle leaves that were recomputed. */
+  /**
+   * The number of full recounts and of recomputations of single Merkle leaves, including those that failed.
+   */
   readonly counters = { recounts: 0, leaves: 0 };
   private counted = false;
   private readonly bases: Basis[] = Array(DATABASES).fill('nothing');
@@ -81,7 +83,9 @@ export class Recounter {
     }
   }
 
-  /** Calls `run` once the first count of the keys has ended. */
+  /**
+   * Calls `run` once the saved key counts are restored, or the first recount has ended, even with an error.
+   */
   whenCounted(run: () => void): void {
     if (this.counted) run();
     else this.waiting.push(run);
@@ -106,7 +110,7 @@ export class Recounter {
 
   /**
    * Starts a recount or a leaf correction if one is due. `now` is monotonic time in ms. `isDeletionIdle` is
-   * true if no background deletion is running, whose rows a recount would have to skip.
+   * true if no rows of a flushed database are left to delete; a recount would have to skip those.
    */
   tick(now: number, isDeletionIdle: boolean): void {
     if (this.busy || now < this.retryAt) return;
@@ -154,7 +158,7 @@ export class Recounter {
     this.store.whenSettled(() => {
       const ahead = this.store.aheadOfDisk;
       if (ahead === undefined) {
-        // A write has just failed. The next tick tries again.
+        // After a failed write it is unknown which records are on disk. A later tick tries again.
         this.busy = false;
         return;
       }

@@ -17,8 +17,8 @@ import { walkRows } from './row-walk.js';
  */
 export const SCRUB_ROW = metaKey('scrub');
 /**
- * How many bytes the scrub reads per tick. Each item or record is charged `ITEM_BYTES` extra, and each load
- * `LOAD_BYTES`.
+ * Roughly how many bytes the scrub reads per tick. Each item or record is charged `ITEM_BYTES` extra, and
+ * each large collection `LOAD_BYTES`.
  */
 const BYTES_PER_TICK = 1 << 20;
 const ITEM_BYTES = 128;
@@ -41,7 +41,7 @@ interface Reading {
  * The scrub repairs nothing itself. A failed read reports the record as damaged.
  */
 export class Scrub {
-  /** The key of the next data row to read, or undefined once all have been read. */
+  /** The key of the next data row to read, or undefined once the scan has reached the end. */
   private cursor: Buffer | undefined = dataKeyFrom(0);
   private reading: Reading | undefined;
   private isWaiting = false;
@@ -60,8 +60,8 @@ export class Scrub {
   }
 
   /**
-   * Continues the scrub. It is marked as finished only when `isMended` says that no damaged record awaits
-   * repair, because a restart would forget those records.
+   * Continues the scrub. After reading everything, it is marked as finished only if no collection was skipped
+   * and `isMended` says that no damaged record awaits repair. A restart would forget those records.
    */
   tick(isMended: boolean): void {
     if (!this.isDue) return;

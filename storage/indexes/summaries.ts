@@ -19,11 +19,14 @@ export class Summaries implements RecordObserver {
    */
   readonly rectified: number[] = Array(DATABASES).fill(0);
   /**
-   * Called before a database's summaries are cleared. If `isAll` is true, the changes reported afterwards
-   * cover all its remaining records.
+   * Called before a flush clears a database's key counts and Merkle trees. `isAll` is true if no uncached
+   * record survives the flush, so that the changes reported afterwards cover all remaining records.
    */
   onClear: (db: number, isAll: boolean) => void = () => {};
-  /** Called when a record is found damaged, so that its Merkle leaf is recomputed. */
+  /**
+   * Called when a key's share of the summaries may be wrong, as when its record is damaged, so that its
+   * Merkle leaf is recomputed.
+   */
   onDoubt: (db: number, slot: number, hash: number) => void = () => {};
   /**
    * Returns a summary of which keys may exist on the disk, to save at shutdown. Undefined means that any key

@@ -57,15 +57,24 @@ export interface Origin {
 /** The decoded head record of a large value. It describes the body, the rows that hold the elements. */
 export interface Head {
   readonly body: number;
-  /** The key for which the body's rows were first written. Undefined if that is the current key. */
+  /**
+   * The key for which the elements' rows were first written, before a RENAME. Undefined if that is the
+   * current key.
+   */
   readonly origin: Origin | undefined;
   readonly elements: number;
   /** The checksum of all elements (see `Sum`). With the element count, it verifies that no row is missing. */
   readonly checksum: number;
   readonly context: Context;
-  /** This version's encoded differences from the body. Empty if the body holds exactly this version. */
+  /**
+   * The encoded differences between this version and the sibling whose elements are stored in the rows. Empty
+   * if the rows hold exactly this version.
+   */
   readonly differences: Buffer;
-  /** Where the body's pages lie. Set only for the version that a paged body holds. */
+  /**
+   * The row numbers of the root pages and of the journal. Undefined if this version is stored as differences
+   * from a sibling, or in the old layout with one row per element.
+   */
   readonly pages: Pages | undefined;
 }
 
@@ -92,8 +101,8 @@ export function isEmptiedHead(version: Version): boolean {
 }
 
 /**
- * Returns one of the record's heads, or undefined if it has none. Prefers a head whose version is the one
- * stored in the body.
+ * Returns a version of the record that is only the head record of a large value, or undefined if there is
+ * none. Prefers one that is not stored as differences from a sibling.
  */
 export function headOf(record: KeyRecord): Version | undefined {
   if (record instanceof SingleRecord) return isHead(record) ? record.siblings[0] : undefined;
@@ -135,7 +144,8 @@ export function encodeHead(
 }
 
 /**
- * Returns the length of the full payload that a head replaces, or undefined if the head does not store it.
+ * Returns the encoded size of the whole large value that this head record describes, or undefined if the head
+ * record does not store it.
  */
 export function bytesByHead(head: Version): number | undefined {
   if (layoutOf(head) !== HEAD_OF_PAGES) return undefined;

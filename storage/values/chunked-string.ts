@@ -65,7 +65,7 @@ export class ChunkedString {
 
   /**
    * Returns a new string with the patches applied in order, padded with zeros to the length `least`. Changed
-   * chunks get `dot`.
+   * chunks get the writer and HLC of `dot`.
    */
   patched(patches: readonly RangeWrite[], least: number, dot: Dot): ChunkedString {
     const length = Math.max(least, this.length);

@@ -8,8 +8,8 @@ import { firstVersion, SingleRecord } from './single-record.js';
 export const MOST_BYGONE_WRITERS = 4;
 
 /**
- * Whether the record's context lists many writers that have no version left, such as removed nodes or earlier
- * incarnations.
+ * Whether the record's context has more than `MOST_BYGONE_WRITERS` entries beyond its number of versions.
+ * They come from writers with no version left, such as removed nodes or earlier incarnations.
  */
 export function isLong(record: KeyRecord): boolean {
   if (record instanceof SingleRecord) return record.writerCount - 1 > MOST_BYGONE_WRITERS;

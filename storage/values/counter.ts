@@ -32,7 +32,9 @@ export interface Counter {
   readonly shares: readonly Share[];
 }
 
-/** Identifies the version that a counter started from, by that version's dot. */
+/**
+ * A counter's base: the value from which its increments started, identified by that version's writer and HLC.
+ */
 export interface Base {
   /**
    * The HLC of the base version. If the key did not exist, this is the negated HLC at which counting began,
@@ -43,8 +45,8 @@ export interface Base {
   /** The writer's id, 18 bytes. */
   readonly writer: string;
   /**
-   * When the base value expired (Unix ms), or 0 if it did not. All writers that count on after the same
-   * expiry share one base, whatever value they had.
+   * When the value that the counter started from expired (Unix ms), or 0 if it did not. Counters that start
+   * after the same expiry merge, whatever value each writer had seen before it.
    */
   readonly expiredAt: number;
 }
@@ -80,7 +82,7 @@ export function isUnaware(base: Base, other: Base): boolean {
   return -base.hlc > other.hlc && -base.hlc >= hlcFromMs(other.expiredAt);
 }
 
-/** The base of a counter that starts after all versions up to `hlc` are gone. */
+/** The base (starting point) of a counter whose key has seen writes up to `hlc`, but has no version left. */
 export function baseAt(hlc: number): Base {
   return { hlc, writer: '\0'.repeat(WRITER_BYTES), expiredAt: 0 };
 }
@@ -92,9 +94,9 @@ export function sameBase(a: Base, b: Base): boolean {
 }
 
 /**
- * The base for a value that was written at `hlc` and carried over by later versions, which do not record its
- * writer. It ranks as newer than that value's own dot, so an expiry also ends concurrent increments of the
- * value.
+ * The base (a counter's starting point) for a value that was written at `hlc` and carried over by later
+ * versions, which do not record its writer. It ranks as newer than the value's original version, so an expiry
+ * also ends concurrent increments of the value.
  */
 export function keptBase(hlc: number, expiredAt: number): Base {
   return { hlc, writer: KEEPER, expiredAt };
@@ -213,8 +215,8 @@ function scratchOf(bytes: number): Buffer {
 const last: { counter?: Counter; payload: string } = { payload: '' };
 
 /**
- * Tags for how a base is encoded: no base, a dot, or a dot and an expiry time. They are stored on disk:
- * frozen.
+ * Tags for how a counter's starting point is encoded: as a missing key, as a version's HLC and writer, or as
+ * those and an expiry time. They are stored on disk: frozen.
  */
 const NO_BASE = 0;
 const DOT = 1;
@@ -267,8 +269,9 @@ export function decodeCounter(payload: string): Counter {
 }
 
 /**
- * Returns the HLC of an encoded counter's base, without decoding the rest. Returns Infinity if the base names
- * no version and only records up to which HLC all versions were gone. Such a base stays valid after a flush.
+ * Returns the HLC of the value that an encoded counter started from, or the HLC at which counting began if
+ * the key was missing. Returns Infinity if the counter records neither, so that no flush removes it for its
+ * starting point.
  */
 export function ageOfBase(payload: string): number {
   const at = 2 + payload.charCodeAt(0);
@@ -284,8 +287,8 @@ export function ageOfBase(payload: string): number {
 function writeBase(out: Buffer, at: number, base: Base): number {
   if (isNothing(base)) {
     out[at] = NO_BASE;
-    // Store the start time as a share with a total of 0, so that older nodes treat all such bases as the same
-    // one.
+    // For a counter that started from a missing key, store the start time as a writer's total of 0. Older
+    // nodes then treat all such counters as having the same starting point.
     return base.hlc === 0 ? at + 1 : writeText(out, writeDot(out, at + 1, base), '0');
   }
   out[at] = base.expiredAt === 0 ? DOT : EXPIRED_DOT;

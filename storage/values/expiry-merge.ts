@@ -34,8 +34,9 @@ export function reconciled(siblings: readonly Version[], writers: WriterTable): 
 }
 
 /**
- * Returns the version with the latest expiry that any sibling has set for it. Returns undefined if the
- * version ended by its own expiry, which does not apply to the other siblings.
+ * Returns the version with the expiry that was set last among its siblings, where that expiry applies to it.
+ * Returns undefined if the version had expired before a sibling extended the expiry, so that the merge leaves
+ * it out.
  */
 export function withLatestExpiry(
   version: Version,
@@ -80,8 +81,9 @@ function expiryAppliesTo(setter: Version, version: Version): boolean {
 }
 
 /**
- * Applies the earlier expiry of `setter` to a string that hides the setter's value. Collections and counters
- * need no change, because they end at their earliest expiry anyway.
+ * Gives a string the earlier expiry of `setter`, if the string was written after the value of `setter` and
+ * before that expiry. Returns any other version unchanged. Merged collections and counters end at their
+ * earliest expiry anyway.
  */
 function shortened(version: Version, setter: Version): Version {
   const isBefore = stampsOf(version).valueAt < hlcFromMs(setter.expireAt);
@@ -101,8 +103,8 @@ function replacesValue(version: Version, other: Version): boolean {
 }
 
 /**
- * Whether clients see the two versions merged into one value. A tombstone counts as mergeable with a
- * HyperLogLog, because it may be what is left of an expired one.
+ * Whether the two versions are collections of one type, or HyperLogLogs, which clients see merged. If
+ * `version` is a tombstone, it counts as a HyperLogLog, because it may be what is left of an expired one.
  */
 function areUnited(setter: Version, version: Version): boolean {
   const type = typeBefore(version);

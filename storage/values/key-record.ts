@@ -23,9 +23,15 @@ export interface Version {
    * that the DEL of a collection had seen.
    */
   readonly payload: string;
-  /** When the value and the expiry were written. Set only if that differs from the defaults of `stampsOf`. */
+  /**
+   * When the key was created, the value written and the expiry set. Most versions omit them, and get the
+   * defaults of `stampsOf`.
+   */
   readonly stamps?: Stamps | undefined;
-  /** Set on the disk form of a long string, whose `payload` is only a head (`body-head.ts`). */
+  /**
+   * Set on the disk form of a long string, whose `payload` is only a head record that says where its chunks
+   * are (`body-head.ts`).
+   */
   readonly isStringHead?: true;
 }
 
@@ -35,13 +41,19 @@ export interface Version {
  */
 export interface Stamps {
   /**
-   * The HLC at which the key was last created anew: by a SET, or by the first write after a deletion or
-   * expiry. 0 if no earlier value was known.
+   * The HLC at which the key last started anew: that of a write such as SET or DEL that replaces it entirely,
+   * or the time at which it expired. 0 if no such event is known.
    */
   readonly begunAt: number;
-  /** When the value was written. For a counter, when its base was written. */
+  /**
+   * The HLC at which the value was written. For a counter, that of the value from which its increments
+   * started.
+   */
   readonly valueAt: number;
-  /** When the expiry was last set or removed, or 0 if it never was. */
+  /**
+   * The HLC at which the expiry was last set or removed, or 0 if it never was. A plain SET counts as removing
+   * it.
+   */
   readonly expirySetAt: number;
 }
 

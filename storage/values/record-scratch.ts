@@ -2,16 +2,14 @@ import { encodedBytes, encodeRecord, type KeyRecord } from './record.js';
 import { Slices } from './slices.js';
 import type { WriterTable } from './writers.js';
 
-/** Records up to this length are encoded into an exact-length buffer from `Slices`. */
+/** Records up to this many bytes are encoded into a reused buffer of exactly their length. */
 const EXACT_BYTES = 1024;
 const USUAL_BYTES = 64 * 1024;
 /** Larger buffers are not kept for reuse, because values that large may be rare. */
 const KEPT_BYTES = 4 * 1024 * 1024;
 const NOTHING = Buffer.alloc(0);
 
-/**
- * Encodes records into reused buffers. The group commit uses it for the disk, and `RecordSender` for peers.
- */
+/** Encodes records into reused buffers, for writing them to disk or sending them to peers. */
 export class RecordScratch {
   private readonly exact = new Slices();
   private large: Buffer = NOTHING;

@@ -93,8 +93,8 @@ export const CORRUPT = Symbol('corrupt record');
 /** The format number, which is the first byte of every encoded record. Frozen. */
 const FORMAT = 1;
 /**
- * Flags in the type byte of a long string. They say whether its payload is the encoded chunks or a head.
- * Frozen.
+ * Flags in the type byte of a long string. `CHUNKED` means that the payload holds all its chunks.
+ * `STRING_HEAD` means that it holds only a head record, which says where the chunks are on disk. Frozen.
  */
 const CHUNKED = 0x20;
 const STRING_HEAD = 0x40;

@@ -36,7 +36,7 @@ export class SingleRecord implements KeyRecord, Version {
   }
 }
 
-/** Whether the record has one version, and its context contains only that version's dot. */
+/** Whether the record is a compact `SingleRecord` whose context lists only the writer of its one version. */
 export function hasOneWriter(record: KeyRecord | null | undefined): record is SingleRecord {
   return record instanceof SingleRecord && record.writerCount === 1;
 }

@@ -4,7 +4,8 @@ import zlib from 'node:zlib';
 const SHORT_BYTES = 1024;
 
 /**
- * Lends buffers of an exact length without allocating one per call. Each buffer is valid until the next call.
+ * Lends buffers of an exact length. Up to `SHORT_BYTES`, they share one piece of memory, so each buffer is
+ * valid only until the next call.
  */
 export class Slices {
   private readonly room = Buffer.allocUnsafeSlow(SHORT_BYTES);

@@ -3,8 +3,8 @@ import type { Stamps, Version } from './key-record.js';
 import { COUNTER, isCollection, NEVER_WRITTEN, TOMBSTONE } from './version-type.js';
 
 /**
- * The encoded size of a version's stamps, on disk and on the wire. Frozen:
- * `f64 begunAt | f64 valueAt | f64 expirySetAt`.
+ * The encoded size of a version's stamps (the HLCs at which its key was created, its value written and its
+ * expiry set), on disk and on the wire. Frozen: `f64 begunAt | f64 valueAt | f64 expirySetAt`.
  */
 export const STAMPS_BYTES = 24;
 /** Flag in a version's type byte, or an element's kind byte, that says that it has stamps. */

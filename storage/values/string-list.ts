@@ -1,6 +1,6 @@
 import { constants } from 'node:buffer';
 
-/** `partOf` copies a short substring out of a string of at least this length. */
+/** `partOf` copies its result only if the whole string has at least this length. */
 const LONG = 1024;
 const MANY_STRINGS = 8;
 
@@ -29,8 +29,8 @@ function lengthsOf(strings: readonly string[]): string {
 }
 
 /**
- * Returns a substring of a latin1 string. A small part of a long string is copied, because V8 keeps the whole
- * string in memory as long as a slice of it exists.
+ * Returns a substring of a latin1 string. A part that is less than half of a long string is copied, because
+ * V8 keeps the whole string in memory as long as a slice of it exists.
  */
 export function partOf(whole: string, from: number, to: number): string {
   const part = whole.slice(from, to);

@@ -11,9 +11,9 @@ export const LIST = 6;
 /** See `stream-layout.ts`. */
 export const STREAM = 7;
 /**
- * The payload of a tombstone that hides no concurrent version. Such a tombstone records that a read found the
- * key missing, or that exactly the versions in a context were deleted (`KV.DEL`). It is stored on disk:
- * frozen.
+ * The payload of a tombstone that hides no concurrent version. Such a tombstone records that a linearizable
+ * command found no record, or that only the versions which the writer knew were deleted (`KV.DEL`, eviction).
+ * It is stored on disk: frozen.
  */
 export const NEVER_WRITTEN = '?';
 export type CollectionType = typeof HASH | typeof SET | typeof SORTED_SET | typeof LIST | typeof STREAM;
@@ -57,8 +57,8 @@ export function isNewerStream(type: VersionType | undefined, lastName: string | 
 }
 
 /**
- * Whether this type's elements are sorted by name (position, id or offset) rather than kept in insertion
- * order.
+ * Whether this type's elements are sorted by name (position, id or offset). Other types keep insertion order
+ * while small, and are sorted by the hash of the name when large.
  */
 export function liesByName(type: VersionType): boolean {
   return type === LIST || type === STREAM || type === STRING;

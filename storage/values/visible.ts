@@ -67,7 +67,7 @@ function withoutExpiredFields(hash: Version, now: number, writers: WriterTable):
 /** Whether the version is a hash that still holds expired fields. */
 export function haveFieldsExpired(version: Version, now: number): boolean {
   const first = firstFieldExpiry(version);
-  // If only the head of a large hash was read, its fields are not checked.
+  // A large hash of which only the head record was read counts as having no expired fields.
   return first !== 0 && first <= now && !isHead(version);
 }
 
@@ -128,14 +128,17 @@ const LONGEST_NUMBER = 64;
 
 /** The result of merging a key's concurrent versions. */
 export interface Together {
-  /** The newest of the merged versions. */
+  /**
+   * The version whose writer and HLC stand for the result. If `counter` is undefined, it also holds the
+   * value.
+   */
   readonly version: Version;
   readonly base: Base;
   /** The merged counter, or undefined if the value is not a counter. */
   readonly counter: Counter | undefined;
   /**
-   * The earliest expiry of the merged versions, or 0 for none. So a concurrent increment cannot undo an
-   * EXPIRE.
+   * The value's expiry in Unix ms, or 0 for none. Merged counters take their earliest expiry, so a concurrent
+   * increment cannot undo an EXPIRE.
    */
   readonly expireAt: number;
 }
@@ -293,8 +296,8 @@ function hasElements(
   writers: WriterTable,
 ): boolean {
   const { alive, cut } = partiesOf(siblings, newest, now);
-  // A disk scan sees only heads. It cannot tell which fields have expired, or which elements an expiry has
-  // removed since the heads were written.
+  // A disk scan sees only the head records of large values, without their elements. It cannot tell which
+  // fields have expired, or which elements an expiry has removed since those records were written.
   if (alive.some(isHead)) return !alive.some(isEmptiedHead) && alive.some(({ hlc }) => hlc >= cut);
   let isSo = now === BEFORE_ALL_EXPIRIES ? haveElements.get(siblings) : undefined;
   try {

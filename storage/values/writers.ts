@@ -77,7 +77,7 @@ export function isSerial(writers: WriterTable, writer: number): boolean {
   return (writers.id(writer).charCodeAt(INCARNATION_AT) & SERIAL_MARK) !== 0;
 }
 
-/** With more writers than this, a Map lookup is cheaper than comparing bytes. */
+/** `indexAt` compares bytes with at most this many writers, and then uses a Map lookup. */
 const SCAN_LIMIT = 8;
 
 function equalsAt(id: Uint8Array, bytes: Buffer, offset: number): boolean {
@@ -89,8 +89,9 @@ function equalsAt(id: Uint8Array, bytes: Buffer, offset: number): boolean {
 }
 
 /**
- * 32-bit FNV-1a of a latin1 string, finished with murmur3's avalanche. Frozen: it is part of the disk format.
- * It only has to spread keys within a slot, and the `murmurhash` package would cost 1.2 µs a key.
+ * 32-bit FNV-1a of a latin1 string, finished with murmur3's avalanche. It hashes keys, element names and
+ * writer ids, among others. Frozen: its results are stored on disk and compared between nodes. The
+ * `murmurhash` package would cost 1.2 µs a key.
  */
 export function fnv1a(text: string, seed = 0x811c9dc5): number {
   let h = seed;

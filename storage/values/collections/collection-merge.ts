@@ -35,7 +35,10 @@ export interface United {
    */
   readonly expireAt: number;
   readonly collection: Collection;
-  /** The names of the elements that were merged from several concurrent versions. */
+  /**
+   * The names of the elements that were merged from several concurrent versions, or that the merge of a
+   * stream has rewritten or restored.
+   */
   readonly resolved: readonly string[];
 }
 
@@ -93,7 +96,10 @@ export function leavesAnything(
   return new Merge(siblings, newest, now, writers, resolve).leavesAnything();
 }
 
-/** Caches the merges of large collections by sibling list, because every command asks again. */
+/**
+ * Caches the merges of large collections by sibling list, because every command on the key needs the same
+ * merge.
+ */
 const unitedLarge = new WeakMap<
   readonly Version[],
   { readonly newest: Version; readonly span: Span; readonly united: United | undefined }

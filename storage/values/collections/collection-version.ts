@@ -30,13 +30,13 @@ import { elementOf, LargeElements } from './large-elements.js';
  */
 export const LARGE = {
   /**
-   * A collection of more bytes than this is large: its elements are kept in a tree, stored in pages, and
-   * replicated one by one.
+   * A collection of more bytes than this is large, unless `aboveOfFew` applies: its elements are kept in a
+   * tree, stored in pages, and replicated one by one.
    */
   above: 4096,
   /**
-   * The higher threshold for a hash, set or sorted set with few elements. Redis returns those in insertion
-   * order, which a tree does not keep.
+   * The threshold in bytes for a hash, set or sorted set of at most `FEW_ELEMENTS` elements. Redis returns
+   * those in insertion order, which a tree does not keep.
    */
   aboveOfFew: 20_000,
   /**
@@ -99,7 +99,10 @@ export interface LargeCollection extends Collection {
   readonly elements: LargeElements;
 }
 
-/** Creates a version for a non-empty collection: a tree if it is large, and an encoded payload otherwise. */
+/**
+ * Creates a version for a non-empty collection: a tree if it is large or holds the chunks of a string, and an
+ * encoded payload otherwise.
+ */
 export function collectionVersion(
   { writer, hlc, stamps }: Pick<Version, 'writer' | 'hlc' | 'stamps'>,
   type: PagedType,
@@ -181,8 +184,8 @@ function largeVersion(
 }
 
 /**
- * Returns the collection that a version holds. For a collection's tombstone, that is the context that the DEL
- * had seen.
+ * Returns the collection that a version holds. The tombstone of a deleted collection gives no elements, and
+ * the context that the DEL had seen.
  */
 export function collectionOf(version: Pick<Version, 'payload'>, writers: WriterTable): Collection {
   return version instanceof LargeVersion ? version.collection : decodeCollection(version.payload, writers);

@@ -15,9 +15,15 @@ import { WRITER_BYTES, type WriterTable } from '../writers.js';
  * "Delta State Replicated Data Types", 2018.)
  */
 export interface Collection {
-  /** The key's causal context when this collection was written. It covers the dots of all elements. */
+  /**
+   * The key's causal context when this collection was written. It covers all elements, except that for those
+   * which a `RENAME` brought it may only list their writers (see `inherited.ts`).
+   */
   readonly context: Context;
-  /** The elements, in insertion order. Those of a list or stream are sorted by name. */
+  /**
+   * The elements. Those of a list or stream are sorted by name. Others are in insertion order, or in a large
+   * collection in the order of their names' hashes.
+   */
   readonly elements: ElementMap;
 }
 
@@ -30,14 +36,17 @@ export interface ElementMap extends Iterable<[string, Version]> {
 }
 
 /**
- * The layout number, which is the first byte of an encoded collection. Frozen. No counter's text or tombstone
- * marker begins with such a byte. Any addition to the layout, even a new kind of element, needs a new number
- * and a cluster level, because older releases treat unknown layouts as damage.
+ * The first byte of an encoded collection gives its layout, and this is the basic one. Frozen. No counter's
+ * text or tombstone marker begins with such a byte. Any addition to the layout, even a new kind of element,
+ * needs a new number and a cluster level, because older releases treat unknown layouts as damage.
  */
 const LAYOUT = 1;
 /** The layout of a collection with expiring elements. It also stores the earliest expiry. */
 const EXPIRING = 2;
-/** The layout of a head, which replaces a large collection's payload on disk. See `body-head.ts`. */
+/**
+ * The layout of a head record, which replaces a large collection's payload on disk, in the old form with one
+ * row per element. See `body-head.ts`.
+ */
 export const HEAD = 3;
 /**
  * The layout of streams with elements that the first releases with streams do not know. Those releases would
@@ -45,7 +54,10 @@ export const HEAD = 3;
  */
 const NEWER_STREAM = 4;
 export const HEAD_OF_NEWER_STREAM = 5;
-/** The head layout for a large collection that is stored as its differences from a sibling's body. */
+/**
+ * The layout of a head record for a large collection that is stored as its differences from a concurrent
+ * version.
+ */
 export const HEAD_OF_SIBLING = 6;
 /**
  * The head layout for a large collection that is stored in pages. Layouts 3 and 5 are for bodies with one row

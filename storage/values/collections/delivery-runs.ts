@@ -4,8 +4,8 @@ import { changed, ordered } from './element-draft.js';
 import { ID_BYTES, idIn, namesFrom, PENDING, type Row, RUN, rowOf } from './stream-layout.js';
 
 /**
- * A *run* stores all deliveries of one XREADGROUP in one element, instead of one element per entry. It is
- * named by its first id. Its payload is stored on disk, and frozen:
+ * A *run* stores up to `MOST_IN_RUN` deliveries of one XREADGROUP in one element, instead of one element per
+ * entry. It is named by its first id. Its payload is stored on disk, and frozen:
  *
  *     u16 ids | the ids, in order | the delivery data that they share (see `encodeDelivery`)
  *

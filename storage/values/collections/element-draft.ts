@@ -36,8 +36,7 @@ class LargeDraft implements Draft {
   }
 
   /**
-   * The original elements without the deleted ones. Deletions are buffered, and applied in one batch at the
-   * next read.
+   * The original elements without the deleted ones. Reading it applies the buffered deletions in one batch.
    */
   private get rest(): LargeElements {
     if (this.gone.length > 0) this.kept = this.kept.withoutAll(this.gone.splice(0));

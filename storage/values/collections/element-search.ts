@@ -27,7 +27,10 @@ export interface Scope {
   readonly from?: string;
 }
 
-/** A match costs as much as examining this many elements, because it takes memory and changes a page. */
+/**
+ * `cheapest` charges a search as much for one match as for examining this many elements, because a match
+ * takes memory and changes a page.
+ */
 const COST_OF_FIND = 64;
 /**
  * When a search hits an unreadable page, this is added to its cost. Its error is thrown only if the other
@@ -51,8 +54,8 @@ export function* within(elements: ElementMap, scope: Scope): Iterable<readonly [
 }
 
 /**
- * Whether `other` is known to hold all elements of the node. Trees in different bodies share no nodes, so
- * they are compared by signature.
+ * Whether `other` is known to hold all elements of the node. Collections that are stored separately share no
+ * nodes, so branches are then compared by signature. False can also mean unknown.
  */
 function holdsAll(
   other: ElementMap,

@@ -9,13 +9,13 @@ export interface Sum {
   readonly bytes: number;
   /** A checksum of the elements' HLCs. It changes when an element is added, removed or rewritten. */
   readonly checksum: number;
-  /** The oldest HLC, as in `encodeCollection`, or 0 if there are no elements. */
+  /** The lowest `ageOf` among the elements, which is an HLC, or 0 if there are no elements. */
   readonly oldest: number;
   /** An upper bound on the HLCs of the elements. */
   readonly newest: number;
   /** The earliest expiry of an element (Unix ms), or 0 if none expires. */
   readonly firstExpiry: number;
-  /** The writers of the elements. */
+  /** The writers of the elements. It may also list a writer whose elements have been replaced or removed. */
   readonly writers: readonly number[];
 }
 

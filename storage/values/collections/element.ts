@@ -71,7 +71,7 @@ export function pageOrder(count: number, nameAt: (index: number) => string): Uin
 
 /**
  * Whether two elements are the same version. The payload is compared too, because a merge of concurrent
- * versions reuses the dot of one of them.
+ * versions reuses the writer and HLC of one of them.
  */
 export function isSame(a: Element, b: Element): boolean {
   return a.hlc === b.hlc && a.writer === b.writer && a.payload === b.payload;

@@ -69,8 +69,8 @@ export function unexpired(all: LargeElements, now: number): LargeElements {
 }
 
 /**
- * Caches when each hash was first found to have too many expired fields, because waiting commands ask
- * repeatedly.
+ * Caches the time (Unix ms) at which each hash was found to have too many expired fields to filter out in
+ * memory, because waiting commands ask repeatedly.
  */
 const crowdedAt = new WeakMap<LargeElements, number>();
 
@@ -84,7 +84,7 @@ export function needsSweep(all: LargeElements, now: number): boolean {
   return isSo;
 }
 
-/** Whether `unexpired` has a cached result for these elements. */
+/** Whether `unexpired` has ever cached a result for these elements. That result may be out of date. */
 export function isUnexpiredKnown(all: LargeElements): boolean {
   return known.has(all);
 }

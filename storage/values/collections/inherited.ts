@@ -11,8 +11,8 @@ import { WRITER_BYTES, type WriterTable } from '../writers.js';
 const MOVES = 'moves'.padEnd(WRITER_BYTES, '\0');
 
 /**
- * A placeholder HLC that lists a writer in a context, so that its elements can be encoded. It covers no real
- * version.
+ * A placeholder HLC that lists a writer in a causal context, so that the writer's elements can be encoded. It
+ * is below every real HLC, so it marks no write as seen.
  */
 export const NAMED_ONLY = 1;
 

@@ -19,30 +19,30 @@ import type { NodeVisitor } from './tree-diff.js';
 
 export type ElementTree = SortedTree<Place, Element>;
 
-/** The on-disk body that stores a collection, reduced to what `LargeElements` needs. */
+/** The stored form of a large collection (its pages and journal), reduced to what `LargeElements` needs. */
 export interface Home {
   /** The elements as of the body's last checkpoint, or undefined before the first one. */
   readonly saved: LargeElements | undefined;
   /** The bytes of memory taken by tree nodes that are not saved as pages yet. */
   readonly unsavedBytes: number;
-  /** A counter that advances with each write to the body's journal. */
+  /** A counter that advances each time changes to the collection are appended to its journal on disk. */
   readonly round: number;
   /**
-   * Returns the last written elements with their tree by score up to date. Returns undefined if the body
-   * keeps no such tree.
+   * Returns the elements as last written, after bringing their tree by score up to date. Returns undefined if
+   * no such tree is kept, as for all types but sorted sets.
    */
   ranked(): LargeElements | undefined;
 }
 
 /**
- * Shared by all versions that derive from each other. They share tree nodes, so they must also share one
- * body.
+ * Shared by all versions of a collection that derive from each other. They share tree nodes, so they must
+ * also share one `home`, the pages and journal on disk.
  */
 interface Lineage {
   home: Home | undefined;
 }
 
-/** A sorted set's tree by score, with the state of the body when the tree was built. */
+/** A sorted set's tree by score, with the state of the set's storage when the tree was built. */
 interface Ranking {
   readonly tree: ScoreTree;
   /**
@@ -51,8 +51,8 @@ interface Ranking {
    */
   readonly base: LargeElements | undefined;
   /**
-   * The value of `Home.round` when the tree was built. After the next write, the body has a newer tree to
-   * start from.
+   * The value of `Home.round` when the tree was built. Once that has advanced, later versions start from the
+   * tree of `Home.ranked` instead.
    */
   readonly round: number | undefined;
 }
@@ -74,7 +74,7 @@ const AT_ONCE = 512;
  */
 export class LargeElements implements ElementMap {
   private ranking: Ranking | undefined = undefined;
-  /** The number of changes since the version `origin`. */
+  /** Roughly how many elements were changed since `origin`, the last version with a tree by score. */
   private changes = 0;
   /** A cheaply updated copy of `sum.bytes`. It is -1 if unknown, or if any element has an expiry. */
   private plainBytes = -1;
@@ -143,7 +143,10 @@ export class LargeElements implements ElementMap {
     return this.plainBytes < 0 ? this.sum.firstExpiry : 0;
   }
 
-  /** The approximate bytes of memory that the page cache cannot evict. */
+  /**
+   * The approximate bytes of memory that the page cache cannot evict. Before the first checkpoint, that is
+   * all elements.
+   */
   get unsavedBytes(): number {
     return this.home?.saved === undefined
       ? this.bytes + this.size * ELEMENT_OVERHEAD
@@ -250,8 +253,8 @@ export class LargeElements implements ElementMap {
   }
 
   /**
-   * Returns a new collection of only the named elements, which must exist. They keep their dots, and will get
-   * a new body.
+   * Returns a new collection of only the named elements, which must exist. They keep their writers and HLCs.
+   * The result shares no pages with this collection.
    */
   only(names: readonly string[]): LargeElements {
     const places = names.map((name) => this.placeOf(name)).sort(byPlace);
@@ -293,8 +296,8 @@ export class LargeElements implements ElementMap {
   }
 
   /**
-   * Whether commands have built a tree by score for these elements, or for a recent version, since the body's
-   * last write.
+   * Whether these elements, or the version that they derive from, have a tree by score that was built since
+   * the collection was last written to disk.
    */
   get isBeingRanked(): boolean {
     return this.isRankedNow || this.origin?.isRankedNow === true;

@@ -24,8 +24,8 @@ import {
 } from './tree-nodes.js';
 
 /**
- * If a leaf's summary cannot be updated incrementally, the update is retried with the leaf's first this many
- * items, before all items are read.
+ * If a leaf's summary cannot be updated incrementally, this many of its first items are examined. They often
+ * show that the old minimum still holds, which saves decoding all items.
  */
 const WITNESSES = 4;
 
@@ -40,7 +40,10 @@ export interface Measure<E, M> {
   exchanged(all: M, gone: M, come: M): M | undefined;
 }
 
-/** A `Measure` for signatures, without incremental updates. Nodes cache its result in a separate field. */
+/**
+ * How to compute a signature (a hash) of items, and how to combine those of subtrees. Nodes cache it in
+ * `signed`.
+ */
 export type Signing<E, M> = Omit<Measure<E, M>, 'exchanged'>;
 
 /**
@@ -74,7 +77,10 @@ export class SortedTree<K, E extends K> {
     return itemOf(items, firstFrom(items, key, order), key, order);
   }
 
-  /** Returns the node at this height whose range contains the key. The node may be an unloaded stub. */
+  /**
+   * Returns the node at this height whose range contains the key, or the root if the tree is lower. The
+   * node's content may not be in memory.
+   */
   nodeFor(key: K, height: number): Node<K, E> {
     let node = this.root;
     while (node.height > height) node = this.childOf(node, key);

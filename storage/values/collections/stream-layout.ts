@@ -82,7 +82,10 @@ export interface StreamFacts {
    * see `lastIdIn`.
    */
   readonly lastId: string;
-  /** The highest id of a deleted entry. */
+  /**
+   * The highest id that was deleted individually, as by XDEL, or the id that XSETID has set. Trimming does
+   * not raise it.
+   */
   readonly maxDeleted: string;
   /** The number of removed entries. Together with the current entries, it gives the total ever added. */
   readonly removed: number;
@@ -109,7 +112,9 @@ export interface Group {
   readonly lastId: string;
   /** The id at which the group was created or last repositioned. Entries up to it may have been skipped. */
   readonly startId: string;
-  /** The number of entries ever added up to `lastId`, or -1 if unknown. */
+  /**
+   * The consumer group's `entries-read`: the number of entries that it has read or skipped, or -1 if unknown.
+   */
   readonly read: number;
   /** When a client last repositioned the group (Unix ms), or 0 if none has. */
   readonly setAt: number;

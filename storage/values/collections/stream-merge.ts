@@ -43,8 +43,8 @@ interface Streams {
   /** Returns false if an expiry of the key has removed the element. */
   readonly isLeft: (element: Version) => boolean;
   /**
-   * Whether any version has stamps. That proves that the cluster level has risen, so that no node still
-   * merges by the rules of 0.7.1.
+   * Whether any live version has `stamps`. Nodes write those only once no member of the cluster merges
+   * streams by the rules of release 0.7.1.
    */
   readonly isStamped: boolean;
   readonly writers: WriterTable;

@@ -28,7 +28,7 @@ export class Survivors {
     /** The current time in Unix ms. */
     private readonly now: number,
     private readonly writers: WriterTable,
-    /** The dot of the key's last move by `RENAME`, if any. See `inherited.ts`. */
+    /** The writer and HLC that stand for the last `RENAME` onto this key, if any. See `inherited.ts`. */
     private readonly move?: Dot,
   ) {}
 
@@ -46,7 +46,8 @@ export class Survivors {
   }
 
   /**
-   * Chooses the starting point that is closest to the result: an empty collection, or one of the large ones.
+   * Chooses the cheapest starting point for the merge, an empty collection or one of the large ones, and
+   * finds the names at which the result may differ from it.
    */
   start(): Start {
     const large = this.collections.filter(({ elements }) => elements instanceof LargeElements);

@@ -16,7 +16,7 @@ export type NodeVisitor<K, E extends K> = (node: Node<K, E>, isOfLater: boolean)
 
 type Pair<K, E extends K> = readonly [old: readonly Node<K, E>[], young: readonly Node<K, E>[]];
 
-/** The pages for this many differing ranges are read in one batch. */
+/** At most this many differing ranges of the two trees wait for their pages to be read together. */
 const PAIRS_AT_ONCE = 128;
 
 /**

@@ -28,11 +28,17 @@ export const NODES = {
    * gather several changes per write.
    */
   items: 128,
-  /** A leaf with more bytes than this is split, because a page is read and written whole. */
+  /**
+   * A leaf with more bytes than this is split, unless it has only one item, because a page is read and
+   * written whole.
+   */
   leafBytes: 8192,
 };
 
-/** Up to this many items are added to or removed from a leaf one by one. For more, the leaf is rebuilt. */
+/**
+ * Up to this many items are added to or removed from a leaf one by one. For more, or if the leaf splits on
+ * the way, it is rebuilt.
+ */
 const FEW_SPLICES = 12;
 
 /**
@@ -130,7 +136,9 @@ function rebuilt<K, E extends K>(
   return branch(node.height, Children.of(slots, isUsed ? packed : undefined));
 }
 
-/** Packs the new leaves into bytes if the leaf that they came from was packed. */
+/**
+ * If the `old` items were kept encoded, also encodes the new leaves, as far as `pack` finds that worthwhile.
+ */
 function packedLike<K, E extends K>(old: Items<K, E>, leaves: Node<K, E>[]): Node<K, E>[] {
   if (isPacked(old))
     for (const one of leaves) {
@@ -243,7 +251,8 @@ function mergedInLeaf<K, E extends K>(
     if (done === items.length) return made;
   }
   const leaves = leavesOf(mergedItems(itemsOf(node), items, order), order);
-  // Leave many new leaves decoded, because their sums are computed soon, which is faster with objects.
+  // If there are more than two new leaves, leave them decoded. Their summaries are computed soon, which is
+  // faster with objects.
   return leaves.length > 2 ? leaves : packedLike(old, leaves);
 }
 
@@ -334,8 +343,8 @@ function isSparse<K, E extends K>(node: Node<K, E>): boolean {
 }
 
 /**
- * Splits an overfull node's parts in two. If the change was at an end, it splits there, so that appending
- * leaves full nodes behind.
+ * Splits an overfull node's items or children in two. If the change was among the first or last two, it
+ * splits off only the outermost one, so that appending leaves full nodes behind.
  */
 function halves<T>(parts: readonly T[], changedAt: number): (readonly T[])[] {
   const { length } = parts;

@@ -1,6 +1,6 @@
 /**
- * Records that a node differs from the node `before` in one item or one child, so that its sums can be
- * updated incrementally.
+ * Records that a node differs from the node `before` in one item or one child, so that its summary
+ * (`measured`) can be updated incrementally.
  */
 interface Exchange<K, E extends K> {
   readonly before: Node<K, E>;
@@ -10,13 +10,19 @@ interface Exchange<K, E extends K> {
 
 /** Where saved nodes are read from. */
 export interface PageSource<K, E extends K> {
-  /** The number of the body. Within a body, a page number always refers to the same content. */
+  /**
+   * The id of the body, the set of rows that stores one large value. Within a body, a page number always
+   * refers to the same content.
+   */
   readonly body: number;
-  /** Loads these stubs synchronously, and may evict other saved nodes. Throws `UnreadablePage`. */
+  /**
+   * Reads the content of these unloaded nodes synchronously, and may evict other saved nodes. Throws
+   * `UnreadablePage`.
+   */
   load(stubs: readonly Node<K, E>[]): void;
   /** Returns the leaf with this page number if it is cached. */
   cachedLeaf(page: number): Node<K, E> | undefined;
-  /** Called after the node has been evicted and is only a stub. */
+  /** Called after the node's content has been dropped from memory. */
   unloaded(node: Node<K, E>): void;
 }
 
@@ -57,7 +63,7 @@ export interface PackedItems<K, E extends K> {
   toSpliced(index: number, removed: number, item?: E): PackedItems<K, E>;
   /**
    * Returns the patch `before` extended by the splice that turned these items into `spliced`. Returns
-   * undefined if the patch would be too long.
+   * undefined if the patch is already too long, or the items list too many writers.
    */
   patchFor(
     spliced: PackedItems<K, E>,
@@ -79,8 +85,8 @@ export interface PackedItems<K, E extends K> {
 export type Items<K, E extends K> = readonly E[] | PackedItems<K, E>;
 
 /**
- * The stubs of a branch's leaves, kept encoded as in the branch's page. All branches derived from that page
- * share them.
+ * A branch's entries for its leaves (page, size, first key and summaries), kept encoded as in the branch's
+ * page. All branches derived from that page share them.
  */
 export interface PackedStubs<K, E extends K> {
   readonly body: number;
@@ -90,13 +96,16 @@ export interface PackedStubs<K, E extends K> {
   keyAt(place: number): K;
   /** Returns the leaf's page number in this body, or 0 if it has none there. */
   pageAt(place: number, body: number): number;
-  /** Returns the leaf at this index: the cached object if there is one, or else a new stub. */
+  /**
+   * Returns the leaf at this index: the pinned or cached object if there is one, or else a new node whose
+   * items are not loaded.
+   */
   nodeAt(place: number): Node<K, E>;
   /** Like `nodeAt`, and makes all later calls for this index return the same object. */
   pin(place: number): Node<K, E>;
 }
 
-/** A branch's child: either a node, or an index into the branch's packed stubs. */
+/** A branch's child: either a node, or the index of its entry among those that the branch keeps encoded. */
 export type Slot<K, E extends K> = Node<K, E> | number;
 
 /** One read-ahead loads at most this many pages, and about `BYTES_AT_ONCE` bytes. */
@@ -115,8 +124,8 @@ export class Node<K, E extends K> {
   measured: unknown = undefined;
   signed: unknown = undefined;
   /**
-   * How this node differs from an older one, so that its sums can be derived from that node's. Undefined if
-   * the sums are already known or cannot be derived.
+   * How this node differs from an older one, so that its summary (`measured`) can be derived from that
+   * node's. Undefined if the summary is already known or cannot be derived.
    */
   exchange: Exchange<K, E> | undefined = undefined;
   /**
@@ -258,8 +267,8 @@ export function keyIn<K, E extends K>(items: Items<K, E>, index: number): K {
 }
 
 /**
- * If the node at `start` is an unloaded stub, loads it in one read with some of the following stubs before
- * `end`.
+ * If the node at `start` is not in memory, loads it in one read with some of the unloaded nodes that follow
+ * it, up to index `end`.
  */
 export function readAhead<K, E extends K>(nodes: readonly Node<K, E>[], start: number, end: number): void {
   const { parts, home } = nodes[start];
@@ -351,8 +360,9 @@ export function withChild<K, E extends K>(
 }
 
 /**
- * Records on `next` that it is the leaf `node` with `come` in place of `gone`, so that its sums can be
- * derived. It keeps no link to a leaf without known sums.
+ * Records on `next` that it is the leaf `node` with `come` in place of `gone`, so that its summary can be
+ * derived. Records nothing unless `node` or one of its latest predecessors has a known summary. Returns
+ * `next`.
  */
 export function withItem<K, E extends K>(
   node: Node<K, E>,
@@ -370,8 +380,8 @@ export function withItem<K, E extends K>(
 }
 
 /**
- * Whether the node, or one of its few latest predecessors, has known sums. Replaying a few changes is faster
- * than summing a whole leaf.
+ * Whether the node, or one of its few latest predecessors, has a known summary. Replaying a few changes is
+ * faster than summarising a whole leaf.
  */
 function isNearMeasured<K, E extends K>(node: Node<K, E>): boolean {
   let one: Node<K, E> | undefined = node;

@@ -15,8 +15,8 @@ import { PageReader, type PageWriter, SCRATCH_BYTES } from './page-bytes.js';
 import type { PageFormat } from './page-formats.js';
 
 /**
- * A leaf is packed only if its items average at most this many bytes. Longer items gain little, and each
- * access would copy them.
+ * A leaf is kept encoded in memory only if its items average at most this many bytes. Longer items gain
+ * little, and each access would copy them.
  */
 const MOST_ITEM_BYTES = 256;
 /**
@@ -305,8 +305,9 @@ export class PackedBranch<K, E extends K> extends Entries<K, E> implements Packe
   }
 
   /**
-   * Whether a branch should be kept packed. Only those just above the leaves are, because higher ones are few
-   * and often searched.
+   * Whether a branch should stay encoded in memory. That needs memory to be short, and the row to fit in
+   * `SCRATCH_BYTES`. Only branches just above the leaves qualify, because higher ones are few and often
+   * searched.
    */
   static suits(height: number, rowBytes: number, { hasRoom }: { readonly hasRoom: boolean }): boolean {
     return height === 1 && !hasRoom && rowBytes <= SCRATCH_BYTES;
@@ -321,8 +322,8 @@ export class PackedBranch<K, E extends K> extends Entries<K, E> implements Packe
   }
 
   /**
-   * Whether the leaf at this index is pinned to an object. Its page number may then differ from the encoded
-   * entry.
+   * Whether `pin` has fixed one node object for the leaf at this index. That leaf may since have got another
+   * page number than its encoded entry shows.
    */
   isPinned(place: number): boolean {
     return this.pinned?.[place] !== undefined;

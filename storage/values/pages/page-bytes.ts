@@ -125,7 +125,10 @@ export class PageWriter {
 /** Reads what a `PageWriter` has written. */
 export class PageReader {
   private static readonly scratch = new PageReader(Buffer.allocUnsafeSlow(SCRATCH_BYTES), NOBODY);
-  /** The object whose bytes are in `scratch`. */
+  /**
+   * The object whose bytes were last copied into the shared `scratch` reader. They need not be copied again
+   * for it.
+   */
   private static owner: object | undefined;
   at = CRC_BYTES;
   private readonly view: DataView;

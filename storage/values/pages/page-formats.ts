@@ -20,19 +20,21 @@ import type { PageReader, PageWriter } from './page-bytes.js';
 export interface PageFormat<K, E extends K> {
   readonly order: Order<K, E>;
   /**
-   * The bytes of memory that a decoded item takes beyond its encoded size. `childOverhead` is the same for a
-   * child's stub, beyond its name.
+   * The bytes of memory that a decoded item takes beyond its encoded size. `childOverhead` is the memory of a
+   * child node without its content and its first name.
    */
   readonly itemOverhead: number;
   readonly childOverhead: number;
-  /** Returns only the key of an item, so that a stub does not keep a value in memory. */
+  /** Returns only the key of an item, so that a node's first key does not keep a value in memory. */
   keyOf(key: K): K & { readonly name: string };
   writeItem(item: E, out: PageWriter): void;
   readItem(from: PageReader): E;
   skipItem(from: PageReader): void;
-  /** Reads only the key at the start of an item or a stub. */
+  /** Reads only the key at the start of a leaf's item, or of a branch's entry for a child. */
   readKey(from: PageReader): K;
-  /** Computes in advance the sums that `writeStub` will store for the node. */
+  /**
+   * Computes and caches the summaries (bytes, checksum, signature) that `writeStub` will store for the node.
+   */
   sum?(node: Node<K, E>, writers: WriterTable): void;
   /** Writes what a branch stores about a child besides its size, such as its first key and sums. */
   writeStub(child: Node<K, E>, out: PageWriter): void;

@@ -37,8 +37,9 @@ export interface Unsaved {
 export const NOTHING_UNSAVED: Unsaved = { memory: 0, pageBytes: 0 };
 
 /**
- * Computes the node's sums. If the node is a leaf of small items and memory is short, also packs it into
- * bytes. Call it before starting to encode the node's row.
+ * Computes the summaries (bytes, checksum, signature) that the node's parent will store about it. If the node
+ * is a leaf of small items and memory is short, also encodes its items in memory. Call it before starting to
+ * encode the node's row.
  */
 export function preparePage<K, E extends K>(node: Node<K, E>, codec: PageCodec<K, E>): void {
   codec.format.sum?.(node, codec.out.writers);
@@ -81,8 +82,8 @@ function writeChildren<K, E extends K>(
 ): void {
   const children = childrenIn(node);
   const packed = children.packed as PackedBranch<K, E> | undefined;
-  // Never copy packed entries from a branch that has a page. It may have been reloaded since its children
-  // were pinned.
+  // Copy the children's encoded entries only if this branch has no page yet. A saved branch may have been
+  // reloaded, and would then not know which of its children have got new pages.
   const isCopied = packed?.isCopyable === true && node.home === undefined;
   if (isCopied) out.inherit(packed.named);
   out.count(children.length);
@@ -99,7 +100,10 @@ function writeChildren<K, E extends K>(
   }
 }
 
-/** Decodes a page into a node, whose children are unloaded stubs. With `patch`, returns the patched leaf. */
+/**
+ * Decodes a page into a node. A branch's children are not loaded. For a leaf, the edits in `patch` are
+ * applied, if it is given.
+ */
 export function readPage<K, E extends K>(
   from: PageReader,
   codec: PageCodec<K, E>,
@@ -116,8 +120,8 @@ export function readPage<K, E extends K>(
 }
 
 /**
- * Estimates the bytes of memory of a loaded node. A leaf's figure includes its own stub, because a packed
- * branch's does not.
+ * Estimates the bytes of memory of a loaded node. A leaf's figure includes its own node object, which a
+ * parent that is kept encoded does not count.
  */
 export function memoryOfNode<K, E extends K>(node: Node<K, E>, format: PageFormat<K, E>): number {
   let bytes = memoryOfParts(node, format);
@@ -183,9 +187,9 @@ export interface PageChanges<K, E extends K> {
 }
 
 /**
- * Compares a body's saved tree with a later one, level by level, without reading leaves. A node of the later
- * tree keeps its page only if the saved tree has that page. Any other page belongs to another body, or has
- * been freed.
+ * Compares a large value's saved tree with a later one, level by level, without reading leaves. A node of the
+ * later tree keeps its page only if the saved tree has that page. Any other page belongs to another value, or
+ * has been freed.
  */
 export function pageChanges<K, E extends K>(
   saved: Node<K, E> | undefined,
