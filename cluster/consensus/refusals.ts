@@ -7,7 +7,7 @@ export const TOO_LARGE = Failure.of(
 );
 export const NO_VOTES = "NOQUORUM this replica's disk is full or failing";
 export const NOT_VOTING =
-  'NOQUORUM this replica cannot confirm writes at present: it is recovering, or its disk or clock has a problem';
+  'NOQUORUM this replica cannot confirm writes at present: it may be recovering, or have a disk or clock problem';
 export const DAMAGED =
   "NOQUORUM the key's stored value is damaged, and too few replicas with an intact copy answered";
 export const NOT_REPLICA =
