@@ -18,5 +18,5 @@ export function listenAddresses(text: string): ListenAddress[] {
 
 /** Whether the host is a loopback address, which only this machine can reach. */
 export function isLoopback(host: string): boolean {
-  return /^(localhost|127\..*|::1)$/.test(host);
+  return /^(localhost|127(\.\d+)+|::1)$/.test(host);
 }
