@@ -68,7 +68,7 @@ export interface BlockedClientHost {
  * pops are not stored, so the outcome cannot be looked up.
  */
 const UNBLOCKED_IN_DOUBT =
-  'UNBLOCKED the coordinator was lost while it served this client; an element may have been taken';
+  'UNBLOCKED the coordinator was lost, failed or timed out during the pop; an element may have been taken';
 
 /** Matches transient errors of the cluster. Any other error comes from the command itself. */
 const PASSING = /^(NOQUORUM|OVERLOADED|CLUSTERDOWN|MISCONF)/;
