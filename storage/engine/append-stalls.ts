@@ -3,7 +3,10 @@ const STALL_MS = 2;
 /** Stalls are tolerated up to this share of the time, in bursts of up to `BURST_MS`. */
 const STALL_SHARE = 0.1;
 const BURST_MS = 25;
-/** Once stalls exceed that allowance, the disk counts as busy for this many ms. */
+/**
+ * Once stalls exceed `STALL_SHARE` of the time by more than `BURST_MS`, the disk counts as busy for this many
+ * ms.
+ */
 const BUSY_MS = 1000;
 
 /**

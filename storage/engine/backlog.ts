@@ -14,18 +14,21 @@ const GATHER_MS = 200;
 const GATHER_ROWS = 1000;
 const GATHER_BYTES = 1 << 20;
 /**
- * A full batch waits for this many more log frames after its last `SHORT_LIVED` row (a Paxos proposal). By
- * then that row has usually been deleted, and need not be written.
+ * A full batch waits for up to this many more log frames after its last `SHORT_LIVED` row (a Paxos proposal).
+ * By then that row has usually been deleted, and need not be written.
  */
 const SHORT_LIFE_FRAMES = 2;
 /**
- * A batch with more rows gets a sorted index, because many scans may start before it is written. Such a batch
- * is full, so the index stays valid.
+ * A batch with more rows than this gets a sorted index, because many scans may start before it is written.
+ * Such a batch takes no further rows, so the index stays valid.
  */
 const INDEXED_ROWS = 8 * GATHER_ROWS;
 /** The delay before retrying a write that the database has refused, in ms. */
 const AGAIN_MS = 500;
-/** When more bytes than this wait for the database, it counts as behind and writers must wait. */
+/**
+ * While more bytes than this wait for the database, writes are not acknowledged. This does not apply while
+ * the database refuses writes.
+ */
 const BEHIND_BYTES = 32 << 20;
 
 /**
@@ -47,7 +50,10 @@ interface Group {
   bytes: number;
   /** The number of the last log frame whose rows are in this batch. */
   seq: number;
-  /** Once the batch is full, it is written when the log reaches this frame number. */
+  /**
+   * The log frame number that a full batch waits for, so that its `SHORT_LIVED` rows can be deleted before it
+   * is written. It is 0 if the batch has stored no such row.
+   */
   dueSeq: number;
   index?: RowIndex;
 }
@@ -162,8 +168,8 @@ export class Backlog {
   }
 
   /**
-   * Writes all rows up to frame `upTo` to the database and syncs it. `done` gets an error if the database
-   * refuses.
+   * Writes all rows up to log frame `upTo` to the database, and syncs the database. `done` gets an error if
+   * the database refuses a write.
    */
   settle(done: Done, upTo = this.seq): void {
     if (this.writing) return void this.whenWritten.push(() => this.settle(done, upTo));
@@ -171,7 +177,7 @@ export class Backlog {
     this.handOver(isLast, (error) => (error !== null || isLast ? done(error) : this.settle(done, upTo)));
   }
 
-  /** Calls `run` once the backlog is within its limit, or the database refuses writes. */
+  /** Calls `run` once at most `BEHIND_BYTES` are pending, or the database refuses writes. */
   whenCaughtUp(run: () => void): void {
     if (this.isBehind) this.whenWritten.push(() => this.whenCaughtUp(run));
     else run();

@@ -7,21 +7,21 @@ import { LogFrame, type ReadFrame, Slabs, seqBefore } from './log-frame.js';
 import { LogReader } from './log-reader.js';
 
 export interface CommitLogOptions {
-  /**
-   * The log switches to its other file once the active one has this many bytes. Both files are replayed after
-   * a crash.
-   */
+  /** The size in bytes that the active log file must reach before the log switches to its other file. */
   readonly longBytes: number;
   /** The minimum time between two switches of files, in ms, because each switch syncs the database. */
   readonly turnEveryMs: number;
 }
 
 const DEFAULTS: CommitLogOptions = { longBytes: 8 << 20, turnEveryMs: 1000 };
-/** Longer frames are appended asynchronously, so that they do not block the event loop. */
+/**
+ * Frames of more bytes than this are always appended asynchronously, so that they do not block the event
+ * loop.
+ */
 const AT_ONCE_BYTES = 256 * 1024;
 /**
- * Space is preallocated only for frames of up to this size. For longer ones, writing the zeros costs more
- * than it saves.
+ * File space is preallocated only for frames that will be synced and have at most this many bytes. For longer
+ * ones, writing the zeros costs more than it saves.
  */
 const RESERVED_FRAME_BYTES = 32 * 1024;
 const NOT_SYNCED = 'IO error: While syncing the commit log: it has failed before';
@@ -44,11 +44,11 @@ export class CommitLog {
   private turnedAt = Number.NEGATIVE_INFINITY;
   private readonly stalls = new AppendStalls();
   /**
-   * True if a sync has failed, or a failed frame could not be removed. Nothing may be appended until `clear`
-   * is called.
+   * True if a sync or a truncation of a log file has failed. Nothing may be appended until `clear` has
+   * succeeded.
    */
   isBroken = false;
-  /** True if the inactive file may still have unsynced bytes. */
+  /** True if the next sync must cover the inactive file too, because that file may have unsynced changes. */
   private otherUnsynced = false;
   private syncing = false;
   /** The callbacks that wait for the next sync, which serves them all. */
@@ -214,8 +214,8 @@ export class CommitLog {
   }
 
   /**
-   * Yields the frames after `seq` in order, and stops at the first missing or damaged one. Returns a
-   * description of what was lost, or null.
+   * Yields the frames after `seq` in order, as long as their numbers are consecutive. Returns a description
+   * of the log bytes that could not be used, or null if there are none.
    */
   *framesAfter(seq: number): Generator<ReadFrame, DroppedLog | null> {
     let next = seq + 1;

@@ -1,4 +1,7 @@
-/** Compaction starts when the tables exceed this multiple of the live data plus `SLACK_BYTES`. */
+/**
+ * A compaction starts only if RocksDB's table files are larger than this many times the live data, plus
+ * `SLACK_BYTES`.
+ */
 const MOST_TIMES = 1.6;
 const SLACK_BYTES = 32 << 20;
 /**

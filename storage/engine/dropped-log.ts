@@ -10,7 +10,10 @@ export interface DroppedLog {
   readonly isTornTail: boolean;
 }
 
-/** Whether the dropped bytes mean that data was lost. A torn final write after a crash does not count. */
+/**
+ * Whether the dropped log bytes mean that data was lost. An incomplete final write counts as a loss only
+ * after a clean stop.
+ */
 export function isLoss(dropped: DroppedLog | null, isAfterCleanStop: boolean): dropped is DroppedLog {
   return dropped !== null && (isAfterCleanStop || !dropped.isTornTail);
 }

@@ -7,8 +7,8 @@ import { type EngineHealth, type EngineWatch, RocksEngine, type RocksOptions } f
 import { SYSTEM_CLOCK } from './log-clock.js';
 
 /**
- * The longest time that `close` waits for a running compaction, in ms. Only afterwards does it tell the
- * watcher that the database is closing.
+ * How long `close` waits for a running `compact`, in ms, before it calls `EngineWatch.closing` and starts to
+ * close the database anyway.
  */
 const MERGES_WITHIN_MS = 20_000;
 
@@ -48,8 +48,8 @@ export class DiskEngine extends LoggedEngine {
   }
 
   /**
-   * Compacts all tables, one key range at a time, split at `borders`. Each range needs disk space for its old
-   * and new tables, and `close` waits for the current range.
+   * Compacts all tables, one key range at a time, split at `borders`. A range is skipped if the disk has too
+   * little free space. `close` waits for the current range and cancels the others.
    */
   async compact(borders: readonly Buffer[]): Promise<void> {
     const ends = [Buffer.alloc(1), ...borders, LOGGED_ROW];

@@ -33,7 +33,10 @@ interface Waiting {
  * after a crash.
  */
 export class LoggedEngine implements StorageEngine {
-  /** What was found missing from the commit log at startup, or null if nothing was. */
+  /**
+   * What was found missing from the commit log at this or an earlier start. Null if nothing was, or after
+   * `forgetMissing`.
+   */
   missing: DroppedLog | null = null;
   /** Called after each write to the database, when `lags` and `beginsToLag` may have changed. */
   onHandedOver: () => void = () => {};
@@ -43,15 +46,18 @@ export class LoggedEngine implements StorageEngine {
   /** The number of the last frame appended to the log. */
   private seq = 0;
   /**
-   * The number of the last frame known to be synced, to be recorded in the log with the next append (a sync
-   * mark). It is 0 if no sync has completed since the last append.
+   * The number of the last frame known to be synced, which the next append records in the log (a sync mark).
+   * Each append resets it to 0, which means that there is nothing to record.
    */
   private syncedSeq = 0;
   private readonly slabs = new Slabs();
   /** The batches that wait for their turn. They are appended to the log one at a time. */
   private readonly waiting: Waiting[] = [];
   private writing = false;
-  /** The number of running syncs that do not hold up the queue of batches. */
+  /**
+   * The number of unfinished syncs that empty batches have requested. Later batches do not wait for them, but
+   * `stop` does.
+   */
   private syncs = 0;
   private whenIdle: (() => void) | null = null;
   /** True if the log's inactive file waits to be emptied, which requires a sync of the database. */
@@ -77,8 +83,8 @@ export class LoggedEngine implements StorageEngine {
   }
 
   /**
-   * Opens the database and replays the log, after waiting for `writable`, which resolves when the database
-   * accepts writes.
+   * Opens the database, waits for `writable`, and then replays the log. `writable` must resolve once the
+   * database accepts writes.
    */
   async open(writable: () => Promise<void> = async () => {}): Promise<void> {
     await this.database.open();

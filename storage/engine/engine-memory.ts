@@ -13,7 +13,10 @@ import {
 /** One operation of a batch: a put, or a delete if the value is null. */
 type Row = readonly [key: string, value: Buffer | null];
 
-/** The contents of a simulated disk after a crash: all synced batches, and possibly some later ones. */
+/**
+ * The contents of a simulated disk after a crash: the batches that survived, in the order in which they were
+ * written.
+ */
 export interface MemoryDisk {
   readonly batches: readonly (readonly Row[])[];
   readonly synced: number;

@@ -36,7 +36,7 @@ export function rocksOptionsFor(memoryBytes: number): RocksOptions {
   return { blockCacheBytes: bytes, memtableBytes: bytes, openTableBytes: openTableBytesFor(memoryBytes) };
 }
 
-/** The default options, for tools that only inspect a database. */
+/** The values of the options that the caller omits. They suit a memory limit of 2 GB. */
 const DEFAULTS = rocksOptionsFor(2 ** 31);
 
 /** Indicators of RocksDB's health. */
@@ -59,15 +59,15 @@ export interface EngineWatch {
    */
   lostSome(dropped: DroppedLog): void;
   /**
-   * Called when the database starts to close. The returned function is called when it has closed, which may
-   * never happen if RocksDB hangs.
+   * Called when the database starts to close, also for a reopen. The returned function is called when it has
+   * closed, which may never happen if RocksDB hangs.
    */
   closing(): () => void;
 }
 
 const NOBODY: EngineWatch = { failed: () => {}, lostSome: () => {}, closing: () => () => {} };
 
-/** How many bytes an iterator reads ahead in one call to the thread pool. */
+/** The default number of bytes that an iterator reads ahead in one call to the thread pool. */
 const ITERATOR_BYTES = 64 * 1024;
 
 /**
@@ -78,7 +78,8 @@ export class RocksEngine implements StorageEngine {
   private readonly thread = rocksThread();
   private readonly id = this.thread.newNumber();
   /**
-   * A reusable buffer for the rows of a batch, shared with RocksDB's thread. Null while a batch is using it.
+   * A reusable buffer for the rows of a batch, shared with RocksDB's thread. Null until the first batch has
+   * been written, and while a batch is using the buffer.
    */
   private batchRoom: Buffer | null = null;
   private isOpen = false;
@@ -87,13 +88,22 @@ export class RocksEngine implements StorageEngine {
    * `forgetDropped`.
    */
   dropped: DroppedLog | null = null;
-  /** The number of running calls and open iterators. The database can be closed only when it is 0. */
+  /**
+   * The number of running asynchronous reads, compactions and open iterators. The database can be closed only
+   * when it is 0.
+   */
   private inUse = 0;
   private readonly iterators = new Set<RocksIterator>();
   private whenUnused: (() => void) | null = null;
-  /** The reads that wait while the database is being reopened. Null at all other times. */
+  /**
+   * The reads, iterator calls and compactions that wait while the database is being reopened. Null at all
+   * other times.
+   */
   private held: (() => void)[] | null = null;
-  /** The error of the last attempt to reopen the database, or null if it is open. */
+  /**
+   * The error of the last attempt to reopen the database. Null if that attempt succeeded, or if there was
+   * none.
+   */
   private down: Error | null = null;
   private mendAfterMs = 0;
   private readonly gate = new WriteGate((done) => this.mend(done));
@@ -283,7 +293,7 @@ export class RocksEngine implements StorageEngine {
 
   /**
    * Reopens the database with a lower limit on open tables if they use too much memory. It does so only when
-   * no iterator or compaction is active and no log loss is unhandled.
+   * a reopen would be quick, no iterator or compaction is active, and `dropped` is null.
    */
   private limitOpenTables(done: Done): void {
     const isFree =
@@ -326,8 +336,8 @@ export class RocksEngine implements StorageEngine {
 
   /**
    * Recovers from a failed write by reopening the database, which replays its log up to the failure and
-   * starts a new one. Reads wait meanwhile. It is not attempted while the disk is too full, so that reads
-   * keep working.
+   * starts a new one. Reads wait meanwhile. It fails without trying within `MEND_EVERY_MS` of the last
+   * attempt, and while the disk is too full, so that reads keep working.
    */
   private mend(done: Done): void {
     const notNow = (): void => done(new Error('not now'));
@@ -374,8 +384,8 @@ export class RocksEngine implements StorageEngine {
   }
 
   /**
-   * After a reopen, reports any data that RocksDB dropped from its log. A torn end is only the write that had
-   * failed.
+   * After a reopen, reports any data that RocksDB dropped from its log. An incomplete last record is not
+   * reported, because it is only the write that had failed.
    */
   private reportLoss(): void {
     try {

@@ -55,8 +55,8 @@ export interface Range {
   /** About how many bytes to read ahead at a time. The default suits long scans. */
   readonly aheadBytes?: number;
   /**
-   * Set this to allow `seek` on a forward iterator. The engine must then hold a row after the range, which is
-   * always so with a commit log.
+   * Set this to allow `seek` on a forward iterator. The database must then contain a key beyond the end of
+   * the range. With a commit log it always does (`LOGGED_ROW`).
    */
   readonly seeks?: boolean;
 }
@@ -70,7 +70,10 @@ export function sizeOf({ key, value }: Entry): number {
   return key.length + value.length;
 }
 
-/** `next` stops adding entries once they total this many bytes, so that one result always fits in memory. */
+/**
+ * An iterator's `next` stops adding entries once they total about this many bytes, which bounds the memory of
+ * one result.
+ */
 export const MAX_NEXT_BYTES = 1 << 20;
 
 /** The callback of `EngineIterator.next`. `finished` is true if the range has no more entries. */

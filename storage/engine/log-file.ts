@@ -24,8 +24,8 @@ export interface LogFile {
    */
   readonly size: number;
   /**
-   * Preallocates space by writing zeros, unless `bytes` are already preallocated. Syncing an append into that
-   * space is faster, because the file size does not change.
+   * Preallocates a fixed amount of space by writing zeros, unless the next `bytes` bytes are already
+   * preallocated. Syncing an append into that space is faster, because the file size does not change.
    */
   reserve(bytes: number): void;
   /** Appends synchronously. Throws if not all bytes were written; some of them may have been. */

@@ -17,7 +17,7 @@ const CHECKED_FROM = 12;
 
 /** The size of a slab, a shared buffer in which frames are built. */
 const SLAB_BYTES = 256 * 1024;
-/** A slab with less free space than this is not offered to new frames. */
+/** A slab (a shared buffer for log frames) with fewer free bytes than this is not used for new frames. */
 const WORTH_USING_BYTES = 8 * 1024;
 /** The most slabs kept for reuse, 4 MB in all. Further ones are left to the garbage collector. */
 const MOST_FREE_SLABS = 16;
@@ -105,9 +105,12 @@ export class Slabs {
 interface Slab {
   readonly buffer: Buffer;
   used: number;
-  /** The number of frames in this slab that are still needed. */
+  /** The number of log frames in this slab that have not been released yet. */
   frames: number;
-  /** True if a reader may still reference a row in this slab, so the slab must never be overwritten. */
+  /**
+   * True once a row in this slab has been handed to a reader. The reader may keep it, so the slab is never
+   * overwritten.
+   */
   isLent: boolean;
 }
 
@@ -190,8 +193,8 @@ export class LogFrame {
   }
 
   /**
-   * Moves the frame to a slab with space for about twice its size. The old slab is reused only once it is
-   * empty, because the next frame would outgrow it too.
+   * Moves the frame to a slab with space for `bytes` more bytes and for further growth. The old slab is
+   * reused only once it is empty, because the next frame would outgrow it too.
    */
   private grow(bytes: number): void {
     const { slab, begin, end, length } = this;

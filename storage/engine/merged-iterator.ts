@@ -58,7 +58,7 @@ export class MergedIterator implements EngineIterator {
       entries.push(entry);
       bytes += sizeOf(entry);
     }
-    // If all fetched entries were deleted by logged rows, fetch more.
+    // If the database's entries so far were all deleted by logged rows, read more from the database.
     if (entries.length === 0 && !this.finished) this.next(max, done);
     else done(null, entries, this.finished && !this.hasNext);
   }

@@ -11,7 +11,8 @@ export type Packed = PackedMemory | string;
 interface PackedMemory {
   readonly bytes: Uint8Array;
   /**
-   * The long buffers. Each has its own memory, which is transferred to the other thread instead of copied.
+   * The buffers of at least `LONG_BYTES`, which are not packed into `bytes`. Each has its own memory, which
+   * is transferred to the other thread instead of copied.
    */
   readonly apart: readonly Uint8Array[];
 }
@@ -73,7 +74,10 @@ export class Packer {
   }
 }
 
-/** Packs a list of buffers for sending to another thread. For `takesOver` see `Packer`. */
+/**
+ * Packs a list of buffers for sending to another thread. With `takesOver`, long buffers are not copied, and
+ * the caller must not use them afterwards.
+ */
 export function pack(parts: readonly Part[], takesOver: boolean): Packed {
   const packed = packInto(scratch, parts, takesOver);
   const { bytes, apart } = packed;
@@ -91,8 +95,8 @@ export function packInto(room: Buffer, parts: readonly Part[], takesOver: boolea
 }
 
 /**
- * Returns the packed buffers as views of the packed memory. With `copies` each gets its own memory, so that
- * keeping one does not retain the others.
+ * Returns the packed buffers as views of the packed memory. With `copies` they are copied out of it, so that
+ * they stay valid when that memory is reused.
  */
 export function unpack(packed: Packed, copies = false): Part[] {
   const all = typeof packed === 'string' ? Buffer.from(packed, 'latin1') : bufferOf(packed.bytes);

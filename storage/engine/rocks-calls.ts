@@ -12,8 +12,8 @@ export type Call =
   | { readonly op: 'open'; readonly binary: string; readonly location: string; readonly options: object }
   | { readonly op: 'close' }
   /**
-   * Writes a batch. `rows` alternates keys and values, and a key without a value is deleted. A failed probe
-   * write does not change where the log is truncated (`markLogEnds`).
+   * Writes a batch. `rows` alternates keys and values, and a key without a value is deleted. `isProbe` marks
+   * a test write, whose failure does not make the database call `markLogEnds`.
    */
   | { readonly op: 'write'; readonly rows: Packed; readonly sync: boolean; readonly isProbe?: boolean }
   | { readonly op: 'get'; readonly keys: Packed }
@@ -61,7 +61,10 @@ export type Answer = readonly [ticket: number, reply: Reply];
 
 /** The indexes of the fields in `Shared.signals`. */
 export const Signal = {
-  /** Holds the ticket of the call for which the main thread is blocking. */
+  /**
+   * Holds the ticket of the latest blocking call, the only one whose reply the main thread may still wait
+   * for.
+   */
   awaited: 0,
   /**
    * Holds the ticket of the last blocking call that was answered, or `GONE` if RocksDB's thread has exited.

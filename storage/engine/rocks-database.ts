@@ -35,12 +35,14 @@ interface Walk extends Way {
 const SEEK_FAILED = 'IO error: a table cannot be read';
 const GET_OPTIONS = { asBuffer: true, fillCache: true };
 /**
- * One read is split over at most this many threads, the size of the pool. Each gets at least `LEAST_SHARE`
- * keys.
+ * One multi-key read is split into at most this many parallel parts, the size of the thread pool. Each part
+ * but the last has at least `LEAST_SHARE` keys.
  */
 const READERS = 4;
 const LEAST_SHARE = 32;
-/** Filling a batch yields to reads after this many rows, which take about 0.1 ms. */
+/**
+ * At most this many rows, about 0.1 ms of work, are added to a native batch before other calls get a turn.
+ */
 const ROWS_AT_ONCE = 200;
 /** A native batch of up to this size is reused and keeps its memory. */
 const KEPT_BATCH_BYTES = 4 << 20;
@@ -62,7 +64,10 @@ export class RocksDatabase {
   private held: (() => void)[] | null = null;
   private readonly walks = new Map<number, Walk>();
   private spareBatch: unknown = null;
-  /** Set after a failed write. It truncates RocksDB's logs when the database closes (see `markLogEnds`). */
+  /**
+   * Truncates RocksDB's logs to their sizes at the last failed write, and is called when the database has
+   * closed. Null if no write has failed. See `markLogEnds`.
+   */
   private cutLogs: (() => void) | null = null;
 
   get isUnused(): boolean {

@@ -10,7 +10,7 @@ export interface IteratorHost {
   call(call: Call, done: Replied): void;
   /** Reports that a read of an iterator has failed. */
   failed(error: Error): void;
-  /** Whether the engine is waiting for its iterators to close, so that it can close or reopen. */
+  /** Whether the engine is closing, closed or being reopened, so that its iterators must end. */
   isClosing(): boolean;
   /** Tells the engine that an iterator has closed. */
   leave(): void;
@@ -91,8 +91,8 @@ export class RocksIterator implements EngineIterator {
   }
 
   /**
-   * Closes an idle iterator because the engine is closing. If a read is in progress, this is called again
-   * when the read returns.
+   * Closes the iterator because the engine is closing or reopening. It does nothing while a read is in
+   * progress, and is called again when that read returns.
    */
   abandon(): void {
     if (!this.isStepping) this.close(() => {});

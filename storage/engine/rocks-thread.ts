@@ -21,8 +21,8 @@ const ROOM_BYTES = 512 * 1024;
 /** The timeout of a blocking call, in ms. */
 const PATIENCE_MS = 30_000;
 /**
- * The timeout counts waits of this many ms instead of reading a clock, so that a suspension of the process
- * does not use it up.
+ * A blocking call waits in intervals of this many ms, and counts them toward its timeout instead of reading a
+ * clock. So a suspension of the process does not use up the timeout.
  */
 const WAIT_MS = 100;
 const MOST_TICKETS = 2 ** 30;

@@ -15,7 +15,10 @@ type Collect = (options?: { type: 'minor' }) => void;
 const GARBAGE_BYTES = 2 << 20;
 /** A full collection, which takes a few ms, is forced after this many bytes of garbage. */
 const OLD_GARBAGE_BYTES = 256 << 20;
-/** A call of this size forces a full collection, because its buffers may have reached the old generation. */
+/**
+ * A call that leaves at least this many bytes of garbage forces a full collection, because its buffers may
+ * have reached V8's old generation.
+ */
 const LARGE_BYTES = 4 << 20;
 
 const { signals, port, room: sharedRoom } = workerData as Shared;

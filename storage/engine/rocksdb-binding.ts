@@ -5,8 +5,9 @@ import { dirname, join } from 'node:path';
 import { familySync, MUSL } from 'detect-libc';
 
 /**
- * The functions of npm `rocksdb`'s native binding that RingKV calls. Bypassing abstract-leveldown saves an
- * object and a dozen argument checks per row. `rocks-database.ts` prevents use after close instead.
+ * The functions of npm `rocksdb`'s native binding that RingKV calls. Bypassing the package's JavaScript
+ * wrapper (abstract-leveldown) saves an object and a dozen argument checks per row. `rocks-database.ts` takes
+ * over the wrapper's job of preventing use after close.
  */
 export interface RocksBinding {
   db_init(): unknown;
@@ -45,7 +46,9 @@ export const IN_PROJECT = join(root, 'node_modules/rocksdb');
  * for ten minutes.
  */
 export const BESIDE_PROGRAM = join(root, 'dist/rocksdb');
-/** The path of the binary that `npm run build:rocksdb` compiles, relative to either folder above. */
+/**
+ * The path of the binary that `npm run build:rocksdb` compiles, relative to `IN_PROJECT` or `BESIDE_PROGRAM`.
+ */
 export const COMPILED = 'build/Release/leveldown.node';
 
 const COMPILE =

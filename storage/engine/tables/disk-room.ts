@@ -1,7 +1,10 @@
 import { readdirSync, statfsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** The free space that RocksDB needs to open: for a new log, manifest and options file, and for rounding. */
+/**
+ * The free bytes that RocksDB needs to open, in addition to the size of its logs: for a new log, manifest and
+ * options file, and for rounding.
+ */
 export const ROOM_TO_OPEN_BYTES = 8 << 20;
 /**
  * The largest size of RocksDB's logs at which a reopen counts as quick. Blocking reads wait about 50 ms per

@@ -27,7 +27,7 @@ export function openTableBytesFor(memoryBytes: number): number {
 
 /**
  * Returns a `max_open_files` low enough that the open tables fit in `mostBytes`, even if the largest ones are
- * open.
+ * open. It never allows fewer than `SHARDS` tables, even if those do not fit.
  */
 export function openFilesFor(tableBytes: readonly number[], mostBytes: number): number {
   let room = mostBytes;
@@ -48,8 +48,8 @@ export class OpenTables {
   /** The `max_open_files` with which the database was last opened, or 0 before the first open. */
   private limit = 0;
   /**
-   * The `max_open_files` that the tables need. It never rises again, or a database near the memory limit
-   * would be reopened repeatedly.
+   * The `max_open_files` under which the open tables fit their memory limit. It only ever falls, or a
+   * database near that limit would be reopened repeatedly.
    */
   private wanted = MOST_OPEN_FILES;
   private countAfterMs = 0;
