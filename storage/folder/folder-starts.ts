@@ -1,9 +1,10 @@
 /** What a data folder records about the starts of its node. */
 export interface FolderStart {
-  /** The start number, which rises at every start. `life` is its name on disk. */
+  /** The start number, which rises at every start of the node. */
   readonly life: number;
   /**
-   * Rises after each unclean shutdown. It is part of the writer id in the versions that this node creates.
+   * Rises after each unclean shutdown, and through `outlive`. It is part of the writer id in the versions
+   * that this node creates.
    */
   readonly incarnation: number;
   /** True if the last run shut down with everything synced. */
@@ -26,8 +27,8 @@ export const folderStarts = {
   },
 
   /**
-   * Raises the stored numbers so that the next start exceeds the start number and incarnation that peers
-   * remember (`by`).
+   * Raises the stored numbers so that the next start exceeds the start number and incarnation in `by`, for
+   * example those that peers remember.
    */
   outlive(found: FolderStart, by: { readonly life: number; readonly incarnation: number }): FolderStart {
     return {

@@ -5,8 +5,8 @@ import { resolve } from 'node:path';
 const NAMES = ['dump.rdb', 'appendonlydir', 'appendonly.aof'];
 
 /**
- * Returns a notice for the operator if this folder has Redis data files that the node will not load, or
- * undefined if it has none.
+ * Returns a notice for the operator that the Redis data files in this folder are not loaded, or undefined if
+ * it has none. The caller must know that the node does not load them.
  */
 export function redisFilesNote(folder: string): string | undefined {
   const found = NAMES.map((name) => resolve(folder, name)).find(existsSync);
