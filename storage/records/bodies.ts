@@ -32,15 +32,18 @@ import { type PageDisk, PageFile, type RowSink } from './page-file.js';
 import { type BodyWrite, FEW_ROWS, PagedBody } from './paged-body.js';
 import { type Mark, markValue, type Reclaimer } from './reclaimer.js';
 
-/** The kinds of body rows that need a newer data folder format. The second includes the first. */
+/**
+ * The kinds of large-value rows that need a newer data folder format. A folder that allows
+ * `'strings and moves'` (chunked strings, and bodies that moved to another key) also allows `'pages'`.
+ */
 export type BodyFormat = 'pages' | 'strings and moves';
 
-/** The rows that hold the elements of a large collection. */
+/** The rows on disk that hold the elements of a large collection, or the chunks of a long string. */
 export interface Body {
   readonly id: number;
   /**
-   * The opened body. Undefined if it is damaged, flushed, or in a format without pages; it can then only be
-   * dropped.
+   * The opened body. Undefined if the body was not read (it is damaged, unreadable or flushed), or has the
+   * old format without pages. Such a body is never written to, only dropped.
    */
   readonly paged: PagedBody | undefined;
   /**
@@ -52,9 +55,9 @@ export interface Body {
 
 /** The bodies of a key's large values, which lie on disk in addition to its record. */
 export interface StoredBody extends Body {
-  /** The record that was last passed to the disk and to the other replicas, or null if it is unknown. */
+  /** The key's record as it was last read from disk or added to a commit. Null if it is unknown. */
   readonly record: KeyRecord | null;
-  /** The bodies of further concurrent versions, which do not derive from each other and so share no body. */
+  /** The key's further bodies. Concurrent versions that do not derive from each other have one body each. */
   readonly others: readonly Body[];
 }
 
@@ -63,7 +66,7 @@ export function bodiesOf(stored: StoredBody | null): readonly Body[] {
   return stored === null ? NO_BODIES : [stored, ...stored.others];
 }
 
-/** Lists the bodies that a record's heads refer to, without reading them. */
+/** Lists the bodies that a record read from disk refers to, without reading their rows. */
 export function unreadBodies({ siblings }: KeyRecord, writers: WriterTable): StoredBody {
   const heads = siblings.filter(isHead).map((head) => decodeHead(head, writers));
   const bodies = new Map(heads.map(({ body: id, origin }) => [id, { id, origin, paged: undefined }]));
@@ -86,15 +89,18 @@ export interface BodyOwner extends DataKey {
 }
 
 interface Written {
-  /** The record to store in the key's row, with heads in place of its large values. */
+  /**
+   * The record to store in the key's row, in which a head (a reference to the body) replaces each large
+   * value. Null if the row is to be deleted.
+   */
   readonly stored: KeyRecord | null;
-  /** The bytes of the body's new rows. */
+  /** The bytes written to the key's bodies, plus an estimate of the bytes read to do so. */
   readonly bytes: number;
   /** Must be called when the batch is in the log or has failed, before the next batch is built. */
   over(error: Error | null): void;
 }
 
-/** The elements that a body holds after a write. */
+/** One body's part in a batch: the write, and the elements that the body holds afterwards. */
 interface HeldVersion extends Body {
   readonly paged: PagedBody;
   readonly elements: LargeElements;
@@ -108,13 +114,16 @@ interface HeldVersion extends Body {
 export interface BodyHost {
   /** Returns the key's cache entry, if it has one. */
   ownerOf(key: DataKey): BodyOwner | undefined;
-  /** Returns how many bytes of memory the body's unsaved tree nodes may take before a checkpoint is due. */
+  /**
+   * Returns how many bytes of memory the body's unsaved tree nodes may take before a checkpoint is due.
+   * Returns 0, once, after a checkpoint was requested.
+   */
   mostUnsaved(owner: BodyOwner): number;
   /** Reports that a page of the owner's body is damaged. */
   damaged(owner: BodyOwner): void;
 }
 
-/** How many journal rows are read in one multi-get. */
+/** The most journal rows of a large value that one multi-get reads. */
 const ROWS_AT_ONCE = 512;
 const NO_BODIES: readonly Body[] = [];
 
@@ -125,10 +134,14 @@ const NO_BODIES: readonly Body[] = [];
  */
 export class Bodies implements PageDisk {
   readonly out: PageWriter;
-  /** The newest body format that has been written, or undefined if no body has been. */
+  /**
+   * The data folder format that the bodies created or written by this process need. Undefined until one of
+   * them needs a format.
+   */
   wrote: BodyFormat | undefined;
   /**
-   * Maps a body's number to the row of a damaged page that was found in it. Each load reads that row again.
+   * Maps a body's number to the row of a damaged page that was found in it. Each load of the body reads that
+   * row again, and fails while the row is damaged.
    */
   private readonly damage = new Map<number, number>();
   /**
@@ -136,7 +149,10 @@ export class Bodies implements PageDisk {
    * body), so that a reload can restore `PagedBody.reserved`.
    */
   private readonly reserved = new Map<number, number>();
-  /** For each body that no record refers to, the queued mark that schedules its rows for deletion. */
+  /**
+   * The latest deletion mark queued for each abandoned body. It is kept so that the deletion can be cancelled
+   * if a record uses the body again.
+   */
   private readonly marks = new WeakMap<PagedBody, Mark>();
   /** Bodies that their keys have dropped. Another key may take one over, as in `RENAME`. */
   private readonly dropped = new WeakSet<PagedBody>();
@@ -158,7 +174,7 @@ export class Bodies implements PageDisk {
    */
   hold(record: KeyRecord | null): () => void {
     const homes = (largeSiblings(record) ?? []).map(({ collection }) => collection.elements.home);
-    // If a collection has no body yet, hold all bodies: it may get any of them, and then needs its pages.
+    // A collection that has no body yet holds all bodies, because the body that it will get is not known.
     const releases = homes.map((home) => this.reclaimer.hold((home as PagedBody | undefined)?.file.id));
     return () => {
       for (const release of releases) release();
@@ -180,7 +196,10 @@ export class Bodies implements PageDisk {
     return new PageFile(this, key, this.newId(), original);
   }
 
-  /** Adds the changes of the owner's bodies to the batch that carries its record. */
+  /**
+   * Adds the changes of the key's large values to the batch that carries its record, and marks the bodies
+   * that the record no longer uses for deletion.
+   */
   write(batch: WriteBatch, owner: BodyOwner, record: KeyRecord | null): Written {
     if (record === null || largeSiblings(record) === undefined)
       return this.replaced(batch, owner, null, { stored: record, bytes: 0, over: () => {} });
@@ -287,8 +306,8 @@ export class Bodies implements PageDisk {
   }
 
   /**
-   * Opens the bodies of a record that was read from disk with heads. `done` gets the full record as `whole`,
-   * or undefined if a body is damaged or unreadable.
+   * Opens the bodies that a record read from disk refers to. `done` gets the record with its large values as
+   * `whole`, or undefined if a body is damaged or unreadable.
    */
   read(
     key: DataKey,
@@ -368,8 +387,8 @@ export class Bodies implements PageDisk {
   }
 
   /**
-   * Returns the body that holds these elements' pages, if the owner can keep writing to it. Otherwise creates
-   * a new body.
+   * Returns the body that holds these elements' pages, if the owner can keep writing to it or take it over
+   * from another key. Otherwise creates a new body.
    */
   private bodyFor(owner: BodyOwner, elements: LargeElements): PagedBody {
     const home = elements.home as PagedBody | undefined;
@@ -409,8 +428,8 @@ export class Bodies implements PageDisk {
   }
 
   /**
-   * Undoes a move whose batch has failed, because the disk may still have the body under the former key. The
-   * body must be reloaded before its next write.
+   * Undoes the move of a body to the key `taker` after its batch has failed, because the disk may still have
+   * the body under the former key. The body must be reloaded before its next write.
    */
   private giveBack(taker: BodyOwner, paged: PagedBody, formerKey: DataKey): void {
     taker.body = without(taker.body, paged.file.id);
@@ -476,7 +495,10 @@ function isSameKey(a: DataKey, b: DataKey): boolean {
   return a.key === b.key && a.db === b.db;
 }
 
-/** Reads all elements into memory, because their pages are about to be deleted. */
+/**
+ * Reads all elements into memory, so that they no longer depend on their old body, whose pages may be
+ * deleted.
+ */
 function detach(elements: LargeElements): void {
   if (elements.home !== undefined)
     elements.shareWith(LargeElements.inOrder([...elements.tree], elements.areByName));

@@ -33,7 +33,7 @@ export type BodyRead = (error: Error | null, whole: KeyRecord | undefined) => vo
 
 const ROWS_AT_ONCE = 1000;
 
-/** Returns the page file that this key's head refers to. */
+/** Returns the page file of the body that this head (a large value's entry in the key's record) refers to. */
 export function fileOf(disk: PageDisk, key: DataKey, { body, origin }: Head): PageFile {
   const file = new PageFile(disk, origin === undefined ? key : { ...origin, key: key.key }, body);
   if (origin !== undefined) file.key = { slot: key.slot, db: key.db, hash: key.hash, key: key.key };
@@ -41,8 +41,8 @@ export function fileOf(disk: PageDisk, key: DataKey, { body, origin }: Head): Pa
 }
 
 /**
- * Reads all rows of a body into memory. It serves snapshots, and folders before format 4, which have one row
- * per element.
+ * Reads all rows of a body into memory. It is used for the smaller values of a snapshot, and for bodies from
+ * before folder format 4, which have one row per element.
  */
 export function readWholeBody(
   rows: RowSource,
@@ -92,8 +92,9 @@ export function readWholeBody(
 }
 
 /**
- * Replaces the heads that refer to the body of `headOf(record)` with full versions. Returns undefined if a
- * head's element count or checksum does not match the body.
+ * Returns the record with the large values of one body filled in: the body of the record's first head, whose
+ * elements are `inBody`. Returns undefined if a head is damaged, or its element count or checksum does not
+ * match.
  */
 export function withBody(
   record: KeyRecord,

@@ -6,26 +6,29 @@ import type { LoadWaiter, RecordCache, RecordEntry } from './record-cache.js';
 /** Limits on the changes of a large value that no checkpoint has saved yet. Tests lower them. */
 export const UNSAVED = {
   /**
-   * A body with fewer bytes of changed pages gets no background checkpoint. Its changed pages are evicted
-   * with the entry, and a load rebuilds them from the journal.
+   * A body with at most this many bytes of changed pages gets no background checkpoint. Its changed pages are
+   * evicted with the entry, and a load rebuilds them from the journal.
    */
   negligibleBytes: 64 * 1024,
-  /** Every body may keep at least this many bytes of unsaved tree nodes in memory. */
+  /**
+   * The lower bound of one body's memory allowance for unsaved tree nodes, in bytes. Exceeding the allowance
+   * starts a checkpoint.
+   */
   leastBytes: 64 * 1024,
   /**
-   * The most memory for one body's unsaved nodes. It bounds a pause, because the first and last commit of a
-   * checkpoint visit them all.
+   * The upper bound of one body's memory allowance for unsaved tree nodes, in bytes. It bounds a pause,
+   * because the first and last commit of a checkpoint visit all those nodes.
    */
   mostBytes: 64 << 20,
   /**
-   * An idle body gets a checkpoint after `IDLE_TICKS` if its changed pages have at least this many bytes, and
-   * otherwise after `LONG_IDLE_TICKS`.
+   * An idle body gets a checkpoint after `IDLE_TICKS` if its changed pages have at least this many bytes.
+   * With fewer, but more than `negligibleBytes`, it gets one after `LONG_IDLE_TICKS`.
    */
   restingBytes: 384 * 1024,
 };
 const IDLE_TICKS = 20;
 const LONG_IDLE_TICKS = 200;
-/** One tick starts checkpoints for about this many bytes of pages in total. */
+/** One tick stops requesting checkpoints once those requested cover this many bytes of changed pages. */
 const BYTES_PER_TICK = 2 << 20;
 /**
  * The fraction of the cache that the unsaved nodes of all bodies may take. The longer nodes stay unsaved, the
@@ -52,7 +55,7 @@ interface UpkeepHost {
  * that the load reports the damage.
  */
 export class BodyUpkeep implements BodyHost {
-  /** The entries whose bodies have more than `UNSAVED.negligibleBytes` to write. */
+  /** The entries whose bodies have more than `UNSAVED.negligibleBytes` to write, or a running checkpoint. */
   private readonly unsaved: Set<RecordEntry>;
   /** Entries whose next write begins a checkpoint. */
   private readonly due = new WeakSet<BodyOwner>();
@@ -84,8 +87,8 @@ export class BodyUpkeep implements BodyHost {
   }
 
   /**
-   * Returns a loaded entry's record without its flushed versions. If a page cannot be read, reloads the entry
-   * and returns undefined.
+   * Returns a loaded entry's record without its flushed versions, or null if nothing is left. If a page
+   * cannot be read, reloads the entry and returns undefined, or throws if the record is not in the log yet.
    */
   admitted(entry: RecordEntry): KeyRecord | null | undefined {
     try {
@@ -105,7 +108,7 @@ export class BodyUpkeep implements BodyHost {
     this.cache.resize(entry);
     if (changedBytesOf(entry) > UNSAVED.negligibleBytes || isCheckpointing(entry)) this.unsaved.add(entry);
     else this.unsaved.delete(entry);
-    // Rewrite a body from a format without pages, which had to be read whole.
+    // A body in the old format without pages had to be read whole. Commit the record again to convert it.
     if (entry.record != null && entry.body?.record != null && entry.body.paged === undefined)
       this.rewrite(entry);
   }
@@ -133,8 +136,9 @@ export class BodyUpkeep implements BodyHost {
   }
 
   /**
-   * Checkpoints idle bodies, and also the oldest ones while unsaved nodes exceed their share of the cache. A
-   * running checkpoint gets a further commit.
+   * Requests checkpoints for idle bodies, and also for the oldest ones while unsaved nodes exceed their share
+   * of the cache. It also requests the next commit for running checkpoints. `BYTES_PER_TICK` limits all of
+   * this.
    */
   private checkpointSome(): void {
     for (const entry of this.unsaved) this.cache.unsavedBytes += unsavedBytesOf(entry);
@@ -154,8 +158,8 @@ export class BodyUpkeep implements BodyHost {
   }
 
   /**
-   * Requests a checkpoint at the next write of the entry's body. Does nothing if the entry has no record or
-   * body, or if the last commit failed.
+   * Requests a checkpoint of the entry's body, and commits the record unless a commit of it is pending. If
+   * the entry has no record or body, or the last commit failed, it only removes the entry from `unsaved`.
    */
   requestCheckpoint(entry: RecordEntry): void {
     if (entry.record == null || entry.body === null || this.store.writeError !== null) {

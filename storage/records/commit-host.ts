@@ -8,18 +8,18 @@ export type SyncMode = 'always' | 'everysec' | 'no';
 export interface GroupCommitOptions {
   readonly syncMode: () => SyncMode;
   /**
-   * How many bytes of records are added to a batch per event-loop turn. The rest of the commit follows in
-   * later turns.
+   * The bytes of records after which one event-loop turn stops adding to a batch. The rest of the commit
+   * follows in later turns.
    */
   readonly turnBytes: () => number;
   /**
-   * The time (Unix ms) under which a record that becomes collectable is filed in the tombstone index. See
-   * `tombstone-collector.ts`.
+   * Returns the time (Unix ms) under which a tombstone, or a record with a long context, is filed in the
+   * tombstone index. See `tombstone-collector.ts`.
    */
   readonly tombstoneSince: () => number;
   /**
-   * Whether the entry's tombstone is unnecessary once the value is deleted from disk. If so, neither the
-   * tombstone nor its index row is written.
+   * Whether the deleted key needs no tombstone, as on a node without peers. If so, its row is removed from
+   * disk, and neither the tombstone nor its index row is written.
    */
   readonly forgetsAtOnce?: (entry: RecordEntry) => boolean;
   /**
@@ -28,8 +28,8 @@ export interface GroupCommitOptions {
    */
   readonly markPaged?: ((format: BodyFormat, done: Done) => void) | undefined;
   /**
-   * Called with the earliest time (Unix ms) that a commit has added to the expiry index, once those rows are
-   * readable.
+   * Called when a commit with new expiry index rows has been written or has failed. `expireAt` (Unix ms) is
+   * no later than the earliest of those rows.
    */
   readonly expires: (expireAt: number) => void;
 }
@@ -40,8 +40,8 @@ export interface CommitHost {
   plan(): void;
   readonly listener: StoreListener;
   /**
-   * The entry was deleted from disk without leaving a tombstone (see `forgetsAtOnce`). Called before
-   * `committed`.
+   * Called when the entry's row has been deleted from disk without leaving a tombstone (see `forgetsAtOnce`),
+   * unless the key has been written again since. `committed` follows.
    */
   vanished(entry: RecordEntry): void;
   /**

@@ -30,7 +30,10 @@ export class ForgottenDots {
 
   constructor(private readonly writers: WriterTable) {}
 
-  /** Returns the record's context as flat pairs of name (a hash of key and writer) and HLC. */
+  /**
+   * Returns the record's context in the form that `add` takes: for each writer, a hash of key and writer,
+   * followed by the writer's HLC.
+   */
   namesOf(key: Key, { context }: KeyRecord): number[] {
     return context.map((part, i) => (i % 2 === 0 ? this.nameOf(key, part) : part));
   }
@@ -42,7 +45,7 @@ export class ForgottenDots {
     }
   }
 
-  /** Whether a recently dropped tombstone of the key had seen this dot. */
+  /** Whether a recently dropped tombstone of the key had seen the write that `writer` made at `hlc`. */
   covers(key: Key, writer: number, hlc: number): boolean {
     if (hlc > this.open.highest && hlc > this.closed.highest) return false;
     const name = this.nameOf(key, writer);
@@ -76,7 +79,10 @@ export class ForgottenDots {
   }
 }
 
-/** A hash table from name to HLC, with open addressing. A cell whose HLC is 0 is free. */
+/**
+ * A hash table with open addressing that maps a hash of key and writer to an HLC. A cell whose HLC is 0 is
+ * free.
+ */
 class Table {
   highest = 0;
   private count = 0;

@@ -48,7 +48,10 @@ interface Row {
  * memory twice until it is written.
  */
 const KEPT_ENCODED_BYTES = 256 * 1024;
-/** Quiet writes, which do not start a commit themselves, do start one once this many bytes have gathered. */
+/**
+ * Writes made while `quiet` is set normally start no commit. They do once the gathered records exceed this
+ * many bytes.
+ */
 const QUIET_BYTES = 1024 * 1024;
 /** The estimated number of bytes that one change of a large collection writes. */
 const CHANGE_BYTES = 256;
@@ -76,29 +79,35 @@ export class GroupCommit {
   /** The sequence number of the commit that is gathering writes. */
   currentSeq = 1;
   /**
-   * The sequence number of the commit that `putRow` adds to: the gathering one, or the one whose batch is
-   * being filled.
+   * The sequence number of the commit that `putRow` adds to. That is the gathering commit, except during the
+   * calls that add records to the previous commit's batch.
    */
   rowsSeq = 1;
   /** Every commit up to this sequence number is in the log, or has failed. */
   committedSeq = 0;
-  /** The sequence number of the last commit that failed. */
+  /** The sequence number of the last commit that failed, or 0 if none has. */
   failedSeq = 0;
   /** The error of the last commit, or null if it succeeded. */
   writeError: Error | null = null;
 
-  /** While true, puts do not start a commit. They wait for the next one. */
+  /**
+   * While true, puts do not start a commit until more than `QUIET_BYTES` have gathered. They go with the next
+   * commit that something else starts.
+   */
   quiet = false;
 
   gathering: RecordEntry[] = [];
   private gatheringRows: Row[] = [];
   private gatheringBytes = 0;
   private gatheringSynced = false;
-  /** Whether a caller waits for the gathering commit, so that it has to start as soon as possible. */
+  /**
+   * Whether the gathering commit has been asked to start. It then starts as soon as the previous commit has
+   * ended.
+   */
   private hurried = false;
   /**
-   * The gathering commit's batch. It is created early for records that arrive encoded, and for rows that must
-   * precede later puts.
+   * The gathering commit's batch, or null if it has none yet. It is created early for records that arrive
+   * encoded, and for rows that must precede later puts.
    */
   private gatheringBatch: WriteBatch | null = null;
   /** The commit whose records are being added to its batch, or null. */
@@ -106,7 +115,7 @@ export class GroupCommit {
   private writing = false;
   private unsynced = false;
   private marked: BodyFormat | undefined;
-  /** The earliest time among the expiry index rows whose write has not begun yet. */
+  /** A lower bound (Unix ms) on the times of the expiry index rows whose write has not begun yet. */
   private firstExpiry = Number.POSITIVE_INFINITY;
   /** The callbacks that wait for the latest sync, or null if none is running. */
   private syncing: Done[] | null = null;
@@ -142,12 +151,18 @@ export class GroupCommit {
     return this.writing || this.filling !== null;
   }
 
-  /** The bytes that have been put but not yet passed to the engine. */
+  /**
+   * The estimated bytes of the records that wait in the gathering commit or in the one being filled. Other
+   * rows are not counted.
+   */
   get pendingBytes(): number {
     return this.gatheringBytes + (this.filling?.bytes ?? 0);
   }
 
-  /** Must be called before the entry's record is replaced. */
+  /**
+   * Must be called before the entry's record is replaced. If the old record belongs to the commit being
+   * filled, this adds it to that commit's batch.
+   */
   beforePut(entry: RecordEntry): void {
     const { filling } = this;
     // A commit writes only a key's last record, so subtract the size of the replaced one. Changes of a large
@@ -162,8 +177,8 @@ export class GroupCommit {
 
   /**
    * Deletes the index rows of expiries that the new record no longer has. Call it before `add`. An expiry
-   * that is only extended keeps its row, so a session that every request prolongs costs no index writes. The
-   * sweeper moves such an early row when it is due.
+   * that is only extended keeps its row if that is due within `EARLY_ROW_MS`, so a session that every request
+   * prolongs costs no index writes. The sweeper moves such an early row when it is due.
    */
   moveExpiries(entry: RecordEntry, before: KeyRecord | null, record: KeyRecord | null): void {
     const isInLog = entry.indexed || entry.dirtySeq <= this.committedSeq;
@@ -242,21 +257,25 @@ export class GroupCommit {
     this.added();
   }
 
-  /** Calls `run` once commit `seq` is in the log or has failed. */
+  /** Calls `run` once commit `seq` is in the log or has failed. The commit must not have ended yet. */
   whenOver(seq: number, run: Done): void {
     this.settledWaiters.push({ seq, run });
     if (seq === this.currentSeq && !this.quiet) this.hurry();
   }
 
-  /** Calls `run` once everything put so far is in the log, or the last commit has failed. */
+  /**
+   * Calls `run` with the result of the newest pending commit once that has ended, or at once if none is
+   * pending. Failures of earlier commits are not reported.
+   */
   whenSettled(run: Done): void {
     if (this.idle) return run(null);
     this.whenOver(this.gathers ? this.currentSeq : this.currentSeq - 1, run);
   }
 
   /**
-   * Runs at the end of a turn. Adds up to `turnBytes` of gathered records to the batch, and writes the batch
-   * once it is complete. Does nothing while another batch is being written.
+   * Runs at the end of a turn. Adds about `turnBytes` of gathered records to the batch, and writes the batch
+   * once it is complete. Does nothing while another batch is being written, or if no commit has been asked to
+   * start.
    */
   flush(): void {
     if (this.writing || (this.filling === null && !this.hurried)) return;
@@ -293,7 +312,10 @@ export class GroupCommit {
     });
   }
 
-  /** After a failed commit, writes a dummy row to find out whether the disk works again. */
+  /**
+   * If the last commit failed and none is pending, writes a dummy row to find out whether the disk works
+   * again.
+   */
   probe(): void {
     if (this.writeError !== null && this.idle) this.putRow(PROBE_ROW, EMPTY);
   }
@@ -321,7 +343,10 @@ export class GroupCommit {
     return commit;
   }
 
-  /** Adds the entry's record to the commit's batch, and returns the number of bytes added. */
+  /**
+   * Adds the entry's record or its deletion to the commit's batch. Returns the bytes to count against
+   * `turnBytes`.
+   */
   private addToBatch(commit: Commit, entry: RecordEntry): number {
     const { record } = entry;
     if (record != null && isGone(record) && !entry.inBatch && this.options.forgetsAtOnce?.(entry) === true)
@@ -472,8 +497,8 @@ function sizeOf({ key, record, body }: RecordEntry): number {
 }
 
 /**
- * Returns true if the record has one version and no key or field expiry. For speed, it returns false for
- * anything but a `SingleRecord`, without checking.
+ * Returns true if the record is a `SingleRecord` with no key or field expiry. For speed, it returns false for
+ * any other record without checking its expiries.
  */
 function neverExpires(record: KeyRecord): boolean {
   return record instanceof SingleRecord && record.expireAt === 0 && firstFieldExpiry(record) === 0;

@@ -21,8 +21,8 @@ interface Layer {
 /**
  * A growing set of key hashes, made of Bloom filters of increasing size (Almeida et al. 2007).
  *
- * Promise: it has no false negatives. False positives stay below 1 % until the filter reaches `mostBytes`,
- * and rise after that.
+ * Promise: it has no false negatives. Each full layer adds a fraction of a percent of false positives. Once
+ * `mostBytes` allows no further layer, the last one overfills and false positives keep rising.
  */
 export class KeyFilter {
   private readonly layers: Layer[] = [];
@@ -72,7 +72,9 @@ export class KeyFilter {
     return true;
   }
 
-  /** Adds a layer. Returns undefined if that would exceed `mostBytes`. */
+  /**
+   * Adds a layer. Returns undefined if that would exceed `mostBytes`, but the first layer is always added.
+   */
   private grow(): Layer | undefined {
     const room = FIRST_KEYS * GROWTH ** this.layers.length;
     const words = (room * BITS_PER_KEY) / 32;

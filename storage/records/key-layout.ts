@@ -234,14 +234,14 @@ export function bodyKey({ slot, db, hash }: Omit<DataKey, 'key'>, body: number):
 }
 
 /**
- * The byte that marks a page's row key. Keys of element rows never have it there, because their `place` has
- * only 31 bits.
+ * The byte that follows the body's prefix in the key of a page or journal row. The old format's element rows
+ * never have it there, because their `place` has only 31 bits.
  */
 const PAGE = 0x80;
 
 /**
- * If the body with this prefix was written for a different key, returns that key's slot, database and hash.
- * Otherwise returns undefined.
+ * Returns the slot, database and hash in a body's row prefix if they differ from those of `key`, as after
+ * `RENAME`. Otherwise returns undefined.
  */
 export function foreignOrigin(prefix: Buffer, key: DataKey): Origin | undefined {
   const { slot, db, hash } = parseDataKey(prefix);

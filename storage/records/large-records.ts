@@ -44,8 +44,8 @@ export function isLarge(record: KeyRecord | null): boolean {
 }
 
 /**
- * Whether a head in this on-disk record belongs to a collection with elements from before the flush at HLC
- * `mark`.
+ * Whether this on-disk record refers to a large collection that has elements written at or before `mark`, the
+ * HLC of a flush.
  */
 export function isPartlyFlushed({ siblings }: KeyRecord, mark: number): boolean {
   return siblings.some((one) => isCollection(one.type) && isHead(one) && oldestIn(one) <= mark);

@@ -2,14 +2,14 @@
 export const PAGE_CACHE = {
   mostBytes: Number.POSITIVE_INFINITY,
   /**
-   * Tree nodes stay decoded while they take less than this fraction of the cache. Decoded nodes are faster
-   * than packed bytes, but take more memory.
+   * Tree nodes stay decoded while cached pages and unsaved nodes together take less than this fraction of the
+   * cache. Decoded nodes are faster than packed bytes, but take more memory.
    */
   decodedShare: 0.4,
 };
 /**
- * How many leaves stay cached after a newer version has replaced them, for readers that are a commit or two
- * behind.
+ * The most leaves that stay cached after a newer version has replaced them, for readers that are a commit or
+ * two behind.
  */
 const RETIRED = 128;
 
@@ -61,7 +61,7 @@ export class PageCache {
     page.unload();
   }
 
-  /** Stops tracking the page. It stays in memory and is never evicted. */
+  /** Removes the page from the cache's accounting without unloading it, so the cache no longer evicts it. */
   forget(page: CachedPage): void {
     this.bytes -= this.pages.get(page) ?? 0;
     this.pages.delete(page);

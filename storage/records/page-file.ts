@@ -30,7 +30,7 @@ export interface PageDisk {
   readonly cache: PageCache;
   readonly writers: WriterTable;
   readonly out: PageWriter;
-  /** Reports that the node's page is missing or damaged, after two attempts to read it. */
+  /** Reports that the tree node's page is missing or damaged, after two attempts to read it. */
   missing<K, E extends K>(file: PageFile, node: Node<K, E>, format: PageFormat<K, E>): void;
 }
 
@@ -49,8 +49,8 @@ export interface TreeWrite<K, E extends K> {
   /** Writes the next page to the sink and returns its bytes. Returns 0 if all pages are written. */
   put(sink: RowSink): number;
   /**
-   * Prepares a newer tree, derived from the written one, to outlive the checkpoint. Afterwards none of its
-   * leaves depends on a freed page.
+   * Prepares the tree `later`, which was derived from the one being written, for the end of the checkpoint.
+   * After `logged`, none of its leaves depends on a page that the checkpoint frees.
    */
   keep(later: Node<K, E>): void;
   /** Must be called once all pages are in the log. It makes the new nodes evictable. */
@@ -78,7 +78,7 @@ export class PageFile {
     readonly id: number,
     /**
      * The number of the body that the rows were written for, which seeds their checksums. It differs from
-     * `id` only in a copy.
+     * `id` only if the rows were copied from another node's snapshot.
      */
     private readonly original = id,
   ) {
@@ -226,9 +226,9 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
   }
 
   /**
-   * Computes new patches for the leaves of `kept` whose base pages the checkpoint frees. Usually the
-   * checkpoint writes an earlier state of the same leaf, and the later edits apply to that new page.
-   * Otherwise the leaf is read and stays in memory.
+   * Computes new patches (edits that rebuild a leaf from a saved page) for the leaves of `kept` whose saved
+   * pages the checkpoint frees. Usually the checkpoint writes an earlier state of the same leaf, and the
+   * later edits apply to that new page. Otherwise the leaf is read and stays in memory.
    */
   private rebased(
     kept: Node<K, E>,
@@ -310,7 +310,7 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
     return null;
   }
 
-  /** Returns the row keys of these stubs' pages, and counts one read in the statistics. */
+  /** Returns the row keys of these unloaded nodes' pages, and counts one read in the statistics. */
   static keysOf<K, E extends K>({ counters }: PageCache, stubs: readonly Node<K, E>[]): Buffer[] {
     counters.reads++;
     counters.pagesRead += stubs.length;

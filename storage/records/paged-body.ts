@@ -35,16 +35,16 @@ import { ScoreUpkeep } from './journal/score-upkeep.js';
 import { type PageFile, type RowSink, TreeFile, type TreeWrite } from './page-file.js';
 
 /**
- * A body with at most this many rows writes each checkpoint in one commit, so none of its rows lies beyond
- * `Pages.next`.
+ * A body that has used at most this many row numbers writes each checkpoint in one commit and is never
+ * forked, so none of its rows lies beyond `Pages.next`.
  */
 export const FEW_ROWS = 64;
 /**
- * A sorted set's tree by score is updated after this many changes. Outside the cache, each change may read
- * two pages and block the node meanwhile.
+ * A commit applies the buffered changes to a sorted set's tree by score once this many members have changed.
+ * Outside the cache, each change may read two pages and block the node meanwhile.
  */
 const UNRANKED_CHANGES = 256;
-/** A load applies this many journal changes at a time, and then makes their leaves evictable. */
+/** A load applies at most this many journal changes at a time, and then makes their leaves evictable. */
 const RELEASED_AT_ONCE = 1024;
 const PAGE_BYTES = 4096;
 
@@ -71,7 +71,8 @@ interface Checkpoint {
   /** The row number of the checkpoint's first page. The journal continues in the rows below it. */
   readonly start: number;
   /**
-   * The changes of later commits, by element name. Recomputing them at the end would read their pages again.
+   * The changes committed since the checkpoint began, by element name. Recomputing them at the end would read
+   * their pages again.
    */
   readonly since: Map<string, Difference>;
 }
@@ -117,11 +118,14 @@ export class PagedBody implements Home {
    */
   isInDoubt = false;
   /**
-   * Whether the body's rows are complete and this object matches them. If so, a record may use the body, even
-   * after it was dropped.
+   * Whether a record may take this body over, even after its key dropped it. False if this object may not
+   * match the rows on disk, is a `Fork` that no record uses yet, or belongs to a snapshot.
    */
   isCurrent = true;
-  /** The number of ticks since the body's last write. */
+  /**
+   * The number of ticks since the body's last write. Only ticks in which the body is in `RecordCache.unsaved`
+   * count.
+   */
   idleTicks = 0;
   /** Set when the node is stopping, so that a checkpoint is written in one commit. */
   isClosing = false;
@@ -143,7 +147,10 @@ export class PagedBody implements Home {
   private readonly byName: TreeFile<Place, Element>;
   private readonly byScore: TreeFile<Ranked, Ranked>;
   private savedScores: ScoreTree | undefined = undefined;
-  /** The elements of the checkpoint with the journal applied. */
+  /**
+   * The elements as of the last write that is in the log: the checkpoint with the journal applied. Undefined
+   * until the body is first opened or written.
+   */
   private logged: LargeElements | undefined = undefined;
   private journal = NO_JOURNAL;
   private ranks: ScoreUpkeep | undefined = undefined;
@@ -180,7 +187,7 @@ export class PagedBody implements Home {
     return this.underWay !== undefined;
   }
 
-  /** Reads every page of the last checkpoint, and yields the bytes of each item. */
+  /** Reads every page of the last checkpoint, and yields the size in bytes of each item in its trees. */
   *readAll(): Iterable<number> {
     const { saved, savedScores } = this;
     for (const element of saved?.tree ?? []) yield BY_PLACE.weigh(element);
@@ -188,8 +195,8 @@ export class PagedBody implements Home {
   }
 
   /**
-   * Returns the rows that a load has to read, in the order that `replay` expects: the roots, then the
-   * journal. It skips the first `from` rows.
+   * Returns the row numbers that a load has to read, in the order that `replay` expects: the roots, then the
+   * journal. It skips the first `from` rows, and returns at most `most` journal rows.
    */
   static rowsOf(
     { root, scoreRoot, journal, next }: Pages,
@@ -212,8 +219,8 @@ export class PagedBody implements Home {
   }
 
   /**
-   * Performs one slice of a load: applies the values of `rowsOf`, starting at index `from`, up to about
-   * `most` changes. Returns how many values it used, or undefined if one is damaged.
+   * Performs one slice of a load. `values` holds the rows of `rowsOf(pages, from)`, and they are applied
+   * until about `most` changes are reached. Returns how many values it used, or undefined if one is damaged.
    */
   replay(
     pages: Pages,
@@ -263,8 +270,8 @@ export class PagedBody implements Home {
   }
 
   /**
-   * Writes the changes to the journal. Starts a checkpoint if the journal is long, or if unsaved nodes would
-   * take more than `mostUnsaved` bytes.
+   * Writes the changes since the last write, as a journal row or as a checkpoint. A checkpoint starts if the
+   * journal is long or cannot be continued, or if unsaved nodes would take more than `mostUnsaved` bytes.
    */
   write(sink: RowSink, elements: LargeElements, isScored: boolean, mostUnsaved: number): BodyWrite {
     elements.home = this;
@@ -303,8 +310,8 @@ export class PagedBody implements Home {
         : undefined;
       if (ended !== undefined) return ended;
     } catch (error) {
-      // On an unreadable page, abandon the checkpoint and only append to the journal. The damage has already
-      // been reported.
+      // On an unreadable page, abandon the checkpoint and only append to the journal. If the page is damaged,
+      // the failed read has already reported that.
       if (!(error instanceof UnreadablePage)) throw error;
       this.underWay = undefined;
     }
@@ -486,7 +493,9 @@ export class PagedBody implements Home {
     return { pages, bytes, freed: NO_ROWS, logged };
   }
 
-  /** Returns the cost of the unsaved nodes in the main tree and the tree by score together. */
+  /**
+   * Returns the memory and page bytes of the unsaved nodes in the main tree and the tree by score together.
+   */
   private unsavedOf({ unsaved }: Journal): Unsaved {
     const { memory, pageBytes } = this.ranks?.unsaved ?? NOTHING_UNSAVED;
     return { memory: unsaved.memory + memory, pageBytes: unsaved.pageBytes + pageBytes };

@@ -5,18 +5,18 @@ import { droppedRange, elementRange, pageKey, parseDroppedKey } from './key-layo
 /** The grace period before freed rows are deleted. Tests shorten it. */
 export const GRACE = {
   /**
-   * Freed rows stay for this many ticks, because running requests may still read older versions of a
+   * Freed rows stay for at least this many ticks, because running requests may still read older versions of a
    * collection.
    */
   ticks: 300,
 };
-/** The maximum number of rows deleted in one group commit. */
+/** The most rows that the reclaimer deletes before it waits for their commit. */
 const ROWS_AT_ONCE = 1024;
-/** How many deletion marks are read in one multi-get. */
+/** The most deletion marks that one multi-get reads. */
 const MARKS_AT_ONCE = 64;
 /**
- * The scan for deletion marks left by an earlier run starts after this many ticks, or when a body is first
- * used.
+ * The scan for deletion marks left by an earlier run starts after this many ticks, or earlier when a body is
+ * first created or dropped.
  */
 const SCAN_TICK = 1200;
 const HELD_TICKS = 20;
@@ -37,7 +37,7 @@ export interface ReclaimHost {
 export interface Mark {
   readonly key: Buffer;
   readonly body: number;
-  /** The tick at which the mark was queued. */
+  /** The tick at which the mark's grace period began. It is -Infinity if the mark has no grace period. */
   readonly since: number;
   /**
    * `begun`: the rows are being deleted. `taken back`: the deletion is cancelled, because a record uses the
@@ -67,8 +67,8 @@ export function markValue(rows?: readonly number[]): Buffer {
  */
 export class Reclaimer {
   /**
-   * Whether the disk may contain marker rows of forks, which are second versions written into an existing
-   * body. See `indexes/fork-rows.ts`.
+   * True if the disk should be searched for marker rows of forks, which are second versions written into an
+   * existing body. `indexes/fork-rows.ts` clears it when a search starts.
    */
   hasForkMarks = false;
   private ticks = 0;
@@ -116,8 +116,8 @@ export class Reclaimer {
 
   tick(): void {
     if (++this.ticks >= SCAN_TICK) this.scan();
-    // Recheck the deletion marks that a `hold` blocks only every few ticks, because a long hold can block
-    // many.
+    // While any `hold` exists, recheck the blocked deletion marks only every `HELD_TICKS` ticks, because a
+    // long hold can block many.
     if (this.holds.size === 0 || this.ticks % HELD_TICKS === 0)
       for (const mark of this.held.splice(0)) this.classify(mark);
     for (const mark of this.queue) {

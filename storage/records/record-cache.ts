@@ -8,14 +8,14 @@ import type { Uncached } from './uncached.js';
  * How much a reader has to know about the pending proposals of a key (`cluster/consensus`).
  *
  * - `stored`: each one is merged into the key's record, or dropped.
- * - `final`: the outcome of each one is known.
- * - `acknowledged`: the outcome of each one that this node has voted for is known.
+ * - `final`: the outcome of each one is known, even if the disk has refused the chosen data.
+ * - `acknowledged`: like `final`, but ignoring proposals whose vote this node's disk has refused.
  */
 export type Certainty = 'stored' | 'final' | 'acknowledged';
 
 /**
- * Called when a wait for a key's pending proposals ends. `isCertain` is false if the wait timed out.
- * `unwritten` holds chosen versions that the key's record still lacks.
+ * Called when a wait for a key's pending proposals ends. `isCertain` is false if the wait failed, as on a
+ * timeout. `unwritten` holds chosen versions that the key's record lacks because the disk refused them.
  */
 export type WhenCertain = (isCertain: boolean, unwritten?: KeyRecord | null) => void;
 
@@ -47,14 +47,20 @@ export const FREE_FLAG = 1 << 8;
  * is boxed.
  */
 export class RecordEntry {
-  /** The key's record. Undefined if it has not been read from disk yet, and null if the key has none. */
+  /**
+   * The key's record. Undefined if it has not been read from disk yet, or is damaged or unreadable. Null if
+   * the key has none.
+   */
   record: KeyRecord | null | undefined = undefined;
   /**
    * The number of the group commit that carries the latest record. The entry is clean once `committedSeq`
    * reaches it.
    */
   dirtySeq = 0;
-  /** The rows that hold a large value's elements, or null if the key has none. */
+  /**
+   * The bodies (rows on disk) of the key's large values. Null if the key has none, or if they have not been
+   * loaded or written yet.
+   */
   body: StoredBody | null = null;
   /** How many users have pinned the entry. A pinned entry is never evicted. */
   pins = 0;
@@ -68,7 +74,7 @@ export class RecordEntry {
     return this.signedHash >>> 0;
   }
 
-  /** Whether the record's row has already been added to the batch of its commit. */
+  /** Whether the record arrived encoded, and its row went into the commit's batch as soon as it was put. */
   get inBatch(): boolean {
     return (this.flags & IN_BATCH) !== 0;
   }
@@ -87,8 +93,8 @@ export class RecordEntry {
   }
 
   /**
-   * Whether the key was deleted for good and not requested since. Such an entry is evicted as soon as it is
-   * unpinned.
+   * Whether background work such as eviction has finished with the key, and nothing has requested it since.
+   * Such an entry leaves the cache as soon as it is unpinned.
    */
   get passing(): boolean {
     return (this.flags & PASSING) !== 0;
@@ -98,7 +104,7 @@ export class RecordEntry {
     this.flags = is ? this.flags | PASSING : this.flags & ~PASSING;
   }
 
-  /** Whether the record on disk failed its checksum. */
+  /** Whether the key's record on disk, or the body of its large value, was found to be damaged. */
   get corrupt(): boolean {
     return (this.flags & CORRUPT) !== 0;
   }
@@ -117,8 +123,8 @@ export class RecordEntry {
   }
 
   /**
-   * Whether a newer record may already exist, so that readers must wait. See
-   * `StoreListener.whenRecordSettles`.
+   * Whether the key has a pending consensus proposal, so that a newer record may already exist and readers
+   * must wait. See `StoreListener.whenRecordSettles`.
    */
   get unsettled(): boolean {
     return (this.flags & UNSETTLED) !== 0;
@@ -138,8 +144,8 @@ export class RecordEntry {
   }
 
   /**
-   * Whether the log already has an expiry index row that is due no later than the record's expiry. See
-   * `GroupCommit.moveExpiries`.
+   * Whether the last put kept the key's expiry index row, which is in the log and due no later than the
+   * record's expiry. The commit then writes no new index row. See `GroupCommit.moveExpiries`.
    */
   get indexed(): boolean {
     return (this.flags & INDEXED) !== 0;
@@ -169,7 +175,10 @@ export class RecordEntry {
     return false;
   }
 
-  /** Called when the store has dropped the record, so that a subclass can clear its own state. */
+  /**
+   * Called when the entry's record is discarded, as after a failed write, so that a subclass can clear its
+   * own state.
+   */
   reset(): void {}
 }
 
@@ -204,7 +213,8 @@ export class RecordCache {
   size = 0;
   /**
    * Entries whose large values have many changes since their last checkpoint, maintained by `BodyUpkeep`.
-   * They stay cached until the next checkpoint, because each load would have to replay the journal.
+   * Unless the cache's limit is 0, they stay cached until the next checkpoint, because each load would have
+   * to replay the journal.
    */
   readonly unsaved = new Set<RecordEntry>();
   /** The memory of the unsaved tree nodes of the `unsaved` entries, as measured at the last tick. */
@@ -319,9 +329,9 @@ export class RecordCache {
   }
 
   /**
-   * Evicts entries until the cache fits its limit. It stops early after one full pass, or after meeting many
-   * pinned entries; the next call continues there. A large command pins all its keys at once, and passing
-   * over them at each unpin would take quadratic time.
+   * Evicts entries until the cache fits its limit. It stops early after one full pass, or after meeting
+   * `MOST_SKIPPED` entries that it cannot evict; the next call continues there. A large command pins all its
+   * keys at once, and passing over them at each unpin would take quadratic time.
    */
   trim(): void {
     const bound = this.limit();
@@ -341,8 +351,8 @@ export class RecordCache {
   }
 
   /**
-   * Visits the next `count` entries, and evicts the unpinned ones that have no record or that fit into the
-   * row cache.
+   * Visits the next `count` entries, and evicts the unpinned ones whose key is known to have no record, or
+   * whose record fits into the row cache.
    */
   pack(count: number): void {
     for (let left = count; left > 0 && this.size > 0; left--) {

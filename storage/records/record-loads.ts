@@ -12,11 +12,17 @@ export interface LoadHost {
   readonly counters: { loads: number; loadBatches: number; loadsInVain: number };
   /** Asks for `flush` to be called at the end of this event-loop turn. */
   plan(): void;
-  /** Called when reads have ended and no more are queued. */
+  /**
+   * Called when a multi-get ends with no misses queued, and whenever a large value has been read. Other reads
+   * may still be running, so check `idle`.
+   */
   onIdle(): void;
   /** Removes flushed versions from a record. Returns null if nothing is left. */
   admit(db: number, record: KeyRecord): KeyRecord | null;
-  /** Stores the record that was read from disk in an entry that has none yet. */
+  /**
+   * Stores the result of a read in an entry that is not loaded yet. `record` is null if the key has none, and
+   * CORRUPT if it is damaged. `value` is the row as read.
+   */
   install(entry: RecordEntry, record: KeyRecord | null | typeof CORRUPT, value: Buffer | undefined): void;
   /** Reports that the engine cannot read the entry's row because it is damaged. */
   corrupt(entry: RecordEntry): void;
@@ -24,8 +30,8 @@ export interface LoadHost {
 }
 
 /**
- * Reads records from disk. The cache misses of one turn make one multi-get. For a large value, the root page
- * and the journal are read next.
+ * Reads records from disk. Cache misses are collected and read in multi-gets, one multi-get at a time. For a
+ * large value, the root pages and the journal are read next.
  */
 export class RecordLoads {
   private misses: RecordEntry[] = [];
@@ -55,7 +61,10 @@ export class RecordLoads {
     this.host.plan();
   }
 
-  /** Runs at the end of a turn, and starts one multi-get for the queued misses. */
+  /**
+   * Starts one multi-get for up to `MAX_LOADS_PER_BATCH` queued cache misses. Does nothing while the previous
+   * multi-get is running. Called at the end of a turn.
+   */
   flush(): void {
     if (this.isReading || this.misses.length === 0) return;
     const entries = this.misses.splice(0, MAX_LOADS_PER_BATCH);
@@ -73,7 +82,8 @@ export class RecordLoads {
     const keys = entries.map((entry) => dataKey(entry.slot, entry.db, entry.hash, entry.key));
     this.engine.getMany(keys, (error, values) => {
       if (error !== null && isCorruption(error) && entries.length > 1) {
-        // One row is damaged. Read each half separately, so that the other rows still load.
+        // At least one row is damaged. Read each half of the keys separately, so that the other rows still
+        // load.
         const half = entries.length >> 1;
         return this.readAll(entries.slice(0, half), () => this.readAll(entries.slice(half), done));
       }
@@ -110,7 +120,8 @@ export class RecordLoads {
     this.stored.read(entry, record, (error, whole, body) => {
       this.bodies--;
       if (entry.record === undefined) {
-        // If this body is damaged, the other replicas have the data.
+        // Note the bodies even if the read failed, so that the write which replaces the record deletes their
+        // rows.
         entry.body = body;
         if (error !== null) this.failed(entry, error);
         else this.installLarge(entry, whole ?? CORRUPT, value);

@@ -28,7 +28,9 @@ import { Uncached } from './uncached.js';
 /** Statistics of the record store since the process started. */
 export class StoreCounters {
   lookups = 0;
-  /** Lookups that had to read the disk. `loadsInVain` counts those that found no record there. */
+  /**
+   * The number of records requested from the disk. `loadsInVain` counts the requests that found no record.
+   */
   loads = 0;
   loadsInVain = 0;
   loadBatches = 0;
@@ -43,9 +45,9 @@ export class StoreCounters {
  * This node's records: a bounded cache of decoded records over a storage engine, with group commit
  * (`group-commit.ts`).
  *
- * A `put` is visible in the cache at once, and its disk write starts at the end of the turn. Each commit has
- * a sequence number, and `committedSeq` says which commits are in the engine's log. Likewise, the cache
- * misses of a turn make one multi-get.
+ * A `put` is visible in the cache at once. Its disk write starts at the end of the turn, or when the previous
+ * commit has ended. Each commit has a sequence number, and `committedSeq` says which commits have ended.
+ * Cache misses are read in batches too.
  */
 export class RecordStore implements CommitHost {
   readonly counters = new StoreCounters();
@@ -59,7 +61,10 @@ export class RecordStore implements CommitHost {
   readonly upkeep: BodyUpkeep;
   private readonly loads: RecordLoads;
   private flushPlanned = false;
-  /** The callback of `seal`, which runs once no read or write is in progress. */
+  /**
+   * The callback of `seal`, which runs once no read or write is pending. Null before `seal`, and after the
+   * callback has run.
+   */
   private sealing: (() => void) | null = null;
   private sealed = false;
   /** The number of records that are being reloaded from disk because their write failed. */
@@ -118,7 +123,10 @@ export class RecordStore implements CommitHost {
     return this.uncached.isVoid(db, this.flushedUpTo(db)) ? this.cache.entriesOf(db) : undefined;
   }
 
-  /** The bytes that have been put but not yet passed to the engine. Back-pressure is based on this number. */
+  /**
+   * The estimated bytes of the records that have been put but not yet passed to the engine. Back-pressure is
+   * based on this number.
+   */
   get gatheringBytes(): number {
     return this.commits.pendingBytes;
   }
@@ -133,8 +141,8 @@ export class RecordStore implements CommitHost {
   }
 
   /**
-   * The sequence number of the commit that `putRow` adds to: the gathering one, or the one whose batch is
-   * being filled.
+   * The sequence number of the commit that `putRow` adds to. That is the gathering commit, except in listener
+   * calls made while the previous commit's batch is filled.
    */
   get rowsSeq(): number {
     return this.commits.rowsSeq;
@@ -145,7 +153,7 @@ export class RecordStore implements CommitHost {
     return this.commits.committedSeq;
   }
 
-  /** The sequence number of the last commit that failed. */
+  /** The sequence number of the last commit that failed, or 0 if none has. */
   get failedSeq(): number {
     return this.commits.failedSeq;
   }
@@ -224,8 +232,8 @@ export class RecordStore implements CommitHost {
   }
 
   /**
-   * Marks a pinned, unreadable entry as having no record, when that is known from another source. A damaged
-   * row is deleted.
+   * Marks a pinned entry that is not loaded as having no record, when that is known from another source. A
+   * damaged row is deleted.
    */
   adoptAbsence(entry: RecordEntry): void {
     if (entry.corrupt) this.put(entry, null);
@@ -233,13 +241,14 @@ export class RecordStore implements CommitHost {
   }
 
   /**
-   * Replaces the record of a pinned, loaded entry, and adds it to the gathering commit. `encoded` may hold
-   * the same record's bytes, as received from another node for this key. It is read only during the call.
+   * Replaces the record of a pinned entry that is loaded or damaged, and adds it to the gathering commit.
+   * Null deletes the key's row. `encoded` may hold the same record's bytes, as received from another node for
+   * this key. It is read only during the call.
    */
   put(entry: RecordEntry, next: KeyRecord | null, encoded?: Buffer): void {
     let record = next === null ? null : inMemory(next, this.writers);
-    // Never chunk the internal database: the consensus layer reads its keys whole, and cannot handle a
-    // damaged page.
+    // Never store strings of the internal database in chunks: the consensus layer reads its keys whole, and
+    // cannot handle a damaged page.
     if (record !== null && entry.db !== INTERNAL_DB && this.options.mayChunk?.())
       record = inChunks(record, this.writers);
     const before = entry.corrupt ? UNKNOWN : (entry.record ?? null);
@@ -256,7 +265,7 @@ export class RecordStore implements CommitHost {
 
   /**
    * Writes a non-record row, such as metadata or an index row, or deletes it if `value` is null. The row goes
-   * into the gathering commit, or into the one whose batch is being filled. Returns that commit's number.
+   * into the commit `rowsSeq`, whose number is returned.
    */
   putRow(key: Buffer, value: Buffer | null): number {
     return this.commits.putRow(key, value);
@@ -284,8 +293,9 @@ export class RecordStore implements CommitHost {
   }
 
   /**
-   * Runs `run` without letting its puts start a commit. They reach the disk with the next commit that a
-   * caller waits for, or at the next `hurry`. Readers see them at once, as usual.
+   * Runs `run` without letting its puts start a commit, unless a lot of data has gathered or the store is
+   * being sealed. They reach the disk with the next commit that something else starts, such as `hurry`.
+   * Readers see them at once, as usual.
    */
   quietly(run: () => void): void {
     const before = this.commits.quiet;
@@ -309,8 +319,8 @@ export class RecordStore implements CommitHost {
   }
 
   /**
-   * Calls `run` once everything put so far is in the log and visible to iterators, or with the error if the
-   * last commit fails.
+   * Calls `run` once all commits pending so far have ended, and their rows are visible to iterators. `run`
+   * gets the error of the last of these commits only, and is called at once if none is pending.
    */
   whenSettled(run: Done): void {
     this.commits.whenSettled(run);
@@ -318,8 +328,8 @@ export class RecordStore implements CommitHost {
 
   /**
    * The entries whose cached records are newer than what `iterate` would find. Undefined while that is
-   * unknown, because a commit is being written or has failed. It is always defined in a successful callback
-   * of `whenSettled`.
+   * unknown: a commit is being written, the last one failed, or the records of a failed one are being
+   * reloaded.
    */
   get aheadOfDisk(): readonly RecordEntry[] | undefined {
     return this.commits.busy || this.reloading > 0 || this.writeError !== null
@@ -347,7 +357,7 @@ export class RecordStore implements CommitHost {
 
   /**
    * Like `decodeRow`, but a damaged record gives UNKNOWN, so that the key still counts. Returns null if the
-   * key is damaged too.
+   * key is damaged too, or if the record was flushed.
    */
   readRow(row: DataKey, value: Buffer): KeyRecord | null {
     const record = this.decodeRow(row, value);
@@ -414,8 +424,8 @@ export class RecordStore implements CommitHost {
   }
 
   /**
-   * Runs at the end of a turn. Starts reading the cache misses and writing the gathered commit, unless a read
-   * or write is already running.
+   * Runs at the end of a turn. Starts reading cache misses unless a multi-get is running, and advances the
+   * next commit unless one is being written. It also completes `seal` once nothing is pending.
    */
   flush(): void {
     this.flushPlanned = false;

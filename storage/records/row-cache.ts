@@ -12,9 +12,11 @@ interface Entry {
 
 /** The size of a segment. When the cache is full, it evicts one whole segment at a time. */
 const SEGMENT_BYTES = 1 << 20;
-/** Records whose key or value is longer than this are not kept in the row cache. */
+/** Records whose key or value has more bytes than this are not kept in the row cache. */
 const LONGEST = 0xffff;
-/** The hash table has one chain for this many bytes of rows, which is two or three short rows. */
+/**
+ * The hash table has at least one chain per this many bytes of the cache, which hold two or three short rows.
+ */
 const BYTES_PER_CHAIN = 512;
 const LEAST_CHAINS = 1024;
 

@@ -56,7 +56,10 @@ export class RowView implements RowReader {
   }
 }
 
-/** An iterator that seeks only if the next requested range lies outside the rows that it has read ahead. */
+/**
+ * Reads key ranges through one engine iterator. It seeks only if the next range starts outside the rows that
+ * it has read ahead.
+ */
 class Cursor {
   private readonly iterator: EngineIterator;
   /** The current position. All rows from this key on come from `ahead`, and then from the iterator. */

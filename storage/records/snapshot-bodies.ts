@@ -29,7 +29,10 @@ export const SNAPSHOT_BODIES = {
  * read in place, and none is deleted until `close`. Another node's pages are first copied into a local body.
  */
 export class SnapshotBodies {
-  /** Whether a collection that was read since the last `release` still depends on its pages. */
+  /**
+   * Whether a collection that was read since the last `release` was too large to load whole, and so still
+   * reads its pages from disk.
+   */
   isInUse = false;
   private isClosed = false;
   private readonly releaseOwn: () => void;
@@ -45,8 +48,9 @@ export class SnapshotBodies {
   }
 
   /**
-   * Reads the body that a head of `record` refers to. The record came from `rows`. All elements are read once
-   * before `done` is called, so that the caller can still switch to another node if a page is damaged.
+   * Reads the body of the first large value in `record`, which came from `rows`. `isOwn` is true if `rows` is
+   * this node's snapshot. The pages of the body's elements are read once before `done` is called, so that the
+   * caller can still switch to another node if one is damaged.
    */
   read(rows: RowReader, isOwn: boolean, key: DataKey, record: KeyRecord, done: BodyRead): void {
     const { bodies, writers } = this.store;

@@ -26,21 +26,24 @@ export const PIECES = {
    */
   bytes: 256 * 1024,
   /**
-   * How many members of a sorted set are written to disk together. Each rewrites a page, so this many take
-   * about 50 ms.
+   * The most members of a sorted set that are written to disk together. Each rewrites a page, so this many
+   * take about 50 ms. A copy of a collection with more differences than this also counts as far behind.
    */
   scattered: 512,
-  /** The maximum number of ranges compared in one request. Each costs both nodes a page or two. */
+  /**
+   * The most element ranges that two nodes compare in one request. Each costs both nodes a page or two. The
+   * limits on page reads per turn also derive from this number.
+   */
   ranges: 128,
   /**
-   * A range that differs is split into at most this many parts, repeatedly, until it has at most `fine`
-   * elements.
+   * A range of elements that differs between two nodes is split into at most this many parts, repeatedly,
+   * until it has at most `fine` elements.
    */
   splits: 16,
   fine: 16,
   /**
-   * The most memory for the differences received for a copy. Beyond it they are written to disk as they
-   * arrive.
+   * The most bytes of memory that the differences received from another node may add to a collection. Beyond
+   * that they are written to disk as they arrive.
    */
   unsavedBytes: 32 << 20,
   /**
@@ -48,7 +51,10 @@ export const PIECES = {
    * Beyond that, the whole collection is written anew.
    */
   forkedRows: 1 << 21,
-  /** If the node has no copy to build on, it starts writing to disk after receiving this many bytes. */
+  /**
+   * If the node has little or nothing of a collection that it is receiving, it starts writing to disk after
+   * this many bytes.
+   */
   newBytes: 2 << 20,
   /**
    * On a single node, a command's new collection is written in pieces if it has more elements than this, or

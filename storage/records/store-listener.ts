@@ -5,14 +5,15 @@ import type { Certainty, RecordEntry, WhenCertain } from './record-cache.js';
 /** The callbacks through which the record store notifies and queries the layers above it. */
 export interface StoreListener {
   /**
-   * Called when a group commit begins. `commitRecord` follows for each record, then `commitSent`, then
-   * `commitEnds`.
+   * Called when a group commit begins. `commitRecord` follows for each record that it stores, then
+   * `commitSent`, then `commitEnds`.
    */
   commitBegins(seq: number): void;
   /**
-   * Called for each record of a commit. `bytes` is the encoded record, valid only during the call. It is
-   * empty for a large value, and may be empty unless the entry `needsBytes`. `base` is a large value's record
-   * as of the previous commit.
+   * Called for each record that a commit stores, but not for a row that it deletes. `bytes` is the encoded
+   * record, valid only during the call. It is empty for a large value, and may be empty unless the entry
+   * `needsBytes`. For a large value, `base` is the key's previous record if that was large too and is known.
+   * Otherwise it is null.
    */
   commitRecord(entry: RecordEntry, bytes: Buffer, base: KeyRecord | null): void;
   /** Called when all records of the commit have been added to its batch. */
@@ -22,8 +23,8 @@ export interface StoreListener {
   /** Called when a pinned entry's record could not be written, just before the store drops it. */
   unwritten(entry: RecordEntry): void;
   /**
-   * Called when a record changes, except by a flush. `before` is UNKNOWN if the old record was damaged. Null
-   * if no listener is registered.
+   * Called when a record is put, or is reloaded after a failed write. `before` is UNKNOWN if the old record
+   * was damaged. This member is null if no listener is registered.
    */
   changed: ((entry: RecordEntry, before: KeyRecord | null, after: KeyRecord | null) => void) | null;
   /**
@@ -33,7 +34,7 @@ export interface StoreListener {
   corrupt(row: DataKey, bytes: Buffer | null): void;
   /** Repairs a pinned entry's damaged record if possible. May call `done` synchronously. */
   mend(entry: RecordEntry, done: () => void): void;
-  /** Called when a good record has replaced a damaged one. */
+  /** Called when a put has replaced or deleted a damaged record. */
   healed(entry: RecordEntry): void;
   /**
    * Called when an entry gets a new record while it is `unsettled`, that is, while its readers must wait
@@ -84,8 +85,8 @@ export interface RecordObserver {
    */
   cleared(db: number, isAll: boolean): void;
   /**
-   * Called when a record turns out to be damaged. Its earlier contribution to the summaries will never be
-   * subtracted by `changed`.
+   * Called when the summaries may be wrong for this key, for example because its record was damaged or has
+   * been repaired. The part that covers the key must be recomputed from disk.
    */
   doubted(db: number, slot: number, hash: number): void;
 }

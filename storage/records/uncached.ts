@@ -21,8 +21,8 @@ export class Uncached {
   /** The Bloom filter of uncached keys. Null if it has not been built, so that any key may be on disk. */
   private keys: KeyFilter | null = null;
   /**
-   * The highest HLCs and the keys that the scan since `begin` has found. The old summary stays in use until
-   * the scan ends.
+   * For each database, the highest HLC that was scanned or evicted since `begin`. `scannedKeys` holds the
+   * keys. The old summary stays in use until the scan ends.
    */
   private scanned: number[] = [];
   private scannedKeys: KeyFilter | null = null;
@@ -40,7 +40,10 @@ export class Uncached {
     this.scannedKeys = this.newFilter();
   }
 
-  /** Ends the disk scan, and replaces the old summary with its result. */
+  /**
+   * Ends the disk scan, and replaces the old summary with its result. The old Bloom filter stays if the scan
+   * met a damaged key.
+   */
   end(): void {
     this.newest = this.scanned;
     this.keys = this.scannedKeys ?? this.keys;
@@ -66,7 +69,7 @@ export class Uncached {
     this.scannedKeys?.add(hash);
   }
 
-  /** Reports a row that the disk scan has found. */
+  /** Adds the key of a row that the disk scan has found to the new Bloom filter. */
   tell({ key, hash }: DataKey): void {
     // If the row's key is damaged, the real key is unknown. Discard the new filter, which would be
     // incomplete.
@@ -96,7 +99,7 @@ export class Uncached {
     this.raise(db, Number.POSITIVE_INFINITY);
   }
 
-  /** Whether a flush up to the HLC `mark` removes every uncached record of the database. */
+  /** Whether a flush up to the HLC `mark` is known to remove every uncached record of the database. */
   isVoid(db: number, mark: number): boolean {
     return this.newest[db] <= mark;
   }

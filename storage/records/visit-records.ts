@@ -4,8 +4,8 @@ import type { RecordEntry } from './record-cache.js';
 import type { RecordStore } from './record-store.js';
 
 /**
- * The first batch loads this many records. Each batch doubles the number, up to `MAX_LOADS` and to about
- * `BYTES_AT_ONCE` at the previous batch's record size.
+ * The first batch loads at most this many records. Each batch doubles the number, up to `MAX_LOADS` by
+ * default, and to about `BYTES_AT_ONCE` at the previous batch's record size.
  */
 const FIRST_LOADS = 4;
 const MAX_LOADS = 64;
@@ -13,8 +13,8 @@ const BYTES_AT_ONCE = 1 << 20;
 
 /**
  * Loads these keys and calls `visit` for each entry in order, once its record is loaded or has failed.
- * `visit` returns false to stop. `done` gets the number of visited entries, possibly synchronously. For
- * `whole`, see `loadAll`.
+ * `visit` returns false to stop. `done` gets the number of visited entries, possibly synchronously. With
+ * `whole`, damaged records are repaired first if possible.
  *
  * A record's size is unknown until it is loaded, and many long ones would not fit into memory. So only a few
  * load at a time, and each is unpinned after its visit.

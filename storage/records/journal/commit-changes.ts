@@ -12,8 +12,8 @@ import type { TreeFile } from '../page-file.js';
 type Leaf = Node<Place, Element>;
 
 /**
- * New leaves are packed only if a commit makes at least this many nodes. Smaller commits mostly change the
- * end of a queue or stream, where decoded leaves are faster.
+ * New leaves are packed (encoded to save memory) only if a commit creates at least this many tree nodes.
+ * Smaller commits mostly change the end of a queue or stream, where decoded leaves are faster.
  */
 const MANY_NODES = 10;
 
@@ -24,11 +24,14 @@ export interface CommitChanges {
   readonly replaced: readonly (Element | undefined)[];
   /** The cached leaves that the new version no longer contains. */
   readonly retired: readonly Leaf[];
-  /** The cost of the new version's unsaved nodes. */
+  /** The memory and page bytes of the new version's tree nodes that no checkpoint has saved. */
   readonly unsaved: Unsaved;
   /** The size in page bytes of the nodes that this commit creates. */
   readonly madeBytes: number;
-  /** True if the new version does not descend from the one in the log, and so may refer to freed pages. */
+  /**
+   * True if the new version uses pages that the version in the log does not. Those pages may have been freed,
+   * so the commit must write a checkpoint.
+   */
   readonly hasOtherPages: boolean;
 }
 

@@ -3,41 +3,46 @@ import { NOTHING_UNSAVED, type Unsaved } from '../../values/index.js';
 /** Limits on a large value's journal. Tests lower them, so that checkpoints are frequent. */
 export const JOURNAL = {
   /**
-   * A checkpoint is due when the journal has half as many changes as the collection has elements, clamped to
-   * `leastChanges` and `mostChanges`, or has `mostRows` rows.
+   * A checkpoint is due when the journal has more changes than half the collection's elements, clamped to
+   * `leastChanges` and `mostChanges`, or has `mostRows` rows. Many unsaved nodes raise both limits (see
+   * `bytesPerChange`).
    */
   leastChanges: 64,
   mostChanges: 50_000,
   mostRows: 4096,
   /**
-   * A journal may exceed `mostChanges` and `mostRows`, up to one change per this many bytes of unsaved nodes,
-   * and one row per `bytesPerRow`. That spreads the cost of a large checkpoint over more writes.
+   * A journal may always hold one change per this many bytes of unsaved nodes, and one row per `bytesPerRow`,
+   * even beyond its other limits on changes and rows. That spreads the cost of a large checkpoint over more
+   * writes.
    */
   bytesPerChange: 80,
   bytesPerRow: 200,
   /** A load replays about this many journal changes per event-loop turn. */
   replayedAtOnce: 256,
   /**
-   * The size of a slice in bytes. Each commit writes at least one slice of a running checkpoint, or all that
-   * is left of it.
+   * The size in bytes of a slice, the part of a long checkpoint that one commit writes at least, unless less
+   * is left.
    */
   sliceBytes: 256 * 1024,
 };
 
 /**
- * A running checkpoint writes this many times the bytes that each commit changes, but at most `MOST_SLICES`
- * slices per commit.
+ * In each commit, a running checkpoint writes this many times the bytes that the commit changes, but at least
+ * one and at most `MOST_SLICES` times `JOURNAL.sliceBytes`.
  */
 const SLICE_FACTOR = 4;
 const MOST_SLICES = 6;
-/** A checkpoint of up to this many slices is written in a single commit. */
+/** A checkpoint of up to this many times `JOURNAL.sliceBytes` is written in a single commit. */
 const SHORT_SLICES = 3;
 
 /** The size of a journal, the log of a collection's changes since its last checkpoint. */
 export interface Journal {
   readonly changes: number;
   readonly bytes: number;
-  /** The cost of the unsaved nodes in the main tree, not counting the tree by score. */
+  /**
+   * The memory and page bytes of the main tree's nodes that no checkpoint has saved. A sorted set's tree by
+   * score is not counted.
+   */
   readonly unsaved: Unsaved;
 }
 

@@ -13,7 +13,9 @@ import {
 } from '../../values/index.js';
 import type { TreeFile } from '../page-file.js';
 
-/** How many changes are applied to the tree in one batch. Their leaves stay in memory meanwhile. */
+/**
+ * The most changes that are applied to the tree by score at a time. Their leaves stay in memory meanwhile.
+ */
 const AT_ONCE = 512;
 /**
  * Estimates in bytes: the memory of a pending change, the page bytes that it may touch, and a member's size
