@@ -24,7 +24,7 @@ const AT_ONCE_BYTES = 256 * 1024;
  * ones, writing the zeros costs more than it saves.
  */
 const RESERVED_FRAME_BYTES = 32 * 1024;
-const NOT_SYNCED = 'IO error: While syncing the commit log: it has failed before';
+const NOT_SYNCED = 'IO error: While syncing the commit log: an earlier sync or truncation failed';
 
 /** Rewords a file error in the style of RocksDB's errors, which the callers recognise. */
 function refusalOf(error: NodeJS.ErrnoException): Error {
