@@ -58,7 +58,9 @@ export class SerialNames {
     }
   }
 
-  /** Switches all keys to a new common writer name. */
+  /**
+   * Drops the per-key writer names, and picks one unused name for this node's later Paxos writes of all keys.
+   */
   renew(): void {
     this.own.clear();
     this.common = this.fresh();

@@ -126,8 +126,9 @@ export class ClusterKeyspace implements NodePart {
   }
 
   /**
-   * Visits all keys of a database from the local cache, if this node can answer for every slot. `isAll` is
-   * false if the caller must scan instead. See `server/execution/call/keyspace.ts`.
+   * Tries to visit all keys of a database from the local cache. `isAll` is false, possibly after some visits,
+   * if the cache cannot answer for all of them. The caller must then scan. See
+   * `server/execution/call/keyspace.ts`.
    */
   eachCached(db: number, most: number, visit: (key: string) => void, done: (isAll: boolean) => void): void {
     const { epoch } = this.node.topology;

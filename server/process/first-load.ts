@@ -187,9 +187,9 @@ export class FirstLoad {
         'the files of a Redis are not loaded, since the cluster holds data; ringkv import can add them',
       );
     const doubt =
-      'a load was interrupted, and an older RingKV has run since: the node may hold a part of the files, and later writes';
+      'a load of Redis files was interrupted, and an older RingKV has run since: the node may hold a part of the files, and later writes';
     if (typeof (await fileToLoad(server.settings)) !== 'string') throw new Error(doubt);
-    log.warn({}, `${doubt}; all of that is kept`);
+    log.warn({}, `${doubt}. The node keeps its data: check it for missing keys`);
   }
 
   private async check(data: SavedData, target: Target): Promise<Checked> {

@@ -66,7 +66,7 @@ export class RocksDatabase {
   private spareBatch: unknown = null;
   /**
    * Truncates RocksDB's logs to their sizes at the last failed write, and is called when the database has
-   * closed. Null if no write has failed. See `markLogEnds`.
+   * closed. Null if no write other than a probe has failed since the database opened. See `markLogEnds`.
    */
   private cutLogs: (() => void) | null = null;
 

@@ -49,7 +49,10 @@ interface Body {
  */
 export class BodyWalk {
   private readonly iterator: EngineIterator;
-  /** The collections that are still to be measured, in reverse key order. */
+  /**
+   * The collections that are still to be measured. `catchUp` sorts them in reverse key order, and takes the
+   * last.
+   */
   private bodies: Body[] = [];
   private rows: readonly Entry[] = [];
   private at = 0;

@@ -63,8 +63,8 @@ export interface CopyTold {
   readonly loan: number;
   readonly isFailed: boolean;
   /**
-   * One `Verdict` for each range that was compared. If the last range was sent only in part, `next` is the
-   * name of its first unsent element.
+   * One `Verdict` for each range that was compared. The field `next` names the first unsent element, if the
+   * last range was sent only in part.
    */
   readonly verdicts: readonly number[];
   readonly next: string | undefined;

@@ -14,7 +14,7 @@ export function isNeverWhole(record: KeyRecord): boolean {
   return isHuge(record) && payloadBytes(record) > PIECES.mostWholeBytes;
 }
 
-/** Returns the record's largest large collection, or undefined if it has none. */
+/** Returns the largest of the record's large collections and long strings, or undefined if it has none. */
 export function largestOf(record: KeyRecord | null): LargeVersion | undefined {
   return largeSiblings(record)?.reduce((most, one) => (one.bytes > most.bytes ? one : most));
 }

@@ -59,10 +59,7 @@ export class Backup {
     const absent = this.snapshot?.absent ?? [];
     const onlyOurs = 'which only ringkv restore brings back';
     const notes: readonly (readonly [count: number, what: string])[] = [
-      [
-        absent.length,
-        `members that took no part (${absent.join(', ')}), so writes that only they have are missing`,
-      ],
+      [absent.length, `no writes that only absent members have (${absent.join(', ')}); absent members`],
       [this.writer?.withSiblings ?? 0, `keys with concurrent versions, ${onlyOurs}`],
       [fieldExpiries, `hashes with field expiries, ${onlyOurs}`],
       [producers, `streams with IDMP producers, ${onlyOurs}`],
