@@ -274,7 +274,10 @@ export class OldFolder {
     marks.cleaned(this.goal.mark, (error) => {
       this.pause(error);
       if (marks.isCleaning || this.stopped) return;
-      log.info({ dropped: this.dropped }, 'the old data folder is rid of keys that were deleted since');
+      log.info(
+        { dropped: this.dropped },
+        'the data folder of this node was an outdated copy, and is rid of keys that were deleted since the copy was made; no action is needed',
+      );
       members.settleIfComplete();
     });
   }
@@ -283,7 +286,11 @@ export class OldFolder {
     const { clock, log } = this.world;
     this.isBusy = false;
     this.goOnAt = clock.elapsed() + AGAIN_MS;
-    if (error !== null) log.error({ err: error }, 'the old data folder could not be cleaned; trying again');
+    if (error !== null)
+      log.error(
+        { err: error },
+        'the data folder that this node runs on is an outdated copy, and keys deleted since could not be removed from it; retrying by itself: keep the folder, and check the disk if this repeats',
+      );
     if (waitsForReplicas)
       log.warn(
         {},

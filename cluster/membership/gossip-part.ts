@@ -144,7 +144,7 @@ export class GossipPart implements NodePart, Names {
         heldDown: (peer) =>
           this.options.log.warn(
             this.told(peer),
-            'member is down: neither this node nor the members that it asked can reach it',
+            'member is down: neither this node nor the members that it asked can reach it; check its process and its network',
           ),
         clock: (peer, theirs, askedAt) => this.checkClock(peer, theirs, askedAt),
       },
@@ -209,7 +209,7 @@ export class GossipPart implements NodePart, Names {
     else if (transport.isUp(peer))
       log.warn(
         this.told(peer),
-        'member is suspect: it is connected, but sends nothing or does not receive from this node',
+        'member is suspect: it is connected, but sends nothing or does not receive from this node; if this lasts, check its load and the network',
       );
   }
 

@@ -381,7 +381,10 @@ export class Members implements RingHost {
   }
 
   private peerDown(peer: PeerId, reason: string): void {
-    this.context.log.warn({ address: this.greetings[peer]?.busAddress, reason }, 'peer disconnected');
+    this.context.log.warn(
+      { address: this.greetings[peer]?.busAddress, reason },
+      'peer disconnected; it reconnects by itself once it runs and is reachable',
+    );
     this.serving[peer] = false;
     this.events.down(peer);
   }

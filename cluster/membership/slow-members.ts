@@ -166,7 +166,11 @@ export class SlowMembers implements NodePart {
     const isFailing = !alone && now < this.diskWellFromMs;
     if (isFailing === this.isDiskFailing) return;
     this.isDiskFailing = isFailing;
-    if (isFailing) log.warn({}, 'the disk refuses writes: other replicas coordinate in place of this node');
+    if (isFailing)
+      log.warn(
+        {},
+        'the disk refuses writes: other replicas coordinate in place of this node until it works again; check the disk and its free space',
+      );
     else log.info({}, 'the disk takes writes again: this node coordinates its slots');
     tell();
   }
@@ -188,7 +192,7 @@ export class SlowMembers implements NodePart {
     this.lag = { committedSeq: store.committedSeq, untilMs: clock.elapsed() + DISK_REST_MS };
     log.warn(
       {},
-      'the disk is much slower than those of other replicas: they coordinate in place of this node',
+      'the disk is much slower than those of other replicas: they coordinate in place of this node for a while; check the disk if this repeats',
     );
     tell();
   }

@@ -92,7 +92,10 @@ export class LocalStore {
     this.quarantine = new Quarantine(this.store, settings.maxQuarantineBytes);
     this.quarantine.start();
     this.recounter = new Recounter(this.store, this.summaries, (error) => {
-      log.error({ err: error }, 'the records could not be counted');
+      log.error(
+        { err: error },
+        'the records could not be counted because reading the disk failed, so key counts may be wrong; retrying by itself: check the disk if this repeats',
+      );
       events.unreadable(error);
     });
     this.recounter.start(saved.summaries);

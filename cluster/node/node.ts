@@ -358,7 +358,10 @@ export class Node {
       this.members.serves(peer);
       return part.onMessage!(type, peer, body);
     }
-    this.context.log.warn({ peer, type }, 'a message of an unknown type; closing the connection');
+    this.context.log.warn(
+      { peer, type },
+      'another node sent a message of an unknown type; closing the connection: if this repeats, check that the nodes run compatible releases',
+    );
     return false;
   }
 

@@ -123,7 +123,12 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
    */
   async listen(host: string, port: number): Promise<number> {
     const got = await this.socketListener.listen(host, port);
-    this.socketListener.onError((error) => this.log.error({ err: error }, 'bus listener failed'));
+    this.socketListener.onError((error) =>
+      this.log.error(
+        { err: error },
+        'the bus port failed to accept a connection; if this repeats, other nodes may be unable to connect: check the limit on open files',
+      ),
+    );
     return got;
   }
 
@@ -312,7 +317,11 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
 
   private turnedAway(from: string, reason: string): void {
     this.counters.failedHandshakes++;
-    this.limitedLog.warn('stranger', { from, reason }, 'rejected a connection to the bus port');
+    this.limitedLog.warn(
+      'stranger',
+      { from, reason },
+      'rejected a connection to the bus port, which is only for the nodes of this cluster; if it came from one of them, see the reason',
+    );
   }
 
   private take(socket: Socket): void {
@@ -427,7 +436,7 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
     this.limitedLog.warn(
       'down',
       { node: link.nodeId, address: link.remote, reason },
-      'lost the connection to a node',
+      'lost the connection to a node; it is restored automatically once that node is reachable',
     );
     const stoodFor = this.clock.elapsed() - link.upSince;
     this.dialler.onNodeDown(link, stoodFor >= this.limits.backoffMaxMs);

@@ -450,7 +450,9 @@ async function lock(dir: string): Promise<() => Promise<void>> {
       // Process ids prove nothing across containers, where every node is process 1, so check RocksDB's lock
       // too.
       if (await isOpenElsewhere(join(dir, DATABASE)))
-        throw new Error(`the data folder ${dir} is in use by a process that is not seen from here`);
+        throw new Error(
+          `the data folder ${dir} is in use by a process that is not seen from here, perhaps in another container: stop that process, or give another --dir`,
+        );
       await rm(path, { force: true });
     }
   }

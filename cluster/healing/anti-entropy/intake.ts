@@ -108,7 +108,10 @@ export class Intake {
     for (let i = 1; i < record.context.length; i += 2) {
       if (this.hlc.observe(record.context[i], now)) continue;
       this.counters.driftRefused++;
-      this.log.warn({ hlc: record.context[i] }, 'refused a version from a clock too far ahead of ours');
+      this.log.warn(
+        { hlc: record.context[i] },
+        'refused a version from a clock too far ahead of ours, so repair skips that key until the local clock catches up: check time synchronisation on all nodes',
+      );
       return false;
     }
     return true;
