@@ -295,7 +295,12 @@ export class ServerAssembly {
       rowBytes: () => (settings.isDefault('cache-size') ? rowCacheBytes(settings.values) : 0),
       heapBytes: () => getHeapStatistics().total_heap_size,
       collect: () =>
-        void shrinkHeap().catch((error) => log.warn({ err: error }, 'the heap could not be shrunk')),
+        void shrinkHeap().catch((error) =>
+          log.warn(
+            { err: error },
+            'could not return unused memory to the system while idle; the node works normally',
+          ),
+        ),
       later: (run) => void setImmediate(run),
     });
     let hasTidied = false;
@@ -307,7 +312,10 @@ export class ServerAssembly {
       this.syncEverySecond();
       this.frontend.listener.closeIdle();
       this.markFormat().catch((error) =>
-        opened.log.error({ err: error }, 'could not record the data format in the data folder'),
+        opened.log.error(
+          { err: error },
+          'could not record the data format in the data folder; retrying every second: check the disk',
+        ),
       );
       health.check(engine.health());
       compactor.tick();
@@ -329,7 +337,11 @@ export class ServerAssembly {
     const { settings, log } = this.opened;
     if (settings.values.appendfsync !== 'everysec') return;
     this.cluster.store.sync((error) => {
-      if (error) log.error({ err: error }, 'the log could not be synced to disk');
+      if (error)
+        log.error(
+          { err: error },
+          'the write-ahead log could not be synced to disk, so a power failure could lose recent writes on this node; retrying every second: check the disk',
+        );
     });
   }
 }
@@ -339,7 +351,16 @@ export class ServerAssembly {
  */
 function dropOldBroken(folder: OpenDatabase['folder'], log: Log): void {
   folder.dropOldBroken().then(
-    (count) => count > 0 && log.info({ count }, 'deleted older broken databases: the last one is kept'),
-    (error) => log.error({ err: error }, 'older broken databases could not be deleted'),
+    (count) =>
+      count > 0 &&
+      log.info(
+        { count },
+        'deleted the damaged databases that earlier rebuilds moved aside; the latest one is kept for diagnosis',
+      ),
+    (error) =>
+      log.error(
+        { err: error },
+        'could not delete the damaged databases that earlier rebuilds moved aside (db.broken-N in the data folder); they only take up disk space, and the next start tries again',
+      ),
   );
 }

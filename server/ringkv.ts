@@ -74,7 +74,9 @@ export async function startServer(
     if (!isLost) await folder.markClean();
     await folder.close();
     if (isLost)
-      log.error(`${error.message}; starting again, and treating recent writes on this disk as possibly lost`);
+      log.error(
+        `${error.message}; that row held only the node's last clock reading and was discarded, so no rebuild is needed. By itself, the node is starting again, and treating recent writes on this disk as possibly lost`,
+      );
     // The next time it is rebuilt, or goes by what is noted now.
     if (isLost || (isDamaged && values.rebuild)) return startServer(settings, log, exit, restart);
     throw isDamaged ? new Error(`${error.message}; ${wayOut(values.seeds.length === 0)}`) : error;

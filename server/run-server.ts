@@ -57,7 +57,10 @@ export async function runServer(
         process.exit(code);
       },
       (error) => {
-        log.fatal({ err: error }, 'could not stop cleanly');
+        log.fatal(
+          { err: error },
+          'could not stop cleanly, so the latest writes may not be on the disk of this node; exiting anyway',
+        );
         process.exit(EXIT_FAILED);
       },
     );
@@ -144,5 +147,8 @@ function greet(log: Logger, { values }: Settings, { port, node, seconds }: Runni
   const tls = values.tls === 'yes' ? ' --tls' : '';
   const target = port === 0 ? `-s ${values.unixsocket}` : `-h ${where} -p ${port}${tls}`;
   log.info(`connect with: redis-cli ${target}${password}`);
-  if (!node.ready) log.info(`keys are served once the members have met; missing: ${node.missing.join(', ')}`);
+  if (!node.ready)
+    log.info(
+      `keys are served once the members have met, so start any that are not running; missing: ${node.missing.join(', ')}`,
+    );
 }

@@ -78,7 +78,10 @@ it('tells of tables that cannot be merged before they stop the writes', () => {
   look(10, FINE);
   expect(said).toEqual([]);
   look(1, FINE);
-  expect(said).toEqual(['noted: its tables cannot be merged', expect.stringContaining('--rebuild yes')]);
+  expect(said).toEqual([
+    'noted: this is the likely reason why its tables cannot be merged although the disk has free space',
+    expect.stringContaining('--rebuild yes'),
+  ]);
 });
 
 it('ends the node when damage has stopped the writes for good, not for a moment', () => {

@@ -83,7 +83,7 @@ export class DiskHealth implements EngineWatch {
 
   /** Nobody above would know: the next start makes up for it. */
   lostSome(dropped: DroppedLog): void {
-    this.effects.log.fatal(`${lossIn(this.folder, dropped)}; start this node again`);
+    this.effects.log.fatal(`${lossIn(this.folder, dropped)}; the node exits: start it again`);
     this.effects.end();
   }
 
@@ -103,11 +103,11 @@ export class DiskHealth implements EngineWatch {
     const now = this.effects.elapsed();
     if (!health.writesStopped) this.stoppedSince = undefined;
     if (!this.merges.fail(health, now)) return;
-    this.say('its tables cannot be merged');
+    this.say('this is the likely reason why its tables cannot be merged although the disk has free space');
     if (health.writesStopped) this.stoppedSince ??= now;
     if (this.stoppedSince === undefined || now - this.stoppedSince < STOPPED_FOR_MS) return;
     this.effects.log.fatal(
-      `the database in ${this.folder} is damaged and takes no more writes: ${wayOut(this.alone)}`,
+      `the database in ${this.folder} is probably damaged and takes no more writes, so the node exits: ${wayOut(this.alone)}`,
     );
     this.effects.end();
   }

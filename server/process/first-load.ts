@@ -118,7 +118,10 @@ export class FirstLoad {
     const { server, folder, log } = this.host;
     const beganAt = performance.now();
     if (folder.load === 'begun') {
-      log.warn({}, 'the last start was interrupted while it loaded: deleting what it has written');
+      log.warn(
+        {},
+        'the last start was interrupted while it loaded the files of a Redis: deleting the partly loaded data before loading again',
+      );
       await target.ask(0, 'FLUSHALL');
       await target.ask(0, 'FUNCTION', 'FLUSH');
     } else if (!(await isEmpty(target)) || server.scripts.functions.all.size > 0) {
@@ -204,7 +207,10 @@ export class FirstLoad {
       cutTail: ({ message }) => {
         if (!aofLoadTruncated)
           throw new Error(`${message}; set aof-load-truncated yes to load everything before that point`);
-        log.warn({}, `${message}; everything before that point is loaded`);
+        log.warn(
+          {},
+          `${message}; the load continues, and leaves out only the incomplete end of the file (aof-load-truncated yes)`,
+        );
       },
       progress: this.progressOf('checking', data),
     });

@@ -120,7 +120,7 @@ async function expectWhole(dir: string, folder: DataFolder, log: Logger): Promis
   const { isDamage, reason } = trouble;
   if (!isDamage)
     return log.warn(
-      `the check of the database did not finish, which does not mean that it is damaged: ${reason}`,
+      `the check of the database did not finish, which does not mean that it is damaged, so the start continues: ${reason}`,
     );
   await folder.markDamaged(reason);
   throw new Error(`the database in ${folder.databasePath} is damaged: ${reason}`);
@@ -150,7 +150,10 @@ async function openEngine(folder: DataFolder, values: SettingValues, log: Logger
       folder
         .markDamaged(what)
         .catch((error) =>
-          log.error({ err: error }, 'could not record in the data folder that the database is damaged'),
+          log.error(
+            { err: error },
+            'could not record in the data folder that the database is damaged, so a start with --rebuild yes may not rebuild it: check that the disk has free space and is writable',
+          ),
         );
     },
     // `process.exit` waits for every thread that is in RocksDB.
@@ -178,7 +181,7 @@ async function takesWrites(engine: DiskEngine, path: string): Promise<void> {
     if (!health.writesStopped) return;
     if (merges.fail(health, waited))
       throw new Error(
-        `the database in ${path} is damaged: its tables cannot be merged, and it takes no writes`,
+        `the database in ${path} is damaged: this is the likely reason why its tables cannot be merged although the disk has free space, and why it takes no writes`,
       );
     await new Promise((resolve) => setTimeout(resolve, LOOK_EVERY_MS));
   }

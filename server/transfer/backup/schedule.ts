@@ -66,7 +66,10 @@ export class Schedule {
     const older = times.filter((ms) => ms > createdMs);
     for (const ms of older.slice(0, Math.max(0, older.length + 1 - values.backupKeep)))
       await rm(join(folder, this.nameOf(ms)), { force: true }).catch((err) =>
-        log.warn({ err }, 'an old backup could not be deleted'),
+        log.warn(
+          { err },
+          'an old backup could not be deleted; the new backup is complete, and the next scheduled one tries the deletion again',
+        ),
       );
   }
 

@@ -62,7 +62,7 @@ export async function switchOver(options: SwitchOptions): Promise<void> {
     await inTime(check());
     const present = await source.shards();
     if (present.some(({ address }, i) => nameOf(address) !== nameOf(shards[i]?.address ?? address)))
-      throw new Error('the source has another master');
+      throw new Error('a master of the source changed during the switch');
     await pause.hold(pauseMs);
     await target.ask(0, 'KV.FOLLOW', 'END');
   } catch (error) {
