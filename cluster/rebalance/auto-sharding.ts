@@ -12,7 +12,8 @@ const LONGEST_PAUSE_MS = 300_000;
 /** The maximum number of cross-slot uses that the refusal message lists. */
 const NAMED_USES = 3;
 
-const SHARDS_FIRST = 'the cluster must finish sharding before this node can join';
+const SHARDS_FIRST =
+  'the cluster is switching to sharded mode to make room for this node, which then joins by itself';
 
 export interface AutoShardingWorld {
   readonly topology: () => Topology;
@@ -82,7 +83,9 @@ export class AutoSharding {
     const { objection } = this;
     if (objection !== null) return objection;
     if (ring.phase === 'stable' && !this.isAsking && clock.elapsed() >= this.notBeforeMs) this.begin(name);
-    return this.failure === null ? SHARDS_FIRST : `${SHARDS_FIRST}, but ${this.failure}`;
+    return this.failure === null
+      ? SHARDS_FIRST
+      : `the cluster must switch to sharded mode to make room for this node, and retries by itself; the last attempt ended with: ${this.failure}`;
   }
 
   ringChanged({ ring }: Topology): void {
@@ -108,7 +111,10 @@ export class AutoSharding {
       this.isAsking = false;
       this.failure = failure;
       if (failure !== null) return this.ringChanged(this.world.topology());
-      log.info({ node: name }, 'the cluster shards itself, so that a further node can join');
+      log.info(
+        { node: name },
+        'the cluster is switching to sharded mode to make room for a new node; once sharded, it refuses commands that need keys of several slots together',
+      );
       this.notBeforeMs = clock.elapsed() + this.pauseMs;
       this.pauseMs = Math.min(2 * this.pauseMs, LONGEST_PAUSE_MS);
     });

@@ -56,7 +56,10 @@ export class MigrationTasks {
     else this.migrationTask = ring.phase === 'clearing' ? this.clearing : NOTHING_TO_DO;
     this.said = this.progress();
     if (ring.phase !== 'stable')
-      world.log.info({ epoch, phase: ring.phase, slots: this.migrationTask.total }, 'the ring is changing');
+      world.log.info(
+        { epoch, phase: ring.phase, slots: this.migrationTask.total },
+        'the ring is changing; KV.RING shows the progress',
+      );
   }
 
   private progress(): RingProgress {

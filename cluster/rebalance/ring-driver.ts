@@ -29,7 +29,7 @@ const TAKEN_BACK =
   'rolling back the ring change: it waits for members that are down, and leaves some slots without a quorum; start it again when those members are up or removed';
 
 const NOT_REGROUPED =
-  'rolling back the sharding change: a member is down, or did not finish its running commands in time';
+  'rolling back the sharding change: a member is down, or did not finish its running commands in time; the cluster keeps its previous mode, and the change can be repeated when all members are up';
 
 export interface RingDriverWorld {
   readonly topology: () => Topology;

@@ -95,13 +95,14 @@ export class RingJoining {
     if (objection !== null) {
       this.world.log.warn(
         { node: member.name, reason: objection },
-        'a node asks to join, and is turned away',
+        'a node asks to join, and is turned away until the reason is resolved; it keeps asking by itself',
       );
       return this.tellWhy(peer, objection);
     }
     const noRoom = replaces === '' ? this.world.makeRoom(member.name) : null;
     if (noRoom !== null) return this.tellWhy(peer, noRoom);
-    if (this.underWay.size >= MAX_JOINING) return this.tellWhy(peer, 'too many nodes want to join at once');
+    if (this.underWay.size >= MAX_JOINING)
+      return this.tellWhy(peer, 'too many nodes want to join at once; this node retries by itself');
     this.underWay.add(peer);
     control.join(member, replaces, (failure, note) => {
       this.underWay.delete(peer);
@@ -123,6 +124,9 @@ export class RingJoining {
   private waits(why: string | null): void {
     if (why === null || why === this.answer) return;
     this.answer = why;
-    this.world.log.warn({ reason: why }, 'this node cannot join the cluster yet');
+    this.world.log.warn(
+      { reason: why },
+      'this node cannot join the cluster yet, and keeps trying: see the reason for whether to act',
+    );
   }
 }

@@ -103,7 +103,8 @@ export class RingRegister {
    * outcome, or on timeout.
    */
   change(change: RingChange, done: RingChanged): void {
-    if (this.options.host.ring === undefined) return done('there is no ring yet');
+    if (this.options.host.ring === undefined)
+      return done('there is no ring yet, because this node has not formed or joined a cluster');
     this.proposals.change(change, this.options.clock.elapsed(), done);
   }
 

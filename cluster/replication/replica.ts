@@ -408,7 +408,7 @@ export class Replica {
     this.counters.driftRefused++;
     this.context.log.warn(
       { hlc: highestOf(record.context) },
-      'refused a version from a clock too far ahead of ours',
+      'refused to store a replicated write whose timestamp is more than max-clock-drift ahead: check the clocks of all nodes',
     );
     return false;
   }

@@ -93,7 +93,9 @@ export abstract class Leader {
       ended: (ask) => this.askEnds(ask),
       lost: (promised) => this.lose(promised),
       hopeless: (answers, needed) =>
-        this.backOff(`NOQUORUM ${answers} of ${needed} needed replicas answered`),
+        this.backOff(
+          `NOQUORUM ${answers} of ${needed} needed replicas could take part: check for nodes that are down, are recovering, or have a disk or clock problem`,
+        ),
     });
   }
 

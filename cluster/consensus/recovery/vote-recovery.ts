@@ -301,7 +301,10 @@ export class VoteRecovery {
       this.unsure.clear();
       this.knownEmpty = new Set(empty.filter((peer) => this.tellers.get(peer)?.isWhole === false));
       this.tellers.clear();
-      log.info({}, 'this node takes part in linearizable operations on all its slots');
+      log.info(
+        {},
+        'this node is ready to take part in linearizable operations on all its slots; no action is needed',
+      );
     });
   }
 

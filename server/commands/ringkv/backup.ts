@@ -32,7 +32,9 @@ export const backupCommand: ServerCommandSpec = {
     if (rest.length > (step === 'begin' ? 1 : 0)) return reply.error(Errors.syntax);
     if (step === 'next') return next(call);
     if (step === 'end')
-      return server.backups.end(client) ? reply.ok() : reply.error('ERR no backup was read to its end');
+      return server.backups.end(client)
+        ? reply.ok()
+        : reply.error('ERR no backup was read to its end on this connection; an unfinished one is cancelled');
     if (step !== 'begin' || (format !== 'redis-8' && format !== 'redis-7')) return reply.error(Errors.syntax);
     // Rules that keep a user from SYNC mean to keep it from all keys and password hashes.
     const denied = refuseByRights(server, client, server.table.find(SYNC)!, SYNC);

@@ -74,7 +74,8 @@ const join: ServerCommandSpec = {
   syntax: 'KV.FOLLOW JOIN run',
   run({ argv, client, reply, server: { followed } }) {
     const run = Number(argv[2]);
-    if (!Number.isSafeInteger(run) || run <= 0) return reply.error('ERR invalid run');
+    if (!Number.isSafeInteger(run) || run <= 0)
+      return reply.error('ERR invalid run, expected the number returned by KV.FOLLOW BEGIN');
     if (run > followed.state.run) return reply.error('TRYAGAIN this node does not know about the import yet');
     if (!followed.isOn) return reply.error('ENDED the import has ended');
     if (run < followed.state.run) return reply.error('ERR another importer has taken over');

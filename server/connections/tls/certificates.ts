@@ -142,7 +142,8 @@ class Certificates {
     if (days >= this.warnedAt) return;
     this.warnedAt = days;
     const signer = end === this.current.expiry.certificate ? '' : 'the CA that signed ';
-    const when = days < 0 ? 'has expired: new connections fail' : 'expires soon: renew it';
+    const when =
+      days < 0 ? 'has expired: new connections fail until it is renewed' : 'expires soon: renew it';
     this.log.warn({ expires: dateOf(end) }, `${signer}the certificate in tls-cert-file ${when}`);
   }
 }

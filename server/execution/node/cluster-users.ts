@@ -146,7 +146,10 @@ export class ClusterUsers implements UserStore {
       if (typeof changes === 'string') return done(changes, []);
       if (isOfFile) this.known.holds(this.users.all.values());
       if (unconfirmed.length > 0)
-        log.warn({ nodes: unconfirmed }, 'an ACL change has not reached all nodes yet');
+        log.warn(
+          { nodes: unconfirmed },
+          'an ACL change has not reached all nodes yet: the listed nodes may use the old rules until they receive it, which happens by itself once they are reachable',
+        );
       done(null, unconfirmed);
     });
   }

@@ -38,6 +38,6 @@ it('quorums of an old config file that do not fit the ring are warned of, and bl
     expect.stringContaining('do not overlap among 5'),
   ]);
   const { settings, warnings } = start({ 'write-quorum': '3' }, 2);
-  expect(warnings).toContain('write-quorum 3 is more than replicas 2');
+  expect(warnings).toContainEqual(expect.stringContaining('write-quorum 3 is more than replicas 2'));
   expect(settings.set([['maxclients', '100']])).toBe(null);
 });

@@ -18,7 +18,8 @@ export function followReplicas(settings: Settings, topology: () => Topology, log
     );
     // The change has checked the quorums that the nodes had then, not those of their config files.
     const objection = quorumObjection(quorumsOf(values), setting, replicas);
-    if (objection !== null) log.warn({}, objection);
+    if (objection !== null)
+      log.warn({}, `${objection}: change this node's settings to fit the cluster's number of replicas`);
     settings.adopt('replicas', String(replicas));
   };
   return { formed: () => follow('warn'), ringChanged: () => follow('info') };

@@ -81,7 +81,11 @@ describe('several versions', () => {
     );
     expect(() => made.resolve(made.of(0, 'k')!, versions('a', 'b'), 'k', NOW)).toThrow('SIBLINGS 2 ');
     expect(told).toEqual([
-      { text: 'versions could not be merged', one: { key: 'k' }, err: new Error('bad day') },
+      {
+        text: expect.stringContaining('versions could not be merged'),
+        one: { key: 'k' },
+        err: new Error('bad day'),
+      },
     ]);
     expect(made.counters).toEqual({ merged: 0, conflicts: 1, failedMerges: 1, refusedPuts: 0 });
   });

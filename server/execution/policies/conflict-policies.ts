@@ -157,7 +157,11 @@ export class ConflictPolicies {
       return merge(values);
     } catch (error) {
       this.counters.failedMerges++;
-      this.onTrouble(rule, 'versions could not be merged', { one: { key }, err: error });
+      this.onTrouble(
+        rule,
+        'versions could not be merged, so clients get a SIBLINGS error for the key: fix the merge function of conflict-policy, or merge them with KV.PUT',
+        { one: { key }, err: error },
+      );
       return null;
     } finally {
       const ms = Math.round(this.preciseNow() - began);
