@@ -11,8 +11,9 @@ export class SimSocket extends EventEmitter {
     super();
   }
 
-  write(text: string, encoding: BufferEncoding): void {
+  write(text: string, encoding: BufferEncoding, written?: () => void): void {
     this.received(Buffer.from(text, encoding));
+    written?.();
   }
 
   destroy(): void {

@@ -39,6 +39,7 @@ beforeEach(() => {
     elapsedMs: () => 0,
     uploads: new Uploads({ sharedBytes: () => 1 << 20, stalledBytes: () => 1 << 20, isTaken: () => false }),
     readers: new SlowReaders(() => 1 << 20),
+    defer: setImmediate,
   });
 });
 

@@ -38,6 +38,8 @@ export interface ConnectionLimits {
   readonly elapsedMs: () => number;
   readonly uploads: Uploads;
   readonly readers: SlowReaders;
+  /** Runs a function in the next turn of the event loop. */
+  readonly defer: (run: () => void) => void;
 }
 
 /** Observes a connection's traffic, and may close the connection. */
@@ -76,7 +78,7 @@ export class Connection implements Uploader, Reader {
     private readonly stats: Stats,
     private readonly limits: ConnectionLimits,
   ) {
-    this.outbox = new Outbox(socket);
+    this.outbox = new Outbox(socket, limits.defer);
   }
 
   /** Handles a chunk of bytes from the socket. */

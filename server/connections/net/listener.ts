@@ -305,6 +305,7 @@ export class Listener implements SessionHost {
       elapsedMs: server.preciseNow,
       uploads: this.uploads,
       readers: this.readers,
+      defer: this.executor.defer,
     });
     client.push = (bytes, slots = null) => session.push(bytes, slots);
     client.whenAnswered = (run, slots) => session.whenAnswered(run, slots);

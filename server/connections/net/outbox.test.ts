@@ -17,7 +17,7 @@ function outbox(): { box: Outbox; got: () => string } {
       done();
     },
   });
-  return { box: new Outbox(socket as Socket), got: () => got };
+  return { box: new Outbox(socket as Socket, setImmediate), got: () => got };
 }
 
 it('a long reply leaves in several turns, and counts as unread meanwhile', async () => {

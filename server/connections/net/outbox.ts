@@ -14,7 +14,10 @@ export class Outbox {
   /** True while a write callback is pending, which will hand over the next piece. */
   private isExpecting = false;
 
-  constructor(private readonly socket: Socket) {}
+  constructor(
+    private readonly socket: Socket,
+    private readonly defer: (run: () => void) => void,
+  ) {}
 
   /** Queues the chunks for writing, and returns their total length. */
   write(chunks: readonly string[]): number {
@@ -56,6 +59,6 @@ export class Outbox {
     this.isExpecting = false;
     // Wait for the next turn: the kernel may have taken the whole piece at once, and other clients must be
     // served in between.
-    if (error == null) setImmediate(() => this.handOver());
+    if (error == null) this.defer(() => this.handOver());
   };
 }

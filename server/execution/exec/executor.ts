@@ -52,7 +52,7 @@ export class Executor implements ExecHost {
     private readonly joinWaitsFor: () => string | null,
     /** Runs a piece of a long write, at once or after a delay if RocksDB is falling behind. */
     disk: { pace(piece: () => void): void } = { pace: (piece) => piece() },
-    defer: Clock['defer'] = setImmediate,
+    readonly defer: Clock['defer'] = setImmediate,
   ) {
     this.redirects = new Redirects(server);
     this.work = new LongWork({ elapsed: () => server.preciseNow(), defer });
