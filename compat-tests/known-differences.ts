@@ -302,9 +302,9 @@ export const knownDifferences: readonly KnownDifference[] = [
     what: 'DBSIZE counts what has expired for a second at most',
     reason:
       'Redis counts an expired key until somebody looks at it or its cycle comes by; here it is swept a second after its time',
-    script: 'SET k 1 PXAT 1\nDBSIZE',
-    redis: /^:1/,
-    ringkv: /^:0/,
+    script: 'MULTI\nSET k 1 PXAT 1\nDBSIZE\nEXEC',
+    redis: /\+OK\r\n:1/,
+    ringkv: /\+OK\r\n:0/,
   },
   {
     what: 'READONLY, READWRITE and ASKING are accepted',

@@ -36,7 +36,10 @@ async function settings(node: RingNode): Promise<string[]> {
 
 async function infoFields(node: RingNode): Promise<string[]> {
   const lines = String(parseReply(await node.command('INFO'))).split('\r\n');
-  return lines.map((line) => line.replace(/:(.*)/, (_, value) => `:${formOf(value)}`));
+  // Whether a node was asked before its cluster had formed is a matter of chance.
+  return lines
+    .filter((line) => !/^errorstat_(CLUSTERDOWN|NOQUORUM|TRYAGAIN|LOADING)/.test(line))
+    .map((line) => line.replace(/:(.*)/, (_, value) => `:${formOf(value)}`));
 }
 
 async function output(node: RingNode, line: string): Promise<string[]> {

@@ -44,6 +44,12 @@ describe('beside real Sentinels', () => {
     group = await SentinelGroup.start(3, first.port, 3000);
     ring = await RingCluster.start(3, { sharding: 'auto', 'sentinel-port': '0', 'sentinel-name': 'shop' });
     await Promise.all([group.say(/\+sentinel.*\+sentinel/s), agreedPrimary(ring.nodes, 'shop')]);
+    // A Sentinel announces its peers and replicas before it has connected to them.
+    for (const kind of ['SENTINELS', 'REPLICAS'])
+      await until(
+        async () =>
+          !(await RespConnection.once(group.ports[0], ['SENTINEL', kind, 'shop'])).includes('disconnected'),
+      );
   });
   afterAll(() => Promise.all([ring, group, ...servers].map((one) => one.stop())));
 
