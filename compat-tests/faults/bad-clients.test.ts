@@ -55,12 +55,13 @@ describe('a client', () => {
   it('that never reads its replies is closed, and costs no more than its limit', async () => {
     const admin = await node.connect();
     expect(await admin.command('CONFIG', 'SET', 'client-output-buffer-limit', '16mb')).toBe('+OK\r\n');
-    await admin.command('SET', 'big', 'x'.repeat(MB));
+    // A longer string would be sent in slices, as fast as the client reads.
+    await admin.command('SET', 'big', 'x'.repeat(MB / 4));
     const before = residentBytes();
     const deaf = await open();
     deaf.pause();
     const closed = new Promise<void>((resolve) => deaf.once('close', () => resolve()));
-    deaf.write(encode(['GET', 'big']).repeat(500));
+    deaf.write(encode(['GET', 'big']).repeat(2000));
     let most = 0;
     const watch = setInterval(() => {
       most = Math.max(most, residentBytes());

@@ -53,6 +53,22 @@ export function boundOnOneReplica(seed: number, sharding: 'auto' | 'yes' = 'auto
   return cache.violations;
 }
 
+/** A replica's records are damaged and repaired. Their old bytes must not count against its bound. */
+export function boundAfterDamage(seed: number): readonly string[] {
+  const cache = new Cache(seed, { cacheBytes: 1 });
+  const keys = names('key', 40);
+  cache.fill(keys);
+  cache.world.runFor(NOTICED_MS);
+  cache.third.rot(1);
+  cache.ask(cache.third, ...keys.map((key) => `KV.AT ALL GET ${key}`));
+  cache.world.runFor(NOTICED_MS);
+  cache.expectBytes(cache.third, 50 * KEY_BYTES, 80 * KEY_BYTES);
+  cache.bound([cache.third], 45 * KEY_BYTES, 'noeviction');
+  cache.world.runFor(NOTICED_MS);
+  cache.expectBytes(cache.third, bytesOn(cache.first), bytesOn(cache.first));
+  return cache.violations;
+}
+
 /** Victims lose their expiry while they are on their way to the coordinator. */
 export function writtenAfterChosen(seed: number): readonly string[] {
   const cache = new Cache(seed);

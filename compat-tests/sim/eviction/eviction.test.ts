@@ -4,7 +4,7 @@ import { hunt } from '../mutants/hunt.js';
 import { Forgetting } from '../scenarios/healing/forgetting-scenes.js';
 import { simulate } from '../simulation.js';
 import { swarmPlan } from '../swarm.js';
-import { boundOnOneReplica, readElsewhere } from './eviction-scenes.js';
+import { boundAfterDamage, boundOnOneReplica, readElsewhere } from './eviction-scenes.js';
 
 describe('eviction', () => {
   it.each(evictionMutants.map(({ name }) => name))('the scene passes, and finds "%s"', (name) => {
@@ -32,9 +32,7 @@ describe('eviction', () => {
   });
 
   it('comes back under its bound after the disk has damaged many records', () => {
-    const { violations, world } = simulate(swarmPlan({ seed: 636, nodes: 3, minutes: 0.1, mixed: true }));
-    expect(world.nodes[1].instance!.assembly.damaged.counters.found).toBeGreaterThan(10);
-    expect(violations).toEqual([]);
+    expect(boundAfterDamage(1)).toEqual([]);
   });
 });
 

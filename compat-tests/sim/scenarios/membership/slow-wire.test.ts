@@ -83,6 +83,6 @@ it('a replica that dies while a large value is on its way to it is done without'
   const value = 'x'.repeat(6_000_000);
   world.queue.after(2000, () => replicas[2].crash(true));
   swapIn(value);
-  // As a proposal, as a record, and as the hint for who is away.
-  expect(read(replicas[0], value)).toBe(3);
+  // It travels as a proposal to both replicas. A string in chunks is not sent again with a hint.
+  expect(read(replicas[0], value)).toBe(2);
 });

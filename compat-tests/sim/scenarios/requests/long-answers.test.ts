@@ -55,9 +55,9 @@ it("a read's long answer is not proposed, though a write follows it", () => {
   ).toBe(0);
 });
 
-it('pipelined changes of a long value share one proposal', () => {
+it('pipelined changes of a long value propose only their chunks', () => {
   const scene = new LongAnswerScene(1);
   scene.send([['SET', KEY, LONG_VALUE]]);
   const changes = ['0', '8', '16'].map((offset) => ['SETBIT', KEY, offset, '1']);
-  expect(proposedCopies(scene, [['GET', KEY], ...changes])).toBe(1);
+  expect(proposedCopies(scene, [['GET', KEY], ...changes])).toBe(0);
 });
