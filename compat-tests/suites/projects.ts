@@ -51,10 +51,12 @@ export const LONG_FILES: readonly string[] = [
   'compat-tests/many-keys',
   'compat-tests/memory-limit',
   'compat-tests/monitoring',
+  'compat-tests/ordinary-sources',
   'compat-tests/page',
   'compat-tests/refusals',
   'compat-tests/round-trips',
   'compat-tests/script-callers',
   'compat-tests/start-failures',
+  'compat-tests/survivor',
   'compat-tests/tracking-cluster',
 ].map((name) => `${name}.test.ts`);
