@@ -86,7 +86,9 @@ export class Flushing {
     const peers = others.filter((peer) => this.node.isUp(peer));
     const members = others.length + 1;
     if (peers.length + 1 < majority(members)) {
-      done(`NOQUORUM ${peers.length + 1} of ${members} nodes are reachable; nothing was flushed`);
+      done(
+        `NOQUORUM ${peers.length + 1} of ${members} nodes are reachable, and a flush needs a majority; nothing was flushed`,
+      );
       return;
     }
     if (peers.length === 0) return this.flushEverywhere(db, this.aboveAll(), peers, null, done);
@@ -240,7 +242,7 @@ export class Flushing {
       else
         done(
           ownFailure ??
-            `NOQUORUM ${missed} of the nodes did not confirm; they may still hold what was flushed`,
+            `NOQUORUM ${missed} of the nodes did not confirm; they may still hold what was flushed: repeat the command to be sure, which also deletes keys written since`,
         );
     };
     this.raise(marks, (failure) => {
@@ -260,7 +262,7 @@ export class Flushing {
 }
 
 const NOTHING_FLUSHED =
-  'NOQUORUM the clocks of two nodes differ by more than max-clock-drift; nothing was flushed';
+  'NOQUORUM the clocks of two nodes differ by more than max-clock-drift: check time synchronisation; nothing was flushed';
 const TOO_LATE = 'NOQUORUM the flush arrived late; keys changed meanwhile may still exist';
 const TOO_FAR_AHEAD =
   "NOQUORUM another node's clock is more than max-clock-drift ahead of this node's; other nodes may have been flushed";

@@ -447,7 +447,8 @@ export class ClusterKeyspace implements NodePart {
   }
 }
 
-const UNCOUNTED = 'NOQUORUM a replica did not answer; the keys could not be counted';
+const UNCOUNTED =
+  'NOQUORUM a replica did not answer or could not count its keys; the number of keys is unknown: try again';
 function isPlaced(topology: Topology, slot: number): boolean {
   return topology.sources(slot).includes(topology.self);
 }

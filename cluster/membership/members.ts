@@ -460,7 +460,7 @@ export class Members implements RingHost {
       this.options.clocks.refusedBy(address, outcome.reason);
       this.context.log.error(
         { address, reason: outcome.reason },
-        'another node refused the connection from this node',
+        'another node refused the connection from this node: see the reason for whether to act',
       );
     }
     if (knowsItselfNow || outcome.kind === 'self') this.reconsider();
@@ -517,7 +517,10 @@ export class Members implements RingHost {
     this.tellAll();
     if (this.topology === undefined) return;
     this.topology.clusterLevel = membership.clusterLevel;
-    context.log.info({ clusterLevel: membership.clusterLevel }, 'the cluster level was raised');
+    context.log.info(
+      { clusterLevel: membership.clusterLevel },
+      "the cluster level was raised: the newer release's features are on, and releases that lack this level can no longer join; no action is needed",
+    );
   }
 
   private get mayBeAlone(): boolean {

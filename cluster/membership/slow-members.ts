@@ -211,7 +211,10 @@ export class SlowMembers implements NodePart {
     if (node.replica.bases.copies.isBehind() === this.isCopying) return;
     this.isCopying = !this.isCopying;
     if (this.isCopying)
-      log.info({}, 'a large collection is being copied: other replicas coordinate meanwhile');
+      log.info(
+        {},
+        'this node is fetching a large collection from another node: other replicas coordinate in its place meanwhile; no action is needed',
+      );
     tell();
   }
 

@@ -67,7 +67,7 @@ export class ForgettingParts {
       this.isOutlived = false;
       log.error(
         { err: error },
-        'this data folder is outdated, and marking it as such failed: check the disk',
+        "this node's data folder is outdated, and marking it as such failed, so the node cannot restart itself to catch up yet: check the disk and its free space",
       );
     };
     forgetMemory(engine, (error) => {

@@ -106,7 +106,8 @@ export class RingJoining {
     this.underWay.add(peer);
     control.join(member, replaces, (failure, note) => {
       this.underWay.delete(peer);
-      if (note !== null) this.world.log.warn({ node: member.name }, `the node is joining, but ${note}`);
+      if (note !== null)
+        this.world.log.warn({ node: member.name }, `another node asked to join; note that ${note}`);
       if (failure === null) tell(peer);
       else this.tellWhy(peer, failure);
     });
