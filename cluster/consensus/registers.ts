@@ -303,7 +303,7 @@ export class Registers implements SerialOperations {
     if (!isSane)
       log.warn(
         {},
-        'refused a linearizable write whose time is ahead by more than max-clock-drift: check the clocks of all nodes',
+        'refused data from another node for a linearizable operation: its timestamp is more than max-clock-drift ahead of the local clock, so the operation may fail; check the clocks of all nodes',
       );
     return isSane;
   }

@@ -89,7 +89,10 @@ export class SharedFact<Value> {
       if (isKept) kept++;
       if (--left > 0) return;
       if (kept >= majority(members)) done(null);
-      else done(`NOQUORUM ${kept} of ${members} nodes have confirmed the change; it may still take effect`);
+      else
+        done(
+          `NOQUORUM ${kept} of ${members} nodes have confirmed the change, which needs a majority; it may still take effect`,
+        );
     };
     this.take(told, (failure) => count(failure === null));
     for (const peer of peers) this.spreader.tell(peer, count);

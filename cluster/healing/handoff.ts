@@ -210,10 +210,10 @@ export class Handoff implements Hints {
       this.loading = false;
       if (error === null) return;
       this.loadAfterMs = this.context.clock.elapsed() + RELOAD_AFTER_MS;
-      const goesOn = this.hints.loaded ? 'repair will deliver those writes instead' : 'trying again';
+      const goesOn = this.hints.loaded ? 'repair will deliver those writes instead' : 'retrying by itself';
       this.context.log.error(
         { err: error },
-        `some hints (writes kept for other members) could not be read from the disk; ${goesOn}`,
+        `some hints (writes kept for other members) could not be read from this node's disk; ${goesOn}; check the disk`,
       );
     });
   }

@@ -294,7 +294,7 @@ export class OldFolder {
     if (waitsForReplicas)
       log.warn(
         {},
-        'the data folder is an old copy: this node cannot serve until other replicas tell it which keys were deleted since; start any that are down',
+        'the data folder of this node is an outdated copy: the node cannot serve until other replicas tell it which keys were deleted since; retrying by itself: keep the folder, and start any nodes that are down',
       );
   }
 }
