@@ -408,7 +408,7 @@ export class Replica {
     this.counters.driftRefused++;
     this.context.log.warn(
       { hlc: highestOf(record.context) },
-      'refused to store a replicated write whose timestamp is more than max-clock-drift ahead: check the clocks of all nodes',
+      "refused to store a replicated write whose timestamp is more than max-clock-drift ahead of this node's clock, so the write may fail or have fewer copies: check the clocks of all nodes",
     );
     return false;
   }

@@ -8,7 +8,7 @@ export const LEADERLESS = Failure.of(
   Effect.NotApplied,
 );
 export const TOO_OLD = Failure.of(
-  'NOQUORUM the request waited too long before this node could begin it',
+  'NOQUORUM the request waited too long before this node could begin it (request-timeout had passed)',
   Effect.NotApplied,
 );
 export const NO_OWNER = Failure.of(

@@ -51,7 +51,7 @@ export class AnswerDispatch {
       // clock ahead.
       this.log.warn(
         { peer },
-        'ignored a replica answer with a timestamp more than max-clock-drift ahead: check the clocks',
+        "ignored a replica answer with a timestamp more than max-clock-drift ahead of this node's clock, so requests for that key may fail: check the clocks of all nodes",
       );
       read.lost(peer);
     });

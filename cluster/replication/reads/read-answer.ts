@@ -17,7 +17,7 @@ export const WANTS_FINAL = 0x80;
  * message.
  */
 export const TOO_FAR =
-  'NOQUORUM the collection is too large to be read through a node that has no copy of it; nothing was read or written';
+  "NOQUORUM the collection is too large to be read through a node that has no copy of it: send the command to one of the key's replicas; nothing was read or written";
 
 export const ONLY_EMPTY = 'NOQUORUM only replicas with new disks answered; nothing was read or written';
 export const UNCONFIRMED =
