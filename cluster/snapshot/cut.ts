@@ -18,6 +18,9 @@ const AGAIN_MS = 250;
 const MAX_FAULTS = 4;
 /** After this many attempts, slow members are left out of the snapshot, if the other members suffice. */
 const WITHOUT_SLOW_FROM = 2;
+/** The text that users see for the answer `WRITTEN`. */
+const PAUSE_BROKEN =
+  'ended its short pause of writes before all nodes were ready, or the ring changed; try again';
 
 /**
  * Sends a question to a member, which may be this node. `done` is always called, even if the member does not
@@ -146,7 +149,8 @@ export class Cut {
         if (hasFailed) return;
         hasFailed = !answer.startsWith(YES);
         if (hasFailed && answer !== WRITTEN) this.faults.set(member, (this.faults.get(member) ?? 0) + 1);
-        if (hasFailed) return failed(`${this.host.topology().members[member].name} ${answer}`);
+        const reason = answer === WRITTEN ? PAUSE_BROKEN : answer;
+        if (hasFailed) return failed(`${this.host.topology().members[member].name} ${reason}`);
         answers[i] = answer.slice(YES.length);
         if (--left === 0) next(answers);
       });

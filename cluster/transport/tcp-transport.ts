@@ -240,13 +240,13 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
     if (outcome.kind === 'duplicate') {
       this.log.error(
         { address, node: this.nodeId },
-        'another process has this node id, so one of them runs on a copied data folder: give the copy an empty folder',
+        'the node at this address has the same id as this node, so one of the two runs on a copied data folder: stop that one and start it with an empty folder',
       );
     } else if (outcome.kind !== 'up' && outcome.kind !== 'self' && outcome.reason !== DUPLICATE) {
       this.limitedLog.warn(
         'dial',
         { address, reason: outcome.reason },
-        'no connection to a node, trying again',
+        'no connection to a node, trying again automatically; if this lasts, check that node and its bus port',
       );
     }
     this.handlers.onDial(address, outcome);
@@ -267,7 +267,7 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
     if (hello.length > this.limits.maxHelloBytes) {
       this.log.error(
         { bytes: hello.length },
-        'cannot connect to other nodes: the handshake message of this node is too long',
+        'cannot connect to other nodes: the handshake message of this node is too long; check whether its list of seeds is very long',
       );
       link.close('our greeting is too long');
       return false;

@@ -46,7 +46,9 @@ export async function backUp(
   } catch (error) {
     const { message } = error as Error;
     if (minority || !/NOQUORUM.*[1-9] of \d+ needed replicas/.test(message)) throw error;
-    throw new Error(`${message}. Use --minority to back up the data of the remaining nodes`);
+    throw new Error(
+      `${message}. Use --minority to back up the data of the remaining nodes, which may lack acknowledged writes`,
+    );
   } finally {
     progress.clear();
     await target.discard();

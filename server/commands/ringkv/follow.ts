@@ -76,7 +76,8 @@ const join: ServerCommandSpec = {
     const run = Number(argv[2]);
     if (!Number.isSafeInteger(run) || run <= 0)
       return reply.error('ERR invalid run, expected the number returned by KV.FOLLOW BEGIN');
-    if (run > followed.state.run) return reply.error('TRYAGAIN this node does not know about the import yet');
+    if (run > followed.state.run)
+      return reply.error('TRYAGAIN this node does not know about the import yet; retry in a moment');
     if (!followed.isOn) return reply.error('ENDED the import has ended');
     if (run < followed.state.run) return reply.error('ERR another importer has taken over');
     client.followRun = run;

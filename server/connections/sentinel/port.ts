@@ -64,7 +64,10 @@ export class SentinelPort implements SentinelContext {
 
   private announce(before: View, after: View): void {
     if (before.primary.member !== after.primary.member)
-      this.log.info({ address: addressOf(after.primary) }, 'the Sentinel port reports a new primary');
+      this.log.info(
+        { address: addressOf(after.primary) },
+        'the Sentinel port names a different node as primary to its clients; no action is needed',
+      );
     for (const client of this.clients) {
       if (client.subscriptions === 0) continue;
       for (const name of this.names)

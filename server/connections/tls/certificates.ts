@@ -143,7 +143,9 @@ class Certificates {
     this.warnedAt = days;
     const signer = end === this.current.expiry.certificate ? '' : 'the CA that signed ';
     const when =
-      days < 0 ? 'has expired: new connections fail until it is renewed' : 'expires soon: renew it';
+      days < 0
+        ? 'has expired: new TLS connections that verify it fail until it is renewed'
+        : 'expires soon: renew it';
     this.log.warn({ expires: dateOf(end) }, `${signer}the certificate in tls-cert-file ${when}`);
   }
 }
