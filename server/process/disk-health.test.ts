@@ -79,7 +79,7 @@ it('tells of tables that cannot be merged before they stop the writes', () => {
   expect(said).toEqual([]);
   look(1, FINE);
   expect(said).toEqual([
-    'noted: this is the likely reason why its tables cannot be merged although the disk has free space',
+    'noted: this is not certain, but inferred from RocksDB compactions that fail although the disk has free space',
     expect.stringContaining('--rebuild yes'),
   ]);
 });

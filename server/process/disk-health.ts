@@ -103,7 +103,9 @@ export class DiskHealth implements EngineWatch {
     const now = this.effects.elapsed();
     if (!health.writesStopped) this.stoppedSince = undefined;
     if (!this.merges.fail(health, now)) return;
-    this.say('this is the likely reason why its tables cannot be merged although the disk has free space');
+    this.say(
+      'this is not certain, but inferred from RocksDB compactions that fail although the disk has free space',
+    );
     if (health.writesStopped) this.stoppedSince ??= now;
     if (this.stoppedSince === undefined || now - this.stoppedSince < STOPPED_FOR_MS) return;
     this.effects.log.fatal(

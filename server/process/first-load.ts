@@ -104,7 +104,7 @@ export class FirstLoad {
     for (const peer of node.topology.peers)
       await this.until(
         () => new Promise((done) => origin.compareWith(peer, done)),
-        'every member must be up',
+        'the load begins by itself once every member is up',
       );
     const { loaders, isLoaded } = origin.fact.value;
     if (isLoaded) return 'the cluster has already loaded its first data';
@@ -163,14 +163,14 @@ export class FirstLoad {
     if (checked.users.length > 0)
       log.warn(
         {},
-        'the users of this backup are not loaded: add them with ACL SETUSER, or run ringkv restore --merge before clients write',
+        'the users of this backup are not loaded: add them with ACL SETUSER, or run ringkv restore --merge before clients write, since it also writes the keys of the backup again',
       );
     const seconds = ((performance.now() - beganAt) / 1000).toFixed(1);
     log.info({ keys, expired, commands, libraries, leftOut }, `loaded in ${seconds} s`);
     if (checked.isStandalone && server.settings.isDefault('cluster-redirects'))
       log.info(
         {},
-        'cluster-redirects is no by default, since the data comes from a Redis without cluster support',
+        'cluster-redirects defaults to no on all nodes, since the data comes from a Redis without cluster support: cluster clients cannot connect unless you set it to auto or yes',
       );
     return checked.isStandalone;
   }
@@ -178,7 +178,10 @@ export class FirstLoad {
   private async refuseShortage(target: Target, moreBytes: number): Promise<void> {
     if (this.host.server.settings.values.loadPartial) return;
     const shortage = shortageOf(await roomsOf(target), moreBytes, 0);
-    if (shortage !== undefined) throw new Error(`${shortage}; --load-partial accepts evictions`);
+    if (shortage !== undefined)
+      throw new Error(
+        `${shortage}; or start with --load-partial yes, which allows evictions during the load, and also skips data that RingKV cannot load`,
+      );
   }
 
   /** Rejects if the data may be a part of the files that nobody has yet accepted. */
@@ -217,7 +220,7 @@ export class FirstLoad {
     if (problems.length === 0) return checked;
     const more = checked.leftOut > problems.length ? `; and ${checked.leftOut - problems.length} more` : '';
     throw new Error(
-      `RingKV cannot take ${problems.join('; ')}${more}. With --load-partial it loads the rest`,
+      `RingKV cannot take ${problems.join('; ')}${more}. With --load-partial yes it loads the rest, and allows evictions during the load`,
     );
   }
 
@@ -236,7 +239,10 @@ export class FirstLoad {
     const { origin } = this.host.server;
     const isKept = (): Promise<boolean> =>
       new Promise((done) => origin.change(news, (error) => done(error === null)));
-    return this.until(isKept, 'a majority of the members must be up');
+    return this.until(
+      isKept,
+      'the load is over, but clients get LOADING until a majority of the members is up to record that',
+    );
   }
 
   private connect(): Duplex {
@@ -255,7 +261,7 @@ export class FirstLoad {
       await pause(LOOK_EVERY_MS);
       if (need === undefined || performance.now() < warnAt) continue;
       warnAt = Number.POSITIVE_INFINITY;
-      this.host.log.warn({}, `waiting to load the files of a Redis: ${need}`);
+      this.host.log.warn({}, `waiting for other nodes while loading the files of a Redis: ${need}`);
     }
   }
 

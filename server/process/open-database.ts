@@ -135,7 +135,7 @@ async function rebuild(
   log.warn(reason);
   const { folder, movedTo } = await broken.rebuild();
   log.warn(
-    `starting as node ${folder.nodeId.slice(0, 8)} with an empty database, to be filled by the others; the broken one is kept in ${movedTo}`,
+    `this node starts with the new ID ${folder.nodeId.slice(0, 8)} and an empty database, which the other nodes fill by themselves; the broken database is kept in ${movedTo}`,
   );
   return openEngine(folder, values, log);
 }
@@ -181,7 +181,7 @@ async function takesWrites(engine: DiskEngine, path: string): Promise<void> {
     if (!health.writesStopped) return;
     if (merges.fail(health, waited))
       throw new Error(
-        `the database in ${path} is damaged: this is the likely reason why its tables cannot be merged although the disk has free space, and why it takes no writes`,
+        `the database in ${path} is damaged: this is not certain, but inferred from RocksDB compactions that fail although the disk has free space, and it takes no writes`,
       );
     await new Promise((resolve) => setTimeout(resolve, LOOK_EVERY_MS));
   }

@@ -107,7 +107,7 @@ export class Origin {
     if (isStuck && !this.wasStuck)
       log.warn(
         {},
-        `clients get LOADING until node ${loader.slice(0, 8)} has loaded the files of a Redis: start it with its data folder. If that is lost, and all other members answer LOADING, no client has written yet: stop all nodes, and start them with new data folders and those files`,
+        `clients get LOADING until node ${loader.slice(0, 8)} has loaded the files of a Redis, but that node is unreachable or has lost the files: start it with its data folder and the files. If that is lost, and all other members answer LOADING, no client has written yet: stop all nodes, and start them with new data folders and those files`,
       );
     this.wasStuck = isStuck;
   }

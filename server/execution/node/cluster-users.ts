@@ -75,7 +75,7 @@ export class ClusterUsers implements UserStore {
         if (failure !== null)
           log.warn(
             { failure },
-            'could not tell the cluster that the ACL users were saved: other nodes may mistake the saved users for a manual edit',
+            'the ACL users were saved, but the cluster could not be told: a node that reads the same file may mistake it for a manual edit, and undo later ACL changes. Save again once a majority of the nodes is reachable',
           );
       },
     );

@@ -26,7 +26,7 @@ import type { ScriptTrace } from './script-trace.js';
  * changing its keys.
  */
 const MOST_TRIES = 3;
-const SPOILED = 'TRYAGAIN the keys of a long script changed during every attempt to run it';
+const SPOILED = 'TRYAGAIN the keys of this long-running script changed during every attempt to run it';
 const IN_PART = 'a part of the script may have been applied';
 /** A batch of a script's commands yields the main thread after this many ms. */
 const TURN_MS = 8;
