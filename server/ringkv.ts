@@ -59,7 +59,7 @@ export async function startServer(
   if (fit < values.maxclients)
     log.warn(
       { maxclients: values.maxclients, fit },
-      'the limit on open files is too low for maxclients: raise it with ulimit -n',
+      'the limit on open files is too low for maxclients, so this node accepts fewer clients (see fit): raise the limit with ulimit -n and restart the node, or lower maxclients',
     );
   const database = await openDatabase(settings, log);
   const { folder, engine } = database;

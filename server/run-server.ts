@@ -149,6 +149,6 @@ function greet(log: Logger, { values }: Settings, { port, node, seconds }: Runni
   log.info(`connect with: redis-cli ${target}${password}`);
   if (!node.ready)
     log.info(
-      `keys are served once the members have met, so start any that are not running; missing: ${node.missing.join(', ')}`,
+      `this node serves no keys until it has joined its cluster, which it keeps trying by itself: start any members that are not running; not reached yet: ${node.missing.join(', ') || 'none'}`,
     );
 }

@@ -59,7 +59,10 @@ export class Backup {
     const absent = this.snapshot?.absent ?? [];
     const onlyOurs = 'which only ringkv restore brings back';
     const notes: readonly (readonly [count: number, what: string])[] = [
-      [absent.length, `no writes that only absent members have (${absent.join(', ')}); absent members`],
+      [
+        absent.length,
+        `a possible gap: any writes stored only on ${absent.join(', ')} are missing from it, even acknowledged ones. Back up again when all members are up. Members that took no part`,
+      ],
       [this.writer?.withSiblings ?? 0, `keys with concurrent versions, ${onlyOurs}`],
       [fieldExpiries, `hashes with field expiries, ${onlyOurs}`],
       [producers, `streams with IDMP producers, ${onlyOurs}`],

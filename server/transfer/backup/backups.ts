@@ -239,7 +239,10 @@ export class Backups implements BackupCalls {
     all.hasFailed = error !== undefined;
     if (error !== undefined) {
       all.failed++;
-      return host.log.error({ to, reason: error.message }, 'a backup has failed');
+      return host.log.error(
+        { to, reason: error.message },
+        'a backup has failed; this node retries a scheduled backup by itself, but any other has to be started again',
+      );
     }
     all.completed++;
     all.lastMs = Math.max(all.lastMs, run.beganMs);

@@ -157,9 +157,12 @@ export class Follow {
     if (this.options.replace || this.run !== 0 || source === titleOf(this.options.source)) return true;
     if (source !== null)
       throw new Error(
-        `the target is following ${source}: use --replace to delete the data copied from there`,
+        `the target has an unfinished import from another source, ${source}: --replace abandons that import, and deletes ALL keys and function libraries of the target`,
       );
-    if (!(await isEmpty(target))) throw new Error('the target holds keys: --replace deletes them');
+    if (!(await isEmpty(target)))
+      throw new Error(
+        'the target holds keys: --replace deletes ALL its keys and function libraries before the copy is written',
+      );
     return false;
   }
 

@@ -65,7 +65,7 @@ export class PsyncLink {
     const error = sourceError(address, 'PSYNC', line.slice(1));
     if (word === '-NOAUTH') throw error;
     throw new Error(
-      `${error.message}. Its user needs the rights +psync and +replconf. If the server takes no replicas, as most managed ones, stop its writers and copy with \`ringkv export\``,
+      `${error.message}. If the cause is a missing permission, give the user on that server +psync and +replconf. If that server accepts no replicas, like most managed services, stop its writers and copy with \`ringkv export\``,
     );
   }
 

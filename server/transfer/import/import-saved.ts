@@ -128,8 +128,12 @@ class SavedImport {
     if (keys + libraries === 0) return;
     const held = keys > 0 ? counted(keys, 'key') : counted(libraries, 'function library');
     const merge =
-      commands > 0 ? "runs the AOF's commands on them, flushes too" : 'overwrites those of the same name';
-    throw new Error(`the target holds ${held}: --replace deletes them first, and --merge ${merge}`);
+      commands > 0
+        ? "runs the AOF's commands on the existing data, including any FLUSHALL or FLUSHDB"
+        : 'overwrites only those of the same name';
+    throw new Error(
+      `the target holds ${held}: --replace first deletes ALL its keys and function libraries; --merge ${merge}`,
+    );
   }
 
   private async refuseShortage(data: SavedData, target: Target, checked: Checked): Promise<void> {
@@ -141,7 +145,8 @@ class SavedImport {
         ? Number.MAX_SAFE_INTEGER
         : checked.bytes * (await checked.rehearsal.sample.shareIn(target));
     const shortage = shortageOf(rooms, bytes, freed);
-    if (shortage !== undefined) throw new Error(`${shortage}; --partial accepts evictions`);
+    if (shortage !== undefined)
+      throw new Error(`${shortage}; --partial accepts evictions, so keys may be lost`);
   }
 
   /** The most bytes that the data counts for while an AOF is replayed. Only running its commands can tell. */
