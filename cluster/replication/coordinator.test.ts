@@ -88,9 +88,7 @@ describe('a write of what is further ahead than max-clock-drift', () => {
     bench.answerReads({ 1: bench.record('a', far) });
     bench.answerReads({ 1: bench.record('a', far) });
     expect(write.found).toEqual([]);
-    expect(write.ends).toEqual([
-      expect.stringContaining('max-clock-drift: check the clocks of all nodes; the write was not applied'),
-    ]);
+    expect(write.ends).toEqual([expect.stringContaining('max-clock-drift; the write was not applied')]);
     bench.begin('other', 'c', 1);
     bench.disk.settle();
     bench.answerReads({ 1: null });

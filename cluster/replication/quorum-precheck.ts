@@ -6,9 +6,9 @@ import type { Operation } from './operation.js';
 import type { PeerRoom } from './peer-room.js';
 
 const TOO_FAR_AHEAD =
-  "NOQUORUM the key's newest version is further ahead of its coordinator's clock than max-clock-drift: check the clocks of all nodes; the write was not applied";
+  "NOQUORUM check the clocks of all nodes: the key's newest version is further ahead of its coordinator's clock than max-clock-drift; the write was not applied";
 const SET_BACK =
-  "NOQUORUM the key's coordinator refuses writes because its clock was set back by more than max-clock-drift: check the clocks of all nodes; the write was not applied";
+  "NOQUORUM check the clocks of all nodes: the key's coordinator refuses writes because its clock was set back by more than max-clock-drift; the write was not applied";
 const NOBODY_CROWDED: readonly number[] = [];
 
 /** Checks, before a write runs, whether it can reach as many replicas as it needs. */
