@@ -6,7 +6,7 @@ import { Effect, Failure } from '../rpc/index.js';
 import { sameRecord } from '../versions/index.js';
 
 const KEEPS_CHANGING = Failure.of(
-  'NOQUORUM too few replicas have free disk space, and the keys kept changing during the read',
+  'NOQUORUM the disks of too many replicas refuse writes, and the keys kept changing during the read: try again, and check the disks',
   Effect.NothingRead,
 );
 

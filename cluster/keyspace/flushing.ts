@@ -142,7 +142,8 @@ export class Flushing {
           earliest = Math.min(earliest, reading);
         }
         if (--left > 0) return;
-        if (failed) return done('NOQUORUM a node did not answer; nothing was flushed');
+        if (failed)
+          return done('NOQUORUM a node that counts as up did not answer: try again; nothing was flushed');
         const tookMs = Math.ceil(this.clock.elapsed() - begun);
         // Read the local clock again, because this node kept writing while it waited.
         mark = Math.max(mark, this.aboveAll());

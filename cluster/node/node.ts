@@ -63,7 +63,7 @@ const NOTHING = (): void => {};
  */
 const DECLINE_AFTER_MS = 20;
 const NOT_REPLICA =
-  'NOQUORUM the write was forwarded to a node that does not serve its key at present and has too many requests waiting: try again; it was not applied';
+  'NOQUORUM the command was forwarded to a node that does not serve its key at present and has too many requests waiting: try again; it was not applied';
 
 /**
  * How long, in ms, a node that may not coordinate a forwarded request waits for a membership change before

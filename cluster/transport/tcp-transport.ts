@@ -240,7 +240,7 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
     if (outcome.kind === 'duplicate') {
       this.log.error(
         { address, node: this.nodeId },
-        'the node at this address has the same id as this node, so one of the two runs on a copied data folder: stop that one and start it with an empty folder',
+        'the node at this address has the same id as this node, so one of the two has a copied data folder or the same node-id setting: stop that one, and start it with an empty folder and another node-id',
       );
     } else if (outcome.kind !== 'up' && outcome.kind !== 'self' && outcome.reason !== DUPLICATE) {
       this.limitedLog.warn(

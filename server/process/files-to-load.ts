@@ -37,7 +37,7 @@ export async function fileToLoad({ values, appendOnly }: Settings): Promise<Choi
   }
   if (appendOnly === false)
     return rdb === undefined
-      ? `appendonly is no, so ${aof} is not loaded`
+      ? `appendonly is no, so ${aof} is not loaded; ringkv import can add it`
       : { path: rdb, why: 'appendonly is no' };
   if (rdb === undefined) return { path: aof };
   // RingKV writes no AOF: beside its backup lies the one from which it was once filled.
