@@ -1,7 +1,6 @@
 // @module-tag redis
 // Strings that are stored in chunks of their real size, and large collections that are renamed.
-import { rmSync } from 'node:fs';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { RedisServer, RingCluster } from './harness/servers.js';
 
 const LENGTH = 5 << 20;
@@ -80,16 +79,3 @@ describe.each([
     expect(await ring.nodes[0].command('KV.STAGE', 'name', '0', 'x')).toMatch(/^-ERR KV.STAGE is only for/);
   });
 });
-
-it('a node with a new disk answers for a part of a string that it has yet to copy', async () => {
-  const ring = await RingCluster.start(3, { 'repair-throttle': '1mb' });
-  onTestFinished(() => ring.stop());
-  const [first, , last] = ring.nodes;
-  for (let i = 0; i < 14; i++) await first.command('APPEND', 'long', LONG);
-  await last.process.stop('SIGKILL');
-  rmSync(last.dir, { recursive: true });
-  await last.start();
-  await last.serves();
-  for (const level of ['ONE', 'QUORUM'])
-    expect(await last.command('KV.AT', level, 'STRLEN', 'long')).toBe(`:${14 * LENGTH}\r\n`);
-}, 300_000);

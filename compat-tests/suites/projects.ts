@@ -53,6 +53,7 @@ export const LONG_FILES: readonly string[] = [
   'compat-tests/monitoring',
   'compat-tests/ordinary-sources',
   'compat-tests/page',
+  'compat-tests/refilling-reads',
   'compat-tests/refusals',
   'compat-tests/round-trips',
   'compat-tests/script-callers',
