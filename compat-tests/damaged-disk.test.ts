@@ -176,7 +176,9 @@ describe('what a node keeps about itself, damaged', () => {
     await damageOwnRow(third.dir, 'flush-marks');
     third.spawn();
     expect(await third.process.ended()).toBe(1);
-    expect(third.process.output).toMatch(/damaged: its row of the flush marks .*--rebuild yes/);
+    expect(third.process.output).toMatch(
+      /damaged: the entry that holds the times of the last FLUSHALL .*--rebuild yes/,
+    );
     expect(third.process.output.trim().split('\n')).toHaveLength(1);
     await third.start({ rebuild: 'yes' });
     await third.serves();
@@ -203,7 +205,7 @@ describe('what a node keeps about itself, damaged', () => {
     const before = incarnationOf(node);
     await damageOwnRow(node.dir, 'clock');
     await node.start();
-    expect(node.process.output).toMatch(/its row of the clock .* starting again, and treating recent writes/);
+    expect(node.process.output).toMatch(/last clock reading .* starting again, and treating recent writes/);
     expect(incarnationOf(node)).toBe(before + 1);
     expect(await (await node.connect()).command('GET', 'kept')).toBe(bulk('yes'));
     await stopped(node);

@@ -109,7 +109,7 @@ describe('a start that cannot be', () => {
     writeFileSync(join(dir, 'ringkv.lock'), String(spawnSync('true').pid));
     const { code, said } = await startWith({ port: String(bus) });
     expect(code).toBe(1);
-    expect(said).toContain(`${dir} is in use by a process that is not seen from here`);
+    expect(said).toContain(`${dir} is in use by another process, probably in another container`);
     expect(readFileSync(join(dir, 'ringkv.json'), 'utf8')).toBe(identity);
     await node.process.stop();
     await expectGoodFolder();

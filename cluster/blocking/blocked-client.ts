@@ -68,7 +68,7 @@ export interface BlockedClientHost {
  * pops are not stored, so the outcome cannot be looked up.
  */
 const UNBLOCKED_IN_DOUBT =
-  'UNBLOCKED the coordinator was lost, failed or timed out during the pop; an element may have been taken';
+  'UNBLOCKED the wait has ended because the node that coordinates the key failed or timed out during the pop; an element may have been taken';
 
 /** Matches transient errors of the cluster. Any other error comes from the command itself. */
 const PASSING = /^(NOQUORUM|OVERLOADED|CLUSTERDOWN|MISCONF)/;

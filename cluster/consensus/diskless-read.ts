@@ -6,7 +6,7 @@ import { Effect, Failure } from '../rpc/index.js';
 import { sameRecord } from '../versions/index.js';
 
 const KEEPS_CHANGING = Failure.of(
-  'NOQUORUM the disks of too many replicas refuse writes, and the keys kept changing during the read: try again, and check the disks',
+  'NOQUORUM a consistent read of keys that keep changing has to write to disk, but too many replicas have a full or failing disk: check their disks, and try again',
   Effect.NothingRead,
 );
 

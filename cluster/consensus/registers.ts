@@ -303,7 +303,7 @@ export class Registers implements SerialOperations {
     if (!isSane)
       log.warn(
         {},
-        'refused data from another node for a linearizable operation: its timestamp is more than max-clock-drift ahead of the local clock, so the operation may fail; check the clocks of all nodes',
+        "refused a write from another node because its timestamp is more than max-clock-drift ahead of this node's clock, so the client's command may fail: check the clocks of all nodes",
       );
     return isSane;
   }

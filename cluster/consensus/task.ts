@@ -56,14 +56,17 @@ const MAX_BATCH = 1024;
 const MAX_KEYS = 10_000;
 
 const NOT_STARTED =
-  'NOQUORUM the command could not run in time: the coordinator is overloaded, or too few replicas answer';
-const NOT_CONFIRMED = 'NOQUORUM the command was not confirmed in time by a majority of replicas';
-const REPLY_LOST = 'ERR the command was run, but its long reply was lost when the coordinator changed';
+  'NOQUORUM the command timed out before it could run: try again, and check for nodes that are down or overloaded';
+const NOT_CONFIRMED =
+  'NOQUORUM the command was not confirmed in time by a majority of replicas: check for nodes that are down or overloaded';
+const REPLY_LOST =
+  'ERR the command was run, but its long reply was lost in a failover: do not repeat it unless that is harmless';
 const NOT_ON_ALL = Failure.of(
-  'NOQUORUM the coordinator changed before all needed replicas confirmed the write',
+  'NOQUORUM another node took over the key before all needed replicas confirmed the write',
   Effect.ItInDoubt,
 );
-const UNWRITTEN = 'MISCONF Errors writing to disk: the value that was read could not be saved';
+const UNWRITTEN =
+  'MISCONF Errors writing to disk: a consistent read has to save the value that it returns, and the disk refused that';
 
 export function notApplied(reason: string, { isWrite }: Operation): Failure {
   return Failure.of(reason, isWrite ? Effect.NotApplied : Effect.Untouched);

@@ -64,7 +64,9 @@ export class FactChange<Result> {
     const { ring, peers, epoch, self, alone } = node.topology;
     const reachable = [self, ...peers.filter((peer) => node.isUp(peer))];
     if (!this.voter.isQuorum(ring.current, new Map(reachable.map((member) => [member, true]))))
-      return this.fail(`${reachable.length} of ${peers.length + 1} nodes are reachable`);
+      return this.fail(
+        `${reachable.length} of ${peers.length + 1} nodes are reachable, and the change needs a majority`,
+      );
     const { promised, proposal } = this.voter.fact.value;
     const ballot = { round: promised.round + 1, proposer };
     if (alone) return this.propose(ballot, epoch);
@@ -121,7 +123,10 @@ export class FactChange<Result> {
       else if (node.topology.epoch !== epoch) this.retry();
       else if (this.isWon(votes)) won(holders);
       else if (isDisturbed) this.retry();
-      else this.fail(`too few of the ${peers.length + 1} nodes could vote`);
+      else
+        this.fail(
+          `too few of the ${peers.length + 1} nodes could confirm the change: check for nodes that are down or are still refilling a new disk`,
+        );
     };
     voter.fact.take(state, (failure) => {
       if (failure !== null && alone) return this.done({ failure: `${failure}; a restart may undo it` });
@@ -155,7 +160,7 @@ export class FactChange<Result> {
 
   private retry(): void {
     if (++this.rounds === MOST_ROUNDS)
-      return this.fail('the change kept conflicting with concurrent changes');
+      return this.fail('the change kept conflicting with concurrent changes: try again');
     const { clock, random, node } = this.world;
     clock.setTimer(random.next() * this.rounds * BACKOFF_MS, () =>
       node.ready ? this.start() : this.fail(HAS_LEFT),

@@ -82,7 +82,9 @@ export class SharedFact<Value> {
     const peers = others.filter((peer) => node.isUp(peer));
     const members = others.length + 1;
     if (peers.length + 1 < majority(members))
-      return done(`NOQUORUM ${peers.length + 1} of ${members} nodes are reachable; nothing was changed`);
+      return done(
+        `NOQUORUM ${peers.length + 1} of ${members} nodes are reachable, and the change needs a majority; nothing was changed`,
+      );
     let left = peers.length + 1;
     let kept = 0;
     const count = (isKept: boolean): void => {
@@ -91,7 +93,7 @@ export class SharedFact<Value> {
       if (kept >= majority(members)) done(null);
       else
         done(
-          `NOQUORUM ${kept} of ${members} nodes have confirmed the change, which needs a majority; it may still take effect`,
+          `NOQUORUM ${kept} of ${members} nodes have confirmed the change, which needs a majority; it may still take effect: repeat it when more nodes are up`,
         );
     };
     this.take(told, (failure) => count(failure === null));

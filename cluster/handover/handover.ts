@@ -28,9 +28,10 @@ const HOLD_PHASES = 3;
 /** How often a node that holds writes checks whether those in flight have ended, in ms. */
 const POLL_MS = 1;
 
-const TAKEN = 'this node receives most writes, so it coordinates all slots that it holds';
+const TAKEN =
+  'this node receives most writes, so it takes over as coordinator of all its keys, which saves a network hop; no action is needed';
 const GIVEN_BACK =
-  'this node is no longer the preferred coordinator, and coordinates only its own share of the slots';
+  'this node is no longer the preferred coordinator, and has handed the extra slots back to other nodes; no action is needed';
 
 export const YES = 'yes';
 export const NO = 'no';

@@ -88,7 +88,7 @@ export class DamagedRecords {
     const { store, log } = context;
     this.damage = new Complaint(
       log,
-      'damaged records on this disk: they will be fetched again from the other replicas',
+      'found damaged records on this disk; the node fetches them again from the other replicas by itself: check the disk',
     );
     this.loss = new Complaint(
       log,

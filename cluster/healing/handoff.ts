@@ -258,7 +258,7 @@ export class Handoff implements Hints {
       const facts = { member: delivery.target, hints: this.hints.countOf(delivery.target) };
       this.context.log.warn(
         facts,
-        'a member has been down for longer than hint-window: its hints are dropped, and repair will deliver the writes that it missed',
+        'a member has been down for longer than hint-window: the writes kept for it (hints) are dropped, and automatic repair brings it up to date when it returns',
       );
     }
     this.leaveToRepair(delivery, hint);

@@ -276,7 +276,7 @@ export class OldFolder {
       if (marks.isCleaning || this.stopped) return;
       log.info(
         { dropped: this.dropped },
-        'the data folder of this node was an outdated copy, and is rid of keys that were deleted since the copy was made; no action is needed',
+        'this node was started on an outdated copy of its data folder, and has removed the keys that the cluster deleted after that copy was made; no action is needed',
       );
       members.settleIfComplete();
     });
@@ -289,12 +289,12 @@ export class OldFolder {
     if (error !== null)
       log.error(
         { err: error },
-        'the data folder that this node runs on is an outdated copy, and keys deleted since could not be removed from it; retrying by itself: keep the folder, and check the disk if this repeats',
+        'this node was started on an outdated copy of its data folder, and failed to remove the keys that the cluster deleted after that copy was made; it serves no keys and retries by itself: keep the folder, and check the disk if this repeats',
       );
     if (waitsForReplicas)
       log.warn(
         {},
-        'the data folder of this node is an outdated copy: the node cannot serve until other replicas tell it which keys were deleted since; retrying by itself: keep the folder, and start any nodes that are down',
+        'this node was started on an outdated copy of its data folder, and serves no keys until it has learned from other replicas which keys were deleted after that copy was made; retrying by itself: keep the folder, and start any nodes that are down',
       );
   }
 }

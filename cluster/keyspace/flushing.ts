@@ -143,7 +143,9 @@ export class Flushing {
         }
         if (--left > 0) return;
         if (failed)
-          return done('NOQUORUM a node that counts as up did not answer: try again; nothing was flushed');
+          return done(
+            'NOQUORUM a node did not answer, and is not known to be down yet: try again; nothing was flushed',
+          );
         const tookMs = Math.ceil(this.clock.elapsed() - begun);
         // Read the local clock again, because this node kept writing while it waited.
         mark = Math.max(mark, this.aboveAll());
@@ -243,7 +245,7 @@ export class Flushing {
       else
         done(
           ownFailure ??
-            `NOQUORUM ${missed} of the nodes did not confirm; they may still hold what was flushed: repeat the command to be sure, which also deletes keys written since`,
+            `NOQUORUM ${missed} of the nodes did not confirm the flush, and may still hold the old keys: repeat the command to be sure, which also deletes keys written since`,
         );
     };
     this.raise(marks, (failure) => {
@@ -264,6 +266,7 @@ export class Flushing {
 
 const NOTHING_FLUSHED =
   'NOQUORUM the clocks of two nodes differ by more than max-clock-drift: check time synchronisation; nothing was flushed';
-const TOO_LATE = 'NOQUORUM the flush arrived late; keys changed meanwhile may still exist';
+const TOO_LATE =
+  'NOQUORUM the flush reached a node late, so keys that were written while it was under way may still exist: repeat the command to delete them too';
 const TOO_FAR_AHEAD =
-  "NOQUORUM another node's clock is more than max-clock-drift ahead of this node's; other nodes may have been flushed";
+  'NOQUORUM a node refused the flush because the clocks differ by more than max-clock-drift; other nodes may have been flushed: check the clocks of all nodes, and repeat the command';

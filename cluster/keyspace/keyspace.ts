@@ -454,9 +454,9 @@ function isPlaced(topology: Topology, slot: number): boolean {
 }
 
 function unreachable(slot: number): string {
-  return `NOQUORUM no replica of slot ${slot} that has its data is reachable; nothing was read`;
+  return `NOQUORUM no replica of slot ${slot} that has its data is reachable: start or reconnect the nodes that are down; nothing was read`;
 }
 
 function unanswered(slot: number): string {
-  return `NOQUORUM a replica of slot ${slot} did not answer or could not list its keys; nothing was read`;
+  return `NOQUORUM a replica of slot ${slot} did not answer or could not list its keys: try again, and check the nodes if this repeats; nothing was read`;
 }

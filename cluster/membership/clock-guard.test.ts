@@ -71,7 +71,7 @@ describe('a clock', () => {
     for (let i = 0; i < 5; i++) measure(0, 2);
     expect(logged).toEqual([
       'the clock of a node is too far off from the local clock: that node is refused until the clocks agree; check time synchronisation on both machines',
-      'the clock of a node is right again',
+      "the clock of another node agrees with this node's clock again, so that node is accepted again; no action is needed",
     ]);
   });
 

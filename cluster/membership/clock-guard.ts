@@ -90,7 +90,11 @@ export class ClockGuard {
     if (Math.abs(offset) - took / 2 > this.maxDriftMs()) return this.refuse(address, offset);
     // A short round trip also proves that the local clock was not set during it.
     if (took <= Math.max(this.maxDriftMs(), QUICK_MS)) this.agreeing.add(address);
-    if (this.off.delete(address)) this.log.info({ address }, 'the clock of a node is right again');
+    if (this.off.delete(address))
+      this.log.info(
+        { address },
+        "the clock of another node agrees with this node's clock again, so that node is accepted again; no action is needed",
+      );
     return null;
   }
 

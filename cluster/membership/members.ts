@@ -383,7 +383,7 @@ export class Members implements RingHost {
   private peerDown(peer: PeerId, reason: string): void {
     this.context.log.warn(
       { address: this.greetings[peer]?.busAddress, reason },
-      'peer disconnected; it reconnects by itself once it runs and is reachable',
+      'peer disconnected: the connection to another node was lost, and is restored by itself once that node runs and is reachable',
     );
     this.serving[peer] = false;
     this.events.down(peer);
@@ -460,7 +460,7 @@ export class Members implements RingHost {
       this.options.clocks.refusedBy(address, outcome.reason);
       this.context.log.error(
         { address, reason: outcome.reason },
-        'another node refused the connection from this node: see the reason for whether to act',
+        'another node refused the connection from this node, which keeps trying; if this repeats, resolve the cause that the reason field names',
       );
     }
     if (knowsItselfNow || outcome.kind === 'self') this.reconsider();
@@ -519,7 +519,7 @@ export class Members implements RingHost {
     this.topology.clusterLevel = membership.clusterLevel;
     context.log.info(
       { clusterLevel: membership.clusterLevel },
-      "the cluster level was raised: the newer release's features are on, and releases that lack this level can no longer join; no action is needed",
+      "all members run a newer release, so the cluster level was raised: that release's features are on, and nodes of older releases can no longer join; no action is needed",
     );
   }
 

@@ -158,12 +158,12 @@ export class Membership {
     const found: string[] = [];
     if (rack !== '' && rack !== placed.rack)
       found.push(
-        `rack is ${rack}, but in the ring this node is in rack '${placed.rack}': to change it, let it leave, and join again with an empty folder`,
+        `rack is ${rack}, but in the ring this node is in rack '${placed.rack}': the setting is ignored after joining, so to change it let the node leave, and join again with an empty folder`,
       );
     // A weight of 1 is the default, so it may not have been set at all, and causes no warning.
     if (weight !== 1 && weight !== placed.weight)
       found.push(
-        `weight is ${weight}, but in the ring this node has ${placed.weight}: KV.WEIGHT, or ringkv weight, changes it`,
+        `weight is ${weight}, but in the ring this node has ${placed.weight}: the setting is ignored after joining, so use KV.WEIGHT or ringkv weight to change it`,
       );
     return found;
   }

@@ -171,7 +171,11 @@ export class SlowMembers implements NodePart {
         {},
         'the disk refuses writes: other replicas coordinate in place of this node until it works again; check the disk and its free space',
       );
-    else log.info({}, 'the disk takes writes again: this node coordinates its slots');
+    else
+      log.info(
+        {},
+        'the disk accepts writes again, and this node is back in normal service; no action is needed',
+      );
     tell();
   }
 
@@ -277,7 +281,7 @@ export class SlowMembers implements NodePart {
       if (!before.includes(peer))
         log.warn(
           told(peer),
-          'member is slow: other replicas are preferred until it has answered promptly for a while',
+          'member is slow: other replicas are preferred until it has answered promptly for a while; if this lasts, check its load, disk and network',
         );
     for (const peer of before)
       if (!this.found.includes(peer)) log.info(told(peer), 'member is no longer slow');

@@ -270,7 +270,7 @@ export class Assembly {
           if (failure === null) this.filling.compared(peer);
           done(failure);
         };
-        if (!this.repair.repairWith(peer, compared)) done('too much is waiting');
+        if (!this.repair.repairWith(peer, compared)) done('too many repairs are waiting');
       },
     });
   }
@@ -311,7 +311,7 @@ export class Assembly {
       spread: (entry) => this.node.coordinator.shipments.spread(entry),
       confirm: (operation, entries) => this.node.coordinator.confirm(operation, entries),
       repairWith: (peer, done) => {
-        if (!this.repair.repairWith(peer, done)) done('too much is waiting');
+        if (!this.repair.repairWith(peer, done)) done('too many repairs are waiting');
       },
       fetchFrom: (peer, entry, done) => this.node.replica.bases.ask(peer, entry, done),
       copies: this.urgentCopies,

@@ -67,7 +67,7 @@ export class ForgettingParts {
       this.isOutlived = false;
       log.error(
         { err: error },
-        "this node's data folder is outdated, and marking it as such failed, so the node cannot restart itself to catch up yet: check the disk and its free space",
+        'this node runs on an outdated copy of its data folder and has to restart itself to catch up, but could not record that in the folder: check the disk and its free space',
       );
     };
     forgetMemory(engine, (error) => {

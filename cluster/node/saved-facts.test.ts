@@ -74,8 +74,8 @@ describe('what a node kept about itself', () => {
   });
 
   it.each([
-    ['flush-marks', checked(json([7])), /damaged: its row of the flush marks/],
-    ['members', checked(json(RING)), /damaged: its row of the ring/],
+    ['flush-marks', checked(json([7])), /damaged: the entry that holds the times of the last FLUSHALL/],
+    ['members', checked(json(RING)), /damaged: the entry that holds the ring/],
   ])('is not believed when %s are damaged', async (name, row, why) => {
     for (const broken of [
       damaged(row),

@@ -44,7 +44,7 @@ const CLOCK_BYTES = 8;
  */
 export class LostClock extends DamagedRow {
   constructor() {
-    super('the clock (the saved timestamp by which this node orders writes)');
+    super("the node's last clock reading");
   }
 }
 
@@ -233,7 +233,7 @@ function readClock(row: Buffer): number | undefined {
 function readMarks(row: Buffer, latest: number): readonly number[] {
   const marks = parseJsonRow(row);
   if (!Array.isArray(marks) || !marks.every((mark) => Number.isSafeInteger(mark) && mark >= 0))
-    throw new DamagedRow('the flush marks (the saved times of FLUSHALL and FLUSHDB)');
+    throw new DamagedRow('the times of the last FLUSHALL and FLUSHDB');
   if (verifiedContent(row) === undefined && Math.max(...marks) > latest)
     throw new Error(
       "the data folder records a FLUSHALL or FLUSHDB in the future: correct this machine's clock; if the clock is right, the folder is damaged: start with an empty data folder, or from a backup",

@@ -41,7 +41,7 @@ export class CrossSlotUses {
     const { command, keys } = use;
     this.world.log.info(
       { command, keys },
-      'a client uses keys of several slots together, which a sharded cluster would refuse: see ringkv shard --check',
+      'a client uses keys of several slots together, which works in this unsharded cluster but would be refused after sharding; no action is needed unless you plan to shard (see ringkv shard --check)',
     );
     this.world.tell();
   }

@@ -58,7 +58,7 @@ export class MigrationTasks {
     if (ring.phase !== 'stable')
       world.log.info(
         { epoch, phase: ring.phase, slots: this.migrationTask.total },
-        'the ring is changing: the cluster is changing its members or how its slots are placed; KV.RING shows the progress',
+        'the ring is changing: the cluster is changing its members or how its slots are placed, and keeps serving; no action is needed, and KV.RING shows the progress',
       );
   }
 

@@ -101,7 +101,7 @@ describe('a change that is asked for', () => {
     expect(step(leaving, { kind: 'weight', name: 'c', weight: 2 })).toBe('c is leaving');
     expect(step(leaving, { kind: 'replace', name: 'c', by: memberNamed('y') })).toBe('c is leaving');
     expect(step(ringOfNames('a'), leave('a'))).toBe('a is the only member');
-    expect(step(ABC, { kind: 'weight', name: 'a', weight: 1e6 })).toMatch(/a weight is from/);
+    expect(step(ABC, { kind: 'weight', name: 'a', weight: 1e6 })).toMatch(/a weight must be from/);
   });
 
   it('puts a replacement under the tokens of the lost, once', () => {

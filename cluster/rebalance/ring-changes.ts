@@ -21,7 +21,7 @@ import {
 type Outcome = RingState | string | null;
 
 export const WAIT =
-  'another change of the ring has gone too far to include this one: wait until it is done, or roll it back';
+  'another change of the ring is under way and has gone too far to include this one: wait until it is done, or roll it back, and then try again';
 
 /**
  * Returns the members that will own the slots after the change in progress, or the current members if there

@@ -110,7 +110,7 @@ describe('commands that change the ring', () => {
   it('say where fewer members are left than replicas', () => {
     const bench = new Bench('abc');
     bench.control.leave('c', bench.done);
-    expect(bench.end()).toEqual([null, '2 members are fewer than 3 replicas: each key has only 2']);
+    expect(bench.end()).toEqual([null, '2 members are fewer than 3 replicas: each key has only 2 copies']);
   });
 
   it('replace only who is down, by one that waits to join, which then is not replaced again', () => {
@@ -227,7 +227,7 @@ describe('a node that takes the place of another', () => {
 
   it.each([
     ['', null],
-    ['r', 'rack r is not that of b (none): slots move'],
+    ['r', 'rack r is not that of b (none), so slots will move to keep replicas in different racks'],
   ])("is told when its rack '%s' is another", (rack, note) => {
     const bench = new Bench('abc');
     bench.states.set('b', 'down');

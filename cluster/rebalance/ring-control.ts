@@ -26,7 +26,8 @@ const NOBODY = 'no member of the ring has this id or address: see KV.RING for th
 
 export const QUORUMS_UNTOLD = 'a member did not report its quorum settings in time: try again';
 
-const BY_SETTING = 'a single node takes its mode from the setting sharding at each start';
+const BY_SETTING =
+  'a single node cannot change its sharding while it runs: change the setting sharding, and restart the node';
 
 export interface RingControlWorld {
   readonly register: RingRegister;
@@ -136,7 +137,7 @@ export class RingControl {
   ): void {
     const { register, shape } = this.world;
     if (!Number.isInteger(replicas) || replicas < 1 || replicas > MAX_REPLICAS)
-      return done(`the number of replicas is from 1 to ${MAX_REPLICAS}`, null);
+      return done(`the number of replicas must be from 1 to ${MAX_REPLICAS}`, null);
     register.change(
       (ring) => {
         const next = stepToReplicas(ring, replicas, shape);
@@ -194,7 +195,7 @@ export class RingControl {
       if (refusal !== null) return done(refusal, null);
       const moves = member.rack !== '' && member.rack !== rack;
       const note = moves
-        ? `rack ${member.rack} is not that of ${name} (${rack || 'none'}): slots move`
+        ? `rack ${member.rack} is not that of ${name} (${rack || 'none'}), so slots will move to keep replicas in different racks`
         : null;
       this.change({ kind: 'replace', name, by: member, lives }, (failure, other) =>
         done(failure, other ?? note),
@@ -216,7 +217,7 @@ export class RingControl {
     const left = membersToBe(ring).length;
     const replicas = replicasToBe(ring, this.world.shape.replicas);
     if (left >= replicas) return null;
-    return `${left} members are fewer than ${replicas} replicas: each key has only ${left}`;
+    return `${left} members are fewer than ${replicas} replicas: each key has only ${left} copies`;
   }
 
   private mustBeDown(name: string, otherwise: string): string | null {

@@ -95,7 +95,7 @@ export class RingJoining {
     if (objection !== null) {
       this.world.log.warn(
         { node: member.name, reason: objection },
-        'a node asks to join, and is turned away until the reason is resolved; it keeps asking by itself',
+        'another node asks to join the cluster, and is turned away for the cause in the reason field; it keeps asking, and joins once that is resolved',
       );
       return this.tellWhy(peer, objection);
     }
@@ -107,7 +107,10 @@ export class RingJoining {
     control.join(member, replaces, (failure, note) => {
       this.underWay.delete(peer);
       if (note !== null)
-        this.world.log.warn({ node: member.name }, `another node asked to join; note that ${note}`);
+        this.world.log.warn(
+          { node: member.name },
+          `another node asked to join the cluster; this does not prevent the join, but note that ${note}`,
+        );
       if (failure === null) tell(peer);
       else this.tellWhy(peer, failure);
     });
@@ -127,7 +130,7 @@ export class RingJoining {
     this.answer = why;
     this.world.log.warn(
       { reason: why },
-      'this node cannot join the cluster yet, and keeps trying: see the reason for whether to act',
+      'this node cannot join the cluster yet, and keeps trying; if this repeats, resolve the cause that the reason field names',
     );
   }
 }

@@ -2,7 +2,7 @@ import { Effect, Failure } from '../rpc/index.js';
 import type { Operation } from './operation.js';
 
 const NOT_IN_THE_LOG = Failure.of(
-  'NOQUORUM the key could not be read in time: the disk of the node that ran the command was still saving an earlier write of it',
+  'NOQUORUM the command timed out while a slow disk was still saving an earlier write of the key: try again, and check the disks if this repeats',
   Effect.NothingRead,
 );
 

@@ -88,7 +88,7 @@ describe('a write of what is further ahead than max-clock-drift', () => {
     bench.answerReads({ 1: bench.record('a', far) });
     bench.answerReads({ 1: bench.record('a', far) });
     expect(write.found).toEqual([]);
-    expect(write.ends).toEqual([expect.stringContaining('max-clock-drift; the write was not applied')]);
+    expect(write.ends).toEqual([expect.stringContaining('clocks of all nodes; the write was not applied')]);
     bench.begin('other', 'c', 1);
     bench.disk.settle();
     bench.answerReads({ 1: null });
@@ -305,11 +305,11 @@ describe('a read at a quorum of a cluster that is not sloppy', () => {
     const read = differ();
     bench.confirmAll(false);
     bench.confirmAll(false);
-    expect(read.ends).toEqual([expect.stringContaining('could not be confirmed')]);
+    expect(read.ends).toEqual([expect.stringContaining('too few replicas confirmed')]);
     const late = differ();
     bench.now += 5000;
     bench.coordinator.tick();
-    expect(late.ends).toEqual([expect.stringContaining('could not be confirmed')]);
+    expect(late.ends).toEqual([expect.stringContaining('too few replicas confirmed')]);
     expect(bench.coordinator.inFlight).toBe(0);
   });
 
@@ -331,7 +331,7 @@ describe('a read at a quorum of a cluster that is not sloppy', () => {
     expect(looks[0].ends).toEqual([null]);
     bench.coordinator.acknowledged(second.peer, second.id, false);
     bench.confirmAll(false);
-    expect(looks[1].ends).toEqual([expect.stringContaining('could not be confirmed')]);
+    expect(looks[1].ends).toEqual([expect.stringContaining('too few replicas confirmed')]);
     expect([bench.coordinator.inFlight, bench.coordinator.underWay]).toEqual([0, 0]);
     expect(bench.store.pin(0, bench.slot, 'k').pins).toBe(1);
   });

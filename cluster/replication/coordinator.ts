@@ -24,7 +24,7 @@ import { WriteFlow } from './write-flow.js';
 import { WritePause } from './write-pause.js';
 
 const PAUSED =
-  'NOQUORUM the write timed out while a flush or a backup had paused writes; the write was not applied';
+  'NOQUORUM the write timed out while a flush or a backup had paused writes: try again; the write was not applied';
 const TAKEN_BACK =
   'MISCONF Errors writing to disk: the latest write of this key could not be saved; nothing was read';
 

@@ -42,7 +42,9 @@ describe('a write that waits for its key to be verified', () => {
     const first = bench.begin('k', 'b');
     const second = urgent('k', 100);
     wait(150);
-    expect(second.ends).toEqual([expect.stringMatching(/^NOQUORUM .* in time; the write was not applied$/)]);
+    expect(second.ends).toEqual([
+      expect.stringMatching(/^NOQUORUM .*(in time|timed out).*; the write was not applied$/),
+    ]);
     expect(second.found).toEqual([]);
     expect(first.ends).toEqual([]);
     bench.answerReads({ 1: bench.record('a', 1), 2: bench.record('a', 1) });

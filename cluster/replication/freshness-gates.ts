@@ -9,9 +9,10 @@ import { mayOverwrite } from './overwrite.js';
 import type { ReadOwner } from './reads/key-read.js';
 import type { QuorumReads } from './reads/quorum-reads.js';
 
-const GAVE_UP = "NOQUORUM the key's current value could not be determined in time; the write was not applied";
+const GAVE_UP =
+  "NOQUORUM the key's current value could not be read from its replicas in time: try again, and check for nodes that are down; the write was not applied";
 const TOO_LATE =
-  'NOQUORUM the node responsible for the key could not start the write in time; it was not applied';
+  'NOQUORUM the node responsible for the key could not start the write in time: try again; it was not applied';
 
 /** The most waiting operations of one key that are resumed in one turn after a successful verification. */
 const LET_IN_AT_ONCE = 256;

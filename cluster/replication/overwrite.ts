@@ -19,7 +19,7 @@ export function lostWhileWaiting(operation: Operation): string | null {
   for (let i = 0; i < operation.count; i++) {
     const { entry } = operation.places[i];
     if (entry !== undefined && entry.record === undefined && !mayOverwrite(operation, entry))
-      return 'MISCONF Errors writing to disk: the key is being read again; nothing was applied';
+      return 'MISCONF Errors writing to disk: an earlier write failed, and the key has to be reloaded: try again, and check the disk; nothing was applied';
   }
   return null;
 }

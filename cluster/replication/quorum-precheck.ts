@@ -1,14 +1,15 @@
 import type { Clock } from '../environment.js';
 import type { ReplicaSet, Topology } from '../ring/index.js';
+import { tooFewReachable } from '../rpc/index.js';
 import { type HybridClock, highestHlc } from '../versions/index.js';
 import type { Hints } from './hints.js';
 import type { Operation } from './operation.js';
 import type { PeerRoom } from './peer-room.js';
 
 const TOO_FAR_AHEAD =
-  "NOQUORUM check the clocks of all nodes: the key's newest version is further ahead of its coordinator's clock than max-clock-drift; the write was not applied";
+  "NOQUORUM the key's last write has a timestamp more than max-clock-drift ahead of the clock of the node that coordinates the key: check the clocks of all nodes; the write was not applied";
 const SET_BACK =
-  "NOQUORUM check the clocks of all nodes: the key's coordinator refuses writes because its clock was set back by more than max-clock-drift; the write was not applied";
+  'NOQUORUM the node that coordinates the key refuses writes because its clock was set back by more than max-clock-drift: check the clocks of all nodes; the write was not applied';
 const NOBODY_CROWDED: readonly number[] = [];
 
 /** Checks, before a write runs, whether it can reach as many replicas as it needs. */
@@ -55,7 +56,7 @@ export class QuorumPrecheck {
     for (let i = 0; i < operation.count; i++) {
       const { reachable, fallbackFor } = topology.setOf(operation.places[i].slot);
       if (reachable < operation.needed)
-        return `NOQUORUM ${reachable} of ${operation.needed} needed replicas are reachable; the write was not applied`;
+        return `${tooFewReachable(reachable, operation.needed)}; the write was not applied`;
       if (fallbackFor !== -1 && this.hints.full)
         return 'OVERLOADED a replica is down, and the writes kept for it have reached max-hints-bytes: start that node or raise the limit; the write was not applied';
     }

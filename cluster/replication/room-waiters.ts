@@ -2,7 +2,7 @@ import type { Clock } from '../environment.js';
 import type { Operation } from './operation.js';
 
 const NO_ROOM =
-  'NOQUORUM the needed replicas are overloaded and did not accept the write in time; the write was not applied';
+  'NOQUORUM the needed replicas are overloaded and did not accept the write in time: try again later; the write was not applied';
 /** The most waiting writes that are resumed in one turn of the event loop. */
 const AT_ONCE = 256;
 

@@ -2,7 +2,8 @@ import type { Clock } from '../environment.js';
 import type { Progress } from '../rpc/index.js';
 import type { Operation } from './operation.js';
 
-const TOO_LATE = 'NOQUORUM earlier writes to the same slot did not finish in time; the write was not applied';
+const TOO_LATE =
+  'NOQUORUM the write timed out behind earlier writes to the same slot: try again, and check for nodes that are down or slow; the write was not applied';
 
 /**
  * Makes a coordinator's writes run in their `WriteOrder`. Most writes run as soon as they begin, and never

@@ -185,7 +185,7 @@ function lostWrite(acks: AckCount, needed: number, localError: Error | null): Fa
     return Failure.of(`MISCONF Errors writing to disk: ${localError.message}`, Effect.InDoubt);
   }
   return Failure.of(
-    `NOQUORUM ${acks.yes} of ${needed} needed replicas confirmed the write`,
+    `NOQUORUM ${acks.yes} of ${needed} needed replicas confirmed the write: check for nodes that are down or have a disk problem`,
     Effect.ItInDoubt,
   );
 }

@@ -301,7 +301,9 @@ describe('where only replicas count', () => {
     bench = new CoreBench(5, false);
     for (const replica of others()) bench.topology.setAlive(replica, false);
     const write = bench.begin('k', 'v');
-    expect(write.ends).toEqual(['NOQUORUM 1 of 2 needed replicas are reachable; the write was not applied']);
+    expect(write.ends).toEqual([
+      'NOQUORUM 1 of 2 needed replicas are reachable: start or reconnect the nodes that are down; the write was not applied',
+    ]);
     expect(write.found).toEqual([]);
   });
 

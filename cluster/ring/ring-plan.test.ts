@@ -71,15 +71,19 @@ describe('a planned change', () => {
 
   it.each([
     ['a second join', { kind: 'join', member: member('a') }, 'a is a member already'],
-    ['a join without weight', { kind: 'join', member: member('f', 0) }, 'a weight is from 0.1 to 100'],
+    ['a join without weight', { kind: 'join', member: member('f', 0) }, 'a weight must be from 0.1 to 100'],
     ['the leave of a stranger', { kind: 'leave', name: 'x' }, 'x is not a member'],
     [
       'a replacement that is a member',
       { kind: 'replace', name: 'a', by: member('b') },
       'b is a member already',
     ],
-    ['too much weight', { kind: 'weight', name: 'a', weight: 101 }, 'a weight is from 0.1 to 100'],
-    ['no number as weight', { kind: 'weight', name: 'a', weight: Number.NaN }, 'a weight is from 0.1 to 100'],
+    ['too much weight', { kind: 'weight', name: 'a', weight: 101 }, 'a weight must be from 0.1 to 100'],
+    [
+      'no number as weight',
+      { kind: 'weight', name: 'a', weight: Number.NaN },
+      'a weight must be from 0.1 to 100',
+    ],
   ] as const)('%s is refused', (_, change, refused) => {
     expect(planChange(FIVE, change, SHAPE)).toEqual({ refused });
   });

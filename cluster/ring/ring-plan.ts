@@ -85,7 +85,7 @@ export function slotShifts(
   return shifts;
 }
 
-const WRONG_WEIGHT = `a weight is from ${LEAST_WEIGHT} to ${MOST_WEIGHT}`;
+const WRONG_WEIGHT = `a weight must be from ${LEAST_WEIGHT} to ${MOST_WEIGHT}`;
 
 function isNamed(members: readonly RingMember[], name: string): boolean {
   return members.some((member) => member.name === name);

@@ -29,7 +29,7 @@ const CLAIM_QUERY = 16;
 
 /** Sent instead of a reply that is too long for a message between nodes. The command has run. */
 export const TOO_LONG =
-  '-ERR the command was run, but its reply is longer than a message between nodes may be: ask a node that has the keys, or for less\r\n';
+  '-ERR the command was run, but its reply is longer than a message between nodes may be: send it to a node that has the keys, or ask for less data\r\n';
 
 /** Nodes of version 0.14.0 send this error instead of a reply when their send queue is full. */
 export const NO_ROOM =

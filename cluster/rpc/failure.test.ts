@@ -17,3 +17,11 @@ it('a piece that was not applied leaves the whole in doubt', () => {
   expect([whole.isNotApplied, whole.isInDoubt]).toEqual([false, true]);
   expect(whole.line).toBe('NOQUORUM too few; a part of it may have been applied');
 });
+
+it('does not simply advise to repeat a write that may have been applied', () => {
+  const failure = Failure.of('NOQUORUM too slow: try again later', Effect.NotApplied);
+  expect([failure.doubted().line, failure.doubtedInPart().line]).toEqual([
+    'NOQUORUM too slow: try again later if a repeat is harmless; the write may have been applied',
+    'NOQUORUM too slow: try again later if a repeat is harmless; a part of it may have been applied',
+  ]);
+});

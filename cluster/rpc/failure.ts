@@ -19,6 +19,9 @@ const ANY_EFFECT = new RegExp(Object.values(Effect).join('|'), 'g');
 const isCertain = (effect: Effect): boolean => effect !== Effect.InDoubt && effect !== Effect.ItInDoubt;
 const isOfWrite = (effect: Effect): boolean => effect !== Effect.Untouched && effect !== Effect.NothingRead;
 
+/** Qualifies the advice to try again, for a write that may have been applied. */
+const cautious = (text: string): string => text.replace(/try again( later)?/, '$& if a repeat is harmless');
+
 /** Says why a request failed and whether it took effect. `line` is the error text for a client or a peer. */
 export class Failure {
   /**
@@ -108,7 +111,7 @@ export class Failure {
    * write whose earlier attempt may have succeeded. A failure without such a phrase is returned unchanged.
    */
   doubted(): Failure {
-    return this.withEffect(isCertain, Effect.InDoubt);
+    return this.withEffect(isCertain, Effect.InDoubt, cautious);
   }
 
   /**
@@ -116,12 +119,21 @@ export class Failure {
    * which other pieces may have succeeded.
    */
   doubtedInPart(): Failure {
-    return this.withEffect(isCertain, Effect.ItInDoubt, 'a part of ');
+    return this.withEffect(isCertain, Effect.ItInDoubt, (text) => `${cautious(text)}a part of `);
   }
 
-  private withEffect(isReplaced: (effect: Effect) => boolean, effect: Effect, lead = ''): Failure {
+  private withEffect(
+    isReplaced: (effect: Effect) => boolean,
+    effect: Effect,
+    reword = (text: string): string => text,
+  ): Failure {
     const { texts, effects } = this;
     const at = effects.findIndex(isReplaced);
-    return at < 0 ? this : new Failure(texts.with(at, texts[at] + lead), effects.with(at, effect));
+    return at < 0 ? this : new Failure(texts.with(at, reword(texts[at])), effects.with(at, effect));
   }
+}
+
+/** Returns the error code and cause for a request that needs more replicas than can be reached. */
+export function tooFewReachable(reachable: number, needed: number): string {
+  return `NOQUORUM ${reachable} of ${needed} needed replicas are reachable: start or reconnect the nodes that are down`;
 }

@@ -302,7 +302,7 @@ describe('while nobody is sure yet who coordinates', () => {
     expect(request.ends).toEqual([]);
     now += 1;
     forwarder.tick(now);
-    expect(request.ends).toEqual([expect.stringMatching(/^NOQUORUM .*is not reachable; .*was not applied$/)]);
+    expect(request.ends).toEqual([expect.stringMatching(/^NOQUORUM .*is not reachable: .*was not applied$/)]);
   });
 
   it('requests of a slot stay in their order', () => {
@@ -469,7 +469,7 @@ describe('writes of one connection to one slot', () => {
     write('b');
     sent[0].done(DECLINED, null);
     sent[1].done(answer, failure);
-    expect(first.ends).toEqual([expect.stringMatching(/^NOQUORUM a later command .* was not applied$/)]);
+    expect(first.ends).toEqual([expect.stringMatching(/^NOQUORUM .* a later command .* was not applied$/)]);
     expect(sent).toHaveLength(2);
   });
 

@@ -1,5 +1,5 @@
 import { NOBODY, type Topology } from '../ring/index.js';
-import { Effect, Failure } from './failure.js';
+import { Effect, Failure, tooFewReachable } from './failure.js';
 import {
   CALL_FAILURES,
   JOINT_REFUSED,
@@ -391,10 +391,7 @@ export class Forwarder {
     const topology = this.topology();
     const [live, needed] = [topology.liveReplicas(request.slot), topology.majorityOf(request.slot)];
     if (live < needed)
-      return this.fail(
-        request,
-        Failure.of(`NOQUORUM ${live} of ${needed} needed replicas are reachable`, Effect.NotApplied),
-      );
+      return this.fail(request, Failure.of(tooFewReachable(live, needed), Effect.NotApplied));
     request.leaderlessMs ||= now;
     if (now - request.leaderlessMs >= LEADERLESS_MS) this.fail(request, LEADERLESS);
     else this.askAllAgain(request);

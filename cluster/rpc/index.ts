@@ -2,7 +2,7 @@
 // commands to their coordinator. The connections are provided by a `Transport`.
 
 export { type CallHandlers, Calls, NO_ROOM, TOO_LONG } from './calls.js';
-export { Effect, Failure } from './failure.js';
+export { Effect, Failure, tooFewReachable } from './failure.js';
 export { ForwardedRequest } from './forwarded-request.js';
 export { Forwarder, type TopologyWaiter } from './forwarder.js';
 export { FrameReader } from './frame-reader.js';

@@ -82,7 +82,10 @@ export class Cut {
     const live = [topology.self, ...topology.peers].filter((member) => topology.alive[member] === 1);
     this.isMinority = host.acceptsMinority && spareVoters(topology) < 0;
     const lack = this.lackOf(topology, (member) => live.includes(member));
-    if (lack !== null) return this.done(`NOQUORUM ${lack} are reachable; no snapshot was taken`);
+    if (lack !== null)
+      return this.done(
+        `NOQUORUM ${lack} are reachable: start or reconnect the nodes that are down; no snapshot was taken`,
+      );
     const members = this.withoutUnreliable(topology, live);
     const name = host.newName();
     this.name = name;
@@ -116,7 +119,10 @@ export class Cut {
 
   private again(reason: string): void {
     if (this.attempts < PAUSES_MS.length) this.host.clock.setTimer(AGAIN_MS, () => this.attempt());
-    else this.done(`NOQUORUM no snapshot was taken in ${this.attempts} attempts: ${reason}`);
+    else
+      this.done(
+        `NOQUORUM no snapshot was taken in ${this.attempts} attempts, so try again later; the last one failed because ${reason}`,
+      );
   }
 
   /**

@@ -275,7 +275,7 @@ export class Link implements HandshakeHost {
 
   private deliver(buffer: Buffer, start: number, end: number): boolean {
     this.owner.counters.messagesIn++;
-    if (!this.owner.onMessage(this, buffer, start, end)) this.close('sent a message that makes no sense');
+    if (!this.owner.onMessage(this, buffer, start, end)) this.close('sent a malformed message');
     return this.phase === 'up';
   }
 }

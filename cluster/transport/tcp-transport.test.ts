@@ -364,7 +364,7 @@ describe('speed and bounds', () => {
     a.transport.flush();
     await until('both noticed', () => b.count('down') === 1 && a.count('down') === 1);
     expect(heard).toBe(3);
-    expect(b.events).toContain('down 1 sent a message that makes no sense');
+    expect(b.events).toContain('down 1 sent a malformed message');
   });
 
   it('a dropped connection is reported before drop returns, and dialled again', async () => {

@@ -320,7 +320,7 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
     this.limitedLog.warn(
       'stranger',
       { from, reason },
-      'rejected a connection to the bus port, which is only for the nodes of this cluster; if it came from one of them, see the reason',
+      'rejected a connection to the bus port, which is only for the nodes of this cluster; if it came from one of them, resolve the cause that the reason field names',
     );
   }
 

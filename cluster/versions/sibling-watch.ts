@@ -60,7 +60,7 @@ export class SiblingWatch implements RecordObserver {
     this.silentUntil = now + LOG_EVERY_MS;
     this.log.warn(
       { db, slot, versions, max: most },
-      'a key has more concurrent versions than max-siblings; all are kept, but a KV.PUT that replaces none of them is refused: have the application merge them with KV.PUT',
+      'a key has more concurrent versions than max-siblings; all are kept, but a KV.PUT that would add another is refused: have the application read them with KV.GET, and write the merged value with KV.PUT',
     );
   }
 }

@@ -62,7 +62,7 @@ describe('a node whose data folder was set back to an old backup', () => {
     rmSync(first.dir, { recursive: true });
     renameSync(backup, first.dir);
     await first.start();
-    await first.process.says(/rid of keys that were deleted since/);
+    await first.process.says(/has removed the keys that the cluster deleted/);
     await first.serves();
     const reader = await first.connect();
     const reads = KEYS.map((key) => ['KV.AT', 'ALL', 'GET', key]);

@@ -62,5 +62,5 @@ it('more than the wires can carry cuts nobody off: every write waits and succeed
   for (const { reply } of answers) expect(reply).toBe('+OK\r\n');
   for (const { key } of answers) expect((await reader.command('GET', key)).endsWith(`${key}\r\n`)).toBe(true);
   for (const { process } of cluster.nodes)
-    expect(process.output).not.toMatch(/nothing heard|is down|makes no sense/);
+    expect(process.output).not.toMatch(/nothing heard|is down|malformed message/);
 });

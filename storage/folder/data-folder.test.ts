@@ -108,7 +108,7 @@ describe('the incarnation', () => {
     await openAndStop(false);
     await changeIdentity({ incarnation: 0x7ffe });
     expect((await openAndStop(false)).incarnation).toBe(0x7fff);
-    await expect(open()).rejects.toThrow(/no incarnation left: let it rejoin with an empty folder/);
+    await expect(open()).rejects.toThrow(/a data folder can record: let it rejoin with an empty folder/);
     await changeIdentity({ cleanShutdown: true });
     expect((await openAndStop(true)).incarnation).toBe(0x7fff);
   });

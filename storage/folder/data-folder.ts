@@ -339,7 +339,7 @@ function nextStart(dir: string, found: Identity): FolderStart {
   const next = folderStarts.begin(found);
   if (next.incarnation <= MAX_INCARNATION) return next;
   throw new Error(
-    `the node of ${dir} has stopped uncleanly ${MAX_INCARNATION} times and has no incarnation left: let it rejoin with an empty folder`,
+    `the node of ${dir} has stopped uncleanly ${MAX_INCARNATION} times, which is the most that a data folder can record: let it rejoin with an empty folder`,
   );
 }
 
@@ -445,13 +445,15 @@ async function lock(dir: string): Promise<() => Promise<void>> {
       }
       const [owner, birth] = (await readFile(path, 'utf8').catch(() => '')).split(' ');
       if (Number(owner) > 0 && Number(owner) !== process.pid && (await isRunning(Number(owner), birth))) {
-        throw new Error(`the data folder ${dir} is in use by process ${owner}`);
+        throw new Error(
+          `the data folder ${dir} is in use by process ${owner}: stop that process, or give another --dir`,
+        );
       }
       // Process ids prove nothing across containers, where every node is process 1, so check RocksDB's lock
       // too.
       if (await isOpenElsewhere(join(dir, DATABASE)))
         throw new Error(
-          `the data folder ${dir} is in use by a process that is not seen from here, perhaps in another container: stop that process, or give another --dir`,
+          `the data folder ${dir} is in use by another process, probably in another container or on another machine: stop that process, or give another --dir`,
         );
       await rm(path, { force: true });
     }

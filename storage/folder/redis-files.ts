@@ -11,5 +11,5 @@ const NAMES = ['dump.rdb', 'appendonlydir', 'appendonly.aof'];
 export function redisFilesNote(folder: string): string | undefined {
   const found = NAMES.map((name) => resolve(folder, name)).find(existsSync);
   if (found === undefined) return undefined;
-  return `${found} lies outside the data folder and is not loaded. To move that data in: ringkv import ${folder}`;
+  return `${found} lies outside the data folder and is not loaded. To load that data, run: ringkv import ${folder}`;
 }

@@ -19,7 +19,7 @@ export function verifiedContent(value: Buffer): Buffer | undefined {
 /** Thrown when a row that the node cannot run without is damaged. */
 export class DamagedRow extends Error {
   constructor(what: string) {
-    super(`the database is damaged: its row of ${what} was corrupt when read from the disk`);
+    super(`the database is damaged: the entry that holds ${what} was corrupt when read from the disk`);
   }
 }
 

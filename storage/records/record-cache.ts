@@ -26,9 +26,9 @@ export interface LoadWaiter {
 
 /** The error reply for a key whose record is damaged and cannot be repaired from any replica. */
 export const LOST_TEXT =
-  'ERR the stored value of this key is damaged (its checksum does not match) and no other replica has it';
+  'ERR the stored value of this key is damaged (its checksum does not match) and no other replica has it: overwrite or delete the key';
 const DAMAGED_TEXT =
-  'NOQUORUM the stored value of this key is damaged here, and cannot be repaired until its other replicas answer';
+  'NOQUORUM the stored value of this key is damaged on one node, and cannot be repaired until its other replicas answer: start any nodes that are down, and try again';
 
 // Bits of `RecordEntry.flags`.
 const IN_BATCH = 1 << 0;

@@ -106,7 +106,7 @@ describe('a row that is damaged on disk', () => {
   it('is reported and reads as an error, not as an absent key', () => {
     const entry = bench.pinLoaded('k');
     expect(told).toEqual([['k', '\x01nonsense, but long enough']]);
-    expect(entry.loadFailure).toMatch(/^NOQUORUM the stored value of this key is damaged here/);
+    expect(entry.loadFailure).toMatch(/^NOQUORUM the stored value of this key is damaged on one node/);
     expect(bench.seen('k')).toBeUndefined();
     expect(bench.store.counters.corrupt).toBe(1);
   });

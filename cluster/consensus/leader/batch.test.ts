@@ -284,8 +284,8 @@ describe('what is not run', () => {
     elapsed = 1000;
     run([write, read]);
     expect(refused).toEqual([
-      'NOQUORUM the command timed out in the queue of its coordinator; the write was not applied',
-      'NOQUORUM the command timed out in the queue of its coordinator; nothing was read',
+      'NOQUORUM the command timed out while it was queued on the node that coordinates its key: try again; the write was not applied',
+      'NOQUORUM the command timed out while it was queued on the node that coordinates its key: try again; nothing was read',
     ]);
     expect([found(write), batch.written.size, batch.waiting, batch.again]).toEqual([undefined, 0, [], []]);
   });
@@ -295,7 +295,7 @@ describe('what is not run', () => {
     bench.put(B, bench.record('1', hlcFromMs(NOW + MAX_DRIFT)));
     const ahead = sets('2', A);
     run([ahead, sets('2', B)]);
-    expect(refused).toEqual([expect.stringContaining('further ahead of this node')]);
+    expect(refused).toEqual([expect.stringContaining('max-clock-drift ahead of the clock')]);
     expect(proposed()).toEqual({ [B]: '2' });
   });
 
@@ -306,7 +306,9 @@ describe('what is not run', () => {
     bench.put(A, makeRecord(crowd, []));
     bench.put(B, makeRecord(crowd.slice(2), []));
     run([sets('2', A), sets('2', B)]);
-    expect(refused).toEqual([expect.stringMatching(/lists too many writers; the write was not applied$/)]);
+    expect(refused).toEqual([
+      expect.stringMatching(/lists too many writers: use another key; the write was not applied$/),
+    ]);
     expect(proposed()).toEqual({ [B]: '2' });
   });
 

@@ -44,11 +44,11 @@ export interface BatchState {
 }
 
 export const GIVEN_UP = Failure.of(
-  'NOQUORUM the node that forwarded the command has stopped waiting for it',
+  'NOQUORUM the node that forwarded the command gave up on this attempt, after a timeout or a failover',
   Effect.InDoubt,
 );
 export const TOO_FAR_AHEAD =
-  "the key's newest version is further ahead of this node's clock than max-clock-drift";
+  "the key's last write has a timestamp more than max-clock-drift ahead of the clock of the node that coordinates the key: check the clocks of all nodes";
 /**
  * The target size of a proposal, in bytes. Once it is reached, further operations wait for the next round.
  */
@@ -327,12 +327,12 @@ export abstract class Batch {
   private refusalReason({ deadline }: Operation, entries: readonly RecordEntry[]): string | null {
     const { world } = this;
     if (deadline <= world.elapsedMs() && deadline <= world.progress.cutoff())
-      return 'the command timed out in the queue of its coordinator';
+      return 'the command timed out while it was queued on the node that coordinates its key: try again';
     const now = world.now();
     for (const { record } of entries) {
       if (record == null) continue;
       if (!hasOneWriter(record) && record.context.length >= MAX_CONTEXT)
-        return "the key's version history lists too many writers";
+        return "the key's version history lists too many writers: use another key";
       if (!world.hlc.observe(highestHlc(record), now)) return TOO_FAR_AHEAD;
     }
     return null;

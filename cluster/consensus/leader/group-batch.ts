@@ -1,5 +1,5 @@
 import { ONLY_GROUP } from '../../ring/index.js';
-import { type Failure, OUT_OF_TURN, type StepId } from '../../rpc/index.js';
+import { type Failure, OUT_OF_TURN, type StepId, tooFewReachable } from '../../rpc/index.js';
 import { bytesToSend } from '../proposal.js';
 import { IN_OWN_KEY, type ReplyLog } from '../reply-log.js';
 import { notApplied, pinAdded, type Task } from '../task.js';
@@ -116,7 +116,7 @@ export class GroupBatch extends Batch {
     if (operation.needed === 0) return null;
     const live = this.world.topology().liveReplicas(ONLY_GROUP);
     if (live >= operation.needed) return null;
-    return notApplied(`NOQUORUM ${live} of ${operation.needed} needed replicas are reachable`, operation);
+    return notApplied(tooFewReachable(live, operation.needed), operation);
   }
 
   private hold(task: Task, id: StepId | undefined): void {

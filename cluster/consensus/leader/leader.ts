@@ -1,5 +1,6 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
 import { Backoff, type Ballot, compareBallots, NO_BALLOT, NO_VOTE, nextBallot } from '../../paxos/index.js';
+import { tooFewReachable } from '../../rpc/index.js';
 import { stateOf } from '../../versions/index.js';
 import type { Vote } from '../acceptor/acceptor.js';
 import { isOpen } from '../acceptor/pending.js';
@@ -94,7 +95,7 @@ export abstract class Leader {
       lost: (promised) => this.lose(promised),
       hopeless: (answers, needed) =>
         this.backOff(
-          `NOQUORUM ${answers} of ${needed} needed replicas could take part: check for nodes that are down, are recovering, or have a disk or clock problem`,
+          `NOQUORUM ${answers} of ${needed} needed replicas were able to confirm the command: check for nodes that are down, are still refilling a new disk, or have a disk or clock problem`,
         ),
     });
   }
@@ -144,7 +145,7 @@ export abstract class Leader {
     if (this.backoff.untilMs > this.world.elapsedMs() || this.duel.yields) return;
     const needed = topology.majorityOf(this.slot);
     const live = topology.liveReplicas(this.slot);
-    if (live < needed) return this.handOn(`NOQUORUM ${live} of ${needed} needed replicas are reachable`);
+    if (live < needed) return this.handOn(tooFewReachable(live, needed));
     // If this node may not vote and the other replicas suffice, let one of them lead, because a new disk may
     // take hours to fill. Only right after a start is it worth waiting.
     const isNew = this.world.elapsedMs() - this.world.formedMs() < PATIENCE_MS;

@@ -176,7 +176,7 @@ export function endIfUnknowable(round: Round, world: Pick<LeaderWorld, 'topology
   const needed = topology.majorityOf(slot);
   if (!round.failed.has(topology.self) && topology.liveReplicas(slot) >= needed) return;
   const failure = Failure.of(
-    `NOQUORUM ${round.yes.size} of ${needed} needed replicas confirmed the write`,
+    `NOQUORUM ${round.yes.size} of ${needed} needed replicas confirmed the write: check for nodes that are down or have a disk problem`,
     Effect.ItInDoubt,
   );
   for (const task of takeFrom(round.tasks, (one) => !isStep(one))) world.end(task, failure);

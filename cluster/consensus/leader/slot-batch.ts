@@ -76,7 +76,13 @@ export class SlotBatch extends Batch {
         else written.set(entry, before[i]);
       }
       this.bytes = bytes;
-      this.world.end(task, notApplied('ERR the write is too large to replicate atomically', operation));
+      this.world.end(
+        task,
+        notApplied(
+          'ERR the write is too large to replicate atomically: split it into smaller commands',
+          operation,
+        ),
+      );
       return true;
     }
     this.waiting.push(task);

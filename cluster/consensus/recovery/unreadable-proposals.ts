@@ -101,7 +101,7 @@ export class UnreadableProposals {
     if (store.writeError !== null) return;
     log.error(
       { slot },
-      'a pending write is damaged on disk: this node restores the slot from the other replicas; check the disk',
+      "a write that was still being replicated is damaged on this node's disk; the node restores the data from the other replicas by itself: check the disk",
     );
     doubt(slot);
     store.whenOver(store.putSynced(MEMORY_ROW, LOST), (error) => {

@@ -303,7 +303,7 @@ export class VoteRecovery {
       this.tellers.clear();
       log.info(
         {},
-        'this node is ready to take part in linearizable operations on all its slots; no action is needed',
+        'this node has finished catching up, and counts towards the majority for linearizable commands (such as SET NX and scripts) on all its keys; no action is needed',
       );
     });
   }

@@ -416,7 +416,7 @@ export class AntiEntropy {
     if (failure !== null && !refused)
       this.context.log.warn(
         { peer: this.context.topology().members[order.peer].name, failure },
-        'a repair with a peer failed before it was complete; the next repair makes up for it, so act only if this repeats',
+        'a repair (comparing and syncing data) with another node failed part-way; the next scheduled repair covers the same data, so act only if this repeats',
       );
     if (failure === null) return this.over(order, repair.shortfall);
     if (order.done.length === 0) return;

@@ -110,7 +110,7 @@ export class Intake {
       this.counters.driftRefused++;
       this.log.warn(
         { hlc: record.context[i] },
-        'refused a version from a clock too far ahead of ours, so repair skips that key until the local clock catches up: check time synchronisation on all nodes',
+        "repair did not copy a key from another node, because its timestamp is more than max-clock-drift ahead of this node's clock; a later repair copies it once that time has come: check the clocks of all nodes",
       );
       return false;
     }

@@ -427,7 +427,7 @@ export class KeyRead implements LoadWaiter {
     const answered = this.answers.filter((answer) => answer.answered).length;
     this.close();
     if (this.damagedCopies === this.replicas) return this.owner.readDone(this, null, LOST_TEXT);
-    const text = `NOQUORUM ${answered} of ${this.needed} needed replicas answered; nothing was read or written`;
+    const text = `NOQUORUM ${answered} of ${this.needed} needed replicas answered: try again, and check for nodes that are down; nothing was read or written`;
     this.owner.readDone(this, null, failure ?? text);
   }
 

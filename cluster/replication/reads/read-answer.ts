@@ -19,9 +19,10 @@ export const WANTS_FINAL = 0x80;
 export const TOO_FAR =
   "NOQUORUM the collection is too large to be read through a node that has no copy of it: send the command to one of the key's replicas; nothing was read or written";
 
-export const ONLY_EMPTY = 'NOQUORUM only replicas with new disks answered; nothing was read or written';
+export const ONLY_EMPTY =
+  'NOQUORUM only replicas that are still refilling a new disk answered, and they may lack the key: start or reconnect the nodes that are down; nothing was read or written';
 export const UNCONFIRMED =
-  'NOQUORUM the newest version could not be confirmed by enough replicas; nothing was read or written';
+  "NOQUORUM too few replicas confirmed that they have the key's newest value: try again, and check for nodes that are down; nothing was read or written";
 
 /**
  * How many times a replica is asked for its versions before its record is fetched. The versions that the

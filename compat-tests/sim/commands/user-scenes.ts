@@ -82,7 +82,8 @@ export function forgottenRevocation(seed: number, loss: 'disk' | 'backup' = 'dis
   world.startAll();
   first.crash();
   world.runFor(3 * NOTICED_MS);
-  const refusal = 'NOQUORUM too few of the 3 nodes could vote; nothing was changed';
+  const refusal =
+    'NOQUORUM too few of the 3 nodes could confirm the change: check for nodes that are down or are still refilling a new disk; nothing was changed';
   scene.expect(
     'a change without the revocation',
     scene.ask(third, 'ACL SETUSER app +get').replace(/ \(.*\)/, ''),

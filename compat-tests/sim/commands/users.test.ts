@@ -32,7 +32,7 @@ describe('the users of a cluster', () => {
     scene.stop(scene.first);
     scene.start(scene.first);
     expect(scene.ask(scene.first, 'ACL DELUSER app', 'AUTH app old')).toBe(
-      'NOQUORUM 1 of 3 nodes are reachable; nothing was changed OK',
+      'NOQUORUM 1 of 3 nodes are reachable, and the change needs a majority; nothing was changed OK',
     );
   });
 

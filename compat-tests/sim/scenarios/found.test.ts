@@ -120,7 +120,7 @@ it('what a node wrote while its clock was far ahead does not drag it along once 
   world.startAll();
   world.runFor(LONG_MS);
   const { failure } = world.ask(first, { kind: 'set', keys: [KEY], value: 'two' });
-  expect(failure).toMatch(/max-clock-drift; the write was not applied/);
+  expect(failure).toMatch(/max-clock-drift.*; the write was not applied/);
   expect(world.ask(first, { kind: 'set', keys: [`other{${KEY}}`], value: 'three' }).failure).toBe(null);
   judge(world);
   expect(world.ask(first, { kind: 'set', keys: [KEY], value: 'four' }).failure).toBe(null);

@@ -253,7 +253,7 @@ export class SimTransport implements Transport, Endpoint {
       this.heavy?.charge('receive', bytes.subarray(start, at));
       if (this.handlers.onMessage(end.peer, bytes, start, at)) continue;
       this.network.nonsense(end.peer, this, bytes[start]);
-      this.network.close(connection, end, 'sent a message that makes no sense');
+      this.network.close(connection, end, 'sent a malformed message');
     }
   }
 

@@ -197,7 +197,7 @@ describe('changes of the ring', () => {
   it.each(['-1', '1e1', 'two', '', 'NaN', '0', '999.9'])('%j is no weight', (text) => {
     form(START);
     expect(run('kv.weight', 'b:2', text)).toMatch(
-      /^-ERR (value is not a valid float|a weight is from 0.1 to 100)/,
+      /^-ERR (value is not a valid float|a weight must be from 0.1 to 100)/,
     );
     expect(results.every((one) => typeof one === 'string')).toBe(true);
   });
@@ -260,7 +260,7 @@ describe('changes of the ring', () => {
     form(START);
     Object.assign(desk.server, { reports: (done: (all: unknown) => void) => done([]) });
     expect(run('kv.replicas', text)).toMatch(
-      /^-ERR (value is not an integer|the number of replicas is from 1 to 15)/,
+      /^-ERR (value is not an integer|the number of replicas must be from 1 to 15)/,
     );
     expect(results).toEqual([]);
   });

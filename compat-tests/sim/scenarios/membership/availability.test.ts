@@ -19,7 +19,9 @@ it.each(['auto', 'yes'] as const)(
     expect(scene.ask(second, 'GET missing')).toBe('nil');
     first.crash();
     for (const node of [second, third])
-      expect(scene.ask(node, 'GET begun')).toMatch(/^NOQUORUM only replicas with new disks.*cannot vote/);
+      expect(scene.ask(node, 'GET begun')).toMatch(
+        /^NOQUORUM only replicas that are still refilling a new disk.*cannot vote/,
+      );
     world.runFor(NOTICED_MS);
     for (const walk of ['KEYS *', 'SCAN 0', 'DBSIZE', 'RANDOMKEY'])
       expect(scene.ask(second, walk)).toMatch(/^(NOQUORUM|CLUSTERDOWN)/);

@@ -145,7 +145,7 @@ describe('a coordinator that was stopped', () => {
       const stuck = ask(world, second, { kind: 'set', value: 'late' });
       world.runFor(2 * requestTimeoutMs + 100);
       expect((await stuck).outcome.failure).toMatch(
-        /did not answer in time; the write may have been applied$/,
+        /did not answer in time.*; the write may have been applied$/,
       );
       first.thaw();
       world.runFor(2000);
