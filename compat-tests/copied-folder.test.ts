@@ -31,7 +31,9 @@ describe('a node on a copy of the data folder of another', { timeout: 60_000 }, 
     await original.serves();
     copy.spawn();
     expect(await copy.process.ended()).toBe(1);
-    expect(copy.process.output).toMatch(/this node is already running at 127\.0\.0\.1:\d+, and .* is a copy/);
+    expect(copy.process.output).toMatch(
+      /the same ID is already running at 127\.0\.0\.1:\d+, and .* is a copy/,
+    );
     expect(original.process.output).not.toContain('starting again');
   });
 

@@ -207,7 +207,9 @@ describe('encodings', () => {
     await theirs.command('XADD', 'évents', '1-1', 'f', 'v');
     const { code, said } = await copy(await withUnknownDumps(redis.port, theirs), port);
     expect(code).toBe(1);
-    expect(said).toContain('ringkv: "évents" is of type stream: a Redis takes its dump, RingKV does not');
+    expect(said).toContain(
+      'ringkv: "évents" is of type stream: it is in the export, but only Redis can load it',
+    );
   });
 
   it.runIf(NEWEST_REDIS)('an array is named by the export and by the import', async () => {

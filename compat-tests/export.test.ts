@@ -107,7 +107,7 @@ it('names what RingKV cannot take, and fails', async () => {
   expect(failure.stderr.split('\n').sort()).toEqual(
     [
       '3 keys exported',
-      'ringkv: "far" is left out: it is in database 17, and an export holds 0 to 15: use a backup',
+      'ringkv: "far" is left out: it is in database 17, and an export holds only databases 0 to 15: use ringkv backup instead',
       'ringkv: 1 keys are left out',
       '',
     ].sort(),

@@ -147,7 +147,7 @@ describe('a new node', () => {
     const node = await nodeIn(folderWith({ 'appendonly.aof': aof }));
     for (const [settings, message] of [
       [{ 'aof-load-truncated': 'no' }, /appendonly.aof is cut off at offset \d+.*aof-load-truncated yes/],
-      [{}, /cannot take \\"json\\" in database 0: .*module.*--load-partial.*move Redis's files out of/],
+      [{}, /cannot load \\"json\\" in database 0: .*module.*--load-partial.*move Redis's files out of/],
     ] as const) {
       node.spawn(settings);
       expect(await node.process.ended()).toBe(2);

@@ -64,7 +64,9 @@ describe('ringkv import redis://', () => {
 describe('ringkv import --follow', () => {
   it('deletes nothing unless told, and copies anew when the source has dropped its stream', async () => {
     await send(node, 'SELECT 9', 'SET mine 1');
-    expect(await move.ends(1, 'import', '--follow')).toContain('the target holds keys: --replace');
+    expect(await move.ends(1, 'import', '--follow')).toContain(
+      'refused because the target already holds keys',
+    );
     const first = await move.follow('--replace');
     await first.stop('SIGKILL');
     // With keys the target may have cluster clients.
@@ -138,7 +140,7 @@ describe('ringkv switch', () => {
     const importer = await move.follow();
     await node.command('SET', 'old', 'changed');
     expect(await move.ends(1, 'switch')).toMatch(
-      /"old" in database 0 differs.*the source takes writes again/,
+      /"old" in database 0 differs.*the source, which accepts writes again/,
     );
     await node.command('SET', 'extra', '1');
     expect(await move.ends(1, 'switch')).toContain('has 1 keys in the source and 2 in the target');
@@ -171,7 +173,7 @@ describe('ringkv switch', () => {
   it('pauses nobody while the importer is down', async () => {
     await (await move.follow()).stop('SIGKILL');
     await redis.command('INCR', 'old');
-    expect(await move.ends(1, 'switch', '--timeout', '1')).toContain('is the importer running');
+    expect(await move.ends(1, 'switch', '--timeout', '1')).toContain('is running with a small lag');
     expect(await redis.command('INFO', 'commandstats')).not.toContain('client|pause');
   });
 });

@@ -104,10 +104,10 @@ describe('the command line', () => {
     await ours.command('SET', 'large', 'stays');
     const { code, said } = await ran(`ringkv import ${dump} --replace --port ${port}`);
     expect(code).toBe(1);
-    expect(said).toMatch(/^cannot take "long" in database 0: .*proto-max-bulk-len$/m);
-    expect(said).toMatch(/^cannot take "large" in database 0: .*proto-max-bulk-len$/m);
-    expect(said).toMatch(/^cannot take "far" in database 4: the target has only the databases 0 to 3$/m);
-    expect(said).toMatch(/3 items cannot be taken; --partial takes the rest\nringkv: nothing was written\n$/);
+    expect(said).toMatch(/^cannot load "long" in database 0: .*proto-max-bulk-len$/m);
+    expect(said).toMatch(/^cannot load "large" in database 0: .*proto-max-bulk-len$/m);
+    expect(said).toMatch(/^cannot load "far" in database 4: the target has only the databases 0 to 3$/m);
+    expect(said).toMatch(/3 items cannot be loaded\. Add --partial .*\nringkv: nothing was written\n$/);
     expect(Object.keys(await contentsOf(port))).toEqual(['0 large']);
     expect(await succeeded(`ringkv import ${dump} --partial --port ${port}`)).toMatch(
       /1 key imported .*; 3 items left out/,
@@ -179,12 +179,12 @@ describe('the command line', () => {
   it('names an unknown command and an unfinished transaction, and replays an AOF only on an empty target', async () => {
     const aof = aofOf(commands('INCR a\nJSON.SET doc $ 1\nMULTI\nINCR a'));
     const { said } = await ran(`ringkv import ${aof} --port ${port}`);
-    expect(said).toMatch(/^cannot take JSON.SET "doc" at offset 21: RingKV does not have this command$/m);
-    expect(said).toMatch(/^cannot take the last write: .* the transaction there has no EXEC$/m);
+    expect(said).toMatch(/^cannot load JSON.SET "doc" at offset 21: RingKV does not have this command$/m);
+    expect(said).toMatch(/^cannot load the last write: .* the transaction there has no EXEC$/m);
     await ours.command('SET', 'a', '10');
     expect(await ran(`ringkv import ${aof} --partial --port ${port}`)).toEqual({
       code: 1,
-      said: expect.stringContaining('the target holds 1 key: --replace'),
+      said: expect.stringContaining('the target holds 1 key. Add --replace'),
     });
     await succeeded(`ringkv import ${aof} --partial --merge --port ${port}`);
     expect(await ours.command('GET', 'a')).toBe('$2\r\n11\r\n');

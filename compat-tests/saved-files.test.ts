@@ -297,7 +297,7 @@ describe('a folder with an RDB file and an AOF', () => {
     rdbFile(9, `\xfa${string('ctime')}${string(`${SAVED + seconds}`)}`);
   const AOF = /^the (2 files of the )?AOF .*dump.rdb is not newer$/;
   const RDB = /^the RDB file .*saved after the last write to/;
-  const REFUSED = /either .*(aof|manifest) or .*dump.rdb may be stale. Name one/;
+  const REFUSED = /either .*(aof|manifest) or .*dump.rdb may be stale. Give the path of one/;
 
   // Seconds since the save: the time inside the AOF's base, and the times of the files.
   it.each([

@@ -207,14 +207,15 @@ export class ServerAssembly {
       incarnation: folder.incarnation,
       startNumber: folder.startNumber,
       lostSome: () => folder.outlive({ life: folder.startNumber, incarnation: folder.incarnation }),
-      removed: (left) => (left ? exit(0, 'it has left the cluster') : exit(EXIT_REMOVED, TAKEN_OUT)),
+      removed: (left) =>
+        left ? exit(0, 'this node has left the cluster, as requested') : exit(EXIT_REMOVED, TAKEN_OUT),
       replaces: values.replace,
       outlived: (by) => {
         folder.outlive(by);
         // With a fixed `node-id`, only this tells an emptied member from a founder.
         if (folder.load === 'due') folder.markLoad(undefined).catch(() => {});
         restart(
-          'the data folder is older than what other nodes have seen from this node (was it restored from a copy?): the node catches up from them',
+          'the data folder is older than what other nodes have seen from this node (was it restored from a copy?): the node restarts and catches up from them by itself',
         );
       },
       firstRequest: 1 + Math.floor(systemRandom.next() * 0xfffffffe),

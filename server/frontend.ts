@@ -148,7 +148,9 @@ export class Frontend {
         store.putRow(DATABASES_ROW, jsonRow(mapping));
         store.whenSettled((error) => {
           done(
-            error === null ? null : `MISCONF Errors writing to disk: ${error.message}; a restart may undo it`,
+            error === null
+              ? null
+              : `MISCONF Errors writing to disk: ${error.message}; the databases are swapped, but a restart may undo it`,
           );
         });
       },

@@ -59,7 +59,7 @@ export async function startServer(
   if (fit < values.maxclients)
     log.warn(
       { maxclients: values.maxclients, fit },
-      'the limit on open files is too low for maxclients, so this node accepts fewer clients (see fit): raise the limit with ulimit -n and restart the node, or lower maxclients',
+      'the limit on open files is too low for maxclients, so this node accepts fewer clients (the field fit says how many): raise the limit with ulimit -n and restart the node, or lower maxclients',
     );
   const database = await openDatabase(settings, log);
   const { folder, engine } = database;
@@ -75,7 +75,7 @@ export async function startServer(
     await folder.close();
     if (isLost)
       log.error(
-        `${error.message}; that row held only the node's last clock reading and was discarded, so no rebuild is needed. By itself, the node is starting again, and treating recent writes on this disk as possibly lost`,
+        `${error.message}; only that timestamp was discarded, so no rebuild or other action is needed. The node is starting again, and treating recent writes on this disk as possibly lost, as a precaution`,
       );
     // The next time it is rebuilt, or goes by what is noted now.
     if (isLost || (isDamaged && values.rebuild)) return startServer(settings, log, exit, restart);

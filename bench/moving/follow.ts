@@ -45,7 +45,7 @@ async function main(rate: number, seconds: number): Promise<void> {
     const [, lags] = await Promise.all([write(source, rate, ticks, sentAt), watch(watched, ticks, sentAt)]);
     const costs = cpu().map((used, i) => whole((1e6 * (used - before[i])) / (rate * seconds)));
     const switching = move.start('switch');
-    await switching.says(/takes no writes/);
+    await switching.says(/writes are paused/);
     const pausedAt = performance.now();
     await switching.says(/switch now/);
     const lagAt = (share: number): string => whole(lags[Math.ceil(share * lags.length) - 1]);

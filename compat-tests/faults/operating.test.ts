@@ -165,7 +165,7 @@ withCluster(
         /^3 of 3 nodes up, ring 1 \(stable\), unsharded\nreplicas 3: 3 copies/,
       );
       const [check, shard, unshard] = await machines.carryOut(blocksOf('Sharding'));
-      expect(check.text).toMatch(/^no client has done anything/);
+      expect(check.text).toMatch(/^no client has sent a command/);
       expect(shard.text).toMatch(/the cluster is sharded\n$/);
       expect(unshard.text).toMatch(/the cluster is unsharded\n$/);
     });

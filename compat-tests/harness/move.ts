@@ -2,7 +2,7 @@ import { TestProcess } from './process.js';
 import { MAIN } from './servers.js';
 
 /** The importer has applied a full copy, or needs none. */
-export const FOLLOWING = /keys copied; following|going on where/;
+export const FOLLOWING = /keys copied; following|resuming the import/;
 const PATIENCE_MS = 50_000;
 
 interface Server {

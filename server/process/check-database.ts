@@ -61,7 +61,8 @@ export function expectOwn(file: string): void {
   const owner = statSync(file, { throwIfNoEntry: false })?.uid;
   if (owner === undefined) throw new Error('it does not exist');
   const user = process.geteuid?.() ?? owner;
-  if (user !== owner) throw new Error(`it belongs to user ${owner}, not to ${user}: check it as that user`);
+  if (user !== owner)
+    throw new Error(`it belongs to user ${owner}, not to ${user}: run this command as user ${owner}`);
 }
 
 /** What reading all of a database has come to, when not to its end. */
@@ -92,7 +93,10 @@ export function troubleOf(dir: string): Promise<Trouble | null> {
     child.on('close', (code, signal) => {
       if (code === EXIT_WHOLE || code === EXIT_LOST_SOME) return resolve(null);
       const isDamage = code === EXIT_DAMAGED || (isOpen && BY_DAMAGE.has(signal) && !NO_MEMORY.test(said));
-      resolve({ isDamage, reason: signal === null ? said.trim() : `reading all of it ends in ${signal}` });
+      resolve({
+        isDamage,
+        reason: signal === null ? said.trim() : `the process that checked it was ended by ${signal}`,
+      });
     });
   });
 }

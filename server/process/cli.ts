@@ -43,7 +43,7 @@ async function commandLine(actions: Actions, asked: string | undefined): Promise
   addPortOptions(
     program
       .command('health')
-      .description('exit with 0 when the node answers PING, else with 1')
+      .description('check a node: exit with 0 when it answers PING, else with 1')
       .option(
         '--ready',
         'exit with 0 only if the node serves keys: it is a single node, or its cluster has formed and it has met the other members',

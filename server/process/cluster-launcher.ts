@@ -31,7 +31,7 @@ export async function runCluster(options: ClusterOptions, flags: Record<string, 
   const top = port + nodes - 1 + BUS_PORT_OFFSET;
   if (nodes < 1 || nodes > MAX_NODES || port < 1 || top > 65535) {
     process.stderr.write(
-      `ringkv: ${nodes} nodes from port ${port}: allowed are 1 to ${MAX_NODES} nodes, ports up to ${65535 - BUS_PORT_OFFSET}\n`,
+      `ringkv: cannot start ${nodes} nodes from port ${port}: allowed are 1 to ${MAX_NODES} nodes, ports up to ${65535 - BUS_PORT_OFFSET}\n`,
     );
     process.exitCode = EXIT_SETTINGS;
     return;
@@ -63,7 +63,7 @@ export async function runCluster(options: ClusterOptions, flags: Record<string, 
   const children = settings.map((one, i) => startNode(`node ${i + 1}`, one));
   say(`${nodes} nodes on ${host}, ports ${ports[0]} to ${ports[nodes - 1]}, data in ${dir}`);
   say(
-    `once they have met, connect to any of them: redis-cli -h ${host} -p ${ports[0]}      (Ctrl-C ends them all)`,
+    `once the nodes have formed the cluster, connect to any of them: redis-cli -h ${host} -p ${ports[0]}      (Ctrl-C ends them all)`,
   );
   const httpPort = settings[0]['http-port'];
   if (Number(httpPort) > 0) say(`in a browser: http://${shared['http-host'] ?? '127.0.0.1'}:${httpPort}`);

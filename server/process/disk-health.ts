@@ -26,8 +26,8 @@ const CLOSES_WITHIN_MS = 10_000;
 /** What an operator can do about a database that is damaged. */
 export function wayOut(alone: boolean): string {
   return alone
-    ? 'restore the data folder from a backup'
-    : 'start this node with --rebuild yes, which moves the database aside and copies the data from the other nodes';
+    ? 'stop the node if it is running, and restore the data folder from a backup'
+    : 'restart this node with --rebuild yes, which moves the database aside and copies the data from the other nodes';
 }
 
 /** Of a log that was damaged. */
@@ -38,8 +38,8 @@ export function lossIn(folder: string, { bytes, reason }: DroppedLog): string {
 /** What becomes of these writes. */
 export function wayBack(alone: boolean): string {
   return alone
-    ? 'if those writes matter, restore the data folder from a backup'
-    : 'the other nodes restore those of the writes that they hold';
+    ? 'the database is opened without them; if those writes matter, restore the data folder from a backup'
+    : 'the node starts anyway, and automatically gets back those writes that other nodes hold';
 }
 
 /**
@@ -91,7 +91,7 @@ export class DiskHealth implements EngineWatch {
   closing(): () => void {
     const timer = setTimeout(() => {
       this.effects.log.fatal(
-        `the database in ${this.folder} does not close, so the process exits without closing it; all acknowledged writes are in the log of the database`,
+        `the database in ${this.folder} does not close, so the process exits without closing it; all acknowledged writes are in its write-ahead log, which the next start replays`,
       );
       this.effects.end();
     }, CLOSES_WITHIN_MS);

@@ -37,13 +37,19 @@ export async function fileToLoad({ values, appendOnly }: Settings): Promise<Choi
   }
   if (appendOnly === false)
     return rdb === undefined
-      ? `appendonly is no, so ${aof} is not loaded; ringkv import can add it`
+      ? `appendonly is no, so ${aof} is not loaded; to load it, run ringkv import on it (a restart with appendonly yes will not load it)`
       : { path: rdb, why: 'appendonly is no' };
   if (rdb === undefined) return { path: aof };
   // RingKV writes no AOF: beside its backup lies the one from which it was once filled.
   return appendOnly && !(await isOwnBackup(rdb))
     ? { path: aof, why: 'appendonly is yes' }
-    : younger(rdb, aof, appendOnly ? 'Move one of them away' : 'Set appendonly to yes for the AOF, or to no');
+    : younger(
+        rdb,
+        aof,
+        appendOnly
+          ? 'Move the stale one out of the folder'
+          : 'Set appendonly to yes to load the AOF, or to no to load the RDB file',
+      );
 }
 
 /** Changes whenever `dbfilename` in the data folder is written or replaced; undefined: there is none. */
@@ -72,6 +78,8 @@ export async function unloadedNote(
   const isBackup = await isOwnBackup(path).catch(() => false);
   // RingKV 0.11 has not noted the file that it loaded.
   if (wasLoaded && knownDump === undefined && !isBackup) return undefined;
-  const wayIn = isBackup ? 'use ringkv restore to load it' : 'ringkv import can add it';
-  return `${path} is not loaded, since this node has run before; ${wayIn}`;
+  const wayIn = isBackup
+    ? 'use ringkv restore to load it'
+    : 'if you need its data, load it with ringkv import';
+  return `${path} is not loaded, since this node has run before and keeps its own data; ${wayIn}`;
 }

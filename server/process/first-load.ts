@@ -61,7 +61,7 @@ export class FirstLoad {
         const folder = loadFolder(server.settings.values);
         const wayOut =
           this.host.folder.load === 'mixed'
-            ? `To keep what the node holds, move Redis's files out of ${folder}. To load them anew, put them into a new data folder`
+            ? `To keep what the node holds, move Redis's files out of ${folder}. To load them again instead, start the node on a new data folder that holds only those files`
             : `The next start loads the files again from the beginning. To start empty, move Redis's files out of ${folder}`;
         log.error({}, `${error.message}. ${wayOut}`);
         exit(passes(error) ? EXIT_FAILED : EXIT_SETTINGS, `the files in ${folder} could not be loaded`);
@@ -87,7 +87,10 @@ export class FirstLoad {
       await this.announce({ isLoaded: true, isStandalone });
     } else if (settings.isDefault('load-from') || !origin.fact.value.loaders.includes(node.id)) {
       const files = `the files in ${loadFolder(settings.values)}`;
-      log.warn({}, `${files} are not loaded, since ${objection}; ringkv import can add them`);
+      log.warn(
+        {},
+        `${files} are not loaded, since ${objection}; the start continues. If you need their data, load them with ringkv import`,
+      );
     }
     await folder.markDump(dumpStamp(settings.values));
     await folder.markLoad(undefined);
@@ -120,7 +123,7 @@ export class FirstLoad {
     if (folder.load === 'begun') {
       log.warn(
         {},
-        'the last start was interrupted while it loaded the files of a Redis: deleting the partly loaded data before loading again',
+        'the last start was interrupted while it loaded Redis data files: the node deletes the partly loaded data and loads them again by itself',
       );
       await target.ask(0, 'FLUSHALL');
       await target.ask(0, 'FUNCTION', 'FLUSH');
@@ -180,7 +183,7 @@ export class FirstLoad {
     const shortage = shortageOf(await roomsOf(target), moreBytes, 0);
     if (shortage !== undefined)
       throw new Error(
-        `${shortage}; or start with --load-partial yes, which allows evictions during the load, and also skips data that RingKV cannot load`,
+        `the load failed because ${shortage}. Raise maxmemory, or start with --load-partial yes, which allows evictions during the load, and also skips data that RingKV cannot load`,
       );
   }
 
@@ -190,10 +193,10 @@ export class FirstLoad {
     if (folder.load !== 'mixed')
       return log.warn(
         {},
-        'the files of a Redis are not loaded, since the cluster holds data; ringkv import can add them',
+        'the Redis data files (RDB or AOF) are not loaded, since the cluster already holds data; the start continues. If you need their data, load them with ringkv import',
       );
     const doubt =
-      'a load of Redis files was interrupted, and an older RingKV has run since: the node may hold a part of the files, and later writes';
+      'a load of Redis files was interrupted, and an older RingKV has run since: the node may hold only a part of the data in those files, plus later writes';
     if (typeof (await fileToLoad(server.settings)) !== 'string') throw new Error(doubt);
     log.warn({}, `${doubt}. The node keeps its data: check it for missing keys`);
   }
@@ -209,7 +212,9 @@ export class FirstLoad {
       },
       cutTail: ({ message }) => {
         if (!aofLoadTruncated)
-          throw new Error(`${message}; set aof-load-truncated yes to load everything before that point`);
+          throw new Error(
+            `${message}. The load was refused: set aof-load-truncated yes to load everything before that point`,
+          );
         log.warn(
           {},
           `${message}; the load continues, and leaves out only the incomplete end of the file (aof-load-truncated yes)`,
@@ -220,7 +225,7 @@ export class FirstLoad {
     if (problems.length === 0) return checked;
     const more = checked.leftOut > problems.length ? `; and ${checked.leftOut - problems.length} more` : '';
     throw new Error(
-      `RingKV cannot take ${problems.join('; ')}${more}. With --load-partial yes it loads the rest, and allows evictions during the load`,
+      `nothing was loaded, because RingKV cannot load ${problems.join('; ')}${more}. Start with --load-partial yes to skip these items and load the rest, which also allows evictions during the load`,
     );
   }
 
@@ -261,7 +266,7 @@ export class FirstLoad {
       await pause(LOOK_EVERY_MS);
       if (need === undefined || performance.now() < warnAt) continue;
       warnAt = Number.POSITIVE_INFINITY;
-      this.host.log.warn({}, `waiting for other nodes while loading the files of a Redis: ${need}`);
+      this.host.log.warn({}, `waiting for other nodes while loading Redis data files: ${need}`);
     }
   }
 

@@ -34,7 +34,8 @@ async function rewrite(dir: string, dryRun: boolean): Promise<Survivor> {
   try {
     const facts = await promisify(readFacts)(engine, Number.POSITIVE_INFINITY);
     const survivor = survivorOf(facts!, folder.nodeId);
-    if (survivor === undefined) throw new Error('its node is not in a cluster with other members');
+    if (survivor === undefined)
+      throw new Error('its node is not in a cluster with other members, so force-new-cluster is not needed');
     if (!dryRun) await promisify(writeNewCluster)(engine, survivor, randomBytes(8).toString('hex'));
     return survivor;
   } finally {
@@ -47,7 +48,7 @@ async function rewrite(dir: string, dryRun: boolean): Promise<Survivor> {
 
 function lossesOf({ others, missingSlots, facts }: Survivor): string[] {
   return [
-    `Members given up: ${others.map(({ name }) => name).join(', ')}.`,
+    `Members left out of the new cluster: ${others.map(({ name }) => name).join(', ')}.`,
     'Acknowledged writes that only they had are missing: the last ones, and any made while this node was away or behind.',
     'Deleted keys, finished jobs and removed users from those times may be back.',
     ...(missingSlots > 0
@@ -61,7 +62,7 @@ function lossesOf({ others, missingSlots, facts }: Survivor): string[] {
 
 function nextSteps({ self }: Survivor): string[] {
   return [
-    `${self.name} is a cluster of its own. Start it as usual, then start new nodes with empty folders.`,
-    'It refuses the old folders of the former members. Never start those: together they would serve the old data.',
+    `${self.name} is a cluster of its own. Start it as usual, then add new nodes with empty data folders.`,
+    'Never start the former members on their old data folders: this node refuses them, and together they would serve the old data as a second cluster.',
   ];
 }

@@ -18,22 +18,30 @@ interface Given extends LoginGiven, SourceGiven {
 export function addImportCommands(program: Command, wholeNumber: (text: string) => number): void {
   const loading = (usage: string, description: string): Command =>
     addLoginOptions(program.command(usage).description(description), wholeNumber)
-      .option('--rename-command <names...>', 'a command, and the name that the cluster has for it')
-      .option('--replace', 'first delete all keys and function libraries of the cluster')
-      .addOption(new Option('--merge', 'write into a cluster that holds data').conflicts('replace'))
+      .option(
+        '--rename-command <names...>',
+        'for commands renamed in the target cluster: pairs of original name and new name',
+      )
+      .option('--replace', 'first delete ALL keys and function libraries of the target cluster')
+      .addOption(
+        new Option(
+          '--merge',
+          "load into a cluster that already holds data: keys of the same name are overwritten, and an AOF's commands run on the existing data",
+        ).conflicts('replace'),
+      )
       .option(
         '--partial',
-        "skip data that RingKV cannot load and an AOF's incomplete last write, and accept evictions",
+        "skip data that RingKV cannot load and an AOF's incomplete last write, and succeed even if maxmemory evicts keys",
       );
 
   const importing = loading(
     'import <source>',
-    "load an RDB file, an AOF or Redis's folder, gzipped or not; - is standard input; or copy redis://[user@]host[:port] or redis+sentinel://host[:port]/name, with the password in RINGKV_SOURCE_PASSWORD",
+    "load an RDB file or AOF (gzipped or not), Redis's data folder, or - for standard input; or copy a running server, given as redis://[user@]host[:port] or redis+sentinel://host[:port]/name, with the password in RINGKV_SOURCE_PASSWORD",
   ).addOption(
-    new Option('--follow', "then apply the server's writes, until `ringkv switch`").conflicts([
-      'merge',
-      'partial',
-    ]),
+    new Option(
+      '--follow',
+      'after copying a running server, keep copying its new writes until you run `ringkv switch`',
+    ).conflicts(['merge', 'partial']),
   );
   addSourceOptions(importing).action(async (source: string, given: Given) => {
     if (given.follow)
@@ -44,21 +52,31 @@ export function addImportCommands(program: Command, wholeNumber: (text: string) 
   });
   const switching = program
     .command('switch <source>')
-    .description("end `import --follow`: pause the source's writers, wait for their last writes, and compare")
-    .option(
-      '--timeout <seconds>',
-      'give up after this time, and let the source take writes again',
-      wholeNumber,
-      30,
+    .description(
+      'finish `import --follow`: pause writes on the source, wait until the last ones are copied, and compare source and target',
     )
-    .option('--pause <seconds>', 'how long the source stays paused after a success', wholeNumber, 600)
-    .option('--sample <keys>', 'keys to compare; 0 compares nothing', wholeNumber, 1000);
+    .option('--timeout <seconds>', 'give up after this time, and unpause the source', wholeNumber, 30)
+    .option(
+      '--pause <seconds>',
+      'how long writes stay paused on the source after a successful switch',
+      wholeNumber,
+      600,
+    )
+    .option(
+      '--sample <keys>',
+      'how many keys to compare between source and target; 0 skips the comparison',
+      wholeNumber,
+      1000,
+    );
   addSourceOptions(addLoginOptions(switching, wholeNumber)).action(
     async (source: string, given: Given & SwitchGiven) =>
       (await import('../transfer/follow/run.js')).runSwitch(source, given, addressOf(given)),
   );
-  loading('restore <file>', 'bring back a backup, with its users; - is standard input')
-    .option('--no-users', 'without users')
+  loading(
+    'restore <file>',
+    'load a backup into the cluster, with its ACL users; give - as the file for standard input',
+  )
+    .option('--no-users', 'do not restore ACL users')
     .action((file: string, given: Given) =>
       fromSaved('restore', URL_START.test(file) ? noServer : file, given),
     );
@@ -71,14 +89,16 @@ function targetOf(given: Given): NodeAddress {
 }
 
 function noServer(): Promise<never> {
-  return Promise.reject(new Error('restore takes a file, not a URL: ringkv import copies a running server'));
+  return Promise.reject(
+    new Error('restore takes a file, not a URL: to copy a running server, use ringkv import'),
+  );
 }
 
 function addSourceOptions(command: Command): Command {
   return command
     .option('--source-cacert <file>', 'for rediss://: CA certificates to trust')
-    .option('--source-cert <file>', 'certificate to show to the source')
-    .option('--source-key <file>', 'private key of that certificate');
+    .option('--source-cert <file>', 'client certificate for TLS connections to the source')
+    .option('--source-key <file>', 'private key of the --source-cert certificate');
 }
 
 async function fromSaved(

@@ -14,10 +14,10 @@ export function addNodeCommands(
   const server = program
     .command('server')
     .description('run a node; it also takes the flags of redis-server, such as --bind and --appendonly')
-    .argument('[file]', 'config file, as --config, of RingKV, Redis or Valkey');
+    .argument('[file]', 'config file of RingKV, Redis or Valkey; the same as --config');
   addSettings(server, new Set()).action((file: string | undefined, options: { config?: string }) => {
     if (file !== undefined && options.config !== undefined)
-      server.error(`error: two config files: ${file} and ${options.config}`);
+      server.error(`error: two config files: ${file} and ${options.config}; give only one`);
     return actions.server(flagsOf(file === undefined ? options : { ...options, config: file }));
   });
 
@@ -25,7 +25,9 @@ export function addNodeCommands(
   addSettings(
     program
       .command('replace <node>')
-      .description('run a node that takes the place of another: as server, with --replace <node>'),
+      .description(
+        'run a new node that replaces <node> in the cluster; the same as `server --replace <node>`',
+      ),
     replaces,
   ).action((node: string, options) => actions.server({ ...flagsOf(options), replace: node }));
 
@@ -34,7 +36,7 @@ export function addNodeCommands(
     .command('cluster')
     .description('run a whole cluster on this machine, for trying out: one process per node')
     .option('--nodes <n>', 'how many nodes', wholeNumber, 3)
-    .option('--port <port>', 'port of the first node; the others take the next ones', wholeNumber, 7001)
+    .option('--port <port>', 'port of the first node; the others use the ports after it', wholeNumber, 7001)
     .option('--dir <folder>', 'folder in which each node gets its data folder', './cluster-data');
   addSettings(cluster, own).action((options) => {
     const { nodes, port, dir, ...rest } = options as { nodes: number; port: number; dir: string };
@@ -46,13 +48,17 @@ export function addNodeCommands(
     .description(
       'check the database of a stopped node by reading all of it; exit code 0 = intact, 2 = the check could not run, any other = damaged',
     )
-    .option('--dir <folder>', 'its data folder', process.env['RINGKV_DIR'] ?? SETTINGS.dir.byDefault)
+    .option(
+      '--dir <folder>',
+      'data folder of the stopped node',
+      process.env['RINGKV_DIR'] ?? SETTINGS.dir.byDefault,
+    )
     .action((options: { dir: string }) => actions.check(options));
 
   program
     .command('force-new-cluster')
     .description('make a stopped node a cluster of its own, when most members are lost for good')
-    .requiredOption('--dir <folder>', 'its data folder')
+    .requiredOption('--dir <folder>', 'data folder of the stopped node')
     .option('--dry-run', 'change nothing; only show which data may be missing')
     .action((options: { dir: string; dryRun?: boolean }) => actions.forceNewCluster(options));
 }

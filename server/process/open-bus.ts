@@ -53,13 +53,13 @@ export async function openBus(
   const alone = values.seeds.length === 0 && !hasMet;
   if (!alone && values.clusterSecret === '')
     throw new SettingError(
-      'cluster-secret is empty; this node is a member of a cluster and needs the same secret as the other members',
+      'cluster-secret is empty, so this node cannot start: it is a member of a cluster, and needs the same secret as the other members',
     );
   const port = alone ? 0 : await transport.listen(values.host, busPortOf(values));
   const ownName = ring?.members.find((member) => member.nodeId === nodeId)?.name;
   if (!alone && ownName !== undefined && (await hasDuplicateNode(ownName, options)))
     throw new Error(
-      `this node is already running at ${ownName}, and ${values.dir} is a copy of its data folder: to add a node, use an empty folder`,
+      `the start was refused: a node with the same ID is already running at ${ownName}, and ${values.dir} is a copy of its data folder: to add a node, use an empty folder`,
     );
   const pulses = new PulseThread(options, transport.boot, values.hangTimeout);
   onWork(pulses.countWork);

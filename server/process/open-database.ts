@@ -112,7 +112,7 @@ async function hasLost({ folder, engine }: OpenDatabase, alone: boolean, log: Lo
 /** Some damage ends the process as soon as it is met, before a word can be said. */
 async function expectWhole(dir: string, folder: DataFolder, log: Logger): Promise<void> {
   log.warn(
-    `the last ${folder.quickEnds} runs ended soon after the start, without a clean stop: checking the whole database for damage first`,
+    `the last ${folder.quickEnds} runs ended soon after the start, without a clean stop: the node checks the whole database for damage, and continues to start unless it finds any`,
   );
   const trouble = await troubleOf(dir);
   if (trouble?.isDamage !== true) await folder.forgetQuickEnds();
@@ -165,7 +165,7 @@ async function openEngine(folder: DataFolder, values: SettingValues, log: Logger
     await folder.databaseOpened();
     if (await isOpenToAll(dirname(databasePath)))
       log.warn(
-        `every user of this machine can read the data in ${dirname(databasePath)}: use chmod 700 (with systemd StateDirectoryMode=0700)`,
+        `every user of this machine can read the data in ${dirname(databasePath)}; the node starts anyway. To prevent that, run chmod 700 on the folder (with systemd StateDirectoryMode=0700)`,
       );
     return { folder, engine, health };
   } catch (error) {

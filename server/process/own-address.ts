@@ -8,7 +8,7 @@ export function announcedHost({ host, announceHost }: SettingValues, alone: bool
   const own = all.find((one) => !isLoopback(one)) ?? all[0];
   if (!alone && /^[0.:]+$/.test(own))
     throw new SettingError(
-      `host is ${host}, which means all addresses of this machine: set announce-host to the address at which other nodes reach this one`,
+      `host is ${host}, which means all addresses of this machine, so the node cannot start: set announce-host to the address at which other nodes reach this one`,
     );
   return bracketed(own);
 }

@@ -47,7 +47,7 @@ export async function backUp(
     const { message } = error as Error;
     if (minority || !/NOQUORUM.*[1-9] of \d+ needed replicas/.test(message)) throw error;
     throw new Error(
-      `${message}. Use --minority to back up the data of the remaining nodes, which may lack acknowledged writes`,
+      `${message}. No backup was made: start the missing nodes, or add --minority to back up only the remaining nodes, which may lack acknowledged writes`,
     );
   } finally {
     progress.clear();
@@ -74,7 +74,7 @@ async function copy(
     checksum = crc64(bytes, checksum);
     total += bytes.length;
     if (notes !== null && (total <= CHECKSUM_BYTES || checksum.some((byte) => byte !== 0)))
-      throw new Error('the backup has arrived with a wrong checksum');
+      throw new Error('the backup failed, because it arrived with a wrong checksum: run the command again');
     await target.write(bytes);
     if (notes !== null) return [total, keys, notes];
     progress.show(`${percent}%: ${keys} keys, ${size(total)}`);
@@ -89,7 +89,8 @@ async function targetAt(path: string): Promise<Target> {
     return streamTarget(fstatSync(1).isFile() ? createWriteStream('', { fd: 1 }) : process.stdout);
   }
   const found = statSync(path, { throwIfNoEntry: false });
-  if (found?.isDirectory() || path.endsWith('/')) throw new Error(`${path} is a folder: name a file`);
+  if (found?.isDirectory() || path.endsWith('/'))
+    throw new Error(`${path} is a folder: name a file to write the backup to`);
   // No file may take the place of a device, a pipe or a link.
   if (found?.isFile() === false) return streamTarget(createWriteStream(path));
   return WholeFile.begin(found === undefined ? path : realpathSync(path)).catch((error) => {

@@ -20,7 +20,7 @@ export function addOperatorCommands(program: Command, port: (text: string) => nu
   const asking = (usage: string, description: string): Command =>
     addLoginOptions(program.command(usage).description(description), port);
   const command = (usage: string, description: string): Command =>
-    asking(usage, description).option('--json', 'JSON, one object per line', false);
+    asking(usage, description).option('--json', 'print JSON instead of text, one object per line', false);
   const change = (usage: string, description: string): Command =>
     command(usage, description).option(
       '--no-wait',
@@ -37,9 +37,10 @@ export function addOperatorCommands(program: Command, port: (text: string) => nu
     'leave [node]',
     'make a running node hand over its data and leave the cluster (default: the node at --host and --port)',
   ).action((node, options) => leave(optionsOf(options), node));
-  change('remove <node>', 'take a dead node out of the cluster').action((node, options) =>
-    remove(optionsOf(options), node),
-  );
+  change(
+    'remove <node>',
+    'remove a dead node from the cluster for good (for a running node, use leave)',
+  ).action((node, options) => remove(optionsOf(options), node));
   change(
     'weight <node> <weight>',
     'change how much of the data a node holds: 1 is the normal share, 2 is about twice that',
@@ -50,7 +51,10 @@ export function addOperatorCommands(program: Command, port: (text: string) => nu
   change('rollback', 'cancel the ring change that is in progress').action((options) =>
     rollBack(optionsOf(options)),
   );
-  change('shard', 'let the cluster spread its slots, so that it can have more members than replicas')
+  change(
+    'shard',
+    'make the cluster sharded: it can then have more members than replicas, but the keys of a script or transaction must share a slot',
+  )
     .option(
       '--check',
       'change nothing; list the commands that clients have sent and a sharded cluster would refuse (exit code 3 if there are any)',
@@ -58,10 +62,14 @@ export function addOperatorCommands(program: Command, port: (text: string) => nu
     .action((options) =>
       options.check ? checkSharding(optionsOf(options)) : setMode(optionsOf(options), 'sharded'),
     );
-  change('unshard', 'let every command, script and transaction take any keys').action((options) =>
-    setMode(optionsOf(options), 'unsharded'),
-  );
-  asking('backup <file>', 'write the whole cluster as it is now to an RDB file; - is standard output')
+  change(
+    'unshard',
+    'make the cluster unsharded: every node holds all keys, and any command, script or transaction may use any keys (needs no more members than replicas)',
+  ).action((options) => setMode(optionsOf(options), 'unsharded'));
+  asking(
+    'backup <file>',
+    'write a snapshot of all data of the cluster to an RDB file; give - as the file for standard output',
+  )
     .addOption(
       new Option(
         '--format <format>',
@@ -75,10 +83,13 @@ export function addOperatorCommands(program: Command, port: (text: string) => nu
     .action((file, options) => backUpTo(optionsOf(options), file, options));
   asking(
     'export',
-    'write all keys, function libraries and users to standard output, as commands that bring them back: for `redis-cli --pipe`',
+    'write all keys, function libraries and users to standard output, as commands that `redis-cli --pipe` can load',
   )
-    .option('--users', 'export the users even if the server is a Redis')
-    .option('--no-users', 'without users')
+    .option(
+      '--users',
+      'also export the ACL users of a Redis server (by default, only those of RingKV are exported)',
+    )
+    .option('--no-users', 'do not export ACL users')
     .action((options) => exportAll(optionsOf(options), options.users));
 }
 

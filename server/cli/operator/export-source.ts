@@ -27,9 +27,11 @@ export async function whatIsMissing(redis: Redis): Promise<readonly string[]> {
   if (info instanceof Error || /^ringkv_version:/m.test(info)) return [];
   const missing: string[] = [];
   if (/^master_link_status:down/m.test(info))
-    missing.push('this is a replica that is not connected to its primary, so its keys may be old or missing');
+    missing.push(
+      'the exported server is a replica that is not connected to its primary, so its keys may be old or missing: export the primary',
+    );
   if (/^cluster_enabled:1/m.test(info) && !(await hasAllSlots(redis)))
-    missing.push('this node of a Redis Cluster holds only a part of the keys: export each primary');
+    missing.push('the exported node of a Redis Cluster holds only a part of the keys: export each primary');
   return missing;
 }
 
@@ -76,7 +78,9 @@ export async function userCommands(
   const lines = await replyOrRefusal(() => redis.callBuffer('ACL', 'LIST'));
   if (lines instanceof Error) {
     if (!/^ERR unknown/i.test(lines.message))
-      lacks(`users are left out (--no-users accepts that): ${lines.message}`);
+      lacks(
+        `users are left out, since they could not be read (add --no-users to export without them): ${lines.message}`,
+      );
     return [];
   }
   const isDefault = (line: string): number => Number(line.startsWith('user default '));

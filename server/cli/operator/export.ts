@@ -140,7 +140,7 @@ class Exporter {
   private async take(db: number, keys: readonly Buffer[]): Promise<void> {
     if (db < USUAL_DATABASES) return this.write(db, keys);
     // Where SELECT fails, what follows would overwrite keys of the database before.
-    const why = `it is in database ${db}, and an export holds 0 to ${USUAL_DATABASES - 1}: use a backup`;
+    const why = `it is in database ${db}, and an export holds only databases 0 to ${USUAL_DATABASES - 1}: use ringkv backup instead`;
     for (const key of keys) this.notes.leftOut(shownKey(key), why);
   }
 
@@ -185,7 +185,7 @@ class Exporter {
       if (error === null) continue;
       if (/^MOVED /.test(error.message))
         throw new Error(
-          'this node redirects clients with MOVED: run CONFIG SET cluster-redirects auto on it for the time of the export',
+          'the export stopped because the node redirects clients with MOVED: run CONFIG SET cluster-redirects auto on it, export again, and then set it back',
         );
       if (isPassing(error) || !(error instanceof ReplyError)) throw error;
     }

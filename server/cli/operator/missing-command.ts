@@ -5,5 +5,5 @@
 export function missingCommand(error: string): string | undefined {
   const name = /^ERR unknown command ['`](.*?)['`]/.exec(error)?.[1];
   if (name === undefined) return undefined;
-  return `this needs the command ${name.toUpperCase()}, which the server does not know: is there a rename-command line for it?`;
+  return `this failed because it needs the command ${name.toUpperCase()}, which the server does not know: is there a rename-command line for it?`;
 }

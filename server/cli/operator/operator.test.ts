@@ -68,7 +68,7 @@ it('a node that is to leave once more while it leaves has left: it is not asked 
     return BUSY;
   });
   await leave(asking(port), undefined);
-  expect(printed).toMatch(/waiting for it\na:2 has left\nexit 0$/);
+  expect(printed).toMatch(/waits for it to finish, and then continues\na:2 has left\nexit 0$/);
 });
 
 it('nor is anybody else asked again to take out who is gone', async () => {

@@ -91,7 +91,7 @@ export function setReplicas(options: OperatorOptions, count: string): Promise<vo
 export function rollBack(options: OperatorOptions): Promise<void> {
   return change(options, () => ({
     command: ['KV.ROLLBACK'],
-    title: 'the change is taken back',
+    title: 'the change is rolled back',
     holds: undefined,
   }));
 }
@@ -146,7 +146,7 @@ export function exportAll(options: OperatorOptions, withUsers: boolean | undefin
       },
       foreign(key, type) {
         foreign++;
-        tell(key, `of type ${type}: a Redis takes its dump, RingKV does not`);
+        tell(key, `of type ${type}: it is in the export, but only Redis can load it, not RingKV`);
       },
       lacks: (what) => void wrong.push(what),
     }).catch((error: Error) => void wrong.push(missingCommand(error.message) ?? error.message));
@@ -162,7 +162,10 @@ export function exportAll(options: OperatorOptions, withUsers: boolean | undefin
       const users = exported.users > 0 ? ` and ${exported.users} users` : '';
       process.stderr.write(`${exported.keys} keys${libraries}${users} exported\n`);
     }
-    if (foreign > 0) wrong.push(`${foreign} keys are of types or encodings that RingKV does not have`);
+    if (foreign > 0)
+      wrong.push(
+        `${foreign} keys are of types or encodings that RingKV does not have: they were exported, but only Redis can load them`,
+      );
     if (wrong.length > 0) throw new Error(wrong.join('; '));
   });
 }
@@ -206,7 +209,10 @@ async function change(options: OperatorOptions, wanted: (view: RingView) => Want
     const { command, title, holds, isOver, effect, undone = TAKEN_BACK } = wanted(await watch.look());
     let isSo = false;
     while (!isSo && !(await ask(options, command))) {
-      if (!options.json) say('another change of the ring is under way: waiting for it');
+      if (!options.json)
+        say(
+          'another change of the ring is under way: this command waits for it to finish, and then continues',
+        );
       // It may have been this very one: who has left cannot be asked again.
       isSo = holds?.(await watch.untilStable(progress)) === true;
     }

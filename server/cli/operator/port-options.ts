@@ -27,15 +27,19 @@ export function addPortOptions(command: Command, port: (text: string) => number)
       'address of the node to ask, or the path of its Unix socket',
       (usual === '0' && env['RINGKV_UNIXSOCKET']) || '127.0.0.1',
     )
-    .option('--port <port>', 'client port of that node', port, Number(usual ?? DEFAULT_PORT))
-    .option('--tls', 'by TLS', env['RINGKV_TLS']?.toLowerCase() === 'yes')
+    .option('--port <port>', 'client port of the node to ask', port, Number(usual ?? DEFAULT_PORT))
+    .option('--tls', 'connect with TLS', env['RINGKV_TLS']?.toLowerCase() === 'yes')
     .option(
       '--cacert <file>',
       'CA certificates to trust (default: those of the system)',
       env['RINGKV_TLS_CA_CERT_FILE'],
     )
-    .option('--cert <file>', 'certificate to show to the node', env['RINGKV_TLS_CERT_FILE'])
-    .option('--key <file>', 'private key of that certificate', env['RINGKV_TLS_KEY_FILE']);
+    .option(
+      '--cert <file>',
+      'client certificate for TLS connections to the node',
+      env['RINGKV_TLS_CERT_FILE'],
+    )
+    .option('--key <file>', 'private key of the --cert certificate', env['RINGKV_TLS_KEY_FILE']);
 }
 
 export function portOf({ host, port, tls, cacert, cert, key }: PortGiven): NodePort {

@@ -30,19 +30,19 @@ export function shardCheck(reply: Reply): ShardCheck {
 /** `ringkv shard --check`. */
 export function shardCheckText({ mode, refused, complete, slotPrefixes }: ShardCheck): string {
   if (mode === 'sharded') return 'the cluster is sharded already';
-  if (refused.length === 0) return 'no client has done anything that a sharded cluster refuses';
+  if (refused.length === 0) return 'no client has sent a command that a sharded cluster would refuse';
   const rows = refused.map(({ command, keys, prefix }) => [command, keys, prefix || 'none']);
   const lines = [
     'a sharded cluster would refuse these commands, since their keys are in several slots:',
     '',
     ...columns(['command', 'key names', 'slot prefix that helps'], rows),
-    ...(complete ? [] : ['(the list is full: there may be more)']),
+    ...(complete ? [] : ['(the list is full: more commands may be affected)']),
     '',
-    'Keys with a common {hash tag} are in one slot. When the programs use such tags, run `ringkv shard`.',
+    'Keys with a common {hash tag} are in one slot. Change your applications to use such tags, then run `ringkv shard`.',
   ];
   if (slotPrefixes !== '')
     lines.push(
-      `Programs can stay as they are with: slot-prefixes "${slotPrefixes}"`,
+      `Or leave your applications unchanged, and use the setting: slot-prefixes "${slotPrefixes}"`,
       'That setting is fixed for the life of a data folder: start a new cluster with it, and move the data',
       'with `ringkv export`.',
     );

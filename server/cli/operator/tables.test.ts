@@ -110,7 +110,7 @@ describe('ringkv status', () => {
 
 describe('a change that waits for who is down', () => {
   const down = { ...COPYING, members: [ROW, { ...JOINER, state: 'down' }] };
-  const advice = /^it does not go on without b:2: start.*ringkv rollback/m;
+  const advice = /^the change is stuck without b:2: start.*ringkv rollback/m;
 
   it('is said to need a person', () => {
     expect(statusText(down)).toMatch(advice);

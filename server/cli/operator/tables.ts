@@ -111,9 +111,9 @@ function stuckLines({ members, phase, change, waitingFor }: RingView): string[] 
   // Nobody can be taken out in a later phase, nor while N changes.
   const start =
     phase === 'copying' && !change.startsWith('replicas from')
-      ? 'start, remove or replace what is down'
-      : 'start what is down';
-  return [`it does not go on without ${names}: ${start}, or take the change back (ringkv rollback)`];
+      ? 'start, remove or replace each node that is down'
+      : 'start each node that is down';
+  return [`the change is stuck without ${names}: ${start}, or cancel the change (ringkv rollback)`];
 }
 
 function doneOf({ done, slotsLeft, slotsTotal, slotsToGet, slotsToClear }: MemberRow): string {

@@ -6,7 +6,7 @@ import { type Answers, assumptions, KEYS, planned, QUESTIONS } from './request.j
 export function addPlanCommand(program: Command, wrongSettings: number): void {
   const command = program
     .command('plan')
-    .description('say how many machines a cluster needs, and why')
+    .description('estimate how many machines a cluster needs, and show why')
     .option(`--${KEYS.name} <value>`, KEYS.title);
   for (const { name, title, byDefault } of QUESTIONS)
     command.option(`--${name} <value>`, `${title} (default: ${byDefault})`);

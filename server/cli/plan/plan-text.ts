@@ -7,14 +7,15 @@ export const percent = (share: number): string => `${Math.round(share * 100)} %`
 const RATES = ['bit/s', 'kbit/s', 'Mbit/s', 'Gbit/s', 'Tbit/s'];
 
 export function headline({ machines, nodesEach }: Plan): string {
-  const each = nodesEach === 1 ? '' : `, with ${nodesEach} nodes on each (and its name as their rack)`;
+  const each =
+    nodesEach === 1 ? '' : `, with ${nodesEach} nodes on each (set rack to the name of the machine)`;
   return `${machines.toLocaleString('en')} machines${each}`;
 }
 
 export function boundText({ boundBy }: Plan): string {
   return boundBy === 'copies'
-    ? 'The number of copies decides: each has a machine of its own.'
-    : `The ${boundBy} decides.`;
+    ? 'The number of copies decides how many machines are needed: each copy needs its own.'
+    : `The ${boundBy} decides how many machines are needed.`;
 }
 
 /** What one machine less would mean. */
@@ -24,14 +25,14 @@ export function oneLessText({ oneLess, machines }: Plan): string {
   const parts = over.map(
     (one) => `${one} ${(oneLess[one] * 100).toFixed(1)} %, at most ${percent(LIMITS[one])}`,
   );
-  return `One machine less: while one of the ${(machines - 1).toLocaleString('en')} is down, the others have too much to do (${parts.join('; ')}).`;
+  return `One machine less: while one of the ${(machines - 1).toLocaleString('en')} is down, the others would be overloaded (${parts.join('; ')}).`;
 }
 
 export function repairLines({ repair }: Plan): string[] {
   const { missedInAnHour, refill, refillSeconds } = repair;
   return [
     `A machine that was away for an hour gets ${size(missedInAnHour)} of missed writes.`,
-    `A new one in the place of a dead one gets ${size(refill)}, in about ${time(Math.ceil(refillSeconds))} (stream-throttle sets the pace).`,
+    `A machine that replaces a dead one gets ${size(refill)}, in about ${time(Math.ceil(refillSeconds))} (stream-throttle sets the pace).`,
   ];
 }
 
@@ -39,7 +40,7 @@ export function warnings({ machines, nodesEach }: Plan): string[] {
   const nodes = machines * nodesEach;
   if (nodes <= MEASURED.nodes) return [];
   return [
-    `Nobody has tried RingKV with more than ${MEASURED.nodes.toLocaleString('en')} nodes, and these are ${nodes.toLocaleString('en')}: use several clusters.`,
+    `Nobody has tried RingKV with more than ${MEASURED.nodes.toLocaleString('en')} nodes, and this plan needs ${nodes.toLocaleString('en')}: use several clusters.`,
   ];
 }
 
@@ -58,7 +59,7 @@ function assumedLines(assumed: readonly Assumption[]): string[] {
   const flags = assumed.map(({ name, byDefault }) => `--${name} ${byDefault}`);
   const width = Math.max(...flags.map(({ length }) => length));
   return [
-    'Assumed, since you did not say:',
+    'Assumed, since you did not give these options:',
     ...assumed.map(({ title }, i) => `  ${flags[i].padEnd(width)}  ${title}`),
     '',
   ];

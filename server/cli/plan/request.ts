@@ -23,9 +23,9 @@ const row = (
 ): Question => ({ name, title, byDefault, read, example, least });
 
 export const QUESTIONS = [
-  row('data', 'keys and values together', '100GB', sizeOf, '10TB', 1),
-  row('key-size', 'a key', '30', sizeOf, '30'),
-  row('value-size', 'a value', '1KB', sizeOf, '1 KB'),
+  row('data', 'total size of all keys and values', '100GB', sizeOf, '10TB', 1),
+  row('key-size', 'average size of a key', '30', sizeOf, '30'),
+  row('value-size', 'average size of a value', '1KB', sizeOf, '1 KB'),
   row('reads', 'reads a second', '10k', countOf, '100k'),
   row('writes', 'writes a second', '2k', countOf, '20k'),
   row('replicas', 'copies of each key (N)', '3', countOf, '3', 1),
@@ -33,9 +33,9 @@ export const QUESTIONS = [
   row('months', 'months to plan for', '12', countOf, '12'),
   row('hot', 'part of the data that nearly all requests ask for', '5%', shareOf, '10%'),
   row('cores', 'cores of a machine', '8', countOf, '16', 1),
-  row('memory', 'its memory', '32GB', sizeOf, '64GB', 1),
-  row('disk', 'its disk', '1TB', sizeOf, '4TB', 1),
-  row('network', 'its network', '10Gbit', rateOf, '10Gbit', 1),
+  row('memory', 'memory of a machine', '32GB', sizeOf, '64GB', 1),
+  row('disk', 'disk size of a machine', '1TB', sizeOf, '4TB', 1),
+  row('network', 'network speed of a machine', '10Gbit', rateOf, '10Gbit', 1),
 ] as const;
 
 /** The number of keys may be given in place of the size of all data. */
@@ -67,7 +67,7 @@ export function planned(answers: Answers): { work: Work; machine: Machine; plan:
       hot: values['hot'],
     },
   };
-  if (work.hot > 1) return 'hot: it is a part of the data, at most 100%';
+  if (work.hot > 1) return 'hot: it is a share of the data, so it can be at most 100%';
   if (work.months > 120) return 'months: it can be at most 120';
   const { cores, memory, disk, network } = values as unknown as Machine;
   const machine = { cores, memory, disk, network };

@@ -50,5 +50,7 @@ async function leaveReserve(folder: string, bytes: number): Promise<void> {
   const reserve = Math.min(RESERVE_BYTES, Math.floor(blocks * bsize * RESERVE_SHARE));
   // Some network file systems tell no size.
   if (blocks > 0 && bavail * bsize - bytes < reserve)
-    throw new Error(`it would leave less than ${size(reserve)} free on the disk of ${folder}`);
+    throw new Error(
+      `it would leave less than ${size(reserve)} free on the disk of ${folder}: free some space there`,
+    );
 }

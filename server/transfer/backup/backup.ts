@@ -57,7 +57,7 @@ export class Backup {
   get notes(): readonly string[] {
     const { fieldExpiries, producers, readableEntries } = this.file.lacking;
     const absent = this.snapshot?.absent ?? [];
-    const onlyOurs = 'which only ringkv restore brings back';
+    const onlyOurs = 'which ringkv restore brings back in full, but Redis does not. Keys affected';
     const notes: readonly (readonly [count: number, what: string])[] = [
       [
         absent.length,
@@ -68,7 +68,7 @@ export class Backup {
       [producers, `streams with IDMP producers, ${onlyOurs}`],
       [
         readableEntries,
-        'streams with a text whose length crashes Redis before 8.8 (see DUMP in docs/commands.md)',
+        'streams with a text whose length crashes Redis before 8.8, so do not load it into such a Redis (see DUMP in docs/commands.md). Keys affected',
       ],
     ];
     return notes.filter(([count]) => count > 0).map(([count, what]) => `${what}: ${count}`);

@@ -177,8 +177,11 @@ export class Backups implements BackupCalls {
       // Not at the start: a node that never saves runs with any name.
       await this.write(run, async () => {
         if (name !== basename(name) || /^\.{0,2}$/.test(name) || isOwnName(name))
-          throw new Error(`dbfilename must be a file name that the node does not use, not '${name}'`);
-        if (this.host.server().origin.isLoading) throw new Error('the files of a Redis are not loaded yet');
+          throw new Error(
+            `dbfilename must be a file name that the node does not use for its own files, and have no folder in it; it is '${name}'`,
+          );
+        if (this.host.server().origin.isLoading)
+          throw new Error('Redis data files are still being loaded: try again when the load is over');
         await keepOriginal(run.to);
       });
       await this.onSaved().catch(() => {});
@@ -218,7 +221,11 @@ export class Backups implements BackupCalls {
     this.drop(client, new Error('the client started another backup'));
     const run = this.start(client.address, backup);
     if (this.readers.size >= MOST_READERS)
-      backup.cancel(new Error(`${MOST_READERS} other clients are reading backups from this node`));
+      backup.cancel(
+        new Error(
+          `${MOST_READERS} other clients are reading backups from this node, which is the limit: try again when one has finished`,
+        ),
+      );
     this.readers.set(client, run);
     return run;
   }

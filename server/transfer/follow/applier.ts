@@ -105,7 +105,7 @@ export class Applier {
     if (isOneOfSeveral && name.startsWith('FLUSH'))
       throw new NewCopyNeeded('a master of the source was flushed');
     if (name.startsWith('FLUSH') && !(await this.marks.target.has(name)))
-      throw new NewCopyNeeded(`the source was flushed, and the target has no ${name}`);
+      throw new NewCopyNeeded(`the source was flushed, and ${name} is disabled or renamed on the target`);
     const [answer] = await this.marks.target.send(db, [isOneOfSeveral ? repeatable(argv) : argv]);
     if (!(answer instanceof Error) || (isOneOfSeveral && answer.message === 'ERR Library not found')) return;
     const failure = `${name}: ${answer.message}`;

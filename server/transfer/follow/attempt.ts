@@ -97,7 +97,9 @@ export class Attempt {
     await rehearsal.tryOn(target);
     const shortage = shortageOf(await roomsOf(target), rehearsal.bytes, Number.MAX_SAFE_INTEGER);
     if (shortage !== undefined)
-      throw new Error(`${shortage}, plus room for the writes that arrive until the switch`);
+      throw new Error(
+        `the import stopped because ${shortage}, plus room for the writes that arrive until the switch. Raise maxmemory and run this command again`,
+      );
   }
 
   /** From here on it writes, as this run. */

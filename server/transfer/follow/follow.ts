@@ -61,7 +61,7 @@ export class Follow {
     const lag = `lag ${Math.max(...replicas.map(({ lagMs }) => lagMs))} ms, ${behind} to apply`;
     return replicas.every(({ isConnected }) => isConnected)
       ? `following: ${lag}`
-      : 'following: the source is lost';
+      : 'following: the connection to the source is lost, reconnecting';
   }
 
   /** Resolves when the import was ended, unless the target has evicted keys. */
@@ -86,7 +86,8 @@ export class Follow {
       }
     }
     const evicted = await this.evictions?.news();
-    if (evicted !== undefined) throw new Error(`the import has ended, but ${evicted}`);
+    if (evicted !== undefined)
+      throw new Error(`the import has ended, but ${evicted}, so it may lack keys of the source`);
   }
 
   /** Throws what another attempt does not mend. */
@@ -94,11 +95,11 @@ export class Follow {
     const { say } = this.options;
     if (error instanceof CannotApply)
       throw new Error(
-        `a write of the source cannot be applied: ${error.message}. The next start of this command takes a new full copy; to abandon the import, send KV.FOLLOW END`,
+        `the import stopped because a write of the source cannot be applied: ${error.message}. Run this command again to start over with a new full copy, or send KV.FOLLOW END to the target to abandon the import`,
       );
     if (error instanceof NewCopyNeeded) {
       this.mustCopy = true;
-      say(`${error.message}; a new full copy is needed`);
+      say(`${error.message}; a new full copy is needed, which the importer attempts by itself`);
     } else if (passes(error) || error instanceof MarkMoved) say(`${error.message}; trying again`);
     else throw error;
   }
@@ -121,10 +122,10 @@ export class Follow {
       if (why === null) {
         await attempt.join(await this.begin(target));
         this.evictions ??= await Evictions.fromNow(target);
-        say('going on where the import was left');
+        say('resuming the import where it stopped');
         return attempt.follow(saved);
       }
-      say(`${why}; a new full copy is needed`);
+      say(`${why}; a new full copy is needed, which the importer attempts by itself`);
     }
     await this.mayReplace(status, target);
     await attempt.receiveCopies(target);
@@ -157,11 +158,11 @@ export class Follow {
     if (this.options.replace || this.run !== 0 || source === titleOf(this.options.source)) return true;
     if (source !== null)
       throw new Error(
-        `the target has an unfinished import from another source, ${source}: --replace abandons that import, and deletes ALL keys and function libraries of the target`,
+        `the import was refused because the target has an unfinished import from another source, ${source}. Add --replace to abandon that import and delete ALL keys and function libraries of the target first`,
       );
     if (!(await isEmpty(target)))
       throw new Error(
-        'the target holds keys: --replace deletes ALL its keys and function libraries before the copy is written',
+        'the import was refused because the target already holds keys. Use an empty target, or add --replace to delete ALL its keys and function libraries first',
       );
     return false;
   }

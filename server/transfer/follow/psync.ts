@@ -78,7 +78,9 @@ export class PsyncLink {
     const mark = EOF_MARK.exec(head)?.[1];
     if (mark !== undefined) return yield* this.upTo(Buffer.from(mark, 'latin1'));
     if (!/^\$\d+$/.test(head))
-      throw new Error(`${nameOf(this.address)} has sent no copy: ${head.slice(0, 200)}`);
+      throw new Error(
+        `${nameOf(this.address)} did not send the full copy of its data, but answered: ${head.slice(0, 200)}`,
+      );
     for (let left = Number(head.slice(1)); left > 0; ) {
       if (this.unread.length === 0) await this.receive();
       const chunk = this.take(left);
@@ -166,7 +168,7 @@ export class PsyncLink {
       this.unread = this.unread.length === 0 ? value : Buffer.concat([this.unread, value]);
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException;
-      throw new Unreachable(`${nameOf(this.address)} is lost: ${code ?? message}`);
+      throw new Unreachable(`the connection to ${nameOf(this.address)} is lost: ${code ?? message}`);
     } finally {
       clearTimeout(timer);
     }

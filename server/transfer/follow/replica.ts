@@ -158,5 +158,5 @@ export class Replica {
 }
 
 export function lacksStream({ address }: Shard): string {
-  return `${nameOf(address)} does not have the missing writes (is its repl-backlog-size too small?)`;
+  return `${nameOf(address)} cannot resume replication where the import stopped (is its repl-backlog-size too small?)`;
 }

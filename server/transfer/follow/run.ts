@@ -9,7 +9,7 @@ const SHOW_EVERY_MS = 100;
 /** A line that would repeat the last one is shown only after so many ms. */
 const REPEAT_AFTER_MS = 10_000;
 const STOPPED =
-  'stopped. Run this command again to resume, or send KV.FOLLOW END to abandon the import. Until the import ends, the target keeps expired keys';
+  'stopped. Run this command again to resume, or send KV.FOLLOW END to the target to abandon the import. Until the import ends, the target does not delete expired keys';
 
 /** The flags of `ringkv switch`. Times are in seconds. */
 export interface SwitchGiven {

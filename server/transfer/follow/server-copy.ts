@@ -14,7 +14,9 @@ export async function copyOfServer(url: string, given: SourceGiven, progress: Pr
   const shards = await source.shards();
   const mustBeSettled = async (): Promise<void> => {
     if (!(await source.isSettled(shards)))
-      throw new Error('slots are moving in the source: try again afterwards');
+      throw new Error(
+        'slots are moving in the source cluster: run the import again when its resharding is over',
+      );
   };
   await mustBeSettled();
   const replicas = shards.map((shard) => new Replica(shard, { source, notice: () => {} }));

@@ -54,7 +54,9 @@ function serverAddress(
   if (url === undefined || !/^rediss?:$/.test(url.protocol) || url.hostname === '' || url.hash !== '')
     throw new Error(`the source must be ${FORM}`);
   if (!/^(\/0?)?$/.test(url.pathname + url.search))
-    throw new Error(`all databases are copied, so the source must be just ${FORM}`);
+    throw new Error(
+      `the URL cannot have a database number or options, since all databases are copied: the source must be just ${FORM}`,
+    );
   const tls = { cacert: given.sourceCacert, cert: given.sourceCert, key: given.sourceKey };
   return {
     host: url.hostname.replace(/^\[|\]$/g, ''),

@@ -39,7 +39,7 @@ export class SourcePause {
     const way = isCluster ? 'Stop that replica' : WITHOUT_SENTINELS;
     const refusal = (what: string, { message }: Error): Error =>
       new Error(
-        `${what}: ${message}. Writes to a promoted replica would be lost. ${way}, and run this command again`,
+        `${what}: ${message}. The switch was refused, since a failover could promote an unpaused replica, whose writes would be lost. ${way}, and run this command again`,
       );
     const members = await (mayFailOver ? source.members() : Promise.resolve([])).catch((error: Error) => {
       throw refusal('the Sentinels cannot be asked for the replicas', error);
@@ -102,8 +102,8 @@ export class SourcePause {
         ),
       );
     return left.length === 0
-      ? 'the source takes writes again'
-      : `send CLIENT UNPAUSE to ${left.join(' and ')}`;
+      ? 'keep your applications on the source, which accepts writes again'
+      : `the source may still be paused, so send CLIENT UNPAUSE to ${left.join(' and ')}`;
   }
 }
 

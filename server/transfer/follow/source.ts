@@ -94,7 +94,10 @@ export class Source {
       endpoint.startsWith(':') ? asked : addressOfMember(asked, endpoint);
     this.others = nodes.filter(({ endpoint }) => !endpoint.startsWith(':')).map(addressOf);
     const masters = nodes.filter(({ slots }) => slots !== '');
-    if (masters.length === 0) throw new Error(`${nameOf(asked)} is in a cluster that has no slots`);
+    if (masters.length === 0)
+      throw new Error(
+        `${nameOf(asked)} is in a Redis Cluster that has no slots assigned, so it cannot be imported`,
+      );
     return masters
       .map((node) => ({ name: node.slots, address: addressOf(node) }))
       .sort((a, b) => Number.parseInt(a.name, 10) - Number.parseInt(b.name, 10));

@@ -50,7 +50,7 @@ export async function switchOver(options: SwitchOptions): Promise<void> {
   try {
     const check = async (): Promise<void> => {
       await pause.hold(timeoutMs + SPARE_MS);
-      say('the source takes no writes; waiting for the last ones');
+      say('writes are paused on the source; waiting for the last ones to reach the target');
       await caughtUp(shards, masters, marks);
       if (!(await source.isSettled(shards))) throw new Error('slots are moving in the source');
       if (options.sample === 0) return;
@@ -68,12 +68,14 @@ export async function switchOver(options: SwitchOptions): Promise<void> {
   } catch (error) {
     throw new Error(`${(error as Error).message}. Do not switch: ${await pause.lift()}`);
   }
-  say('switch now: point your programs at RingKV');
+  say('switch now: point your applications at RingKV');
   say(
-    `The old server holds writes for ${pauseMs / 1000} seconds. Shut it down before then: later writes there are not copied.`,
+    `Writes stay paused on the old server for ${pauseMs / 1000} seconds. Shut it down before then: later writes there are not copied.`,
   );
   if (pause.unreached.length > 0)
-    say(`warning: these replicas cannot be reached, and must stay down: ${pause.unreached.join(', ')}`);
+    say(
+      `warning: these replicas of the source could not be reached and are not paused. Keep them down, or one could be promoted and accept writes that are not copied: ${pause.unreached.join(', ')}`,
+    );
   if (pause.replicaNames.length > 0)
     say(
       `Its replicas are paused too, since they could be promoted: ${pause.replicaNames.join(', ')}. Stop any Sentinels first, then these replicas.`,
@@ -83,7 +85,7 @@ export async function switchOver(options: SwitchOptions): Promise<void> {
 async function late(ms: number): Promise<never> {
   await wait(ms, undefined, { ref: false });
   throw new Error(
-    `the target has not caught up within ${ms / 1000} seconds: is the importer running, and its lag small?`,
+    `the switch was cancelled because the target has not caught up within ${ms / 1000} seconds: check that \`ringkv import --follow\` is running with a small lag, then try again`,
   );
 }
 
@@ -98,7 +100,7 @@ async function caughtUp(
       const end = await master.replication();
       if (!end.isMaster)
         throw new Error(
-          `${nameOf(master.address)} is a replica: name its master, whose writers have to pause`,
+          `${nameOf(master.address)} is a replica: run the switch again with its master as the source, since writes have to be paused there`,
         );
       return end;
     }),

@@ -6,7 +6,9 @@ import { asking } from './source-link.js';
 
 /** Warnings about what the importer changes for the source by being its replica. */
 export async function sideEffectsOn(shards: readonly Shard[]): Promise<string[]> {
-  const warnings = ['the source counts this importer as a replica: WAIT includes it'];
+  const warnings = [
+    'the source counts this importer as a replica: WAIT includes it, so WAIT may succeed with one real replica fewer than it asks for',
+  ];
   for (const { address } of shards)
     await asking(address, async (server) => {
       const name = nameOf(address);
@@ -17,7 +19,7 @@ export async function sideEffectsOn(shards: readonly Shard[]): Promise<string[]>
         );
       if (await isWatched(server))
         warnings.push(
-          `the Sentinels of ${name} list this importer as a dead replica until SENTINEL RESET, and never promote it`,
+          `the Sentinels of ${name} list this importer as a dead replica until SENTINEL RESET, and never promote it; the import is not affected`,
         );
     });
   return warnings.map((warning) => `warning: ${warning}`);
@@ -33,6 +35,6 @@ export async function missingAt(target: Target): Promise<string[]> {
   const known = await Promise.all(SUBSTITUTES.map((name) => target.has(name)));
   return SUBSTITUTES.filter((_, i) => !known[i]).map(
     (name) =>
-      `warning: the target has no ${name}, which the source may send: give its new name with --rename-command, or take that line out until the switch`,
+      `warning: the target has no ${name}, and the import will stop if the source sends it: add --rename-command ${name} <new name>, or remove that rename-command line from the config of the target until the switch`,
   );
 }

@@ -34,5 +34,7 @@ async function deleteKeys(target: Target, db: number): Promise<void> {
     for await (const keys of pages(target, db, ['SCAN'], [])) await target.repeat(db, [['DEL', ...keys]]);
     await wait(LOOK_EVERY_MS);
   }
-  throw new Error(`database ${db} of the target does not become empty: stop its other writers`);
+  throw new Error(
+    `database ${db} of the target could not be emptied: stop the other clients that write to it, and run this command again`,
+  );
 }

@@ -69,8 +69,10 @@ class SavedImport {
 
     const isRepeatable = command === 'import' && checked.commands === 0;
     const again =
-      existing === 'replace' || isRepeatable ? 'again' : 'again with --replace, which deletes all its keys';
-    this.state = `the target holds a part of the data: run the command ${again}`;
+      existing === 'replace' || isRepeatable
+        ? 'again'
+        : 'again with --replace, which first deletes ALL keys of the target';
+    this.state = `only a part of the data was written to the target: run the command ${again}`;
     if (existing === 'replace') await empty(target);
     const evictions = await Evictions.fromNow(target);
     const loaded = await loadSaved(data, target, checked.commands > 0, {
@@ -84,7 +86,7 @@ class SavedImport {
     const evicted = await evictions.news();
     this.state = 'all keys and libraries are written, but not all users';
     for (const argv of users) await target.ask(0, ...argv);
-    this.state = `everything was written, but keys are missing: raise maxmemory and run the command ${again}; --partial accepts evictions`;
+    this.state = `everything was written, but evicted keys are missing: raise maxmemory and run the command ${again}. If evictions are acceptable, nothing needs to be done`;
     if (evicted !== undefined && !this.options.partial) throw new Error(evicted);
     if (evicted !== undefined) this.say(evicted);
     if (command === 'import' && checked.users.length > 0)
@@ -107,7 +109,7 @@ class SavedImport {
     const { partial } = this.options;
     let problems = 0;
     const leftOut = (problem: string): void => {
-      if (++problems <= MOST_NAMED || partial) this.say(`${partial ? 'left out' : 'cannot take'} ${problem}`);
+      if (++problems <= MOST_NAMED || partial) this.say(`${partial ? 'left out' : 'cannot load'} ${problem}`);
     };
     const checked = await checkSaved(data, target, {
       leftOut,
@@ -115,8 +117,10 @@ class SavedImport {
       progress: this.progressOf('checking', data),
     });
     if (problems === 0 || partial) return checked;
-    const named = problems > MOST_NAMED ? `, of which ${MOST_NAMED} are named` : '';
-    throw new Error(`${counted(problems, 'item')} cannot be taken${named}; --partial takes the rest`);
+    const named = problems > MOST_NAMED ? ` (the first ${MOST_NAMED} are listed above)` : '';
+    throw new Error(
+      `the ${this.options.command} was refused because ${counted(problems, 'item')} cannot be loaded${named}. Add --partial to skip such items and load the rest, which also allows evictions`,
+    );
   }
 
   /** A backup is to bring back one state, and the commands of an AOF build on an empty server. */
@@ -129,10 +133,10 @@ class SavedImport {
     const held = keys > 0 ? counted(keys, 'key') : counted(libraries, 'function library');
     const merge =
       commands > 0
-        ? "runs the AOF's commands on the existing data, including any FLUSHALL or FLUSHDB"
-        : 'overwrites only those of the same name';
+        ? "run the AOF's commands on the existing data, including any FLUSHALL or FLUSHDB"
+        : 'overwrite only those of the same name';
     throw new Error(
-      `the target holds ${held}: --replace first deletes ALL its keys and function libraries; --merge ${merge}`,
+      `the ${this.options.command} was refused because the target holds ${held}. Add --replace to delete ALL its keys and function libraries first, or --merge to ${merge}`,
     );
   }
 
@@ -146,7 +150,9 @@ class SavedImport {
         : checked.bytes * (await checked.rehearsal.sample.shareIn(target));
     const shortage = shortageOf(rooms, bytes, freed);
     if (shortage !== undefined)
-      throw new Error(`${shortage}; --partial accepts evictions, so keys may be lost`);
+      throw new Error(
+        `the ${this.options.command} was refused because ${shortage}. Raise maxmemory, or add --partial to load anyway: keys may then be evicted, and data that RingKV cannot load is skipped`,
+      );
   }
 
   /** The most bytes that the data counts for while an AOF is replayed. Only running its commands can tell. */

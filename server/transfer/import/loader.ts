@@ -175,7 +175,10 @@ export class Loader {
     }
     this.written = undefined;
     if (fits) return this.key(item, held, undefined, written);
-    const remedy = most < collectionBytes ? 'give Node.js a larger heap' : 'upgrade all nodes of the target';
+    const remedy =
+      most < collectionBytes
+        ? 'give Node.js a larger heap (--max-old-space-size in NODE_OPTIONS)'
+        : 'upgrade all nodes of the target';
     const tooLarge = `it needs about ${size(memory)} of memory, but the limit is ${size(most)}: ${remedy}`;
     const leaveOut = (): Promise<void> | undefined =>
       this.key(item, held, Number.isFinite(memory) ? tooLarge : TOO_LONG);

@@ -96,7 +96,9 @@ export class LogWrites {
         return argv;
       case 'evalsha': {
         const script = this.scripts.get(argv[1].toLowerCase());
-        return script === undefined ? 'its script is not in the input' : ['EVAL', script, ...argv.slice(2)];
+        return script === undefined
+          ? 'the text of the script that it calls is not in the imported data'
+          : ['EVAL', script, ...argv.slice(2)];
       }
       case 'function|load':
         return ['FUNCTION', 'LOAD', 'REPLACE', argv.at(-1)!];

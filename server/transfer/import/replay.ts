@@ -95,7 +95,7 @@ export class Replay {
         if (!isAgain) return this.settle(write, answer);
         if (!write.isIdempotent && isInDoubt(answer))
           throw new Error(
-            `${write.argv[0]} may have been applied, and must not run twice: ${answer.message}`,
+            `${write.argv[0]} may have been applied and must not run twice, so the load stopped: ${answer.message}`,
           );
         waiting.set(write.lane, answer);
         return true;

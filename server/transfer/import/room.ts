@@ -43,7 +43,7 @@ export function shortageOf(rooms: readonly Room[], bytes: number, freed: number)
     .filter(({ bound, needed }) => needed > bound);
   if (short.length === 0) return undefined;
   const megabytes = Math.ceil((SPARE * Math.max(...short.map(({ needed }) => needed))) / 2 ** 20);
-  return `the data does not fit the target's maxmemory of ${size(short[0].bound)}, since RingKV counts bytes on its disk: it needs maxmemory ${megabytes}mb or more`;
+  return `the data does not fit the target's maxmemory of ${size(short[0].bound)}, since RingKV counts its size on disk, not in memory: it needs maxmemory ${megabytes}mb or more`;
 }
 
 /** An even sample of a load's keys, which tells how much of it replaces keys that the target has. */

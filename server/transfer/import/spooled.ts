@@ -17,7 +17,8 @@ export async function spooled(source: string): Promise<Input> {
   const found = isStandardInput ? undefined : statSync(source, { throwIfNoEntry: false });
   if (!isStandardInput && (found === undefined || found.isFile() || found.isDirectory()))
     return { path: source, name: source };
-  if (isStandardInput && process.stdin.isTTY) throw new Error('standard input is a terminal: name a file');
+  if (isStandardInput && process.stdin.isTTY)
+    throw new Error('the data cannot be read from a terminal: name a file, or pipe the data in');
   const name = isStandardInput ? 'standard input' : source;
   try {
     const folder = mkdtempSync(join(tmpdir(), 'ringkv-import-'));

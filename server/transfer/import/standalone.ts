@@ -20,8 +20,8 @@ export async function answerAsStandalone(target: Target): Promise<string | undef
   try {
     if (!(await isEmpty(target))) return undefined;
     await target.ask(0, 'KV.STANDALONE');
-    return 'like the source, the target answers as a Redis without cluster support, unless cluster-redirects is set';
+    return 'like the source, the target answers as a Redis without cluster support from here on, unless cluster-redirects is set; if you use cluster clients, set it to auto or yes';
   } catch (error) {
-    return `unlike the source, the target answers CLUSTER commands; set cluster-redirects no (${(error as Error).message})`;
+    return `unlike the source, the target answers CLUSTER commands, and turning that off failed (${(error as Error).message}). The load continues; set cluster-redirects no on the target if your clients expect a Redis without cluster support`;
   }
 }

@@ -49,7 +49,8 @@ export function isOfItem({ message }: Error): boolean {
 
 /** An error reply to `argv`, with its cause if that is a renamed command. */
 export function explained(error: Error, [name]: Argv): Error {
-  if (error instanceof Unreachable) return new Unreachable(`the node was lost: ${error.message}`);
+  if (error instanceof Unreachable)
+    return new Unreachable(`the connection to the target node was lost: ${error.message}`);
   return new Error(missingCommand(error.message) ?? `${name.toUpperCase()} failed: ${error.message}`);
 }
 
@@ -182,7 +183,11 @@ export class Target {
       const { message } = error as Error;
       const missing = missingCommand(message);
       if (missing === undefined) throw error;
-      throw new Error(missing.includes('KV.IMPORT') ? `${missing} It came with RingKV 0.11.` : missing);
+      throw new Error(
+        missing.includes('KV.IMPORT')
+          ? `${missing} If not, the target is not RingKV 0.11 or later.`
+          : missing,
+      );
     }
   }
 

@@ -24,7 +24,8 @@ const BYTES_AT_ONCE = 16 << 20;
 /** Deletes a key if it still holds what was copied. */
 const DELETE_COPIED =
   "if redis.call('DUMP', KEYS[1]) ~= ARGV[1] then return 0 end return redis.call('DEL', KEYS[1])";
-const CHANGED = 'ERR a key was changed while it was copied, and is still here: migrate it again with REPLACE';
+const CHANGED =
+  'ERR a key was changed while it was copied, so it stays on the source and the target has an outdated copy: migrate it again with REPLACE';
 const NO_KEY = '+NOKEY';
 const UNKNOWN_FORMAT = /^-ERR (DUMP payload version|Bad data format)/;
 /** What PTTL says of keys that do not expire, and of those that are not there. */
@@ -44,7 +45,7 @@ export async function migrate(call: ServerCall, wanted: Migration): Promise<stri
   const address = `${wanted.host}:${wanted.port}`.toLowerCase();
   const allowed = call.server.settings.values.migrateTargets;
   if (!allowed.some((one) => one.toLowerCase() === address))
-    return '-ERR MIGRATE connects only to servers that the setting migrate-targets names; nothing was moved';
+    return '-ERR MIGRATE connects only to servers that the setting migrate-targets names, so add the host:port of the target there; nothing was moved';
   try {
     const target = await Target.open(wanted.host, Number(wanted.port), wanted.timeoutMs);
     try {

@@ -35,7 +35,7 @@ it('a dump cannot make more than a collection holds, whatever it promises or has
     value(LIST, packedLength(1), packedZeros(70_000)),
     value(LIST_PACKED, packedLength(1), packedLength(2), packedZeros(70_000)),
   ];
-  for (const text of texts) expect(() => collectionOf(text)).toThrow(/takes 16 MB at most/);
+  for (const text of texts) expect(() => collectionOf(text)).toThrow(/may be 16 MB at most/);
   expect(collectionOf(value(LIST, packedLength(0xffffffff), ...packedString('a')))).toBe('other');
 });
 

@@ -10,7 +10,8 @@ const INTEGER_32 = 0xc2;
 const LZF = 0xc3;
 /** The most that a dump may hold once it is unpacked, because it is read in one go. */
 const MOST_DUMPED_BYTES = 16 << 20;
-export const DUMP_TOO_LARGE = 'ERR a dump of a hash, list or set takes 16 MB at most';
+export const DUMP_TOO_LARGE =
+  'ERR the value is too large: a dump of a hash, list or set may be 16 MB at most';
 
 const NOTHING = Buffer.alloc(0);
 

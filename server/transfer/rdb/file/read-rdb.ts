@@ -276,7 +276,7 @@ export class RdbParser implements Parser<RdbItem> {
   }
 
   private tooLarge(type: string): Unsupported {
-    return this.unsupported(type, `a part of it takes more than ${this.reader.mostBytes} bytes`);
+    return this.unsupported(type, `a part of it is larger than the limit of ${this.reader.mostBytes} bytes`);
   }
 
   private unknown(what: string): ReadError {

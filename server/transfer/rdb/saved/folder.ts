@@ -97,11 +97,15 @@ export async function chooseIn(folder: string): Promise<Choice> {
     throw new ReadError(
       'foreign',
       undefined,
-      'it holds no RDB file and no AOF, or several: name the file',
+      'it holds no RDB file and no AOF, or several: give the path of the file to load instead of the folder',
       folder,
     );
   }
-  return younger(rdb, aof, 'Name one: Redis loads the AOF only with appendonly yes');
+  return younger(
+    rdb,
+    aof,
+    'Give the path of one of them instead of the folder: the AOF if Redis ran with appendonly yes, else the RDB file',
+  );
 }
 
 /** Of an RDB file and an AOF. Rejects, with `wayOut`, if that cannot be told. */

@@ -91,7 +91,12 @@ async function openOnce(source: AsyncIterable<Buffer>, file: string): Promise<Sa
   const content = await named(file, contentOf(counted(source, data)));
   if (content.format === 'empty') throw isEmpty(file);
   if (content.format === 'manifest')
-    throw new ReadError('foreign', undefined, 'it is only the manifest of an AOF: name its folder', file);
+    throw new ReadError(
+      'foreign',
+      undefined,
+      'it is only the manifest of an AOF: give the path of its folder instead',
+      file,
+    );
   async function* read(options?: ReadOptions): AsyncGenerator<SavedItem[], void> {
     try {
       yield* readAof(content.chunks, options);
