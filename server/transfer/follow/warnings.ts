@@ -35,6 +35,6 @@ export async function missingAt(target: Target): Promise<string[]> {
   const known = await Promise.all(SUBSTITUTES.map((name) => target.has(name)));
   return SUBSTITUTES.filter((_, i) => !known[i]).map(
     (name) =>
-      `warning: the target has no ${name}, and the import will stop if the source sends it: add --rename-command ${name} <new name>, or remove that rename-command line from the config of the target until the switch`,
+      `warning: the target has no ${name}, which the source may send; the import would then stop. To prevent that, add --rename-command ${name} <new name>, or remove that rename-command line from the config of the target until the switch`,
   );
 }
