@@ -263,7 +263,7 @@ describe('ringkv backup', () => {
       commands('KV.BACKUP NEXT; KV.BACKUP BEGIN x; KV.BACKUP BEGIN; KV.BACKUP END'),
     );
     expect(wrong.join('')).toMatch(
-      /^-ERR .*no backup was started.*\r\n-ERR syntax error\r\n\+OK\r\n-ERR no backup was read/,
+      /^-ERR .*no backup was started.*\r\n-ERR syntax error\r\n\+OK\r\n-ERR .*not read a backup/,
     );
     for (const one of readers) await one.command('KV.BACKUP', 'BEGIN');
     expect(await readers[8].command('KV.BACKUP', 'NEXT')).toMatch(/^-ERR .*8 other clients/);

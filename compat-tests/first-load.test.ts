@@ -239,7 +239,7 @@ it('a new cluster serves nobody until one founder has loaded its file, and count
 
   await other.start();
   expect(await other.command('SET', 'a', 'b')).toMatch(/^-LOADING /);
-  await other.process.says(/clients get LOADING until node \w{8} has loaded.*If that is lost/);
+  await other.process.says(/clients get LOADING until node \w{8} has loaded.*If its data folder is lost/);
   await started(loader);
   expect(loader.process.output).toContain('the last start was interrupted');
   for (const node of nodes) {

@@ -24,7 +24,9 @@ it('a node holds its cache to what the heap has room for, and says so', async ()
   const connection = await node.connect();
   for (let key = 0; key < 200; key++)
     expect(await connection.command('SETRANGE', `${key}`, '750000', 'x')).toBe(':750001\r\n');
-  await node.process.says(/cache-size is 256 MB, but the cache is held to 32 MB.*--max-old-space-size=576/);
+  await node.process.says(
+    /cache-size is 256 MB, but the cache is limited to 32 MB.*--max-old-space-size=576/,
+  );
   await connection.command('CONFIG', 'SET', 'cache-size', '1gb');
   await node.process.says(/cache-size is 1024 MB, but/);
 });

@@ -150,8 +150,8 @@ it('the log names the open twins of renamed and denied commands', async () => {
   const users = ['user app on >pw ~* +@all -shutdown', 'user safe on >pw ~k +@all -@dangerous'];
   const node = await startNode({ config: fileWith('rename-command SYNC ""', ...users) });
   expect(node.process.output.match(/\w+ is (renamed|denied)[^:]*/g)).toEqual([
-    'SYNC is renamed, but KV.BACKUP does as much',
-    'SHUTDOWN is denied to app, but KV.LEAVE does as much',
+    'SYNC is renamed or disabled, but clients can still do the same with KV.BACKUP',
+    'SHUTDOWN is denied to app, but they can still do the same with KV.LEAVE',
   ]);
 });
 

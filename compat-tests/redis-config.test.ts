@@ -73,7 +73,7 @@ describe('a config file of Redis', () => {
       host: '127.0.0.1 -192.0.2.1',
       clientOutputBufferLimit: { normal: { hard: 0 } },
     });
-    expect(notes.join()).toMatch(/without effect here: .*\bsave\b/);
+    expect(notes.join()).toMatch(/no effect in RingKV: .*\bsave\b/);
   });
 
   it('starts a node as it starts Redis, also when Redis has written it', async () => {
@@ -133,8 +133,8 @@ describe('the flags of redis-server', () => {
     const { values, notes } = load(line, {}, { RINGKV_HOST: '127.0.0.2' });
     expect(values).toMatchObject({ host: '127.0.0.1 -::1', logLevel: 'warn' });
     expect(notes).toEqual([
-      'settings of Redis without effect here: appendonly, save',
-      'save takes no snapshots here: use backup-interval to schedule backups',
+      'these Redis settings are accepted, but have no effect in RingKV: appendonly, save',
+      'the setting save has no effect: RingKV logs every write to disk, and takes no snapshots. For periodic RDB backups, set backup-interval',
     ]);
     const own = { port: '0', 'tls-cert-file': 'a.crt', 'tls-key-file': 'a.key', 'tls-auth-clients': 'no' };
     expect(load('', { ...own, 'tls-port': '6380' }).values).toMatchObject({ port: 6380, tls: 'yes' });

@@ -127,7 +127,7 @@ it('a misspelled command, or a name that is taken, stops the start', async () =>
   writeFileSync(config, 'rename-command FLUSHAL ""\nrename-command KEYS get\n');
   const node = spawnRingKV({ config, dir: folder.path, port: '0' });
   try {
-    await node.says(/flushal: there is no such command.*keys: another command has the new name/);
+    await node.says(/flushal: there is no such command.*keys: the new name is already that of/);
     expect(await node.ended()).not.toBe(0);
   } finally {
     await node.stop('SIGKILL');

@@ -264,7 +264,7 @@ describe('versions of a node alone', () => {
     for (let i = 0; i < 5; i++) expect(await ask('KV.PUT', 'many', '', String(i))).toMatch(/:\d+$/);
     const before = await siblings(ask, 'many');
     expect(await ask('KV.PUT', 'many', '', 'one too many')).toMatch(
-      /^-SIBLINGS 5 concurrent versions, no more/,
+      /^-SIBLINGS 5 concurrent versions exist and max-siblings allows no more/,
     );
     expect(await siblings(ask, 'many')).toEqual(before);
     expect(await ask('KV.PUT', 'many', before.context, 'resolved')).toMatch(/:\d+$/);
@@ -297,7 +297,10 @@ describe('versions of a node alone', () => {
     const [two, three, seen, deleted, refused] = (await ask('EXEC')) as Reply[];
     const dots = (seen as [string, Reply[][]])[1].map(([, dot]) => dot);
     expect(dots).toEqual([three, two]);
-    expect([deleted, refused]).toEqual([0, '-ERR invalid context: it is garbled, or of another key']);
+    expect([deleted, refused]).toEqual([
+      0,
+      '-ERR invalid context: it is malformed or belongs to another key; get a new one with KV.SIBLINGS',
+    ]);
     expect((await siblings(ask, 'tx')).values).toEqual(['three', 'two']);
   });
 

@@ -220,7 +220,7 @@ async function busOf(cluster: RingCluster): Promise<string> {
 
 describe('a node does not start', () => {
   it.each([
-    ['without a certificate', () => ({ tls: 'yes' }), /tls-cert-file is empty/],
+    ['without a certificate', () => ({ tls: 'yes' }), /tls-cert-file is not set/],
     [
       'with a key that is not the certificate’s',
       () => ({ tls: 'yes', ...settingsOf(ours), 'tls-key-file': strangers.key }),
@@ -229,7 +229,7 @@ describe('a node does not start', () => {
     [
       'when it would not know whom to believe',
       () => ({ tls: 'yes', ...settingsOf(ours), 'tls-ca-cert-file': '' }),
-      /tls-ca-cert-file is empty/,
+      /tls-ca-cert-file is not set/,
     ],
   ])('%s', async (_, settings, why) => {
     const node = spawnRingKV({ port: '0', dir: `${folder.path}/never`, ...settings() });

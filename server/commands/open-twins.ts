@@ -33,12 +33,12 @@ export function openTwins(table: CommandTable, users: Iterable<User>): string[] 
     twins.filter(hasName).flatMap((twin) => {
       const [closed, open] = [command.toUpperCase(), twin.split(' ')[0].toUpperCase()];
       if (!hasName(command))
-        return `${closed} is renamed, but ${open} does as much: add a rename-command line for it`;
+        return `${closed} is renamed or disabled, but clients can still do the same with ${open}: to prevent that, add a rename-command line for ${open}`;
       const names = limited
         .filter((user) => !mayRun(user, command) && mayRun(user, twin))
         .map(({ name }) => name);
       if (names.length === 0) return [];
-      return `${closed} is denied to ${names.join(', ')}, but ${open} does as much: add the rule -${open.toLowerCase()}`;
+      return `${closed} is denied to ${names.join(', ')}, but they can still do the same with ${open}: to prevent that, add the ACL rule -${open.toLowerCase()} to these users`;
     }),
   );
 }

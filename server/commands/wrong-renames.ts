@@ -16,7 +16,10 @@ export function wrongRenames(renames: readonly Rename[]): string[] {
     if (!exists(from)) return [`rename-command ${from}: there is no such command, or it is renamed twice`];
     changed.set(from, false);
     if (to === '') return [];
-    if (exists(to)) return [`rename-command ${from}: another command has the new name already`];
+    if (exists(to))
+      return [
+        `rename-command ${from}: the new name is already that of another command; choose a different one`,
+      ];
     changed.set(to, true);
     return [];
   });

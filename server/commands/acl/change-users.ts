@@ -71,7 +71,9 @@ export function takeUserSettings(
     return changes;
   };
   const rest =
-    names.length > Number(setsPassword) + Number(setsUsers) ? ', except for the other settings' : '';
+    names.length > Number(setsPassword) + Number(setsUsers)
+      ? '; the settings other than requirepass and user were changed'
+      : '';
   change(call, edit, 'setting', (error) => done(error && error + rest));
 }
 
@@ -143,7 +145,9 @@ const save = aclAdminRow({
     if (settings.values.aclfile === '') return reply.error(NO_FILE);
     const all = users.sorted();
     if (all.some(({ name }) => hasBlanks(name)))
-      return reply.error('ERR An ACL file cannot hold a user with a space in its name');
+      return reply.error(
+        'ERR The users were not saved: an ACL file cannot hold a user with a space in its name',
+      );
     try {
       writeAclFile(settings, all);
     } catch (error) {

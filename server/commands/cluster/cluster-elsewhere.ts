@@ -15,11 +15,12 @@ function elsewhere(
 ): ServerCommandSpec {
   const title = `CLUSTER ${name.toUpperCase()}`;
   return clusterRow({ name: `cluster|${name}`, arity, flags, since, summary, complexity }, ({ reply }) =>
-    reply.error(`ERR ${title} is not how a RingKV cluster changes: ${instead}`),
+    reply.error(`ERR ${title} is not supported by RingKV: ${instead}`),
   );
 }
 
-const RING = 'the ring gives every node its slots, in proportion to its weight: see KV.RING and KV.WEIGHT';
+const RING =
+  'slots are assigned automatically, in proportion to the weight of each node. KV.RING shows them, and KV.WEIGHT changes a weight';
 const NO_FOLLOWERS = 'every node is a master, and another replica of a slot takes over automatically';
 const EPOCH = 'the nodes agree on epochs automatically';
 
@@ -30,7 +31,7 @@ export const elsewhereCommands: readonly ServerCommandSpec[] = [
   elsewhere(
     'meet',
     -4,
-    'start the new node with --seeds and it joins',
+    'to add a node, start it with --seeds and the cluster-secret of the cluster',
     '3.0.0',
     'Introduces a node to a Redis Cluster',
   ),
@@ -44,7 +45,7 @@ export const elsewhereCommands: readonly ServerCommandSpec[] = [
   elsewhere(
     'reset',
     -2,
-    'KV.LEAVE, then start the node on an empty folder',
+    'to reset a node, send it KV.LEAVE, then start it with an empty data folder',
     '3.0.0',
     'Makes a node of a Redis Cluster forget its cluster',
     'O(1)',

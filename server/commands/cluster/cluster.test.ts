@@ -149,9 +149,7 @@ describe('CLUSTER', () => {
     expect(run('countkeysinslot', '7')).toBe(':3\r\n');
     expect(run('getkeysinslot', '7', '2')).toBe('*2\r\n$1\r\na\r\n$1\r\nb\r\n');
     expect(run('links')).toContain(`$2\r\nto\r\n$4\r\nnode\r\n$40\r\n${SHOWN(2)}\r\n`);
-    expect(run('meet', 'x', '1')).toMatch(
-      /^-ERR CLUSTER MEET is not how a RingKV cluster changes: .*--seeds/,
-    );
+    expect(run('meet', 'x', '1')).toMatch(/^-ERR CLUSTER MEET is not supported by RingKV: .*--seeds/);
   });
 
   it('tells slots that cannot be written from lost ones', () => {

@@ -7,7 +7,7 @@ const MAX_COUNT = 2n ** 63n - 1n;
 /** More repeated elements than this are refused: the node serves nobody else while it chooses them. */
 const MAX_REPEATED = 1 << 20;
 const MAX_REPEATED_BYTES = 512 << 20;
-const TOO_MANY = `ERR value is out of range, a negative count gives ${MAX_REPEATED} elements and 512 MB at most`;
+const TOO_MANY = `ERR value is out of range, a negative count may ask for at most ${MAX_REPEATED} elements and 512 MB`;
 
 /** How many are asked for, negative: repeated ones too; or an error line. */
 export function parseRandomCount(text: string): number | string {

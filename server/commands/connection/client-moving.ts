@@ -36,7 +36,8 @@ export const clientMaintNotifications = clientRow({
     if (!/^(on|off)$/i.test(state) || !isComplete || !isKnown || movesTo === undefined)
       return reply.error(Errors.syntax);
     const isOn = state.toLowerCase() === 'on';
-    if (isOn && client.resp !== 3) return reply.error('ERR maintenance notifications need RESP3: see HELLO');
+    if (isOn && client.resp !== 3)
+      return reply.error('ERR maintenance notifications need RESP3: send HELLO 3 first');
     client.movesTo = isOn ? movesTo : null;
     reply.ok();
   },

@@ -5,8 +5,7 @@ import { FoundKeys } from './found-keys.js';
 /** Keys asked for in one step. */
 const STEP = 10_000;
 
-const TOO_MANY =
-  'ERR so many keys are found that the reply would exceed client-output-buffer-limit: use SCAN';
+const TOO_MANY = 'ERR so many keys match that the reply would exceed client-output-buffer-limit: use SCAN';
 
 /** KEYS. */
 export const keysCommand: ServerCommandSpec = {

@@ -34,7 +34,9 @@ export const backupCommand: ServerCommandSpec = {
     if (step === 'end')
       return server.backups.end(client)
         ? reply.ok()
-        : reply.error('ERR no backup was read to its end on this connection; an unfinished one is cancelled');
+        : reply.error(
+            'ERR this connection has not read a backup to its end with KV.BACKUP NEXT; if one was in progress, it has been cancelled',
+          );
     if (step !== 'begin' || (format !== 'redis-8' && format !== 'redis-7')) return reply.error(Errors.syntax);
     // Rules that keep a user from SYNC mean to keep it from all keys and password hashes.
     const denied = refuseByRights(server, client, server.table.find(SYNC)!, SYNC);

@@ -9,8 +9,10 @@ import { decodeToken } from './context-token.js';
 import { dotText } from './dots.js';
 
 const NO_RECORD: KeyRecord = { context: [], siblings: [] };
-const BAD_CONTEXT = 'ERR invalid context: it is garbled, or of another key';
-const TOO_FAR_AHEAD = "ERR the context is further ahead of this node's clock than max-clock-drift";
+const BAD_CONTEXT =
+  'ERR invalid context: it is malformed or belongs to another key; get a new one with KV.SIBLINGS';
+const TOO_FAR_AHEAD =
+  "ERR the write was refused, because its context has a timestamp more than max-clock-drift ahead of the node's clock: check the clocks of the nodes";
 
 /** The context in the client's token, or an error line. */
 function contextOf(call: ServerCall, key: string, token: string): readonly number[] | string {
@@ -77,9 +79,9 @@ function objectionTo(
 ): string | null {
   const { maxSiblings, protoMaxBulkLen } = server.settings.values;
   if (versions.length - covered.length >= maxSiblings)
-    return `SIBLINGS ${versions.length} concurrent versions, no more than max-siblings are kept: ${PUT_WITH_CONTEXT}`;
+    return `SIBLINGS ${versions.length} concurrent versions exist and max-siblings allows no more, so the write was refused: ${PUT_WITH_CONTEXT}`;
   if (value.length + bytesOfAll(versions) - bytesOfAll(covered) > protoMaxBulkLen)
-    return `SIBLINGS ${versions.length} concurrent versions would be longer together than proto-max-bulk-len: ${PUT_WITH_CONTEXT}`;
+    return `SIBLINGS ${versions.length} concurrent versions and the new value would be longer together than proto-max-bulk-len, so the write was refused: ${PUT_WITH_CONTEXT}`;
   return null;
 }
 

@@ -107,7 +107,10 @@ const shard: ServerCommandSpec = {
     if (argv.length === 2 && argv[1].toUpperCase() === 'CHECK') return check(call);
     if (argv.length > 1) return reply.error('ERR syntax error');
     const commands = [...new Set(server.crossSlot.uses.all.map(({ command }) => command))].join(', ');
-    const refused = commands === '' ? null : `${commands} with keys of several slots will be refused`;
+    const refused =
+      commands === ''
+        ? null
+        : `clients have sent ${commands} with keys of several slots, which the sharded cluster will refuse: give such keys a common {hash tag}`;
     change(call, (control, _, done) =>
       control.regroup(false, (failure, note) => done(failure, note ?? refused)),
     );

@@ -83,7 +83,7 @@ const SUBCOMMANDS: readonly ServerCommandSpec[] = [
     syntax: 'SCRIPT DEBUG NO',
     run({ argv, reply }) {
       if (argv[2].toLowerCase() === 'no') reply.ok();
-      else reply.error('ERR scripts cannot be debugged here');
+      else reply.error('ERR scripts cannot be debugged here: RingKV has no Lua debugger');
     },
   }),
   scriptRow('exists', {

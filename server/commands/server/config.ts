@@ -88,7 +88,9 @@ const rewrite: ServerCommandSpec = {
   syntax: 'CONFIG REWRITE',
   run({ reply, server }) {
     if (!showInSettings(server.users, server.settings))
-      return reply.error('ERR Rewriting config file: a name or pattern of a user needs an aclfile');
+      return reply.error(
+        'ERR Rewriting config file: the file is unchanged, because it cannot hold the name or a pattern of an ACL user, such as one that is not UTF-8. Saving that user needs an aclfile',
+      );
     const wrong = server.settings.rewrite();
     const isWritten = wrong === null || wrong.startsWith('ERR the file is rewritten');
     if (isWritten && server.settings.values.aclfile === '') server.users.store.saved();

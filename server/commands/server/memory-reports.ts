@@ -66,7 +66,7 @@ const doctor: ServerCommandSpec = {
     const { Memory: memory } = server.infoSections();
     const share = (field: string): number => Number(memory[field]) / Number(memory['memory_limit_bytes']);
     const lines = [
-      `The process takes ${memory['used_memory_rss_human']}, ${Math.round(share('used_memory_rss') * 100)}% of memory-limit.`,
+      `The process uses ${memory['used_memory_rss_human']}, ${Math.round(share('used_memory_rss') * 100)}% of memory-limit.`,
       ...overBudget(server.settings.values),
     ];
     if (share('used_memory_rss') > CLOSE_TO_LIMIT)

@@ -64,7 +64,9 @@ const debug: ServerCommandSpec = {
       allowed === 'no' ||
       (allowed === 'local' && client.via !== 'unixsocket' && !ON_LOOPBACK.test(client.address))
     )
-      return reply.error(`ERR DEBUG command not allowed: enable-debug-command is ${allowed}`);
+      return reply.error(
+        `ERR DEBUG command not allowed: enable-debug-command is ${allowed}. Start the node with it set to yes, or to local for clients on its own machine`,
+      );
     if (argv[1].toLowerCase() !== 'sleep' || argv.length !== 3)
       return reply.error(
         `ERR unknown subcommand or wrong number of arguments for '${beforeNul(argv[1]).slice(0, 128)}'. Try DEBUG HELP.`,

@@ -6,7 +6,7 @@ import { type ClientState, Kind } from '../client/index.js';
 import type { Session } from './session.js';
 
 export const PROTECTED =
-  'DENIED The default user has no password, so only connections from this machine are accepted. Set requirepass, or protected-mode no';
+  'DENIED The default user has no password, so only connections from this machine are accepted. To allow others, set requirepass, or set protected-mode to no';
 
 /**
  * Whether protected mode rejects a client that connects from `host`, as in Redis. A node does not start in

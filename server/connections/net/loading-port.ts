@@ -6,7 +6,7 @@ import { ClientPorts } from './client-ports.js';
 import { endSoon } from './connection.js';
 
 export const LOADING =
-  'LOADING RingKV is checking its whole database, because its last runs ended uncleanly soon after starting';
+  'LOADING RingKV is checking its whole database, because its last runs ended uncleanly soon after starting: retry when the check is done, which may take minutes';
 
 /**
  * Answers clients with LOADING during a long start, as Redis does. A health probe that found the port closed

@@ -127,7 +127,7 @@ function subscribe(command: string, kind: 'channels' | 'patterns'): SentinelComm
     (client, names) => {
       if ([...client[kind], ...names].join().length > MAX_INPUT_BYTES)
         return client.reply.error(
-          `ERR the channel names that a Sentinel client subscribes to may total at most ${MAX_INPUT_BYTES} bytes`,
+          `ERR the subscription was refused: the channel names of one Sentinel client may total at most ${MAX_INPUT_BYTES} bytes`,
         );
       for (const name of names) {
         client[kind].add(name);
@@ -177,9 +177,12 @@ const COMMANDS: Table = {
   unsubscribe: unsubscribe('unsubscribe', 'channels'),
   punsubscribe: unsubscribe('punsubscribe', 'patterns'),
   publish: refused('ERR Only HELLO messages are accepted by Sentinel instances.', 3),
-  shutdown: refused('ERR this Sentinel is part of a RingKV node: send SHUTDOWN to the data port', -1),
+  shutdown: refused(
+    'ERR not supported, because this Sentinel is part of a RingKV node: to stop the whole node, send SHUTDOWN to its data port',
+    -1,
+  ),
   acl: refused(
-    'ERR this Sentinel is part of a RingKV node: its only login is the setting sentinel-requirepass',
+    'ERR not supported, because this Sentinel is part of a RingKV node: it has no ACL users. Set its password with sentinel-requirepass',
     -2,
   ),
 };

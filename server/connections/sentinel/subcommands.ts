@@ -33,7 +33,11 @@ function named(run: (client: SentinelClient, view: View, name: string) => void):
 }
 
 function instead(advice: string): SentinelCommand {
-  return [-2, ({ reply }) => reply.error(`ERR this Sentinel is part of a RingKV node: ${advice}`)];
+  return [
+    -2,
+    ({ reply }) =>
+      reply.error(`ERR not supported, because this Sentinel is part of a RingKV node: ${advice}`),
+  ];
 }
 
 /** Libraries go on to the next Sentinel after a null. */
@@ -94,7 +98,7 @@ const failOver = named((client, view) => {
     client.host !== view.self.host
   )
     return reply.error(
-      "DENIED SENTINEL FAILOVER is accepted only from this node's machine. Set sentinel-requirepass, or protected-mode no",
+      "DENIED SENTINEL FAILOVER is accepted only from this node's machine. To allow others, set sentinel-requirepass, or set protected-mode to no",
     );
   const goOn = client.later();
   const done = (isMoved: boolean): void => {
@@ -115,7 +119,7 @@ const HELP: readonly string[] = [
     'REPLICAS <name>': 'The other nodes.',
     'SENTINELS <name>': 'The Sentinel ports of the other nodes.',
     'CKQUORUM <name>': 'Whether this node reaches enough others.',
-    'FAILOVER <name>': 'Move the lead to another node.',
+    'FAILOVER <name>': 'Make another node the primary.',
     MYID: 'The ID of this node.',
     HELP: 'This text.',
   }).flatMap(([usage, text]) => [usage, `    ${text}`]),
@@ -153,7 +157,7 @@ export const SUBCOMMANDS: Readonly<Record<string, SentinelCommand>> = {
   flushconfig: noSettings,
   debug: noSettings,
   'info-cache': instead('send INFO to the data port'),
-  'simulate-failure': instead('to try a failure, stop a node or send SENTINEL FAILOVER'),
+  'simulate-failure': instead('to test a failover, stop a node or send SENTINEL FAILOVER'),
   'is-master-down-by-addr': noElection,
   'is-primary-down-by-addr': noElection,
 };

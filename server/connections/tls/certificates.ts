@@ -106,7 +106,7 @@ class Certificates {
       throw new SettingError(
         values.tlsCaCertDir !== ''
           ? `tls-ca-cert-dir has no certificate that is named by its hash: run openssl rehash ${values.tlsCaCertDir}`
-          : `tls-ca-cert-file is empty, but ${needsCa} needs a certificate authority to verify certificates`,
+          : `tls-ca-cert-file is not set, but ${needsCa} needs a certificate authority to verify certificates: set it to the PEM file of your CA`,
       );
     const found = identityOf(files);
     if (values.tlsCluster !== 'no' && !found.isForBothEnds)

@@ -36,7 +36,8 @@ function authoritiesIn(folder: string): Buffer[] {
 }
 
 function contentOf(name: string, path: string): Buffer {
-  if (path === '') throw new SettingError(`${name} is empty; tls and tls-cluster need it`);
+  if (path === '')
+    throw new SettingError(`${name} is not set, but TLS needs it: set it to the path of a PEM file`);
   try {
     return readFileSync(path);
   } catch (error) {

@@ -11,7 +11,8 @@ import type { Settings } from '../../settings/config/index.js';
 export const ORIGIN = 90;
 export const ORIGIN_ROW = metaKey('origin');
 
-export const LOADING_FILES = 'LOADING RingKV is loading the files of a Redis';
+export const LOADING_FILES =
+  'LOADING RingKV is loading its initial data from an RDB file or AOF: retry later';
 
 /**
  * What is known about a cluster's initial data. Each field only grows, so nodes can merge them in any order.
@@ -107,7 +108,7 @@ export class Origin {
     if (isStuck && !this.wasStuck)
       log.warn(
         {},
-        `clients get LOADING until node ${loader.slice(0, 8)} has loaded the files of a Redis, but that node is unreachable or has lost the files: start it with its data folder and the files. If that is lost, and all other members answer LOADING, no client has written yet: stop all nodes, and start them with new data folders and those files`,
+        `clients get LOADING until node ${loader.slice(0, 8)} has loaded the initial data from its RDB file or AOF, but that node is unreachable or no longer has the files: start it with its data folder and those files. If its data folder is lost and all other members answer LOADING, no client has written yet, so you can start over: stop all nodes, and start them with new data folders and those files`,
       );
     this.wasStuck = isStuck;
   }

@@ -78,7 +78,7 @@ export class RequestMemory implements RequestSize {
     const bound =
       needed > requestBytes(values)
         ? limitText(server)
-        : `the heap of Node.js (--max-old-space-size) leaves ${heapRoomBytes(values)}`;
+        : `the heap of Node.js (--max-old-space-size) has only ${heapRoomBytes(values)} bytes for it`;
     return new Refusal(
       `ERR this ${what} of ${this.bytes} bytes in ${this.count} arguments needs about ${needed} bytes of memory, and ${bound}: send less at once`,
     ).message;

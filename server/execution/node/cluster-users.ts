@@ -75,7 +75,7 @@ export class ClusterUsers implements UserStore {
         if (failure !== null)
           log.warn(
             { failure },
-            'the ACL users were saved, but the cluster could not be told: a node that reads the same file may mistake it for a manual edit, and undo later ACL changes. Save again once a majority of the nodes is reachable',
+            'the ACL users were saved to the file, but the save could not be recorded in the cluster: a node that reads the same file may mistake it for a manual edit, and undo later ACL changes. Repeat the ACL SAVE or CONFIG REWRITE once a majority of the nodes is reachable',
           );
       },
     );
@@ -101,7 +101,7 @@ export class ClusterUsers implements UserStore {
         this.known.settle(names);
         log.info(
           outcome.result,
-          'the config has edits to users that ACL commands had also changed: the edits were applied to the users in "taken", and not to those in "ignored"',
+          'the config or ACL file of this node has edits to users that ACL commands had also changed: the edits were applied to the users in "taken". Those in "ignored" keep their current rules; use ACL SETUSER if they should change',
         );
       },
     );

@@ -68,8 +68,8 @@ export class Databases implements Keyspace {
     }
     if (swaps.length === 0) return null;
     return (
-      `databases are swapped on the first node, and a cluster cannot keep that: send it ${swaps.join(', then ')}. ` +
-      'That changes the database numbers of their keys; to keep these, run ringkv export before, and FLUSHALL and the import after'
+      `databases are swapped (by SWAPDB) on the only member of the cluster, and several nodes cannot work that way: to let nodes join, send that member ${swaps.join(', then ')}. ` +
+      'This moves keys to other database numbers; to keep the current numbers, run ringkv export before swapping, and FLUSHALL and ringkv import afterwards'
     );
   }
 

@@ -14,12 +14,15 @@ export function followReplicas(settings: Settings, topology: () => Topology, log
     if (replicas === undefined || replicas === setting) return;
     log[level](
       { setting, replicas },
-      'the setting "replicas" applies only to a new cluster, and differs from this cluster: use ringkv replicas to change the number',
+      'the setting "replicas" is ignored, because it applies only to a new cluster: this node uses the number of replicas that its cluster has. Run ringkv replicas only if you want to change that number',
     );
     // The change has checked the quorums that the nodes had then, not those of their config files.
     const objection = quorumObjection(quorumsOf(values), setting, replicas);
     if (objection !== null)
-      log.warn({}, `${objection}: change this node's settings to fit the cluster's number of replicas`);
+      log.warn(
+        {},
+        `${objection}. This node keeps running with these settings: change them to fit the cluster's number of replicas`,
+      );
     settings.adopt('replicas', String(replicas));
   };
   return { formed: () => follow('warn'), ringChanged: () => follow('info') };

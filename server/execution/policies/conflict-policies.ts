@@ -159,7 +159,7 @@ export class ConflictPolicies {
       this.counters.failedMerges++;
       this.onTrouble(
         rule,
-        'versions could not be merged, so clients get a SIBLINGS error for the key: fix the merge function of conflict-policy, or merge them with KV.PUT',
+        'concurrent versions could not be merged, so clients get a SIBLINGS error for the key: fix the merge function of conflict-policy, or read the versions with KV.SIBLINGS and write one value with KV.PUT',
         { one: { key }, err: error },
       );
       return null;
@@ -168,7 +168,7 @@ export class ConflictPolicies {
       if (ms >= SLOW_MERGE_MS)
         this.onTrouble(
           rule,
-          'a conflict policy was slow to merge versions, and blocked this node meanwhile',
+          'a conflict policy was slow to merge the versions of a key, and blocked this node meanwhile: if this repeats, make the merge function faster or the values smaller',
           {
             one: { key },
             ms,

@@ -81,7 +81,7 @@ const stuck: Rule = (facts) => {
   return {
     gravity: 'warning',
     title: `The ring change is waiting for ${names(dead)}`,
-    text: `The change (${change}) continues when that node is up again. You can also roll the change back.`,
+    text: `The change (${change}) continues by itself once you start that node again. To cancel the change instead, roll it back.`,
     commands: [`ringkv rollback${at(facts)}`],
   };
 };
@@ -107,7 +107,7 @@ const refusing: Rule = ({ members }) => {
   return {
     gravity: 'critical',
     title: `The disk of ${names(full)} refuses writes`,
-    text: 'Its log says why. Free some space, or replace the disk; the others fill the new one.',
+    text: 'The log of that node says why. If the disk is full, free some space. If it is broken, replace it: the node copies its data back from the other replicas, if there are any.',
     commands: ['df -h'],
   };
 };
@@ -121,7 +121,7 @@ const filledUp: Rule = (facts) => {
   return {
     gravity: least < NO_FREE ? 'critical' : 'warning',
     title: `${names(full)} ${full.length === 1 ? 'has' : 'have'} little disk left: ${percent(least)}`,
-    text: 'The database needs room to compact. Make room, or add a node, which takes its share of the data.',
+    text: 'The database needs room to compact. Free some space or enlarge the disk. Adding a node helps too, if the cluster then has more nodes than replicas.',
     commands: [`ringkv server --host NEW_HOST --dir NEW_FOLDER --seeds ${seeds(facts)}`],
   };
 };
@@ -157,7 +157,7 @@ const clocks: Rule = ({ members }) => {
   return {
     gravity: 'critical',
     title: `The clock of ${names(wrong)} is off by ${(Math.abs(wrong[0].clockOffBy) / 1000).toFixed(1)} s`,
-    text: 'The other nodes refuse this node until its clock is right. Synchronize the clock with NTP.',
+    text: 'The other nodes refuse to work with that node until its clock is right. Synchronize its clock with NTP.',
     commands: ['timedatectl set-ntp true'],
   };
 };
@@ -188,7 +188,7 @@ const damaged: Rule = ({ members }) => {
   return {
     gravity: 'warning',
     title: `The disk of ${names(some)} has returned damaged data`,
-    text: 'Damaged records are replaced once all their replicas are up. If it happens again, replace the disk.',
+    text: 'Damaged records are restored automatically from the other replicas, once all of these are up. If damage appears again, replace the disk.',
     commands: [`redis-cli ${redisCli(some[0])} kv.repair all`],
   };
 };
@@ -229,7 +229,7 @@ const tooFew: Rule = (facts) => {
       ? 'This node is alone'
       : `There are ${members.length} nodes for ${replicas} copies of each key`,
     text: alone
-      ? `If its machine is lost, so is the data. With ${replicas} nodes each key has ${replicas} copies.`
+      ? `If its machine is lost, so is the data. To keep ${replicas} copies of each key, run a cluster of ${replicas} nodes.`
       : 'Each key has fewer copies than it should. Add nodes.',
     commands: alone ? [] : [`ringkv server --host NEW_HOST --dir NEW_FOLDER --seeds ${seeds(facts)}`],
   };
@@ -241,7 +241,7 @@ const filling: Rule = ({ members }) => {
   return {
     gravity: 'info',
     title: `${names(some)} ${some.length === 1 ? 'is' : 'are'} being filled by the others`,
-    text: 'It began with an empty disk. Keep the other nodes running until everything is copied.',
+    text: 'A node that starts with an empty disk copies its data from the others by itself. Keep them running until it has finished.',
     commands: [],
   };
 };
@@ -252,7 +252,7 @@ const versions: Rule = ({ members }) => {
   return {
     gravity: 'info',
     title: 'Nodes run different versions',
-    text: `${[...known].sort().join(', ')}. Finish the upgrade before nodes join or leave.`,
+    text: `Versions in use: ${[...known].sort().join(', ')}. Upgrade all nodes to the same version before you add or remove a node.`,
     commands: [],
   };
 };

@@ -61,6 +61,6 @@ function refuseSite(header: 'Host' | 'Origin', value: string | undefined): never
   return refuse(
     403,
     'foreign_site',
-    `${header} is ${value}, so the request may come from another site's page in a browser: set requirepass, or add the name to http-allowed-hosts`,
+    `the request was refused because its ${header} header is ${value}, so it may come from another site's page in a browser. To allow it, add that host name to http-allowed-hosts, or set requirepass`,
   );
 }

@@ -69,7 +69,8 @@ export class Visitor {
     const { server } = this.host;
     const state = this.clients.get('default')?.state;
     const user = server.users.all.get(this.user?.name ?? '');
-    if (state === undefined || user === undefined) refuse(401, 'unauthorized', 'the user has been deleted');
+    if (state === undefined || user === undefined)
+      refuse(401, 'unauthorized', 'the ACL user of this request has been deleted');
     for (const argv of user.rights.isAll ? [] : deeds.map(wordsOf)) {
       state.user = user;
       const refusal = refuseByRights(server, state, server.table.find(argv)!, argv);
@@ -143,7 +144,8 @@ function unbind(state: ClientState): void {
 function authOf(credentials: string): Buffer[] {
   const [scheme, rest = ''] = credentials.split(/ +(.*)/s);
   if (/^bearer$/i.test(scheme)) return [Buffer.from(rest, 'latin1')];
-  if (!/^basic$/i.test(scheme)) refuse(401, 'unauthorized', 'Authorization has to be Basic or Bearer');
+  if (!/^basic$/i.test(scheme))
+    refuse(401, 'unauthorized', 'the Authorization header has to use the Basic or Bearer scheme');
   const both = Buffer.from(rest, 'base64');
   const colon = both.indexOf(':');
   if (colon < 0) return [Buffer.alloc(0)];

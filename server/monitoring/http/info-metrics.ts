@@ -31,7 +31,13 @@ const FROM_INFO: readonly Source[] = [
   ['ringkv_resident_memory_bytes', 'gauge', 'Memory', 'used_memory_rss', 'Resident memory of the process.'],
   ['ringkv_live_bytes', 'gauge', 'Memory', 'used_memory_dataset', 'Size of the live keys and values.'],
   ['ringkv_live_max_bytes', 'gauge', 'Memory', 'maxmemory', 'The setting maxmemory; 0 = none.'],
-  ['ringkv_evicted_keys_total', 'counter', 'Stats', 'evicted_keys', 'Keys evicted for this node.'],
+  [
+    'ringkv_evicted_keys_total',
+    'counter',
+    'Stats',
+    'evicted_keys',
+    'Keys evicted to keep this node within maxmemory.',
+  ],
   ['ringkv_record_cache_bytes', 'gauge', 'Memory', 'record_cache_bytes', 'Memory used by the record cache.'],
   [
     'ringkv_record_cache_max_bytes',

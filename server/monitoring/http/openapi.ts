@@ -27,7 +27,7 @@ const FAILURES = {
   400: answer('The request is not valid.', failure),
   401: answer('The password is missing or wrong.', failure),
   403: answer(
-    'The user lacks the right. Or Host or Origin names another site, and there is no password.',
+    'The user lacks the ACL permission, or the Host or Origin header names another site while no password is set.',
     failure,
   ),
   503: answer(

@@ -45,7 +45,7 @@ export function routes(host: HttpHost, metrics: Metrics): Hono<HttpEnv> {
       refuse(
         401,
         'unauthorized',
-        'tls-auth-clients is yes: show a client certificate over HTTPS, or log in with a password',
+        'the request was refused because tls-auth-clients is yes: present a client certificate over HTTPS, or log in with a password',
       );
     return next();
   };
@@ -100,7 +100,8 @@ function readiness({ server, missing }: HttpHost): Response {
   if (server.availability.isOutOfService())
     return plain(
       503,
-      votingTrouble(topology) ?? 'this node reaches too few other nodes for its default consistency levels',
+      votingTrouble(topology) ??
+        'this node is not ready, because it reaches too few other nodes for its default consistency levels: check that they are up and reachable',
     );
   const { self } = topology;
   const sights = server
@@ -109,5 +110,8 @@ function readiness({ server, missing }: HttpHost): Response {
   const uptimeS = (server.nowMs() - server.startedMs) / 1000;
   return isFit(sights, uptimeS)
     ? plain(200, 'ready')
-    : plain(503, 'this node is still connecting to other nodes or catching up with them');
+    : plain(
+        503,
+        'this node is not ready yet: it is still connecting to other nodes or catching up with them',
+      );
 }

@@ -48,7 +48,7 @@ export function usersOfLines(settings: Settings, table: CommandTable | null): Us
 
 function userOfLine(line: UserLine, settings: Settings, table: CommandTable | null): User | string {
   const name = toWire(line.name);
-  if (!line.hasAllRights && hasBlanks(name)) return 'the name has a space';
+  if (!line.hasAllRights && hasBlanks(name)) return 'a user name may not contain a space';
   const context = ruleContext(settings, table);
   const allChannels = context.allChannels || (line.hasAllRights && settings.isDefault('acl-pubsub-default'));
   const rules = line.rules.map(toWire);

@@ -24,14 +24,23 @@ export const BROKEN_PROMISES: Readonly<Record<string, BrokenPromise>> = {
     'off',
     'RingKV does not log users in by certificate: clients have to send AUTH',
   ),
-  'hide-user-data-from-log': unless('no', 'warnings in the log may name keys'),
+  'hide-user-data-from-log': unless('no', 'RingKV cannot hide user data: warnings in its log may name keys'),
   'maxmemory-clients': unless(
     '0',
     'RingKV limits memory only per client: use client-output-buffer-limit and client-query-buffer-limit',
   ),
-  'bind-source-addr': unless('', 'the system chooses the address that this node connects from'),
-  'stream-idmp-duration': unless('100', 'the default is fixed here: use XCFGSET for each stream'),
-  'stream-idmp-maxsize': unless('100', 'the default is fixed here: use XCFGSET for each stream'),
+  'bind-source-addr': unless(
+    '',
+    'RingKV cannot set the source address of its connections: the operating system chooses it',
+  ),
+  'stream-idmp-duration': unless(
+    '100',
+    'this default cannot be changed in RingKV: use XCFGSET for each stream',
+  ),
+  'stream-idmp-maxsize': unless(
+    '100',
+    'this default cannot be changed in RingKV: use XCFGSET for each stream',
+  ),
 };
 
 /** undefined: this value promises nothing that RingKV does not keep. */

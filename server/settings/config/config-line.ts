@@ -19,11 +19,12 @@ export function parseLine(text: string, source: string): ConfigLine | undefined 
   const line = text.trim();
   if (line === '' || line.startsWith('#')) return undefined;
   const parts = /^([\w-]+)\s*(.*)$/s.exec(line);
-  if (parts === null) throw new Error(`${source} is not of the form: name value`);
+  if (parts === null)
+    throw new Error(`${source} cannot be read: write it as a setting name followed by its value`);
   const [, name, rest] = parts;
   const words = redisWordsOf(rest);
   if (words === undefined || rest.includes('\ufffd'))
-    throw new Error(`${source}: the quotes do not balance, or it is not text in UTF-8`);
+    throw new Error(`${source}: the quotes do not balance, or the line is not valid UTF-8`);
   const whole = /^(["'])((?!\1).)*\1$/s.test(rest) ? rest.slice(1, -1) : rest;
   const before = words.length === 1 ? [whole] : (plainWordsOf(whole) ?? words);
   const wasReadOtherwise = before.join('\0') !== words.join('\0');

@@ -23,8 +23,14 @@ export function conflictsIn(values: SettingValues): string[] {
   const isAlone = seeds.length === 0;
   const beyond = conflictPolicy.find(({ db }) => db !== null && db >= databases);
   const rules: readonly Rule[] = [
-    [Number(readQuorum) > replicas, `read-quorum is ${readQuorum}, but replicas is only ${replicas}`],
-    [Number(writeQuorum) > replicas, `write-quorum is ${writeQuorum}, but replicas is only ${replicas}`],
+    [
+      Number(readQuorum) > replicas,
+      `read-quorum is ${readQuorum}, but replicas is only ${replicas}: a quorum cannot exceed the number of replicas`,
+    ],
+    [
+      Number(writeQuorum) > replicas,
+      `write-quorum is ${writeQuorum}, but replicas is only ${replicas}: a quorum cannot exceed the number of replicas`,
+    ],
     [
       heartbeatTimeout < 3 * heartbeatInterval,
       `heartbeat-timeout is ${heartbeatTimeout} ms, it must be at least three times heartbeat-interval (${heartbeatInterval} ms)`,
@@ -35,7 +41,7 @@ export function conflictsIn(values: SettingValues): string[] {
     ],
     [
       beyond !== undefined,
-      `conflict-policy has a rule for ${beyond?.pattern}, but databases is ${databases}`,
+      `conflict-policy has a rule for ${beyond?.pattern}, but databases is ${databases}, so that database does not exist: correct the rule, or raise databases`,
     ],
     [
       values.aclfile !== '' && values.user.length > 0,
@@ -43,23 +49,23 @@ export function conflictsIn(values: SettingValues): string[] {
     ],
     [
       port !== 0 && port === values.tlsPort,
-      `port and tls-port are both ${port}: set port 0 for TLS alone, or tls optional for both on one port`,
+      `port and tls-port are both ${port}: use different ports, or set port to 0 for TLS only. For TLS and plain connections on one port, remove tls-port and set tls to optional`,
     ],
     [
       !hasTcpPort(values) && !isAlone && busPort === -1,
-      'port is 0, so bus-port cannot be port + 10000: give a bus-port',
+      'port is 0, so bus-port (for traffic between nodes) cannot default to port + 10000: set bus-port',
     ],
     [
       !hasTcpPort(values) && values.sentinelPort >= 0,
-      'sentinel-port is set, but there is no port to send clients to: give a port',
+      'sentinel-port is set, but this node has no TCP port for the Sentinel to send clients to: set port, or remove sentinel-port',
     ],
     [
       rebuild && isAlone,
-      'rebuild is yes, but there are no seeds: a single node has no other nodes to copy its data from',
+      'rebuild is yes, but there are no seeds: a single node has no other nodes to copy its data from. Set seeds if it belongs to a cluster, or else remove rebuild',
     ],
     [
       port > 65535 - BUS_PORT_OFFSET && busPort === -1 && !isAlone,
-      `port is ${port}, so bus-port cannot be port + 10000: give a bus-port`,
+      `port is ${port}, so the default bus-port (port + 10000, for traffic between nodes) would exceed 65535: set bus-port`,
     ],
   ];
   return rules.filter(([isBroken]) => isBroken).map(([, what]) => what);
@@ -77,6 +83,6 @@ export function unprotectedHosts(values: SettingValues): string[] {
     .filter(([, list]) => !listenAddresses(list).every((one) => isLoopback(one.host)))
     .map(
       ([name, list]) =>
-        `${name} is ${list}, so anybody who reaches this machine could read and write: set requirepass, or protected-mode no`,
+        `${name} is ${list}, which is refused without a password, because anybody who reaches this machine could read and write: set requirepass, or set protected-mode to no to accept that risk`,
     );
 }

@@ -35,7 +35,9 @@ export class IdleValues {
    */
   load(lines: readonly GivenSetting[], values: SettingValues): string[] {
     const names = new Set(lines.map(({ name }) => name));
-    const notes = [`settings of Redis without effect here: ${[...names].join(', ')}`];
+    const notes = [
+      `these Redis settings are accepted, but have no effect in RingKV: ${[...names].join(', ')}`,
+    ];
     for (const { name, value, source } of lines) {
       const setting = IDLE_SETTINGS.get(name);
       const addsUp = name === 'save' && value !== '';
@@ -46,7 +48,9 @@ export class IdleValues {
       }
     }
     if (this.get('save') !== '')
-      notes.push('save takes no snapshots here: use backup-interval to schedule backups');
+      notes.push(
+        'the setting save has no effect: RingKV logs every write to disk, and takes no snapshots. For periodic RDB backups, set backup-interval',
+      );
     return notes;
   }
 }

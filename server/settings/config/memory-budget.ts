@@ -115,11 +115,11 @@ export function overBudget(values: Limit & Pick<SettingValues, 'cacheSize' | 'ro
   const notes: string[] = [];
   if (cacheSize > cacheBytes(values))
     notes.push(
-      `cache-size is ${mb(cacheSize)}, but the cache is held to ${mb(cacheBytes(values))}, since Node.js limits its heap to ${mb(HEAP_BYTES)}: lower cache-size or, if there is the memory, set NODE_OPTIONS=--max-old-space-size=${Math.ceil((2 * cacheSize + BASE_HEAP_BYTES) / MB)}`,
+      `cache-size is ${mb(cacheSize)}, but the cache is limited to ${mb(cacheBytes(values))}, since Node.js limits its heap to ${mb(HEAP_BYTES)}: lower cache-size or, if the machine has enough memory, restart with NODE_OPTIONS=--max-old-space-size=${Math.ceil((2 * cacheSize + BASE_HEAP_BYTES) / MB)}`,
     );
   if (caches + BASE_BYTES > limit)
     notes.push(
-      `cache-size and row-cache-size come to ${mb(caches)}, and a node needs ${mb(BASE_BYTES)} beside them: it may exceed its memory-limit of ${mb(limit)}`,
+      `cache-size and row-cache-size come to ${mb(caches)}, and a node needs ${mb(BASE_BYTES)} more, so this node may exceed its memory-limit of ${mb(limit)}: lower the cache sizes, or raise memory-limit`,
     );
   return notes;
 }

@@ -74,11 +74,11 @@ const LEVELS_OF_REDIS: Readonly<Record<string, string>> = {
 };
 
 const replicaOf = refused(
-  'there is no primary here: take the line out, give all nodes the same seeds and cluster-secret, and bring the data over with ringkv import redis://host:port --follow',
+  'a RingKV node cannot be a replica of another server: remove this setting, give all nodes the same seeds and cluster-secret, and copy the data with ringkv import redis://host:port --follow',
   (value) => /^(no one)?$/i.test(value),
 );
 const ciphers = refused(
-  'take the line out, and give Node.js the ciphers: NODE_OPTIONS=--tls-cipher-list=...',
+  'remove this setting, and choose the ciphers in the environment: NODE_OPTIONS=--tls-cipher-list=...',
   (value) => value === '',
 );
 
@@ -104,20 +104,23 @@ export const REDIS_SETTINGS: Readonly<Record<string, RedisSetting>> = {
   replicaof: replicaOf,
   slaveof: replicaOf,
   'cluster-enabled': refused(
-    'take the line out, and give all nodes the same seeds and cluster-secret',
+    'remove this setting; to form a RingKV cluster, give all nodes the same seeds and cluster-secret',
     (value) => value.toLowerCase() === 'no',
   ),
   'min-slaves-to-write': oldName('min-replicas-to-write'),
   'min-slaves-max-lag': oldName('min-replicas-max-lag'),
   sentinel: refused(
-    'every node is its own Sentinel: set sentinel-port and sentinel-name instead',
+    'every RingKV node has a built-in Sentinel: remove this setting, and set sentinel-port and sentinel-name instead',
     () => false,
   ),
-  'tls-key-file-pass': refused('take the passphrase off the key (openssl pkey)', (value) => value === ''),
+  'tls-key-file-pass': refused(
+    'RingKV cannot read an encrypted key: decrypt the key file with openssl pkey, and remove this setting',
+    (value) => value === '',
+  ),
   'tls-ciphers': ciphers,
   'tls-ciphersuites': ciphers,
   'tls-protocols': refused(
-    'take the line out; for TLS 1.3 alone set NODE_OPTIONS=--tls-min-v1.3',
+    'remove this setting; to allow only TLS 1.3, start the node with NODE_OPTIONS=--tls-min-v1.3',
     (value) => value === '' || value.includes('1.2'),
   ),
 };

@@ -69,7 +69,10 @@ export function readSettingsFile(path: string, flags: readonly GivenSetting[]): 
       .map((line) => ({ name: line.name, value: textOf(line), source: line.source })),
     notes: lines
       .filter(({ name, wasReadOtherwise }) => wasReadOtherwise && ROWS[name] !== undefined)
-      .map(({ name, source }) => `${source}: quotes and backslashes of ${name} are read as Redis reads them`),
+      .map(
+        ({ name, source }) =>
+          `${source}: quotes and backslashes in the value of ${name} are read as Redis reads them, not literally as in RingKV 0.1.0. If the file was written for 0.1.0, check the value`,
+      ),
   };
 }
 

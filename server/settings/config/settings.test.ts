@@ -31,7 +31,7 @@ it('CONFIG REWRITE says what the environment or a flag will undo', () => {
   const settings = Settings.load({ flags: { config }, env: { RINGKV_REQUIREPASS: 'old' } });
   expect([settings.set([['timeout', '5']]), settings.rewrite()]).toEqual([null, null]);
   settings.set([['requirepass', 'new']]);
-  expect(settings.rewrite()).toMatch(/^ERR .*undoes it: requirepass$/);
+  expect(settings.rewrite()).toMatch(/^ERR .*are overridden .*: requirepass$/);
   expect(readFileSync(config, 'utf8')).toContain('requirepass new');
   rmSync(folder, { recursive: true });
 });

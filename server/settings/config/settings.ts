@@ -89,12 +89,14 @@ export class Settings {
       ...overBudget(settings.values),
     );
     if (settings.values.minReplicasToWrite > 0 && settings.values.seeds.length === 0)
-      settings.notes.push('min-replicas-to-write is above 0: a single node refuses every write');
+      settings.notes.push(
+        'min-replicas-to-write is above 0, but this is a single node, so it refuses every write: set min-replicas-to-write to 0',
+      );
     if (file.idle.length > 0) {
       settings.notes.push(...settings.idle.load(file.idle, settings.values));
       if (!all.some(({ name }) => name === 'host'))
         settings.notes.push(
-          'there is no bind line: Redis would listen on all addresses, but RingKV listens on only one; add a bind line to change that',
+          'there is no bind line: unlike Redis, RingKV then listens only on loopback. Add a bind line if clients on other machines must connect',
         );
     }
     return settings;
@@ -145,7 +147,7 @@ export class Settings {
     if (maxmemory === 0 || maxmemoryPolicy !== 'noeviction' || maxmemoryEnforce) return;
     this.put('maxmemory', '0');
     this.notes.push(
-      'maxmemory has no effect with noeviction; set maxmemory-enforce yes to refuse writes above it',
+      'maxmemory has no effect because maxmemory-policy is noeviction, so the data can grow beyond it: set maxmemory-enforce yes to refuse writes above it',
     );
   }
 
@@ -297,7 +299,7 @@ export class Settings {
       return `ERR Rewriting config file: ${(error as Error).message.replaceAll('\n', '; ')}`;
     }
     if (undone.length === 0) return null;
-    return `ERR the file is rewritten, but at the next start the environment, the command line or an included file undoes it: ${undone.join(', ')}`;
+    return `ERR the file is rewritten, but the next start will not use its values for some settings. Change these where they are overridden (environment, command line or an included file): ${undone.join(', ')}`;
   }
 
   /**

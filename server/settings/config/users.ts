@@ -80,9 +80,9 @@ export function shownName(name: string): string {
 export function readingsOf(lines: readonly UserLine[]): string[] {
   return lines.flatMap(({ name, words }) => {
     if (shortLine([name, ...words]) !== undefined)
-      return `user ${shownName(name)} has all rights: the word after its name is not an ACL rule, so it is read as its password`;
+      return `user ${shownName(name)} has all rights: the word after its name is not an ACL rule, so it is read as its password. If you meant a rule, correct that word`;
     if (words.length !== 1 || /^off$/i.test(words[0]) || name === 'default') return [];
-    return `user ${shownName(name)} cannot log in: the word after its name is read as a rule, not as a password`;
+    return `user ${shownName(name)} cannot log in: the word after its name is read as an ACL rule, not as a password. To give it a password, write "on >PASSWORD" after its name, followed by its rights`;
   });
 }
 

@@ -96,7 +96,7 @@ describe('a further node', () => {
     const fourth = join(world);
     expect(whyWaits(world, fourth)).toMatch(/^CLUSTERDOWN .*\(RENAME on jobs:mail:\*:\*\).*shard --check$/);
     expect(send(world, world.nodes[0], ['KV.SHARD'])).toEqual([
-      'OK, but RENAME with keys of several slots will be refused',
+      'OK, but clients have sent RENAME with keys of several slots, which the sharded cluster will refuse: give such keys a common {hash tag}',
     ]);
     expect(settles(world)).toBe('sharded');
     expect(send(world, fourth, ['GET', RENAME[2]])).toEqual(['x']);

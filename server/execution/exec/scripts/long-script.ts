@@ -26,7 +26,8 @@ import type { ScriptTrace } from './script-trace.js';
  * changing its keys.
  */
 const MOST_TRIES = 3;
-const SPOILED = 'TRYAGAIN the keys of this long-running script changed during every attempt to run it';
+const SPOILED =
+  'TRYAGAIN this long-running script was aborted, because its keys changed during every attempt to run it: retry when they are written less often, or make the script shorter';
 const IN_PART = 'a part of the script may have been applied';
 /** A batch of a script's commands yields the main thread after this many ms. */
 const TURN_MS = 8;
@@ -111,7 +112,7 @@ class LongScriptRun implements LongScript {
     if (this.end !== null) return this.end;
     if (thrown instanceof Refusal) return thrown.message;
     if (thrown instanceof RunAborted) return `${thrown.message}; ${ENDED}`;
-    return `ERR the script ended with ${thrown.message}; ${this.isApplying ? IN_PART : ENDED}`;
+    return `ERR the script was aborted (${thrown.message}); ${this.isApplying ? IN_PART : ENDED}`;
   }
 
   /**

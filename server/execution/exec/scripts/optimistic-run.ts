@@ -150,7 +150,9 @@ export class OptimisticRun extends DryRun {
     if (this.operation.draftWrites === draftWrites) return reply;
     const argv = effectOf(command.row.spec.name, command.argv, asText(reply));
     if (argv === null)
-      throw new RunAborted(`ERR a long-running script cannot write with '${command.row.spec.name}'`);
+      throw new RunAborted(
+        `ERR the script was aborted, because only short scripts may write with '${command.row.spec.name}': make it shorter, or send that command separately`,
+      );
     this.addEffect([...argv], command.db);
     return reply;
   }
@@ -169,7 +171,9 @@ export class OptimisticRun extends DryRun {
   keep(texts: readonly string[], entryBytes = ENTRY_BYTES): void {
     this.bytes += texts.reduce((sum, { length }) => sum + length, entryBytes);
     if (this.bytes > LEAST_BYTES && this.bytes > commandBytes(this.executor.server.settings.values) / 3)
-      throw new RunAborted('ERR the keys and writes of the script do not fit into max-command-memory');
+      throw new RunAborted(
+        'ERR the keys and writes of the script need more memory than max-command-memory allows: split the script, or raise that setting',
+      );
   }
 
   protected reach(refs: readonly KeyRef[]): void {

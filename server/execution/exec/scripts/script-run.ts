@@ -114,7 +114,7 @@ export function prepareScript(step: Step, call: CommandFrame, trace: ScriptTrace
 export function endOfScript(thrown: unknown): string {
   if (thrown instanceof Refusal) return thrown.message;
   if (thrown instanceof ScriptTimeout) return TURN_USED_UP.line;
-  return `ERR the script ended with ${(thrown as Error).message}; ${ENDED}`;
+  return `ERR the script was aborted (${(thrown as Error).message}); ${ENDED}`;
 }
 
 function programOf({ needs, rights }: Step, { argv, row, server }: CommandFrame): Program | string {

@@ -53,7 +53,7 @@ const UNGUARDED = 'EXECABORT Transaction discarded because a WATCH before it fai
  * so their order could not be kept.
  */
 const FLUSH_WITH_KEYS =
-  'ERR FLUSHALL and FLUSHDB are not allowed in a transaction with keys in a cluster of several nodes';
+  'ERR FLUSHALL and FLUSHDB are not allowed in a transaction with keys in a cluster of several nodes: send the flush separately';
 
 /**
  * A connection's MULTI and WATCH state (https://redis.io/docs/latest/develop/interact/transactions/). EXEC

@@ -57,7 +57,7 @@ export const CLIENTS = {
   'max-lag': row(
     integer(100, 600_000),
     '1000',
-    'A node that stays further behind than this makes its clients wait until it has caught up.',
+    'A node whose backlog of work stays longer than this makes its clients wait until it has caught up.',
     mutableMs,
   ),
   'busy-reply-threshold': row(

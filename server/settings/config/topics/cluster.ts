@@ -27,7 +27,7 @@ export const CLUSTER = {
   replace: row(
     text(),
     '',
-    'Member whose place and slots this empty node takes, by ID, ID prefix, bus address or client address. In a sharded cluster the member must be dead.',
+    'Member that this empty node replaces, taking over its slots. Name it by ID, ID prefix, bus address or client address. In a sharded cluster the member must be dead.',
   ),
   replicas: row(
     integer(1, MAX_REPLICAS),
@@ -40,11 +40,16 @@ export const CLUSTER = {
   sharding: row(
     oneOf('auto', 'no', 'yes'),
     'auto',
-    'Mode of a new cluster, or of a single node that grows (read at each start). auto = unsharded with at most `replicas` members, unless `cluster-redirects` is yes; it shards for another member if no client would break. yes = sharded. no = never shard automatically; such first members refuse to form a cluster if they are too many, or if one of them has yes.',
+    'Whether a new cluster, or a single node that others join, is sharded (read at each start). auto = unsharded while it has at most `replicas` members, unless `cluster-redirects` is yes; when one more joins, it becomes sharded if that would break no client. yes = sharded. no = never shard automatically; the first members then refuse to form a cluster if there are more of them than `replicas`, or if one of them has yes.',
   ),
-  vnodes: row(integer(1, 4096), '256', 'Tokens of each node on the ring. Fixed for the life of a cluster.', {
-    shared: true,
-  }),
+  vnodes: row(
+    integer(1, 4096),
+    '256',
+    'Number of positions (virtual nodes) that each node has on the hash ring. Fixed for the life of a cluster.',
+    {
+      shared: true,
+    },
+  ),
   'slot-prefixes': row(
     text(
       'key prefixes without braces, separated by spaces; a `*` matches any text up to the characters that follow it',
@@ -81,7 +86,7 @@ export const CLUSTER = {
   'stream-share': row(
     integer(1, 100),
     '20',
-    "Share of a busy node's time that rebalancing or a backup may use, in percent. Rebalancing also uses idle time, and moves at least 5000 records a second. 100 = clients wait.",
+    "Share of a busy node's time that rebalancing or a backup may use, in percent. Rebalancing also uses idle time, and moves at least 5000 records a second. 100 = no limit, so clients may have to wait.",
     mutable,
   ),
   'handover-min-writes': row(
@@ -111,7 +116,7 @@ export const CLUSTER = {
   'hang-timeout': row(
     integer(1000, 600_000),
     '60000',
-    'Peers wait for a node that is busy with a single task. It counts as hung once the task has handled no key or element for this time, or has lasted ten times as long.',
+    'How long other nodes wait for a node that is busy with one long task. They treat it as hung once the task has handled no key or element for this time, or has lasted ten times as long.',
     { unit: 'ms' },
   ),
   'phi-threshold': row(

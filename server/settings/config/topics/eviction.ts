@@ -21,7 +21,7 @@ export const EVICTION = {
   'maxmemory-enforce': row(
     yesNo(),
     'no',
-    'Whether a `maxmemory` given at the start also counts with noeviction. CONFIG SET maxmemory always counts.',
+    'With noeviction, a `maxmemory` given at the start is ignored unless this is yes. One set by CONFIG SET is always enforced.',
   ),
   'maxmemory-samples': row(
     integer(1, 64),

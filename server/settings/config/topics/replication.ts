@@ -13,7 +13,7 @@ export const REPLICATION = {
   'min-replicas-to-write': row(
     integer(0, 2 ** 31 - 1),
     '0',
-    "Refuse a write with NOREPLICAS unless this many replicas of its keys are up, beside the first. It applies to this node's clients at every level. Fallbacks do not count.",
+    "Refuse a write with NOREPLICAS unless this many replicas of its keys are up in addition to the first. It applies to this node's clients at every consistency level. Nodes that stand in for absent replicas do not count.",
     mutable,
   ),
   'min-replicas-max-lag': row(
@@ -37,7 +37,7 @@ export const REPLICATION = {
   'request-timeout': row(
     integer(10, 600_000),
     '2000',
-    'How long a request waits while no node makes progress. It keeps waiting for nodes that are busy.',
+    'How long a request waits before it fails, if no node makes progress. It waits longer for nodes that are busy.',
     mutableMs,
   ),
   'conflict-policy': row(

@@ -41,7 +41,7 @@ export const SECURITY = {
   'rename-command': row(
     renameTable(),
     '',
-    "Gives commands other names, or none, for this node's clients and their scripts. `ringkv status`, `ringkv export` and the HTTP port need the usual names. CONFIG GET does not show it.",
+    "Renames or disables commands for this node's clients and their scripts. `ringkv status`, `ringkv export` and the HTTP port need the usual names. CONFIG GET does not show it.",
     { ...secret, lines: ' ' },
   ),
   'enable-debug-command': row(
