@@ -106,6 +106,45 @@ describe('a read of several keys of one slot', () => {
   });
 });
 
+describe('a pipelined read-only script that reads an undeclared key of another slot', () => {
+  const PEEK = ['EVAL_RO', "return redis.call('get', ARGV[1])", '1', A, 'elsewhere'];
+
+  function repliesTo(world: SimWorld, link: ClientLink, commands: Command[]): readonly Reply[] {
+    let all: readonly Reply[] | undefined;
+    link.send(commands, (replies) => {
+      all = replies;
+    });
+    expect(world.runUntil(() => all !== undefined)).toBe(true);
+    return all!;
+  }
+
+  it.each<[string, (value: string) => Command]>([
+    ['SET', (value) => ['SET', 'elsewhere', value]],
+    ['MSET', (value) => ['MSET', 'elsewhere', value, '{elsewhere}too', value]],
+    ['EVAL', (value) => ['EVAL', "return redis.call('set', KEYS[1], ARGV[1])", '1', 'elsewhere', value]],
+  ])('sees the %s before it, and not the one after it', (_, write) => {
+    const world = formed({}, 4);
+    for (const node of world.nodes) {
+      const link = new ClientLink(node);
+      ask(world, link, write('0'));
+      const replies = repliesTo(world, link, [PEEK, write('1'), PEEK, PEEK, write('2'), write('3'), PEEK]);
+      expect(replies).toEqual(['0', 'OK', '1', '1', 'OK', 'OK', '3']);
+    }
+  });
+
+  it('does not wait for other reads', () => {
+    const world = formed();
+    const link = new ClientLink(world.nodes[0]);
+    ask(world, link, PEEK);
+    const timeOf = (commands: Command[]): number => {
+      const before = world.queue.now;
+      repliesTo(world, link, commands);
+      return world.queue.now - before;
+    };
+    expect(timeOf(new Array(40).fill(PEEK))).toBeLessThan(10 * timeOf([PEEK]));
+  });
+});
+
 it('the keys that a script has not declared are asked for in one question', () => {
   const world = formed();
   const [leader] = world.replicasOf(A);

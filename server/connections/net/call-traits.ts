@@ -44,7 +44,7 @@ export function holdOf(call: CommandCall): Hold {
   // A linearizable command waits in the register's own queue. Hold its slot exclusively, so that it stays in
   // order with the commands before and after it.
   if (call.serial && !call.isJoint) return 'exclusive';
-  if (!call.isWrite) return 'read';
+  if (!call.isWrite) return call.row.reaches ? 'wide read' : 'read';
   return call.row.oneKey ? 'write' : 'exclusive';
 }
 

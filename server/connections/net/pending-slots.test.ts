@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { type Hold, type Pending, PendingSlots } from './pending-slots.js';
 
-type SlotHold = Exclude<Hold, 'step'>;
+type SlotHold = Exclude<Hold, 'step' | 'wide read'>;
 
 const HOLDS: readonly SlotHold[] = ['read', 'write', 'exclusive', 'slot step'];
 /** What may not overtake what, on one slot. */
@@ -17,6 +17,21 @@ function command(...slots: number[]): Pending {
   const keys = { count: slots.length, at: (index: number) => ({ db: 0, slot: slots[index], key: '' }) };
   return { keys, slotHold: null, countedKeys: 0 };
 }
+
+it.each(HOLDS)('a wide read and a %s of another slot wait for each other, unless both are reads', (hold) => {
+  const slots = new PendingSlots();
+  const [wide, other] = [command(5), command(6)];
+  slots.add(command(5), 'read');
+  slots.add(wide, 'wide read');
+  expect(slots.conflicts(6, hold)).toBe(hold !== 'read');
+  expect([slots.conflicts(5, 'read'), slots.conflicts(5, 'wide read')]).toEqual([false, false]);
+  slots.remove(wide);
+  expect(slots.conflicts(6, hold)).toBe(false);
+  slots.add(other, hold);
+  expect(slots.conflicts(5, 'wide read')).toBe(hold !== 'read');
+  slots.remove(other);
+  expect(slots.conflicts(5, 'wide read')).toBe(false);
+});
 
 it.each(HOLDS)('a pending %s keeps back exactly what must not overtake it, until it is over', (pending) => {
   const slots = new PendingSlots();

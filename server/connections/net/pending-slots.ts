@@ -3,13 +3,14 @@ import type { RequestKeys } from '../../../cluster/replication/index.js';
 /**
  * How a pending command holds its slots against later commands of its session.
  * - `read`, `write`: a plain read, or a plain write of one key. Each kind blocks only the other.
+ * - `wide read`: a read-only script, which may read undeclared keys of any slot. It is a `read` of all slots.
  * - `exclusive`: a write of several keys, whose parts may run at different times, or a linearizable command,
  *   which has its own queue. It blocks everything on its slots.
  * - `step`: a step of an unsharded cluster. It blocks all slots, except for other steps, which the register
  *   keeps in order.
  * - `slot step`: the same for one slot of a sharded cluster.
  */
-export type Hold = 'read' | 'write' | 'exclusive' | 'step' | 'slot step';
+export type Hold = 'read' | 'wide read' | 'write' | 'exclusive' | 'step' | 'slot step';
 
 /**
  * After a script has had to wait for its slot, this many scripts on that slot, counting that one, run as a
@@ -37,6 +38,9 @@ export class PendingSlots {
   /** The number of pending commands, not counting the steps of an unsharded cluster. */
   size = 0;
   steps = 0;
+  /** How many of the `size` commands hold their slots as a `read`, and how many as a `wide read`. */
+  private reads = 0;
+  private wideReads = 0;
   /**
    * The only pending command, whose slots are not counted until a second command arrives. Most clients wait
    * for each reply, so that is rare.
@@ -71,6 +75,8 @@ export class PendingSlots {
    * single-key writes for each other, because those take the same route.
    */
   conflicts(slot: number, hold: Hold): boolean {
+    if (hold === 'wide read') return this.size > this.reads + this.wideReads;
+    if (this.wideReads > 0 && hold !== 'read') return true;
     if (this.uncounted !== null) this.count(this.uncounted);
     this.uncounted = null;
     const count = this.counts?.get(slot);
@@ -83,6 +89,7 @@ export class PendingSlots {
   add(command: Pending, hold: Hold): void {
     command.slotHold = hold;
     command.countedKeys = 0;
+    this.countReads(hold, 1);
     if (hold === 'step') this.steps++;
     else if (this.size++ === 0) this.uncounted = command;
     else this.count(command);
@@ -91,12 +98,18 @@ export class PendingSlots {
   /** Releases the command's slots. Returns false if the command was not pending. */
   remove(command: Pending): boolean {
     if (command.slotHold === null) return false;
+    this.countReads(command.slotHold, -1);
     if (command === this.uncounted) this.uncounted = null;
     if (command.slotHold === 'step') this.steps--;
     else if (--this.size === 0) this.counts = null;
     else this.change(command, -1);
     command.slotHold = null;
     return true;
+  }
+
+  private countReads(hold: Hold, by: 1 | -1): void {
+    if (hold === 'read') this.reads += by;
+    else if (hold === 'wide read') this.wideReads += by;
   }
 
   /**
@@ -117,7 +130,7 @@ export class PendingSlots {
         this.counts.set(slot, count);
       }
       if (slotHold !== 'write') count.reads += by;
-      if (slotHold !== 'read') count.writes += by;
+      if (slotHold !== 'read' && slotHold !== 'wide read') count.writes += by;
       if (slotHold === 'slot step') count.steps += by;
       if (count.reads === 0 && count.writes === 0) this.counts.delete(slot);
     }

@@ -12,7 +12,8 @@ import { callerOf, withScriptReports } from './script-caller.js';
 
 /**
  * Whether a script or SORT must be assumed to touch keys in any slot, so that no later command of its
- * connection may overtake it. Returns false only for a script with declared keys in a sharded cluster.
+ * connection may overtake it. Returns false only for a script with declared keys in a sharded cluster. There
+ * only a plain read-only script can reach other slots, and it need not hold back reads (see `Hold`).
  */
 export function mayTouchAnything({ argv, row, server }: CommandCall): boolean {
   if (!row.isScript || countedKeys(2, argv).length === 0) return true;
