@@ -4,6 +4,7 @@ import { readerOf } from '../../kit.test-support.js';
 import { NO_BALLOT } from '../../paxos/ballot.js';
 import { Message } from '../../rpc/messages.js';
 import { encodeProposal } from '../proposal.js';
+import { TOO_LARGE } from '../refusals.js';
 import { ballot, SLOT } from '../register.test-support.js';
 import { PutOperation, RegistersBench } from '../registers.test-support.js';
 
@@ -108,6 +109,25 @@ it("a write runs again when another leader's version overtakes its proposal on t
   answer();
   expect(operation.ends).toEqual([null]);
   expect(bench.loaded(A).record!.siblings.map(({ payload }) => payload)).toEqual(['new']);
+});
+
+it('a write that is too large for a message fails alone, and the rest of its batch runs again', () => {
+  const large = 'x'.repeat(300 * 2 ** 20);
+  const keys = [B, '{t}c'];
+  const tooLarge = new PutOperation(B, (_, operation) => {
+    for (const [i, key] of keys.entries()) {
+      const writer = bench.registers.writerOf(0, key);
+      bench.registers.write(i, bench.others.record(large, bench.hlc.next(bench.now, 0), writer));
+    }
+    operation.wrote = true;
+  });
+  tooLarge.keys.add(0, SLOT, keys[1]);
+  const operations = [writes(A), new PutOperation(A, () => {}), tooLarge, writes(A)];
+  for (const operation of operations) bench.begin(operation);
+  bench.settle();
+  answer();
+  expect(operations.map(({ ends }) => ends)).toEqual([[null], [null], [TOO_LARGE.line], [null]]);
+  expect([bench.others.value(A), bench.others.value(B)]).toEqual(['new', null]);
 });
 
 it('a key whose record is damaged at one replica is asked of the next', () => {

@@ -44,7 +44,8 @@ export class SlotBatch extends Batch {
     const most = this.bytes + PROPOSAL_BYTES;
     for (const task of idle) {
       if (later.has(task)) continue;
-      if (this.bytes < most) this.place(task);
+      // If the batch is too large, the leader fails the last waiting task, so add none behind it.
+      if (this.bytes < most && !this.isTooLarge) this.place(task);
       else this.again.push(task);
     }
     this.again.push(...tasks.slice(next));

@@ -50,13 +50,17 @@ export class SlotLeader extends Leader {
     const batch = new SlotStepBatch(world, tasks, { replyLogs: new Map(), replyLogEntries, knows, lacks });
     batch.run();
     this.queue.putFirst(batch.again);
-    if (batch.isTooLarge) {
-      world.end(batch.waiting.pop()!, TOO_LARGE);
-      this.queue.putFirst(batch.waiting);
-      world.plan(this);
-    } else if (batch.waiting.length > 0) this.proposeAll(batch);
+    if (batch.isTooLarge) this.refuseLast(batch);
+    else if (batch.waiting.length > 0) this.proposeAll(batch);
     else if (othersWait || this.scanningSteps.length > 0 || batch.again.length < tasks.length)
       world.plan(this);
+  }
+
+  /** Fails the last task, which has made the batch too large. The others run again. */
+  private refuseLast({ waiting }: Batch): void {
+    this.world.end(waiting.pop()!, TOO_LARGE);
+    this.queue.putFirst(waiting);
+    this.world.plan(this);
   }
 
   private keepReplyLogs(tasks: readonly Task[]): ReplyLogEntries {
@@ -95,9 +99,9 @@ export class SlotLeader extends Leader {
     batch.run();
     this.queue.putFirst(batch.again);
     this.queue.putAside(batch.beaten);
-    if (batch.isTooLarge) for (const task of batch.waiting) world.end(task, TOO_LARGE);
-    else if (batch.written.size > 0) return this.proposeAll(batch);
-    else for (const task of batch.waiting) world.end(task, null);
+    if (batch.isTooLarge) return this.refuseLast(batch);
+    if (batch.written.size > 0) return this.proposeAll(batch);
+    for (const task of batch.waiting) world.end(task, null);
     this.advance();
   }
 }
