@@ -23,6 +23,8 @@ beforeEach(() => {
 });
 
 let timers: (() => void)[];
+/** The node that `told` has asked last. */
+let asked: Calls;
 
 function callsOn(transport: Transport, clock: Clock): Calls {
   const context = { transport, clock, requests: new RequestNumbers(1), progress: testProgress(() => 0) };
@@ -38,13 +40,13 @@ function told(answer: string, commands = 1): string | undefined {
     defer: () => {},
     setTimer: (_: number, run: () => void) => timers.push(run),
   } as unknown as Clock;
-  const calls = callsOn(transport, clock);
-  calls.serve({ forwarded: (call) => call.reply(answer), query: () => {} });
+  asked = callsOn(transport, clock);
+  asked.serve({ forwarded: (call) => call.reply(answer), query: () => {} });
   const command = new FrameWriter(LONGEST);
   for (const number of [7, 0, 2000]) command.u32(number);
   command.latin1('INCR');
   const sent = command.take();
-  for (let i = 0; i < commands; i++) expect(calls.onForward(PEER, readerOf(sent))).toBe(true);
+  for (let i = 0; i < commands; i++) expect(asked.onForward(PEER, readerOf(sent))).toBe(true);
   return heard();
 }
 
@@ -78,6 +80,23 @@ it('no answer is dropped for lack of room, and no further command begins while o
   isFull = false;
   timers.shift()!();
   expect(heard()?.length).toBe(65 << 20);
+});
+
+it('a node that stops waits until a long reply has found room in the queue', () => {
+  const runTimers = (): void => {
+    for (const run of timers.splice(0)) run();
+  };
+  isFull = true;
+  told('x'.repeat(5000));
+  let isServed = false;
+  asked.whenServed(() => {
+    isServed = true;
+  });
+  runTimers();
+  expect(isServed).toBe(false);
+  isFull = false;
+  runTimers();
+  expect([heard()?.length, isServed]).toEqual([5000, true]);
 });
 
 it('nobody is told anything who is gone', () => {

@@ -274,13 +274,14 @@ export class Calls {
   }
 
   /**
-   * Calls `done` once this node has answered all commands and queries of other nodes, or after
-   * `SERVED_PATIENCE_MS`.
+   * Calls `done` once this node has answered all commands and queries of other nodes and no reply waits for
+   * queue space, or after `SERVED_PATIENCE_MS`.
    */
   whenServed(done: () => void): void {
     const deadline = this.clock.elapsed() + SERVED_PATIENCE_MS;
     const poll = (): void => {
-      if (this.serving === 0 || this.clock.elapsed() >= deadline) done();
+      const isServed = this.serving === 0 && this.waiting.length === 0;
+      if (isServed || this.clock.elapsed() >= deadline) done();
       else this.clock.setTimer(POLL_MS, poll);
     };
     // Wait before the first check, because some calls may still be on the network.
