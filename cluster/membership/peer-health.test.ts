@@ -106,3 +106,15 @@ it('a slow peer that is late once has to be well for as long again', () => {
   expect(bench.run(900, well)).toBe(undefined);
   expect(bench.run(200, well)).toBeLessThanOrEqual(200);
 });
+
+it('a slow peer that is the only one left recovers once it answers promptly', () => {
+  const bench = new Bench();
+  bench.run(600, [
+    [GOOD, 1],
+    [BAD, 600],
+  ]);
+  bench.run(5000, [[BAD, 600]]);
+  expect(bench.isSlow).toBe(true);
+  expect(bench.run(5000, [[BAD, 1]])).toBe(1000);
+  expect(bench.isSlow).toBe(false);
+});

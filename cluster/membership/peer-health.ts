@@ -75,14 +75,16 @@ export class PeerHealth {
       health.average += (health.waitMs - health.average) / MEMORY;
       if (health.average > SLOW_MS / TIMES_SLOWER) this.isAnyLate = true;
     }
-    // A single peer cannot be compared with any other.
-    if (waits.size < 2) return false;
+    // A single peer cannot be compared with any other, so it cannot become slow. It can still recover.
+    const isOnly = waits.size === 1;
     const averages = [...waits.keys()].map((peer) => this.known.get(peer)!.average).sort((a, b) => a - b);
     let changed = false;
     for (const peer of waits.keys()) {
       const health = this.known.get(peer)!;
-      const most = Math.max(SLOW_MS, TIMES_SLOWER * medianWithout(health.average, averages));
       const before = health.isSlow;
+      if (isOnly && !before) continue;
+      const othersMs = isOnly ? 0 : medianWithout(health.average, averages);
+      const most = Math.max(SLOW_MS, TIMES_SLOWER * othersMs);
       if (before) markHealthyIfRested(health, most, elapsedMs);
       else if (health.average > most && this.isBusy(peer)) health.average = most / 2;
       else markSlowIfLate(health, most, elapsedMs);
