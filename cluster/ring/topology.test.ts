@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { membersOf, ringOf, topologyIn } from '../kit.test-support.js';
+import { lacksWriters } from '../rpc/index.js';
+import { firstRing } from './ring-state.js';
 import { NOBODY, Topology } from './topology.js';
 
 const SLOT = 4711;
@@ -155,4 +157,13 @@ describe('a slow member', () => {
     const topology = topologyIn(ringOf('stable', [0, 1, 2], []), 0, 4, 3, before);
     expect([before.anySlow, topology.anySlow, topology.setSlow(new Set([3]))]).toEqual([true, false, false]);
   });
+});
+
+it('the next ring knows at once that too few disks take writes', () => {
+  const members = membersOf(3);
+  const before = new Topology(members, 0, 3, 8, false, { ...firstRing(members), unsharded: true });
+  for (const peer of before.peers) before.setAlive(peer, true);
+  before.failingDisks = 2;
+  const next = new Topology(members, 0, 3, 8, false, before.ring, before);
+  expect([before, next].map(lacksWriters)).toEqual([true, true]);
 });

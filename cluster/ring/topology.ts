@@ -165,6 +165,7 @@ export class Topology {
       this.alive.set(before.alive.map((alive, member) => alive & this.inRing[member]));
       this.slow.set(before.slow.map((slow, member) => slow & this.inRing[member]));
       this.filling.set(before.filling);
+      this.failingDisks = before.failingDisks;
       this.membershipVersion = before.membershipVersion + 1;
       [this.slowSince, this.unable, this.voteless] = [before.slowSince, before.unable, before.voteless];
       [this.retired, this.line, this.empty] = [before.retired, before.line, before.empty];
