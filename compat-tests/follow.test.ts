@@ -29,6 +29,7 @@ afterEach(async () => {
   await Promise.all([move.stop(), redis.stop()]);
   await node.command('KV.FOLLOW', 'END');
   await node.command('FLUSHALL');
+  await node.command('FUNCTION', 'FLUSH');
 });
 
 async function send(server: RedisServer | RingNode, ...commands: (string | string[])[]): Promise<string[]> {
@@ -78,6 +79,14 @@ describe('ringkv import --follow', () => {
     await send(redis, 'DEL old', ...new Array(200).fill(['SET', 'new', 'x'.repeat(5000)]));
     expect((await move.follow()).output).toMatch(/repl-backlog-size.*^1 keys copied/ms);
     await mustBeEqual();
+  });
+
+  it('refuses a target that holds only a function library, which a second copy would delete', async () => {
+    await node.command('FUNCTION', 'LOAD', LIBRARY);
+    expect(await move.ends(1, 'import', '--follow')).toContain(
+      'the target holds function libraries: --replace',
+    );
+    expect(await send(node, 'FCALL one 0', 'DBSIZE')).toEqual([':1\r\n', ':0\r\n']);
   });
 
   it('renews keys whose time is over when their writes arrive, and passes on functions and messages', async () => {

@@ -1,7 +1,7 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import type { NodeAddress } from '../../cli/operator/index.js';
 import { size } from '../../formats/index.js';
-import { Evictions, empty, isEmpty, passes, Target } from '../import/index.js';
+import { Evictions, empty, isEmpty, librariesIn, passes, Target } from '../import/index.js';
 import { Attempt } from './attempt.js';
 import {
   COPY_MARK,
@@ -163,6 +163,11 @@ export class Follow {
     if (!(await isEmpty(target)))
       throw new Error(
         'the import was refused because the target already holds keys. Use an empty target, or add --replace to delete ALL its keys and function libraries first',
+      );
+    // The first copy would keep the libraries, but any later one deletes them.
+    if ((await librariesIn(target)) > 0)
+      throw new Error(
+        'the target holds function libraries: --replace deletes ALL of them before the copy is written',
       );
     return false;
   }

@@ -9,7 +9,7 @@ import { type Checked, checkSaved, loadSaved, type SavedOptions } from './load-s
 import type { Loaded } from './loader.js';
 import { roomsOf, shortageOf } from './room.js';
 import { type Input, spooled } from './spooled.js';
-import { answerAsStandalone, keysIn } from './standalone.js';
+import { answerAsStandalone, keysIn, librariesIn } from './standalone.js';
 import { type Argv, passes, Target } from './target.js';
 
 /** So many things that cannot be taken are named, unless they are left out. */
@@ -128,7 +128,7 @@ class SavedImport {
     const isRestore = this.options.command === 'restore';
     if (!isRestore && commands === 0) return;
     const keys = await keysIn(target);
-    const libraries = isRestore ? ((await target.ask(0, 'FUNCTION', 'LIST')) as unknown[]).length : 0;
+    const libraries = isRestore ? await librariesIn(target) : 0;
     if (keys + libraries === 0) return;
     const held = keys > 0 ? counted(keys, 'key') : counted(libraries, 'function library');
     const merge =

@@ -13,6 +13,6 @@ export { RenamedCommands } from './renamed-commands.js';
 export type { Write } from './replay.js';
 export { roomsOf, shortageOf } from './room.js';
 export { Spool } from './spool.js';
-export { answerAsStandalone, isEmpty } from './standalone.js';
+export { answerAsStandalone, isEmpty, librariesIn } from './standalone.js';
 export { type Argv, explained, type Limits, passes, Target } from './target.js';
 export { TargetWriter, type Writer } from './writer.js';
