@@ -76,8 +76,10 @@ export class Settings {
     settings.fitDefaults(all.findLast(({ name }) => name === 'memory-limit')?.value ?? 'auto');
     const objections = all.map((one) => settings.take(one));
     wrong.push(...file.wrong);
-    for (const [i, { name }] of all.entries())
-      (settings.isWithoutEffect(name) ? settings.notes : wrong).push(...objections[i]);
+    for (const [i, { name }] of all.entries()) {
+      if (settings.isWithoutEffect(name)) settings.notes.push(...objections[i].map(asIgnored));
+      else wrong.push(...objections[i]);
+    }
     wrong.push(...settings.takeImagePassword());
     if (wrong.length === 0) wrong.push(...conflictsIn(settings.values));
     if (wrong.length > 0) throw new SettingError(withoutPasswords(wrong.join('\n')));
@@ -390,4 +392,8 @@ function overrides(inFile: readonly GivenSetting[], environment: readonly GivenS
 
 function failed(name: string, reason: string): string {
   return `ERR CONFIG SET failed (possibly related to argument '${name}') - ${reason}`;
+}
+
+function asIgnored(objection: string): string {
+  return `${objection}; the value is ignored, since it has no effect with maxmemory-policy noeviction`;
 }
