@@ -32,7 +32,7 @@ const MANY_LOADS = 256;
  */
 export class ProgressReports implements NodePart {
   readonly messages = [Message.Progress];
-  private before = { atMs: 0, processorMs: 0, loads: 0, committedSeq: 0 };
+  private before = { atMs: 0, processorMs: 0, loads: 0, continuedLoads: 0, committedSeq: 0 };
   private reportedMs = 0;
   /** True if a long turn of the event loop has delayed this node's answers since the last report. */
   private wasBusy = false;
@@ -83,7 +83,9 @@ export class ProgressReports implements NodePart {
     }
     if (this.isDiskWorking(now, processorMs)) progress.made();
     this.watchLinks(topology, now);
-    this.before = { atMs: now, processorMs, loads: store.counters.loads, committedSeq: store.committedSeq };
+    const { counters, bodies, committedSeq } = store;
+    const { continuedLoads } = bodies;
+    this.before = { atMs: now, processorMs, loads: counters.loads, continuedLoads, committedSeq };
     if (topology.clusterLevel < ClusterLevel.Progress) return;
     if (this.pulsedIn !== topology) this.aimPulses(topology);
     if (now - this.reportedMs < REPORT_MS) return;
@@ -102,6 +104,7 @@ export class ProgressReports implements NodePart {
     if (!isWriting) this.diskIdleMs = now;
     if (!isWriting || hasCommitted) this.committed = { atMs: now, processorMs };
     if (store.counters.loads - this.before.loads >= MANY_LOADS) return true;
+    if (store.bodies.continuedLoads > this.before.continuedLoads) return true;
     if (!hasBacklog || store.writeError !== null) return false;
     if (hasCommitted || !isWriting) return hasCommitted;
     const waitedMs = now - this.committed.atMs;

@@ -140,6 +140,11 @@ export class Bodies implements PageDisk {
    */
   wrote: BodyFormat | undefined;
   /**
+   * Counts the disk reads with which loads of large values have continued after their first one. While it
+   * rises, a long load is advancing.
+   */
+  continuedLoads = 0;
+  /**
    * Maps a body's number to the row of a damaged page that was found in it. Each load of the body reads that
    * row again, and fails while the row is damaged.
    */
@@ -337,7 +342,8 @@ export class Bodies implements PageDisk {
     const { body: id, pages } = decoded;
     const end = (error: Error | null, whole: KeyRecord | undefined, paged?: PagedBody): void =>
       done(error, whole, { id, paged });
-    if (pages === undefined) return readWholeBody(this.engine, key, record, head, this.writers, end);
+    if (pages === undefined)
+      return readWholeBody(this.engine, key, record, head, this.writers, end, () => this.continuedLoads++);
     this.open(fileOf(this, key, decoded), record, head, pages, end);
   }
 
@@ -352,6 +358,7 @@ export class Bodies implements PageDisk {
     const paged = new PagedBody(file, liesByName(head.type));
     paged.reserved = this.reserved.get(file.id) ?? 0;
     const readSlice = (from: number, most: number): void => {
+      if (from > 0) this.continuedLoads++;
       const rows = PagedBody.rowsOf(pages, from, most);
       const suspect = this.damage.get(file.id);
       const keys = (suspect === undefined ? rows : [...rows, suspect]).map((row) => file.rowKey(row));

@@ -42,7 +42,7 @@ export function fileOf(disk: PageDisk, key: DataKey, { body, origin }: Head): Pa
 
 /**
  * Reads all rows of a body into memory. It is used for the smaller values of a snapshot, and for bodies from
- * before folder format 4, which have one row per element.
+ * before folder format 4, which have one row per element. `continued` is called before each disk read but the first.
  */
 export function readWholeBody(
   rows: RowSource,
@@ -51,6 +51,7 @@ export function readWholeBody(
   head: Version,
   writers: WriterTable,
   done: BodyRead,
+  continued: () => void = () => {},
 ): void {
   const decoded = decodeHead(head, writers);
   const { pages } = decoded;
@@ -63,7 +64,7 @@ export function readWholeBody(
       const element = decodeElement(name, place, value, writers);
       return element !== undefined && found.push(element) > 0;
     };
-    return walk(rows, range, visit, (error, isWhole) =>
+    return walk(rows, range, visit, continued, (error, isWhole) =>
       done(error, isWhole ? withBody(record, LargeElements.inOrder(found, areByName), writers) : undefined),
     );
   }
@@ -71,7 +72,7 @@ export function readWholeBody(
   const keep = ({ key, value }: Entry): boolean => values.set(key.latin1Slice(), value).size > 0;
   // Stop at `pages.next`. Later rows are not part of this version: they belong to an unfinished checkpoint or
   // to another version that is being written.
-  walk(rows, { ...range, to: pageKey(range.from, pages.next) }, keep, (error) => {
+  walk(rows, { ...range, to: pageKey(range.from, pages.next) }, keep, continued, (error) => {
     if (error !== null) return done(error, undefined);
     const engine = {
       getManyNow: (keys: readonly Buffer[]) => keys.map((one) => values.get(one.latin1Slice())),
@@ -130,14 +131,16 @@ function walk(
   rows: RowSource,
   range: Range,
   visit: (row: Entry) => boolean,
+  continued: () => void,
   done: (error: Error | null, isWhole: boolean) => void,
 ): void {
   const iterator = rows.iterate(range);
   const readMore = (): void => {
     iterator.next(ROWS_AT_ONCE, (error, some, finished) => {
       const isWhole = error === null && some.every(visit);
-      if (isWhole && !finished) readMore();
-      else iterator.close(() => done(error, isWhole));
+      if (!isWhole || finished) return iterator.close(() => done(error, isWhole));
+      continued();
+      readMore();
     });
   };
   readMore();

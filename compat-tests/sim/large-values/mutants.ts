@@ -4,12 +4,36 @@ import { Bodies } from '../../../storage/records/bodies.js';
 import { ChunkedString } from '../../../storage/values/chunked-string.js';
 import { Survivors } from '../../../storage/values/collections/survivors.js';
 import { inScene, type Mutant, replace } from '../mutants/mutant.js';
-import { costOfLargeValues, largeValues, largeValuesAcrossPartition } from './scenes.js';
+import {
+  costOfLargeValues,
+  largeValues,
+  largeValuesAcrossPartition,
+  longJournalOnSlowDisk,
+} from './scenes.js';
 
 /** Mistakes in long strings, and in values that change their keys. */
 export const valueMutants: readonly Mutant[] = [
   inScene('move sent whole', 'a renamed value travels with all its elements', costOfLargeValues, () =>
     replace(Moves.prototype, 'written', () => () => []),
+  ),
+  inScene(
+    'silent load',
+    'a long load of a large value does not count as progress',
+    longJournalOnSlowDisk,
+    () =>
+      replace<Bodies, Parameters<Bodies['open']>, void>(
+        Bodies.prototype,
+        'open',
+        (open) =>
+          function (...args) {
+            Object.defineProperty(this, 'continuedLoads', {
+              get: () => 0,
+              set: () => {},
+              configurable: true,
+            });
+            open.apply(this, args);
+          },
+      ),
   ),
   inScene('string rewritten', 'a patch gives every chunk a new dot', costOfLargeValues, () =>
     replace<ChunkedString, Parameters<ChunkedString['patched']>, ChunkedString>(

@@ -1,6 +1,12 @@
 import { expect, it } from 'vitest';
 import { IS_LONG } from '../../harness/long.js';
-import { costOfLargeValues, largeValues, largeValuesAcrossPartition, longSetBesideDeath } from './scenes.js';
+import {
+  costOfLargeValues,
+  largeValues,
+  largeValuesAcrossPartition,
+  longJournalOnSlowDisk,
+  longSetBesideDeath,
+} from './scenes.js';
 
 const SEEDS = Array.from({ length: IS_LONG ? 40 : 3 }, (_, i) => i + 1);
 
@@ -27,4 +33,8 @@ it('an unseen deletion takes nothing of a renamed list, and concurrent patches d
 
 it('a long SET outlives the coordinator of its pieces', () => {
   for (const seed of SEEDS) expect(longSetBesideDeath(seed), `seed ${seed}`).toEqual([]);
+});
+
+it.each([1, 3])('a write waits for the long load of its value, on %i nodes', (nodes) => {
+  expect(longJournalOnSlowDisk(1, nodes)).toEqual([]);
 });

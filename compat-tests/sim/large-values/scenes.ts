@@ -1,5 +1,7 @@
 import { slotOf } from '../../../cluster/ring/index.js';
 import { LONG_SET } from '../../../server/execution/exec/pieces/long-set.js';
+import { UNSAVED } from '../../../storage/records/body-upkeep.js';
+import { JOURNAL } from '../../../storage/records/journal/journal-bounds.js';
 import { useTinyChunks, useTinyPages } from '../../../storage/records/tiny-pages.js';
 import { brokenBodies } from '../checks/bodies.js';
 import { ClientLink, type Command, type Reply } from '../commands/client-link.js';
@@ -110,6 +112,36 @@ export function longSetBesideDeath(seed: number): readonly string[] {
     scene.expect('the SET', reply(), 'OK');
     scene.expect('the value', scene.ask(other, 'GET text'), value);
     return scene.violations;
+  });
+}
+
+/**
+ * After a crash, the first write of a large list waits while a slow disk delivers the list's long journal. That
+ * takes several times `request-timeout`, and the write must still succeed.
+ */
+export function longJournalOnSlowDisk(seed: number, nodes = 1): readonly string[] {
+  return withTinyValues(() => {
+    Object.assign(JOURNAL, { leastChanges: 1000, mostChanges: 1000, mostRows: 1000, replayedAtOnce: 1 });
+    Object.assign(UNSAVED, { negligibleBytes: 1 << 20, leastBytes: 1 << 20, mostBytes: 1 << 20 });
+    const world = new SimWorld(seed, nodes, { servesCommands: true, syncMode: 'always', sharding: 'auto' });
+    const ask = (...command: string[]): Reply | undefined => {
+      let reply: Reply | undefined;
+      new ClientLink(world.nodes[0]).send([command], (replies) => {
+        reply = replies[0];
+      });
+      for (let ms = 0; reply === undefined && ms < 120_000; ms += 10) world.runFor(10);
+      return reply;
+    };
+    world.form();
+    world.runFor(NOTICED_MS);
+    ask('RPUSH', 'list', ...Array<string>(200).fill('element'));
+    for (let i = 0; i < 80; i++) ask('RPUSH', 'list', 'more');
+    for (const node of world.nodes) node.crash(false);
+    for (const node of world.nodes) node.start();
+    world.runFor(NOTICED_MS);
+    for (const node of world.nodes) node.disk.slowMs = 200;
+    const reply = ask('RPUSH', 'list', 'last');
+    return reply === 281 ? [] : [`the write was answered with ${reply}`];
   });
 }
 
