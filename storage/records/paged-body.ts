@@ -41,9 +41,9 @@ import { type PageFile, type RowSink, TreeFile, type TreeWrite } from './page-fi
 export const FEW_ROWS = 64;
 /**
  * A commit applies the buffered changes to a sorted set's tree by score once this many members have changed.
- * Outside the cache, each change may read two pages and block the node meanwhile.
+ * When memory is short, each change may read two pages and block the node meanwhile, so fewer are gathered.
  */
-const UNRANKED_CHANGES = 256;
+const UNRANKED_CHANGES = { withRoom: 256, short: 64 };
 /** A load applies at most this many journal changes at a time, and then makes their leaves evictable. */
 const RELEASED_AT_ONCE = 1024;
 const PAGE_BYTES = 4096;
@@ -292,14 +292,15 @@ export class PagedBody implements Home {
     if (this.underWay !== undefined) for (const one of differences) this.underWay.since.set(one.name, one);
     const next = { changes: journal.changes + differences.length, bytes: journal.bytes, unsaved };
     const { ranks, pages } = this;
-    const { counters } = this.file.disk.cache;
+    const { counters, hasRoom } = this.file.disk.cache;
+    const mostUnranked = hasRoom ? UNRANKED_CHANGES.withRoom : UNRANKED_CHANGES.short;
     const { pagesRead } = counters;
     ranks?.follow(elements, changes.replaced, differences);
     try {
       // Do not adopt a command's tree by score during a checkpoint: the tree must descend from the one being
       // written.
       if (!this.isCheckpointing && elements.isBeingRanked) ranks?.adopt(elements, elements.scores);
-      else if (ranks !== undefined && ranks.waiting >= UNRANKED_CHANGES) ranks.catchUp();
+      else if (ranks !== undefined && ranks.waiting >= mostUnranked) ranks.catchUp();
       const { memory } = this.unsavedOf(next);
       const isDue =
         this.isCheckpointing ||
