@@ -20,7 +20,7 @@ async function allWork(): Promise<void> {
   const before = writers.map(({ progress }) => progress.length);
   const stuck = () =>
     writers.filter(({ progress }, i) => progress.length < before[i] + 10).map(({ name }) => name);
-  await settles(stuck, (names) => names.length === 0);
+  await settles(stuck, (names) => names.length === 0, undefined, 'an empty list of stuck programs');
 }
 
 beforeAll(async () => {
@@ -57,9 +57,11 @@ function worksThrough(fault: string, run: () => Promise<void>): void {
   it(`applications work on through ${fault}, and lose no acknowledged write`, {
     timeout: 180_000,
   }, async () => {
-    onTestFailed(() =>
-      console.error(writers.map(({ name, log, errors }) => [name, log.slice(-1500), errors.slice(-3)])),
-    );
+    onTestFailed(({ task }) => {
+      // Vitest prints the error, which names the stuck programs, only at the end of the whole run.
+      console.error(task.result?.errors?.map(({ message }) => message).join('\n'));
+      console.error(writers.map(({ name, log, errors }) => [name, log.slice(-1500), errors.slice(-3)]));
+    });
     await run();
     const primary = await agreedPrimary(ring.nodes);
     for (const { name, acked } of writers.filter(({ isQueue }) => !isQueue)) {
