@@ -1,14 +1,14 @@
 import { connect, type Socket } from 'node:net';
-import { replyEnd } from './reply-end.js';
+import { itemAt } from './reply-end.js';
 
 /** A connection that gives replies as the very bytes that came (latin1), for comparing two servers. */
 export class RespConnection {
-  private received = '';
-  /**
-   * What came since, and how much is wanted before it is looked at again: a large reply is put together once.
-   */
-  private chunks: string[] = [];
-  private arrived = 0;
+  /** The complete items of a reply that is still arriving. They are read once, however long it gets. */
+  private begun = '';
+  /** The number of items that this reply is known to lack. */
+  private missing = 1;
+  private unread = '';
+  /** The length that `unread` must reach before its first item can be complete. */
   private wanted = 0;
   private waiting: { resolve: (reply: string) => void; reject: (error: Error) => void }[] = [];
   closed = false;
@@ -17,9 +17,8 @@ export class RespConnection {
   constructor(private readonly socket: Socket) {
     socket.setNoDelay(true);
     socket.on('data', (bytes) => {
-      this.chunks.push(bytes.toString('latin1'));
-      this.arrived += bytes.length;
-      if (this.arrived >= this.wanted) this.deliver();
+      this.unread += bytes.toString('latin1');
+      this.deliver();
     });
     socket.on('error', () => {});
     socket.on('close', () => {
@@ -84,19 +83,22 @@ export class RespConnection {
   }
 
   private deliver(): void {
-    this.received += this.chunks.join('');
-    this.chunks = [];
-    let at = 0;
-    while (this.waiting.length > 0 && at < this.received.length) {
-      const end = replyEnd(this.received, at);
-      if (end < 0) break;
-      this.waiting.shift()!.resolve(this.received.slice(at, end));
+    const bytes = this.unread;
+    if (bytes.length < this.wanted) return;
+    let [from, at, end] = [0, 0, 0];
+    while (this.waiting.length > 0) {
+      const item = itemAt(bytes, at);
+      end = item.end;
+      if (end > bytes.length) break;
       at = end;
+      this.missing += item.elements - 1;
+      if (this.missing > 0) continue;
+      this.waiting.shift()!.resolve(this.begun + bytes.slice(from, at));
+      [this.begun, this.missing, from] = ['', 1, at];
     }
-    if (at > 0) this.received = this.received.slice(at);
-    this.arrived = this.received.length;
-    const bulk = /^\$(\d+)\r\n/.exec(this.received);
-    this.wanted = bulk === null ? 0 : bulk[0].length + Number(bulk[1]) + 2;
+    this.begun += bytes.slice(from, at);
+    this.unread = bytes.slice(at);
+    this.wanted = end - at;
   }
 }
 

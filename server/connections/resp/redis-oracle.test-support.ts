@@ -70,14 +70,17 @@ export class RedisOracle {
 export class RawConnection {
   received = '';
   closed = false;
+  private wake = (): void => {};
 
   private constructor(private readonly socket: Socket) {
     socket.setNoDelay(true);
     socket.on('data', (bytes) => {
       this.received += bytes.toString('latin1');
+      this.wake();
     });
     socket.on('close', () => {
       this.closed = true;
+      this.wake();
     });
     // A server that closes on bytes it has not read resets the connection.
     socket.on('error', () => {});
@@ -97,11 +100,14 @@ export class RawConnection {
 
   /** Waits for so many received bytes, or the close. */
   async receive(length: number): Promise<void> {
-    while (this.received.length < length && !this.closed) await setTimeout(1);
+    while (this.received.length < length && !this.closed)
+      await new Promise<void>((resolve) => {
+        this.wake = resolve;
+      });
   }
 
-  async untilClosed(): Promise<void> {
-    while (!this.closed) await setTimeout(1);
+  untilClosed(): Promise<void> {
+    return this.receive(Number.POSITIVE_INFINITY);
   }
 
   async roundTrip(): Promise<void> {
