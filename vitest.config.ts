@@ -1,4 +1,5 @@
 import { defineConfig } from 'vitest/config';
+import { V8_FLAGS } from './compat-tests/sim/cli/pool.js';
 import { compiledModules, IN_DIST } from './compat-tests/suites/compiled.js';
 import { LONG_FILES, longOf } from './compat-tests/suites/projects.js';
 import { missingRedis } from './compat-tests/suites/redis.js';
@@ -68,6 +69,7 @@ const simulated = {
   testTimeout: 1_800_000,
   hookTimeout: 1_800_000,
   isolate: false,
+  execArgv: V8_FLAGS,
   setupFiles: ['compat-tests/suites/fixed-seed.ts', 'compat-tests/suites/idle.ts'],
 };
 const withServers = {

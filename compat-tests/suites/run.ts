@@ -1,5 +1,5 @@
-// `npm test` (`quick`), `npm run test:all` (`rest`) and `npm run test:long` (`long`). Further arguments go to
-// Vitest.
+// `npm test` (`quick`), `npm run test:all` (`rest`) and `npm run test:long` (`long`). `.ci/run` joins the
+// first two (`ci`), so that the simulator gets the idle time of both. Further arguments go to Vitest.
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { installPackages } from '../programs/list.js';
@@ -43,10 +43,11 @@ async function simulatorPasses(others: Promise<unknown>): Promise<boolean> {
 async function restPasses(): Promise<boolean> {
   // Two test files that install these at once would delete each other's files.
   installPackages();
-  if (suite === 'rest') buildOlder();
+  if (suite !== 'long') buildOlder();
+  const projects = suite === 'ci' ? [...QUICK, ...WITH_SERVERS] : WITH_SERVERS;
   const hasIdleClass = spawnSync('chrt', ['--idle', '0', 'true']).status === 0;
-  if (!hasIdleClass || filters.length > 0) return passes([SIMULATOR, ...WITH_SERVERS]);
-  const servers = passes(WITH_SERVERS);
+  if (!hasIdleClass || filters.length > 0) return passes([SIMULATOR, ...projects]);
+  const servers = passes(projects);
   return (await simulatorPasses(servers)) && (await servers);
 }
 

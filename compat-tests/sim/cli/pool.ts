@@ -7,7 +7,7 @@ const WORKER = fileURLToPath(new URL('./worker.js', import.meta.url));
  * Each processor has a process, so threads of the garbage collector only cost time. Most objects of a run die
  * young.
  */
-const V8_FLAGS = ['--single-threaded-gc', '--min-semi-space-size=64', '--max-semi-space-size=64'];
+export const V8_FLAGS = ['--single-threaded-gc', '--min-semi-space-size=64', '--max-semi-space-size=64'];
 
 /** A seed to run, or a mutant to look for. */
 export type Job = RunOptions | { readonly mutant: string; readonly mostSeeds: number };
