@@ -1,9 +1,9 @@
 import type { Clock, Random } from '../environment.js';
-import { type Ballot, compareBallots, isAbove } from '../paxos/index.js';
+import { compareBallots, isAbove, type Phase, Round, type Vote } from '../paxos/index.js';
 import type { PeerId } from '../rpc/index.js';
 import type { FactVoter } from './fact-voter.js';
 import type { FactWorld } from './shared-fact.js';
-import type { Proposal, VotedState } from './voted-state.js';
+import type { Proposal } from './voted-state.js';
 
 /** A change fails after this many attempts were disturbed by concurrent changes or by ring changes. */
 const MOST_ROUNDS = 30;
@@ -38,18 +38,14 @@ export type FactOutcome<Result> =
   | { readonly failure: null; readonly result: Result; readonly unconfirmed: readonly string[] };
 
 /**
- * The nodes that have voted, each with whether it still has all values chosen with its vote
- * (`FactVoter.isCaughtUp`).
- */
-type Votes = ReadonlyMap<PeerId, boolean>;
-
-/**
  * One change of a voted fact, using CASPaxos: it reads the value from a majority, edits it, and writes it to
  * a majority.
  */
 export class FactChange<Result> {
   /** The edit's result for each attempt that reached the accept phase, by ballot round. */
   private readonly results = new Map<number, Result>();
+  /** Each voter's `FactVoter.isCaughtUp` at the time of its latest vote. */
+  private readonly wasCaughtUp = new Map<PeerId, boolean>();
   private rounds = 0;
 
   constructor(
@@ -61,7 +57,7 @@ export class FactChange<Result> {
 
   start(): void {
     const { node, proposer } = this.world;
-    const { ring, peers, epoch, self, alone } = node.topology;
+    const { ring, peers, self, alone } = node.topology;
     const reachable = [self, ...peers.filter((peer) => node.isUp(peer))];
     if (!this.voter.isQuorum(ring.current, new Map(reachable.map((member) => [member, true]))))
       return this.fail(
@@ -69,26 +65,28 @@ export class FactChange<Result> {
       );
     const { promised, proposal } = this.voter.fact.value;
     const ballot = { round: promised.round + 1, proposer };
-    if (alone) return this.propose(ballot, epoch);
-    this.poll({ promised: ballot, proposal }, epoch, () => this.propose(ballot, epoch));
+    const round = new Round<PeerId>(ballot, 'after all replies', (yes) => this.isQuorum(yes));
+    if (alone) this.propose(round);
+    else this.poll(round, 'prepare', proposal, () => this.propose(round));
   }
 
   /**
    * Runs the accept phase. The replies to the prepare are already merged in, so this node's stored proposal
    * is the highest one and serves as the base.
    */
-  private propose(ballot: Ballot, epoch: number): void {
+  private propose(round: Round<PeerId>): void {
+    const { ballot } = round;
     const { topology } = this.world.node;
     const { promised, proposal: base } = this.voter.fact.value;
-    if (isAbove(promised, ballot) || topology.epoch !== epoch) return this.retry();
-    const earlier = this.earlierTry(base);
-    const { text, result } = earlier ?? this.edit(base.text);
+    if (isAbove(promised, ballot)) return this.retry();
+    const { text, result } = this.earlierTry(base) ?? this.edit(base.text);
     this.results.set(ballot.round, result);
     const others = base.includes.filter(({ proposer }) => proposer !== ballot.proposer);
     const proposal = { ballot, text, includes: [...others, ballot].slice(-MOST_PROPOSERS) };
-    this.poll({ promised: ballot, proposal }, epoch, (holders) => {
+    this.poll(round, 'accept', proposal, () => {
       const { peers, gone, members, self } = topology;
-      const missing = [self, ...peers].filter((member) => !holders.has(member) && !gone.has(member));
+      // A node that voted no has still stored this proposal, or has a later one.
+      const missing = [self, ...peers].filter((one) => !round.hasVoted(one, 'yes', 'no') && !gone.has(one));
       this.done({ failure: null, result, unconfirmed: missing.map((member) => members[member].name) });
     });
   }
@@ -103,48 +101,35 @@ export class FactChange<Result> {
     return { text, result: this.results.get(own.round)! };
   }
 
-  /**
-   * Sends a state to all live nodes and waits for all of them. If a quorum voted for it in this epoch, calls
-   * `won` with the nodes that have its proposal or a later one.
-   */
-  private poll(state: VotedState, epoch: number, won: (holders: ReadonlySet<PeerId>) => void): void {
-    const { voter } = this;
-    const { node } = this.world;
-    const { peers, self, alone } = node.topology;
+  /** Runs a phase on all live nodes. Calls `won` if a quorum voted yes and the ring has not changed. */
+  private poll(round: Round<PeerId>, phase: Phase, proposal: Proposal, won: () => void): void {
+    const { node, clock } = this.world;
+    const { peers, self, alone, epoch } = node.topology;
     const asked = peers.filter((peer) => node.isUp(peer));
-    const votes = new Map<PeerId, boolean>();
-    const holders = new Set<PeerId>();
-    let left = asked.length + 1;
-    let isDisturbed = false;
-    const count = (): void => {
-      if (--left > 0) return;
-      if (alone) won(holders);
+    const state = { promised: round.ballot, proposal };
+    const count = (member: PeerId, vote: Vote, isCaughtUp = false): void => {
+      this.wasCaughtUp.set(member, isCaughtUp);
+      const outcome = round.count(phase, member, vote);
+      if (outcome === undefined) return;
+      if (alone) won();
       else if (!node.ready) this.fail(HAS_LEFT);
-      else if (node.topology.epoch !== epoch) this.retry();
-      else if (this.isWon(votes)) won(holders);
-      else if (isDisturbed) this.retry();
+      else if (node.topology.epoch !== epoch || outcome === 'lost') this.retry();
+      else if (outcome === 'won') won();
       else
         this.fail(
           `too few of the ${peers.length + 1} nodes could confirm the change: check for nodes that are down or are still refilling a new disk`,
         );
     };
-    voter.fact.take(state, (failure) => {
+    round.begin(phase, [self, ...asked], clock.elapsed());
+    this.voter.fact.take(state, (failure) => {
       if (failure !== null && alone) return this.done({ failure: `${failure}; a restart may undo it` });
-      if (failure === null) {
-        votes.set(self, voter.isCaughtUp);
-        holders.add(self);
-      }
-      count();
+      count(self, failure === null ? 'yes' : 'none', this.voter.isCaughtUp);
     });
-    const isAccept = state.proposal.ballot === state.promised;
     for (const peer of asked)
-      voter.ask(peer, state, isAccept, (answer) => {
-        if (answer === undefined) return count();
-        holders.add(peer);
-        if (answer.epoch === epoch && compareBallots(answer.promised, state.promised) === 0)
-          votes.set(peer, answer.isCaughtUp);
-        else isDisturbed = true;
-        count();
+      this.voter.ask(peer, state, phase === 'accept', (answer) => {
+        if (answer === undefined) return count(peer, 'none');
+        const isYes = answer.epoch === epoch && compareBallots(answer.promised, round.ballot) === 0;
+        count(peer, isYes ? 'yes' : 'no', answer.isCaughtUp);
       });
   }
 
@@ -152,7 +137,8 @@ export class FactChange<Result> {
    * Checks for a quorum. The old members decide before the `sealed` phase of a ring change, and the new
    * members after it. During that phase both sides need a quorum.
    */
-  private isWon(votes: Votes): boolean {
+  private isQuorum(yes: readonly PeerId[]): boolean {
+    const votes = new Map(yes.map((member) => [member, this.wasCaughtUp.get(member)!]));
     const { phase, current, other } = this.world.node.topology.ring;
     const sides = phase === 'sealed' ? [current, other!] : [current];
     return sides.every((side) => this.voter.isQuorum(side, votes));

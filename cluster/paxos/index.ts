@@ -11,6 +11,7 @@ export {
   writeBallot,
 } from './ballot.js';
 export { Backoff, Resending } from './retry.js';
+export { type Phase, Round, type Vote } from './round.js';
 export {
   higherBallot,
   higherProposal,

@@ -1,5 +1,5 @@
 import { checked, metaKey, type RecordStore, verifiedContent } from '../../storage/records/index.js';
-import { type Ballot, NO_BALLOT, NO_VOTE, refusal } from '../paxos/index.js';
+import { type Ballot, NO_BALLOT, NO_VOTE, refusal, type Vote } from '../paxos/index.js';
 import { type RingState, ringOf } from '../ring/index.js';
 
 /** The key of the row that stores this node's votes on the next ring: `Votes` as JSON, with a checksum. */
@@ -11,12 +11,16 @@ export interface AcceptedRing {
   readonly ring: RingState;
 }
 
-/** An acceptor's durable state in the vote on one epoch's ring. Earlier epochs are already decided. */
-export interface Votes {
-  /** The epoch that this record of votes is about, or 0 if the acceptor has no record of any vote. */
-  readonly epoch: number;
+/** What an acceptor has promised and accepted in the vote on one epoch's ring. */
+export interface EpochVotes {
   readonly promised: Ballot;
   readonly accepted: AcceptedRing | null;
+}
+
+/** An acceptor's durable state in the vote on one epoch's ring. Earlier epochs are already decided. */
+export interface Votes extends EpochVotes {
+  /** The epoch that this record of votes is about, or 0 if the acceptor has no record of any vote. */
+  readonly epoch: number;
   /**
    * True if the acceptor has lost none of its votes. If false, the record is complete only for this epoch
    * (see `ring-vote-recovery.ts`).
@@ -24,14 +28,9 @@ export interface Votes {
   readonly whole: boolean;
 }
 
-/**
- * An acceptor's reply. The vote is `none` if the acceptor cannot vote or its disk failed, which counts as no
- * reply.
- */
-export interface RingVote {
-  readonly vote: 'yes' | 'no' | 'none';
-  readonly promised: Ballot;
-  readonly accepted: AcceptedRing | null;
+/** An acceptor's reply. A vote of `none` counts as no reply. */
+export interface RingVote extends EpochVotes {
+  readonly vote: Vote;
 }
 
 /**
@@ -76,7 +75,7 @@ export class RingAcceptor {
   }
 
   /** Returns the promised ballot and the accepted ring for that epoch. */
-  about(epoch: number): Pick<Votes, 'promised' | 'accepted'> {
+  about(epoch: number): EpochVotes {
     return this.votes?.epoch === epoch ? this.votes : BLANK;
   }
 
@@ -133,7 +132,7 @@ export function readVotes(row: Buffer | undefined): Votes | undefined {
   return { epoch, promised, whole, accepted: ring === undefined ? null : { ballot: accepted!.ballot, ring } };
 }
 
-const BLANK: Pick<Votes, 'promised' | 'accepted'> = { promised: NO_BALLOT, accepted: null };
+const BLANK: EpochVotes = { promised: NO_BALLOT, accepted: null };
 const FORGOTTEN: Votes = { epoch: 0, ...BLANK, whole: false };
 
 /** The row contents that mark a node as having voted but lost the record of its votes. */

@@ -46,11 +46,11 @@ class Bench {
   }
 
   promise(name: string, vote: RingVote = YES): void {
-    this.proposals.promised(name, this.asked.at(-1)!.id, vote, this.now);
+    this.proposals.voted('prepare', name, this.asked.at(-1)!.id, vote, this.now);
   }
 
   accept(name: string, vote: RingVote = YES): void {
-    this.proposals.accepted(name, this.accepts.at(-1)!.id, vote, this.now);
+    this.proposals.voted('accept', name, this.accepts.at(-1)!.id, vote, this.now);
   }
 
   pass(ms: number): void {
@@ -95,7 +95,7 @@ describe('a proposer', () => {
     const old = bench.asked[0].id;
     bench.pass(6000);
     expect(bench.asked.at(-1)!.id).not.toBe(old);
-    for (const name of 'bcd') bench.proposals.promised(name, old, YES, bench.now);
+    for (const name of 'bcd') bench.proposals.voted('prepare', name, old, YES, bench.now);
     expect(bench.accepts).toEqual([]);
   });
 

@@ -1,4 +1,4 @@
-import { Backoff, type Ballot, higherProposal, Resending } from '../paxos/index.js';
+import { Backoff, type Ballot, type Phase, Round } from '../paxos/index.js';
 import { majority, parseRing, type RingState, ringText, sameRing } from '../ring/index.js';
 import type { AcceptedRing, RingVote } from './ring-acceptor.js';
 import { VOTE_LIFE_MS } from './ring-vote-recovery.js';
@@ -65,19 +65,10 @@ interface Wanted {
 
 interface Attempt {
   readonly id: number;
-  readonly ballot: Ballot;
-  readonly epoch: number;
-  readonly voters: readonly string[];
+  readonly round: Round<string, AcceptedRing>;
   readonly startedMs: number;
-  /**
-   * The ring to propose. It is replaced if a voter reports an accepted ring, which might already be decided.
-   */
+  /** The ring to propose. It is replaced if the round adopts another. */
   ring: RingState;
-  before: AcceptedRing | null;
-  stage: 'prepare' | 'accept' | 'decided';
-  sending: Resending;
-  yes: Set<string>;
-  no: Set<string>;
 }
 
 /**
@@ -109,17 +100,17 @@ export class RingProposals {
       this.end(late, late.proposed === null ? this.whyNot() : IN_DOUBT);
     const { attempt } = this;
     if (attempt === undefined) return this.begin(now);
-    if (attempt.stage === 'decided') return this.world.decided(attempt.ring);
+    if (attempt.round.isChosen) return this.world.decided(attempt.ring);
     const age = now - attempt.startedMs;
-    if (age > VOTE_LIFE_MS || (age > DUEL_MS && attempt.no.size > 0)) return this.lost(now);
-    if (attempt.sending.isDue(now))
-      this.send(attempt, (name) => !attempt.yes.has(name) && !attempt.no.has(name));
+    if (age > VOTE_LIFE_MS || (age > DUEL_MS && attempt.round.isContested)) return this.lost(now);
+    this.send(attempt, attempt.round.due(now));
   }
 
   /** Resends the current prepare or accept to a voter that has become reachable or has caught up. */
   resend(name: string): void {
     const { attempt } = this;
-    if (attempt !== undefined) this.send(attempt, (voter) => voter === name && !attempt.yes.has(voter));
+    if (attempt?.round.voters.includes(name) && !attempt.round.hasVoted(name, 'yes'))
+      this.send(attempt, [name]);
   }
 
   /** Ends the changes whose proposed ring is the new one, and starts the next waiting change. */
@@ -137,55 +128,16 @@ export class RingProposals {
     this.begin(now);
   }
 
-  promised(name: string, id: number, { vote, promised, accepted }: RingVote, now: number): void {
-    const attempt = this.voted(name, id, 'prepare', vote, promised, now);
-    if (attempt === undefined) return;
-    attempt.before = higherProposal(attempt.before, accepted);
-    if (!this.isWon(attempt)) return;
-    if (attempt.before !== null) attempt.ring = attempt.before.ring;
-    const wanted = this.waiting[0];
-    if (wanted !== undefined && attempt.before === null) wanted.proposed = attempt.ring;
-    attempt.stage = 'accept';
-    attempt.yes = new Set();
-    attempt.no = new Set();
-    attempt.sending = new Resending(now);
-    this.send(attempt, () => true);
-  }
-
-  accepted(name: string, id: number, { vote, promised }: RingVote, now: number): void {
-    const attempt = this.voted(name, id, 'accept', vote, promised, now);
-    if (attempt === undefined || !this.isWon(attempt)) return;
-    attempt.stage = 'decided';
-    this.world.decided(attempt.ring);
-  }
-
-  /**
-   * Counts a vote. Returns the current attempt if the vote is a valid yes for it, and undefined otherwise.
-   */
-  private voted(
-    name: string,
-    id: number,
-    stage: Attempt['stage'],
-    vote: RingVote['vote'],
-    promised: Ballot,
-    now: number,
-  ): Attempt | undefined {
+  /** Counts a voter's reply to the prepare or the accept of the attempt with that id. */
+  voted(phase: Phase, name: string, id: number, { vote, promised, accepted }: RingVote, now: number): void {
     this.highest = Math.max(this.highest, promised.round);
     const { attempt } = this;
-    if (attempt?.id !== id || attempt.stage !== stage || !attempt.voters.includes(name)) return undefined;
-    if (vote === 'none' || now - attempt.startedMs > VOTE_LIFE_MS) return undefined;
-    if (vote === 'yes') {
-      attempt.yes.add(name);
-      return attempt;
-    }
-    attempt.no.add(name);
-    const { length } = attempt.voters;
-    if (length - attempt.no.size < majority(length)) this.lost(now);
-    return undefined;
-  }
-
-  private isWon({ yes, voters }: Attempt): boolean {
-    return yes.size >= majority(voters.length);
+    if (attempt?.id !== id || now - attempt.startedMs > VOTE_LIFE_MS) return;
+    const outcome = attempt.round.count(phase, name, vote, accepted);
+    if (outcome === undefined) return;
+    if (outcome !== 'won') this.lost(now);
+    else if (phase === 'prepare') this.propose(attempt, now);
+    else this.world.decided(attempt.ring);
   }
 
   private begin(now: number): void {
@@ -197,35 +149,32 @@ export class RingProposals {
       const next = readable(wanted.change(ring));
       if (next === null) this.end(wanted, null);
       else if (typeof next === 'string') this.end(wanted, wanted.proposed ? `${IN_DOUBT} (${next})` : next);
-      else this.vote(ring, next, now);
+      else this.prepare(ring, next, now);
     }
   }
 
-  private vote(ring: RingState, next: RingState, now: number): void {
-    const { nextId, proposer } = this.world;
+  private prepare(ring: RingState, next: RingState, now: number): void {
     if (next.epoch !== ring.epoch + 1) throw new Error(`ring ${next.epoch} is not the next of ${ring.epoch}`);
-    const attempt: Attempt = {
-      id: nextId(),
-      ballot: { round: ++this.highest, proposer },
-      epoch: next.epoch,
-      voters: ring.current.map(({ name }) => name),
-      startedMs: now,
-      ring: next,
-      before: null,
-      stage: 'prepare',
-      sending: new Resending(now),
-      yes: new Set(),
-      no: new Set(),
-    };
-    this.attempt = attempt;
-    this.send(attempt, () => true);
+    const voters = ring.current.map(({ name }) => name);
+    const isMajority = (yes: readonly string[]) => yes.length >= majority(voters.length);
+    const ballot = { round: ++this.highest, proposer: this.world.proposer };
+    const round = new Round<string, AcceptedRing>(ballot, 'once certain', isMajority);
+    this.attempt = { id: this.world.nextId(), round, startedMs: now, ring: next };
+    round.begin('prepare', voters, now);
+    this.send(this.attempt, voters);
   }
 
-  private send(attempt: Attempt, isMeant: (name: string) => boolean): void {
-    const { id, ballot, epoch, ring, voters } = attempt;
-    const isPrepare = attempt.stage === 'prepare';
-    for (const name of voters.filter(isMeant)) {
-      if (isPrepare) this.world.prepare(name, id, epoch, ballot);
+  private propose(attempt: Attempt, now: number): void {
+    const { round } = attempt;
+    if (round.adopted !== null) attempt.ring = round.adopted.ring;
+    else if (this.isWaiting) this.waiting[0].proposed = attempt.ring;
+    round.begin('accept', round.voters, now);
+    this.send(attempt, round.voters);
+  }
+
+  private send({ id, ring, round: { phase, ballot } }: Attempt, names: readonly string[]): void {
+    for (const name of names) {
+      if (phase === 'prepare') this.world.prepare(name, id, ring.epoch, ballot);
       else this.world.accept(name, id, ballot, ring);
     }
   }
@@ -244,7 +193,7 @@ export class RingProposals {
     this.waiting.splice(at, 1);
     // Drop the ended change's attempt unless it is already decided. The next proposer finds any ring that
     // voters accepted.
-    if (at === 0 && this.attempt?.stage !== 'decided') this.attempt = undefined;
+    if (at === 0 && !this.attempt?.round.isChosen) this.attempt = undefined;
     wanted.done(failure);
   }
 }

@@ -272,7 +272,7 @@ export class RingRegister {
   private sendPrepare(name: string, id: number, epoch: number, ballot: Ballot): void {
     if (name === this.options.host.ownName)
       return this.acceptor.prepare(epoch, ballot, (vote) =>
-        this.proposals.promised(name, id, vote, this.options.clock.elapsed()),
+        this.proposals.voted('prepare', name, id, vote, this.options.clock.elapsed()),
       );
     const out = this.writerTo(name);
     if (out === undefined) return;
@@ -287,7 +287,7 @@ export class RingRegister {
   private sendAccept(name: string, id: number, ballot: Ballot, ring: RingState): void {
     if (name === this.options.host.ownName)
       return this.acceptor.accept(ballot, ring, (vote) =>
-        this.proposals.accepted(name, id, vote, this.options.clock.elapsed()),
+        this.proposals.voted('accept', name, id, vote, this.options.clock.elapsed()),
       );
     const out = this.writerTo(name);
     if (out === undefined) return;
@@ -356,18 +356,11 @@ export class RingRegister {
       return false;
     const name = this.options.host.nameOf(peer);
     if (name === undefined || this.options.host.ring === undefined) return true;
-    const answer: RingVote = { vote, promised, accepted };
+    const phase = type === Message.RingAccepted ? 'accept' : 'prepare';
     const now = this.options.clock.elapsed();
-    if (type === Message.RingAccepted) this.proposals.accepted(name, id, answer, now);
-    else {
-      this.voteRecovery.answered(name, id, {
-        promised,
-        accepted,
-        whole: (flags & 1) === 1,
-        fresh: (flags & 2) === 2,
-      });
-      this.proposals.promised(name, id, answer, now);
-    }
+    const memory = { promised, accepted, whole: (flags & 1) === 1, fresh: (flags & 2) === 2 };
+    if (phase === 'prepare') this.voteRecovery.answered(name, id, memory);
+    this.proposals.voted(phase, name, id, { vote, promised, accepted }, now);
     return true;
   }
 

@@ -1,5 +1,4 @@
 import {
-  type Ballot,
   higherBallot,
   higherProposal,
   joinsAs,
@@ -8,7 +7,7 @@ import {
   roundsOverMs,
 } from '../paxos/index.js';
 import type { RingState } from '../ring/index.js';
-import type { AcceptedRing, RingAcceptor } from './ring-acceptor.js';
+import type { EpochVotes, RingAcceptor } from './ring-acceptor.js';
 
 /** A proposer counts a vote only if it arrives within this time after the attempt began, in ms. */
 export const VOTE_LIFE_MS = 5000;
@@ -21,9 +20,7 @@ const WAIT_MS = roundsOverMs(VOTE_LIFE_MS);
 const ASK_AGAIN_MS = 1000;
 
 /** A voter's reply to a request for its votes on an epoch. */
-export interface Remembered {
-  readonly promised: Ballot;
-  readonly accepted: AcceptedRing | null;
+export interface Remembered extends EpochVotes {
   /** True if the voter has lost none of its own votes. */
   readonly whole: boolean;
   /**

@@ -1,9 +1,9 @@
 import { Registers } from '../../../cluster/consensus/registers.js';
 import { Members } from '../../../cluster/membership/members.js';
 import { NO_BALLOT } from '../../../cluster/paxos/ballot.js';
+import { Round } from '../../../cluster/paxos/round.js';
 import { RingAcceptor } from '../../../cluster/rebalance/ring-acceptor.js';
 import { RingDriver } from '../../../cluster/rebalance/ring-driver.js';
-import { RingProposals } from '../../../cluster/rebalance/ring-proposals.js';
 import { Sealing } from '../../../cluster/rebalance/sealing.js';
 import { ALL, type Level, replicasNeeded } from '../../../cluster/ring/levels.js';
 import type { Placement, ReplicaList } from '../../../cluster/ring/placement.js';
@@ -156,12 +156,14 @@ export const ringMutants: readonly Mutant[] = [
     'the next state of the ring is decided as soon as one member has voted for it',
     [...CHANGES, ...IN_STEPS, 'partition'],
     () =>
-      replace<{ yes: Set<string> }, [{ yes: Set<string> }], boolean>(
-        RingProposals.prototype,
-        'isWon',
-        () =>
-          ({ yes }) =>
-            yes.size > 0,
+      replace<Counted, [], string | undefined>(
+        Round.prototype,
+        'judge',
+        (original) =>
+          function () {
+            const isOfRing = this.phaseEnds === 'once certain';
+            return isOfRing && this.replies.yes.size > 0 ? 'won' : original.call(this);
+          },
       ),
   ),
   mutant(
@@ -226,6 +228,12 @@ interface Sides {
   readonly ring: Topology['ring'];
   readonly current: Placement;
   readonly other: Placement | null;
+}
+
+/** The private fields of `Round` that decide a phase. */
+interface Counted {
+  readonly phaseEnds: string;
+  readonly replies: { readonly yes: ReadonlySet<unknown> };
 }
 
 /** The private field of `Sealing` that tracks its progress with each old replica. */

@@ -2,7 +2,7 @@ import { FactChange } from '../../../cluster/facts/fact-change.js';
 import { FactVoter } from '../../../cluster/facts/fact-voter.js';
 import { Spreader } from '../../../cluster/facts/spreader.js';
 import { VotedFact } from '../../../cluster/facts/voted-fact.js';
-import type { VotedState } from '../../../cluster/facts/voted-state.js';
+import type { Phase } from '../../../cluster/paxos/round.js';
 import { forgottenRevocation, holdersLeave, playUsers, returningNode } from '../commands/user-scenes.js';
 import { inScene, type Mutant, replace } from './mutant.js';
 
@@ -14,12 +14,12 @@ const played =
 /** Deliberate bugs in the replication of the cluster's ACL users. */
 export const userMutants: readonly Mutant[] = [
   inScene('users changed without reading', "a change of users builds on its node's own copy", played(), () =>
-    replace<FactChange<unknown>, [VotedState, number, () => void], void>(
+    replace<FactChange<unknown>, [unknown, Phase, unknown, () => void], void>(
       FactChange.prototype,
       'poll',
       (poll) =>
-        function (state, epoch, won) {
-          if (state.proposal.ballot === state.promised) poll.call(this, state, epoch, won);
+        function (round, phase, proposal, won) {
+          if (phase === 'accept') poll.call(this, round, phase, proposal, won);
           else won();
         },
     ),
