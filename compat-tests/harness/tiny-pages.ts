@@ -2,10 +2,10 @@
 // paged, and gives nearly every string chunks.
 
 import { LONG_SET } from '../../server/execution/exec/pieces/long-set.js';
-import { TEXT_STEP } from '../../server/execution/table/text.js';
+import { TEXT_SLICE } from '../../server/execution/table/text.js';
 import { useTinyChunks, useTinyPages } from '../../storage/records/index.js';
 
 useTinyPages();
 useTinyChunks();
 Object.assign(LONG_SET, { aboveBytes: 12, pieceBytes: 64 });
-Object.assign(TEXT_STEP, { bytes: 5 });
+Object.assign(TEXT_SLICE, { bytes: 5 });

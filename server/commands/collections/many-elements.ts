@@ -1,8 +1,8 @@
 import type { ReplyWriter } from '../../connections/resp/index.js';
 import { type Call, type Elements, portionOf } from '../../execution/table/index.js';
 
-/** A step of a reply ends after so many bytes: a few milliseconds' work. */
-const STEP_BYTES = 32 * 1024;
+/** A slice of a reply ends after so many bytes: a few milliseconds' work. */
+const SLICE_BYTES = 32 * 1024;
 /** Fewer elements are removed one by one, whatever stays. */
 const MANY_GONE = 1024;
 
@@ -18,15 +18,15 @@ export function replyEach<T>(
   write: (item: T) => void,
 ): void {
   if (elements.large !== undefined && count > portionOf(elements))
-    call.replyInSlices(elements, count, steps(call.reply, items, write));
+    call.replyInSlices(elements, count, slices(call.reply, items, write));
   else for (const item of items) write(item);
 }
 
-function* steps<T>(reply: ReplyWriter, items: Iterable<T>, write: (item: T) => void): Iterator<void> {
+function* slices<T>(reply: ReplyWriter, items: Iterable<T>, write: (item: T) => void): Iterator<void> {
   let start = reply.length;
   for (const item of items) {
     write(item);
-    if (reply.length - start < STEP_BYTES) continue;
+    if (reply.length - start < SLICE_BYTES) continue;
     yield;
     start = reply.length;
   }

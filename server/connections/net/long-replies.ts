@@ -52,7 +52,7 @@ export class LongReplies {
     if (!this.releases.has(call)) return;
     if (this.client.replyMode !== 'on') return this.end(call);
     try {
-      if (call.restOfReply!.steps.next().done !== true) {
+      if (call.restOfReply!.slices.next().done !== true) {
         if (call.reply.empty) this.scheduleSlice(call);
         else this.send(call.reply.take(), () => this.scheduleSlice(call));
         return;

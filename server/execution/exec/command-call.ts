@@ -12,7 +12,7 @@ import {
   isSerial,
   type Levels,
   namedElements,
-  TEXT_STEP,
+  TEXT_SLICE,
 } from '../table/index.js';
 import { encodeCommand, encodeReply, type RemoteSettings } from './call-codec.js';
 import { CommandFrame, LONG_REPLY } from './command-frame.js';
@@ -115,7 +115,7 @@ export class CommandCall extends CommandFrame implements Routable {
    * For a reply that is sent in slices: the iterator that writes the rest of it, and the record that it
    * reads. The session runs the iterator.
    */
-  restOfReply: { readonly steps: Iterator<void>; readonly record: KeyRecord | null } | null = null;
+  restOfReply: { readonly slices: Iterator<void>; readonly record: KeyRecord | null } | null = null;
   /** Takes over the call if its handler has thrown `STAGE_FIRST` to build a long collection on disk. */
   storeLong: ((call: CommandCall) => void) | undefined;
   private isLate = false;
@@ -224,15 +224,15 @@ export class CommandCall extends CommandFrame implements Routable {
     this.serial = true;
   }
 
-  override replyInSlices(elements: Elements, count: number, steps: Iterator<void>): void {
+  override replyInSlices(elements: Elements, count: number, slices: Iterator<void>): void {
     const isLong = count > LONG_REPLY.elements || bytesIn(elements, count) > LONG_REPLY.bytes;
-    if (isLong && this.mayReplyLater) this.restOfReply = { steps, record: this.record(0) };
-    else super.replyInSlices(elements, count, steps);
+    if (isLong && this.mayReplyLater) this.restOfReply = { slices, record: this.record(0) };
+    else super.replyInSlices(elements, count, slices);
   }
 
-  override replyFromText(bytes: number, steps: Iterator<void>): void {
-    if (bytes > TEXT_STEP.bytes && this.mayReplyLater) this.restOfReply = { steps, record: this.record(0) };
-    else super.replyFromText(bytes, steps);
+  override replyFromText(bytes: number, slices: Iterator<void>): void {
+    if (bytes > TEXT_SLICE.bytes && this.mayReplyLater) this.restOfReply = { slices, record: this.record(0) };
+    else super.replyFromText(bytes, slices);
   }
 
   /**

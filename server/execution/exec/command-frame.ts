@@ -91,23 +91,23 @@ export class CommandFrame extends LargeValues implements ServerCall {
     if (uses.isOn) this.whenCertain(() => uses.restore(stored, idleMs, frequency));
   }
 
-  replyInSlices(elements: Elements, count: number, steps: Iterator<void>): void {
+  replyInSlices(elements: Elements, count: number, slices: Iterator<void>): void {
     const { reply } = this;
     const bytes = bytesIn(elements, count);
     if (count > LONG_REPLY.elements) elements.meter?.expect(REPLY_COPIES * bytes);
     for (let isDone = false; !isDone; ) {
       const { length } = reply;
-      isDone = steps.next().done === true;
+      isDone = slices.next().done === true;
       elements.meter?.take(REPLY_COPIES * (reply.length - length));
     }
   }
 
-  replyFromText(bytes: number, steps: Iterator<void>): void {
+  replyFromText(bytes: number, slices: Iterator<void>): void {
     const { reply } = this;
     const meter = bytes > LONG_REPLY.bytes ? this.whole.workingSet.meterOf(this.argv[1]) : undefined;
     for (let isDone = false; !isDone; ) {
       const { length } = reply;
-      isDone = steps.next().done === true;
+      isDone = slices.next().done === true;
       meter?.take(REPLY_COPIES * (reply.length - length));
     }
   }

@@ -68,7 +68,8 @@ export const FEW_EDITS = 64;
 const WHOLE_COPIES = 3;
 
 /**
- * The atomic unit that a command runs in: its transaction or script (a `Step`), or else the command itself.
+ * The atomic unit that a command runs in: its transaction or script (an `AtomicRun`), or else the command
+ * itself.
  */
 export interface Whole {
   /**

@@ -50,5 +50,5 @@ export {
   type Value,
 } from './spec.js';
 export { CommandRow, CommandTable, type RowSpec } from './table.js';
-export { byteIn, replyWithSlice, shortText, slicesOf, TEXT_STEP, type Text, textIn } from './text.js';
+export { byteIn, replyWithSlice, shortText, slicesOf, TEXT_SLICE, type Text, textIn } from './text.js';
 export { unknownCommand, unknownSubcommand } from './unknown-command.js';

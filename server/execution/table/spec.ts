@@ -145,13 +145,13 @@ export interface Call {
    */
   edit(key: string, type: CollectionType, edits: readonly Edit[], kept?: readonly string[]): void;
   /**
-   * Writes the rest of a reply with `count` of these elements. Each iteration of `steps` writes one slice.
+   * Writes the rest of a reply with `count` of these elements. Each iteration of `slices` writes one slice.
    * For a long plain read the slices run later, as the client reads, so they may use nothing of the call
    * except `reply`.
    */
-  replyInSlices(elements: Elements, count: number, steps: Iterator<void>): void;
+  replyInSlices(elements: Elements, count: number, slices: Iterator<void>): void;
   /** Like `replyInSlices`, for a reply that is made from `bytes` bytes of a string. */
-  replyFromText(bytes: number, steps: Iterator<void>): void;
+  replyFromText(bytes: number, slices: Iterator<void>): void;
   /** Replaces the key's value with a collection of these elements. */
   replace(key: string, type: CollectionType, elements: Iterable<NewElement> | Staged, expireAt: number): void;
   /**

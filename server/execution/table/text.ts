@@ -10,7 +10,7 @@ export interface Text {
 }
 
 /** The size of the slices in which a long string is read. Tests lower it. */
-export const TEXT_STEP = { bytes: 256 * 1024 };
+export const TEXT_SLICE = { bytes: 256 * 1024 };
 
 /** Returns a string value as `Text`. A missing key counts as an empty string. */
 export function textIn(value: Value | undefined): Text {
@@ -24,21 +24,21 @@ export function byteIn(text: Text, offset: number): number {
 
 /** The bytes from `start` up to `end` in slices, each with its offset. */
 export function* slicesOf(text: Text, start: number, end: number): Generator<readonly [string, number]> {
-  for (let at = start; at < end; at += TEXT_STEP.bytes)
-    yield [text.slice(at, Math.min(end, at + TEXT_STEP.bytes)), at];
+  for (let at = start; at < end; at += TEXT_SLICE.bytes)
+    yield [text.slice(at, Math.min(end, at + TEXT_SLICE.bytes)), at];
 }
 
 /** Replies with a range of a string. A long range is read slice by slice, as the client takes the bytes. */
 export function replyWithSlice(call: Call, text: Text, start: number, upTo: number): void {
   const { reply } = call;
   const end = Math.min(upTo, text.length);
-  if (typeof text === 'string' || end - start <= TEXT_STEP.bytes) return reply.bulk(text.slice(start, end));
-  function* steps(): Generator<void> {
+  if (typeof text === 'string' || end - start <= TEXT_SLICE.bytes) return reply.bulk(text.slice(start, end));
+  function* slices(): Generator<void> {
     reply.raw(`$${end - start}\r\n`);
     for (const [slice] of slicesOf(text, start, end)) yield reply.raw(slice);
     reply.raw('\r\n');
   }
-  call.replyFromText(end - start, steps());
+  call.replyFromText(end - start, slices());
 }
 
 /** This is longer than any valid number or HyperLogLog. */

@@ -3,8 +3,8 @@ import { slotOf } from '../../../../cluster/ring/index.js';
 import type { KeyRecord } from '../../../../storage/values/index.js';
 import { SMALL_STEP_KEYS } from '../../../settings/config/index.js';
 import type { KeyRef } from '../../table/index.js';
+import { AtomicRun } from '../atomic-run.js';
 import type { Whole } from '../key-access.js';
-import { Step } from '../step.js';
 import { runScript } from './script-run.js';
 
 /**
@@ -17,12 +17,12 @@ const GUESS_FACTOR = 8;
  * Runs the commands of a transaction or script on private records, so that its writes are never visible. It
  * is never handed to the coordinator.
  */
-export abstract class DryRun extends Step {
+export abstract class DryRun extends AtomicRun {
   protected override readonly operation: Operation;
   /** Ignores the reads for CLIENT TRACKING, because no client sees the results of a dry run. */
   readonly draftReads: Whole['draftReads'] = { add: () => {} };
 
-  constructor(real: Step, now = real.now, physical = real.physical, needs = real.needs) {
+  constructor(real: AtomicRun, now = real.now, physical = real.physical, needs = real.needs) {
     super(real.executor, real.input, now, physical, needs);
     this.isWrite = real.isWrite;
     this.serial = real.serial && !real.isJoint;

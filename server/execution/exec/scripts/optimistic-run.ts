@@ -14,8 +14,8 @@ import { effectOf, JoinedCommands, ScriptNeeds } from '../../../scripts/index.js
 import { commandBytes, SMALL_STEP_KEYS } from '../../../settings/config/index.js';
 import { hasPeers } from '../../call/index.js';
 import type { KeyRef } from '../../table/index.js';
+import type { AtomicRun } from '../atomic-run.js';
 import { haveDatabases } from '../key-access.js';
-import type { Step } from '../step.js';
 import { fingerprint, isChanged, type WatchDone, WatchRead } from '../transactions/watch-read.js';
 import { DryRun } from './dry-run.js';
 import { asText } from './script-run.js';
@@ -58,7 +58,7 @@ export class OptimisticRun extends DryRun {
   private readonly draftsRead = new Drafts();
 
   constructor(
-    real: Step,
+    real: AtomicRun,
     private readonly isFirstTry: boolean,
   ) {
     const { server } = real.executor;

@@ -5,8 +5,8 @@ import type { LibraryStore } from '../../../scripts/library-store.js';
 import { ScriptNeeds } from '../../../scripts/script-needs.js';
 import { Scripts } from '../../../scripts/scripts.js';
 import { ALL_RIGHTS } from '../../../settings/acl/index.js';
+import type { AtomicRun } from '../atomic-run.js';
 import type { CommandCall } from '../command-call.js';
-import type { Step } from '../step.js';
 import { runScript } from './script-run.js';
 import { ScriptTrace } from './script-trace.js';
 
@@ -31,13 +31,13 @@ function start(unanswered: number, answer: string): { run(): string; fetch(): vo
     libraries,
   );
   const needs = new ScriptNeeds();
-  const step = {
+  const atomic = {
     needs,
     input: {},
     rights: ALL_RIGHTS,
     publishes: [],
     newTrace: () => new ScriptTrace(undefined),
-  } as unknown as Step;
+  } as unknown as AtomicRun;
   let lacks: NotAtHand | undefined;
   return {
     run() {
@@ -45,7 +45,7 @@ function start(unanswered: number, answer: string): { run(): string; fetch(): vo
       const server = { scripts, topology: () => ({ alone: false }) };
       const row = { spec: { name: 'evalsha', script: 'writes' } };
       try {
-        runScript(step, { argv: ['EVALSHA', SHA, '0'], reply, server, row } as unknown as CommandCall);
+        runScript(atomic, { argv: ['EVALSHA', SHA, '0'], reply, server, row } as unknown as CommandCall);
       } catch (thrown) {
         if (!(thrown instanceof NotAtHand)) throw thrown;
         lacks = thrown;

@@ -17,10 +17,10 @@ import {
 import { type Denial, denialLine } from '../../../settings/acl/index.js';
 import { hasPeers, NO_REPLICAS } from '../../call/index.js';
 import { type CommandRow, countedKeys } from '../../table/index.js';
+import { type AtomicRun, NOT_LOCAL } from '../atomic-run.js';
 import { TURN_USED_UP } from '../call-codec.js';
 import { replyingTo } from '../command-call.js';
 import type { CommandFrame } from '../command-frame.js';
-import { NOT_LOCAL, type Step } from '../step.js';
 import type { ScriptTrace } from './script-trace.js';
 
 const NO_SCRIPT = 'NOSCRIPT No matching script. Please use EVAL.';
@@ -46,11 +46,11 @@ const PUBLISHES: ReadonlySet<string> = new Set(['publish', 'spublish']);
  * Runs the script of an EVAL or FCALL, and writes its reply. If this throws, the caller must discard all
  * writes of the run.
  */
-export function runScript(step: Step, call: CommandFrame): void {
-  const trace = step.newTrace();
-  const prepared = prepareScript(step, call, trace);
+export function runScript(atomic: AtomicRun, call: CommandFrame): void {
+  const trace = atomic.newTrace();
+  const prepared = prepareScript(atomic, call, trace);
   if (typeof prepared === 'string') return call.reply.error(prepared);
-  call.server.scripts.run(prepared.program, prepared.input, prepared.calls, call.reply, step.rights);
+  call.server.scripts.run(prepared.program, prepared.input, prepared.calls, call.reply, atomic.rights);
   call.reply.raw(finalReply(call.reply.take(), trace));
 }
 
@@ -79,12 +79,12 @@ export interface Prepared {
  * Finds the script and checks its arguments and flags. Returns an error line if it cannot run. Throws
  * `NotAtHand` if the script must first be fetched from other nodes.
  */
-export function prepareScript(step: Step, call: CommandFrame, trace: ScriptTrace): Prepared | string {
+export function prepareScript(atomic: AtomicRun, call: CommandFrame, trace: ScriptTrace): Prepared | string {
   const { argv, server } = call;
   const isFunction = call.row.spec.name.startsWith('fcall');
   const program = isFunction
     ? (server.scripts.functionProgram(argv[1]) ?? 'ERR Function not found')
-    : programOf(step, call);
+    : programOf(atomic, call);
   if (typeof program === 'string') return program;
   const count = parseInt64(argv[2]);
   if (count === undefined) return isFunction ? 'ERR Bad number of keys provided' : Errors.notInteger;
@@ -96,12 +96,12 @@ export function prepareScript(step: Step, call: CommandFrame, trace: ScriptTrace
     return "ERR Can not run script on cluster, 'no-cluster' flag is set.";
   if (isReader && flags !== null && !flags.has('no-writes'))
     return 'ERR Can not execute a script with write flag using *_ro command.';
-  const isFull = step.input.caller?.isOutOfMemory === true;
+  const isFull = atomic.input.caller?.isOutOfMemory === true;
   // The client's node has already made this check, unless it did not know the script's flags.
   if (isFull && needsMemory(flags)) return Errors.outOfMemory;
   const keys = countedKeys(2, argv);
   const calls = new ScriptRun(
-    step,
+    atomic,
     call,
     trace,
     isReader || flags?.has('no-writes') === true,
@@ -117,7 +117,7 @@ export function endOfScript(thrown: unknown): string {
   return `ERR the script was aborted (${(thrown as Error).message}); ${ENDED}`;
 }
 
-function programOf({ needs, rights }: Step, { argv, row, server }: CommandFrame): Program | string {
+function programOf({ needs, rights }: AtomicRun, { argv, row, server }: CommandFrame): Program | string {
   const { scripts } = server;
   if (!row.spec.name.startsWith('evalsha')) {
     const script = scripts.take(argv[1], rights);
@@ -146,7 +146,7 @@ class ScriptRun implements ScriptCalls {
   private readonly names: { find(argv: string[]): CommandRow | undefined };
 
   constructor(
-    private readonly step: Step,
+    private readonly atomic: AtomicRun,
     private readonly whole: CommandFrame,
     private readonly trace: ScriptTrace,
     private readonly isReader: boolean,
@@ -157,13 +157,13 @@ class ScriptRun implements ScriptCalls {
     private lacksMemory: boolean,
   ) {
     this.db = whole.db;
-    const renames = step.input.caller?.renames ?? [];
+    const renames = atomic.input.caller?.renames ?? [];
     this.names = renames.length === 0 ? whole.server.table : whole.server.table.namesWith(renames);
   }
 
   command(argv: string[]): string {
     const row = this.names.find(argv);
-    const denial = row?.arityFits(argv.length) ? this.step.rights.denial(row, argv) : null;
+    const denial = row?.arityFits(argv.length) ? this.atomic.rights.denial(row, argv) : null;
     const objection = this.objection(row, argv, denial);
     if (objection !== null) {
       const error = `-${objection}\r\n`;
@@ -184,12 +184,12 @@ class ScriptRun implements ScriptCalls {
     if (PUBLISHES.has(row.spec.name)) return this.publish(argv, row);
     try {
       const command = { argv, row, db: this.db, isOfScript: true } as const;
-      if (row.hasKeys) return asText(this.step.runCommand(command, this.resp));
+      if (row.hasKeys) return asText(this.atomic.runCommand(command, this.resp));
       const { name } = row.spec;
       const reply = name === 'scan' ? this.scan(argv, row) : this.runWithoutKeys(argv, row);
       if (!LOOKS_AT_ALL.has(name)) return reply;
       if (KEYSPACE_REFUSED.test(reply)) throw refusalOf(reply);
-      return withOwnWrites(name, argv, reply, (among) => this.step.ownWrites(this.db, among));
+      return withOwnWrites(name, argv, reply, (among) => this.atomic.ownWrites(this.db, among));
     } catch (thrown) {
       if (thrown instanceof CommandError && !(thrown instanceof Refusal)) return `-${thrown.message}\r\n`;
       throw thrown;
@@ -200,7 +200,7 @@ class ScriptRun implements ScriptCalls {
     const row = this.names.find(argv);
     if (row === undefined) return 'Invalid command passed to redis.acl_check_cmd()';
     if (!row.arityFits(argv.length)) return 'Wrong number of args for redis.acl_check_cmd()';
-    const denial = denialOf(this.step, row, argv, this.whole.server.table);
+    const denial = denialOf(this.atomic, row, argv, this.whole.server.table);
     return denial === null || denial.reason === 'pattern' ? ALLOWED : '';
   }
 
@@ -223,14 +223,14 @@ class ScriptRun implements ScriptCalls {
       return 'ERR This Redis command is not allowed from script';
     if (denial !== null && denial.reason !== 'pattern') {
       this.trace.denied(denial);
-      return denialLine(denial, this.step.input.caller!.userName).replace(
+      return denialLine(denial, this.atomic.input.caller!.userName).replace(
         'NOPERM',
         'ERR ACL failure in script:',
       );
     }
     if (!row.isWrite && !PUBLISHES.has(row.spec.name)) return null;
     if (this.isReader) return 'ERR Write commands are not allowed from read-only scripts.';
-    if (row.isWrite && this.step.input.caller?.lacksReplicas) return NO_REPLICAS;
+    if (row.isWrite && this.atomic.input.caller?.lacksReplicas) return NO_REPLICAS;
     return this.lacksMemory && flags.includes('denyoom') ? Errors.outOfMemory : null;
   }
 
@@ -239,7 +239,7 @@ class ScriptRun implements ScriptCalls {
    * Returns the current number of subscribers as the reply.
    */
   private publish(argv: readonly string[], row: CommandRow): string {
-    this.step.publishes.push({ argv, row, db: this.db, behind: this.step.notices?.length ?? 0 });
+    this.atomic.publishes.push({ argv, row, db: this.db, behind: this.atomic.notices?.length ?? 0 });
     const kind = row.spec.name === 'publish' ? Kind.Channel : Kind.ShardChannel;
     let clients = 0;
     for (const listeners of this.whole.server.subscribers.cluster.everywhere())
@@ -248,8 +248,8 @@ class ScriptRun implements ScriptCalls {
   }
 
   private scan(argv: readonly string[], row: CommandRow): string {
-    const { step, db, whole } = this;
-    const { needs } = step;
+    const { atomic, db, whole } = this;
+    const { needs } = atomic;
     const page = needs.scans.find(db, argv);
     if (page !== undefined) return page;
     const ask = (asked: readonly string[], tell: (reply: string) => void): void => {
@@ -258,7 +258,7 @@ class ScriptRun implements ScriptCalls {
         needs.spentMs += whole.server.preciseNow() - startMs;
         tell(asText(reply));
       });
-      step.startCall({ argv: asked, row, db }, 2, owner);
+      atomic.startCall({ argv: asked, row, db }, 2, owner);
     };
     throw new NotAtHand((done) => needs.scans.read(db, argv, ask, done));
   }
@@ -268,16 +268,16 @@ class ScriptRun implements ScriptCalls {
    * script restarts once the answer is there.
    */
   private runWithoutKeys(argv: readonly string[], row: CommandRow): string {
-    const { answers } = this.step.needs;
+    const { answers } = this.atomic.needs;
     const question = `${this.db} ${this.resp} ${argv.join('\0')}`;
     const known = answers.get(question);
     if (known !== undefined) return known;
-    if (this.step.isAhead && LOOKS_AT_ALL.has(row.spec.name)) throw new NotAtHand();
+    if (this.atomic.isAhead && LOOKS_AT_ALL.has(row.spec.name)) throw new NotAtHand();
     // Restore the client's database afterwards, because a SELECT in a script applies only to that script.
     const { client } = this.whole;
     const { db } = client;
     client.db = this.db;
-    const call = this.step.startCall({ argv, row, db: this.db }, this.resp);
+    const call = this.atomic.startCall({ argv, row, db: this.db }, this.resp);
     this.db = client.db;
     client.db = db;
     if (call.done) return asText(call.reply.take());

@@ -14,6 +14,7 @@ import { ScriptNeeds, ScriptTimeout } from '../../../scripts/index.js';
 import { SMALL_STEP_KEYS } from '../../../settings/config/index.js';
 import { hasPeers, withInternal } from '../../call/index.js';
 import { isSerial, type KeyRef } from '../../table/index.js';
+import { AtomicRun, type RunInput } from '../atomic-run.js';
 import { decodeAnswer, encodeExec, encodeOutcome, GARBLED, TURN_USED_UP } from '../call-codec.js';
 import { replyingTo } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
@@ -23,7 +24,6 @@ import { routeAnySize } from '../router.js';
 import { KeyGuess } from '../scripts/dry-run.js';
 import { callerToForward } from '../scripts/script-caller.js';
 import { endOfScript, runScript } from '../scripts/script-run.js';
-import { Step, type StepInput } from '../step.js';
 import { LoadedValues, stepBytes, valuesRefusal } from '../step-memory.js';
 import { WorkingSet } from '../working-set.js';
 import { Trial } from './trial.js';
@@ -49,7 +49,7 @@ const OUT_OF_TIME = new NotAtHand();
  * cluster the run is linearizable if a key is watched or one of its commands is linearizable. A `Refusal` of
  * one command aborts the run, and nothing is applied.
  */
-export class ExecRun extends Step implements Routable {
+export class ExecRun extends AtomicRun implements Routable {
   doubtful = false;
   /**
    * Called once the commands have run. `aborted` is true if they were skipped because a watched key had
@@ -81,7 +81,7 @@ export class ExecRun extends Step implements Routable {
 
   constructor(
     executor: ExecHost,
-    input: StepInput,
+    input: RunInput,
     now: number,
     private readonly done: ExecDone,
     physical = executor.server.physicalDatabases(),

@@ -2,11 +2,11 @@ import { Failure } from '../../../../cluster/rpc/index.js';
 import type { ExecDone, QueuedCommand } from '../../../connections/client/index.js';
 import type { ReplyBytes } from '../../../connections/resp/index.js';
 import { unmeasuredKeys } from '../../../settings/config/index.js';
+import type { RunInput } from '../atomic-run.js';
 import { replyAt } from '../call-codec.js';
 import type { ExecHost } from '../exec-host.js';
 import { Pieces } from '../pieces/pieces.js';
 import { withScriptReports } from '../scripts/script-caller.js';
-import type { StepInput } from '../step.js';
 import { LoadedValues, valuesRefusal } from '../step-memory.js';
 import { ExecRun } from './exec-run.js';
 import { Trial } from './trial.js';
@@ -33,7 +33,7 @@ export class LongExec extends Pieces {
 
   constructor(
     executor: ExecHost,
-    private readonly input: StepInput,
+    private readonly input: RunInput,
     private readonly done: ExecDone,
   ) {
     super(executor, true, input.queued.length);

@@ -9,6 +9,7 @@ import type {
 } from '../../../connections/client/index.js';
 import { Errors, type ReplyBytes } from '../../../connections/resp/index.js';
 import type { CommandRow, KeyRef } from '../../table/index.js';
+import type { RunInput } from '../atomic-run.js';
 import type { Stage } from '../call-codec.js';
 import type { CommandCall } from '../command-call.js';
 import type { Executor } from '../executor.js';
@@ -16,7 +17,6 @@ import { RequestMemory, takesAnySize } from '../request-memory.js';
 import { becomesStep, inOneGroup, routeAnySize } from '../router.js';
 import { finishOrRunLong } from '../scripts/long-script.js';
 import { callerOf, keysOf, withScriptReports } from '../scripts/script-caller.js';
-import type { StepInput } from '../step.js';
 import { CrossSlotExec, type CrossSlotHost, Parts, trySlots } from './cross-slot-exec.js';
 import { ExecRun } from './exec-run.js';
 import { LongExec } from './long-exec.js';
@@ -306,7 +306,7 @@ export class Transaction implements ClientTransaction {
     queued: readonly QueuedCommand[],
     watches: readonly WatchedKey[],
     stage?: Stage,
-  ): StepInput {
+  ): RunInput {
     const { client, executor } = this;
     const settings = { db: client.db, resp: client.resp, readLevel, writeLevel, stage, noTouch, isFollower };
     const caller = callerOf(executor.server, client, queued, this.remembers(queued));

@@ -22,7 +22,7 @@ import { WorkingSet } from './working-set.js';
 export const NOT_LOCAL = 'ERR Script attempted to access a non local key in a cluster node';
 
 /** The client's request for a transaction or script. It stays the same if the request runs again. */
-export interface StepInput {
+export interface RunInput {
   readonly client: ClientState;
   readonly settings: RemoteSettings;
   readonly queued: readonly QueuedCommand[];
@@ -43,7 +43,7 @@ interface Publish extends QueuedCommand {
  * uses the coordinator's records, and a `DryRun` uses copies. They differ in how they `reach` an undeclared
  * key.
  */
-export abstract class Step implements Request, Whole {
+export abstract class AtomicRun implements Request, Whole {
   readonly keys = new RequestKeys();
   isWrite = false;
   serial = false;
@@ -69,7 +69,7 @@ export abstract class Step implements Request, Whole {
 
   constructor(
     readonly executor: ExecHost,
-    readonly input: StepInput,
+    readonly input: RunInput,
     public now: number,
     readonly physical: readonly number[],
     readonly needs: ScriptNeeds,
