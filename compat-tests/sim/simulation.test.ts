@@ -109,7 +109,7 @@ describe('what is broken on purpose is found (a checker that cannot fail checks 
 
   it('replicas that acknowledge what they do not store', () => {
     const prepare = ({ network }: SimWorld): void => {
-      network.meddle = emptyGroups;
+      network.meddle = emptyShipments;
     };
     const settings = { readQuorum: 1, writeQuorum: ALL };
     const { violations } = run({ seed: 42, nodes: 3, seconds: 30, settings, prepare });
@@ -150,10 +150,10 @@ describe('what is broken on purpose is found (a checker that cannot fail checks 
 });
 
 /**
- * Takes the records out of every group of writes and makes the group end fit: the replica acknowledges
- * nothing at all.
+ * Takes the records out of every shipment and makes the shipment's end fit: the replica acknowledges nothing
+ * at all.
  */
-function emptyGroups(frame: Buffer): Buffer {
+function emptyShipments(frame: Buffer): Buffer {
   const kept: Buffer[] = [];
   for (let at = 0; at < frame.length; ) {
     const end = at + LENGTH_BYTES + frame.readUInt32BE(at);

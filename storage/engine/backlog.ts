@@ -44,7 +44,7 @@ export function putLogged(batch: WriteBatch, seq: number): void {
   batch.put(LOGGED_ROW, logged);
 }
 
-interface Group {
+interface PendingBatch {
   readonly rows: Map<string, LoggedRow>;
   readonly frames: LogFrame[];
   bytes: number;
@@ -64,7 +64,7 @@ interface Group {
  */
 export class Backlog {
   /** The pending batches, oldest first. New rows go into the last one, and the first one is written next. */
-  private readonly groups: Group[] = [];
+  private readonly batches: PendingBatch[] = [];
   private bytes = 0;
   private writing = false;
   private isOver = false;
@@ -105,23 +105,23 @@ export class Backlog {
   }
 
   add(frame: LogFrame, seq: number, isSynced = false): void {
-    let group = this.groups.at(-1);
-    if (group === undefined || isFull(group) || (this.writing && this.groups.length === 1)) {
-      group = { rows: new Map(), frames: [], bytes: 0, seq, dueSeq: 0 };
-      this.groups.push(group);
+    let pending = this.batches.at(-1);
+    if (pending === undefined || isFull(pending) || (this.writing && this.batches.length === 1)) {
+      pending = { rows: new Map(), frames: [], bytes: 0, seq, dueSeq: 0 };
+      this.batches.push(pending);
     }
     for (const row of frame.rows) {
       countWork();
       if (row.name.charCodeAt(0) === SHORT_LIVED) {
-        if (!row.isDeleted) group.dueSeq = seq + SHORT_LIFE_FRAMES;
+        if (!row.isDeleted) pending.dueSeq = seq + SHORT_LIFE_FRAMES;
         else if (isSynced) this.cancel(row);
       }
-      group.rows.set(row.name, row);
+      pending.rows.set(row.name, row);
     }
-    group.frames.push(frame);
-    group.bytes += frame.length;
+    pending.frames.push(frame);
+    pending.bytes += frame.length;
     this.bytes += frame.length;
-    group.seq = seq;
+    pending.seq = seq;
     this.seq = seq;
     this.plan();
   }
@@ -131,13 +131,13 @@ export class Backlog {
    * safe because the deletion is synced, so every replay of the log includes it.
    */
   private cancel(deletion: LoggedRow): void {
-    for (const { rows } of this.groups) if (rows.has(deletion.name)) rows.set(deletion.name, deletion);
+    for (const { rows } of this.batches) if (rows.has(deletion.name)) rows.set(deletion.name, deletion);
   }
 
   /** Returns the newest pending row for this key, or undefined if there is none. */
   find(name: string): LoggedRow | undefined {
-    for (let i = this.groups.length - 1; i >= 0; i--) {
-      const row = this.groups[i].rows.get(name);
+    for (let i = this.batches.length - 1; i >= 0; i--) {
+      const row = this.batches[i].rows.get(name);
       if (row === undefined) continue;
       row.frame.lend();
       return row;
@@ -146,19 +146,19 @@ export class Backlog {
   }
 
   get isEmpty(): boolean {
-    return this.groups.length === 0;
+    return this.batches.length === 0;
   }
 
   /** Returns the newest pending row of each key in the range, in the range's direction. */
   rowsIn({ from, to, reverse = false }: Range): NamedRow[] {
     const [first, end] = [from.latin1Slice(), to.latin1Slice()];
     const found: NamedRow[] = [];
-    for (const group of this.groups) {
-      if (group.rows.size > INDEXED_ROWS) {
-        group.index ??= new RowIndex(group.rows);
-        group.index.collect(first, end, found);
+    for (const pending of this.batches) {
+      if (pending.rows.size > INDEXED_ROWS) {
+        pending.index ??= new RowIndex(pending.rows);
+        pending.index.collect(first, end, found);
       } else
-        for (const row of group.rows.values())
+        for (const row of pending.rows.values())
           if (row.name >= first && row.name < end) found.push([row.name, row]);
     }
     // The sort is stable, so the last row for each key is the newest.
@@ -173,7 +173,7 @@ export class Backlog {
    */
   settle(done: Done, upTo = this.seq): void {
     if (this.writing) return void this.whenWritten.push(() => this.settle(done, upTo));
-    const isLast = this.groups.length === 0 || this.groups[0].seq >= upTo;
+    const isLast = this.batches.length === 0 || this.batches[0].seq >= upTo;
     this.handOver(isLast, (error) => (error !== null || isLast ? done(error) : this.settle(done, upTo)));
   }
 
@@ -190,9 +190,9 @@ export class Backlog {
   }
 
   private plan(): void {
-    if (this.isOver || this.writing || this.groups.length === 0) return;
+    if (this.isOver || this.writing || this.batches.length === 0) return;
     const isDue =
-      isFull(this.groups[0]) && (this.seq >= this.groups[0].dueSeq || this.bytes > BEHIND_BYTES / 4);
+      isFull(this.batches[0]) && (this.seq >= this.batches[0].dueSeq || this.bytes > BEHIND_BYTES / 4);
     if (this.refusal === null && isDue) return this.handOver(false, () => {});
     const wait = this.refusal === null ? GATHER_MS : AGAIN_MS;
     this.timer ??= this.clock.setTimer(wait, () => this.handOver(false, () => {}));
@@ -203,19 +203,19 @@ export class Backlog {
     this.timer = null;
     this.writing = true;
     const batch = this.database.batch();
-    const group = this.groups.at(0);
-    for (const row of group?.rows.values() ?? []) {
+    const pending = this.batches.at(0);
+    for (const row of pending?.rows.values() ?? []) {
       countWork();
       row.addTo(batch);
     }
-    putLogged(batch, group?.seq ?? this.seq);
+    putLogged(batch, pending?.seq ?? this.seq);
     batch.write(sync, (error) => {
       this.writing = false;
       this.refusal = error;
-      if (error === null && group !== undefined) {
-        this.groups.shift();
-        this.bytes -= group.bytes;
-        for (const frame of group.frames) frame.release();
+      if (error === null && pending !== undefined) {
+        this.batches.shift();
+        this.bytes -= pending.bytes;
+        for (const frame of pending.frames) frame.release();
       }
       const waiting = this.whenWritten;
       this.whenWritten = [];
@@ -227,6 +227,6 @@ export class Backlog {
   }
 }
 
-function isFull({ rows, bytes }: Group): boolean {
+function isFull({ rows, bytes }: PendingBatch): boolean {
   return rows.size >= GATHER_ROWS || bytes >= GATHER_BYTES;
 }

@@ -8,15 +8,15 @@ import type { RecordStore } from './record-store.js';
  * earlier ones.
  */
 export function whenLogged(store: RecordStore, entries: readonly RecordEntry[], run: Done): void {
-  let groups: readonly number[] = [];
+  let commits: readonly number[] = [];
   for (const { dirtySeq } of entries)
-    if (dirtySeq > store.committedSeq && !groups.includes(dirtySeq))
-      groups = groups.length === 0 ? [dirtySeq] : [...groups, dirtySeq];
-  if (groups.length === 0) return run(null);
-  if (groups.length === 1) return store.whenOver(groups[0], run);
-  let left = groups.length;
+    if (dirtySeq > store.committedSeq && !commits.includes(dirtySeq))
+      commits = commits.length === 0 ? [dirtySeq] : [...commits, dirtySeq];
+  if (commits.length === 0) return run(null);
+  if (commits.length === 1) return store.whenOver(commits[0], run);
+  let left = commits.length;
   let failure: Error | null = null;
-  for (const seq of groups)
+  for (const seq of commits)
     store.whenOver(seq, (error) => {
       failure ??= error;
       if (--left === 0) run(failure);

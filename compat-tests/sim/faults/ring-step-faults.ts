@@ -121,15 +121,15 @@ function victims({ random, nodes }: SimWorld, ring: RingState, seer: SimNode): S
   const at = (names: readonly string[]): SimNode[] => nodes.filter(({ address }) => names.includes(address));
   const namesOf = (list: RingState['other']): string[] => (list ?? []).map(({ name }) => name);
   const [now, then] = [namesOf(current), namesOf(other)];
-  const groups = [
+  const roles = [
     [seer],
     at(now.slice(0, 1)),
     at(then.filter((name) => !now.includes(name))),
     other === null ? [] : at(now.filter((name) => !then.includes(name))),
     nodes,
-  ].filter((group) => group.length > 0);
-  const first = random.pick(random.pick(groups));
-  const second = random.pick(random.pick(groups));
+  ].filter((role) => role.length > 0);
+  const first = random.pick(random.pick(roles));
+  const second = random.pick(random.pick(roles));
   return first === second || random.chance(0.7) ? [first] : [first, second];
 }
 

@@ -139,11 +139,11 @@ class Search {
         moves.push(move);
       }
     }
-    for (const group of this.unknowns) {
-      const event = group.events[group.placed];
+    for (const queue of this.unknowns) {
+      const event = queue.events[queue.placed];
       if (event === undefined || event.asked > before) continue;
       for (const state of this.after(event))
-        if (state !== this.state) moves.push({ event, of: group, state, idle: false });
+        if (state !== this.state) moves.push({ event, of: queue, state, idle: false });
     }
     return moves;
   }
@@ -220,7 +220,7 @@ class Search {
 }
 
 function gatherUnknowns(events: readonly Event[], from: number): Unknowns[] {
-  const groups = new Map<string, Event[]>();
+  const queues = new Map<string, Event[]>();
   const pending = events.filter(({ answer }) => answer === null);
   const unseen: Event[][] = [];
   for (const event of pending) {
@@ -230,14 +230,14 @@ function gatherUnknowns(events: readonly Event[], from: number): Unknowns[] {
       continue;
     }
     const name = JSON.stringify([event.step, event.at]);
-    const group = groups.get(name);
-    if (group === undefined) groups.set(name, [event]);
-    else group.push(event);
+    const queue = queues.get(name);
+    if (queue === undefined) queues.set(name, [event]);
+    else queue.push(event);
   }
   let index = from;
-  return [...groups.values(), ...unseen].map((group) => {
-    const one: Unknowns = { events: group, index, placed: 0 };
-    index += group.length;
+  return [...queues.values(), ...unseen].map((queue) => {
+    const one: Unknowns = { events: queue, index, placed: 0 };
+    index += queue.length;
     return one;
   });
 }
@@ -246,11 +246,11 @@ function gatherUnknowns(events: readonly Event[], from: number): Unknowns[] {
  * A lock that was counted, and that nobody has seen held, is as good as any other of its kind that is over no
  * later. So of those asked one after the other the first goes first.
  */
-function addUnseen(event: Event, groups: Event[][]): void {
+function addUnseen(event: Event, queues: Event[][]): void {
   const until = ({ step }: Event): number => ('expireAt' in step ? (step.expireAt ?? 0) : 0);
-  const group = groups.find((one) => until(one.at(-1)!) <= until(event));
-  if (group === undefined) groups.push([event]);
-  else group.push(event);
+  const queue = queues.find((one) => until(one.at(-1)!) <= until(event));
+  if (queue === undefined) queues.push([event]);
+  else queue.push(event);
 }
 
 function isSeen(value: string, events: readonly Event[]): boolean {

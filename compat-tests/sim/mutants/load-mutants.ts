@@ -57,7 +57,7 @@ export const loadMutants: readonly Mutant[] = [
     replace(DiskBacklog.prototype, 'defer', () => () => false),
   ),
   inScene(
-    'deferred group sent empty',
+    'deferred shipment sent empty',
     'a replica confirms a deferred shipment without its records',
     disksBehind,
     () =>

@@ -105,7 +105,7 @@ export const quorumMutants: readonly Mutant[] = [
       ),
   },
   {
-    name: 'half a group',
+    name: 'half a shipment',
     mistake: 'a replica confirms a shipment although some of its records never came',
     faults: ['lost, late and repeated messages', 'crash', 'partition'],
     plan: { settings: { sloppy: false } },
@@ -141,7 +141,7 @@ export const quorumMutants: readonly Mutant[] = [
       ),
   },
   {
-    name: 'groups for ever',
+    name: 'shipments for ever',
     mistake: 'a shipment is kept after the last answer to it',
     faults: ['crash'],
     make: () => {

@@ -29,7 +29,7 @@ const TOLD: ReadonlySet<number> = new Set([
   Message.TombstoneAnswer,
 ]);
 
-/** Commands and hints are numbered apart from groups and reads. */
+/** Commands and hints are numbered apart from shipments and reads. */
 const SERIES: ReadonlyMap<number, string> = new Map<number, string>([
   [Message.Forward, 'command '],
   [Message.ForwardReply, 'command '],
@@ -58,7 +58,7 @@ export class Describer {
   private readonly writers = new WriterTable();
   private readonly reader = new FrameReader();
   private readonly readings = new Map<number, number>();
-  /** Which keys a request or a group was about: its answer does not say. */
+  /** Which keys a request or a shipment was about: its answer does not say. */
   private readonly keysOf = new Map<string, string[]>();
 
   /** One for each message of a frame that is about records or commands. */
@@ -98,20 +98,23 @@ export class Describer {
         const replica = type === Message.WriteHinted ? ` for ${body.latin1()}` : '';
         const { text, keys } = this.keyed(body);
         this.keysOf.set(asked, [...(this.keysOf.get(asked) ?? []), ...keys]);
-        return { text: `group ${id}${replica}: ${text}`, keys };
+        return { text: `shipment ${id}${replica}: ${text}`, keys };
       }
       case Message.WriteEnd:
-        return { text: `group ${id} of ${body.u32()}`, keys: this.keysOf.get(asked) ?? [] };
+        return { text: `shipment ${id} of ${body.u32()}`, keys: this.keysOf.get(asked) ?? [] };
       case Message.WriteAck: {
         const answer = body.u8();
         const told = answer > 1 ? `, told the answer` : '';
         return {
-          text: `group ${id} ${answer > 0 ? 'safe' : 'failed'}${told}`,
+          text: `shipment ${id} ${answer > 0 ? 'safe' : 'failed'}${told}`,
           keys: this.keysOf.get(answered) ?? [],
         };
       }
       case Message.WriteAnswer:
-        return { text: `command ${body.u32()} once group ${id} is safe`, keys: this.keysOf.get(asked) ?? [] };
+        return {
+          text: `command ${body.u32()} once shipment ${id} is safe`,
+          keys: this.keysOf.get(asked) ?? [],
+        };
       case Message.Read: {
         body.u32();
         const full = (body.u8() & ~WANTS_FINAL) === 1;

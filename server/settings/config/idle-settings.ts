@@ -30,9 +30,9 @@ export interface IdleSetting {
 }
 
 /** `name=default`, with `|` before an old name and commas for the blanks of the default. */
-type Group = readonly [check: Check, settings: string];
+type Family = readonly [check: Check, settings: string];
 
-const MUTABLE: readonly Group[] = [
+const MUTABLE: readonly Family[] = [
   [
     onOff,
     `activedefrag=no activerehashing=yes aof-rewrite-incremental-fsync=yes
@@ -111,7 +111,7 @@ const MUTABLE: readonly Group[] = [
   [choice('CN', 'off'), 'tls-auth-clients-user=off'],
 ];
 
-const IMMUTABLE: readonly Group[] = [
+const IMMUTABLE: readonly Family[] = [
   [
     onOff,
     `always-show-logo=no cluster-enabled=no daemonize=no disable-thp=yes io-threads-do-reads=no rdbchecksum=yes
@@ -127,7 +127,7 @@ const IMMUTABLE: readonly Group[] = [
   ],
 ];
 
-const HIDDEN: readonly Group[] = [
+const HIDDEN: readonly Family[] = [
   [onOff, 'lazyexpire-nested-arbitrary-keys=yes repl-rdb-channel=yes use-exit-on-panic=no'],
   [count(0, LONG), 'cluster-ping-interval=0 cluster-slot-migration-sync-buffer-drain-timeout=60000'],
   [count(1, INT), 'cluster-slot-migration-max-archived-tasks=32'],
@@ -137,8 +137,8 @@ const HIDDEN: readonly Group[] = [
   [count(0, INT), 'watchdog-period=0'],
 ];
 
-function named(groups: readonly Group[], mutable: boolean, hidden: boolean): [string, IdleSetting][] {
-  return groups.flatMap(([check, settings]) =>
+function named(families: readonly Family[], mutable: boolean, hidden: boolean): [string, IdleSetting][] {
+  return families.flatMap(([check, settings]) =>
     settings.split(/\s+/).flatMap((one) => {
       const [spellings, value] = one.split('=');
       const names = spellings.split('|');
