@@ -6,7 +6,7 @@ import type { Clock } from './environment.js';
  */
 export type Stage = 'commands' | 'disk' | 'peers' | 'clients';
 
-interface Step {
+interface Callback {
   readonly run: () => void;
   /**
    * Returns true if work remains, so that the callback also runs in the next turn. It is null for a callback
@@ -16,12 +16,12 @@ interface Step {
   isDue: boolean;
 }
 
-function runDue(steps: readonly Step[]): void {
-  for (const step of steps) {
-    if (!step.isDue) continue;
-    step.isDue = step.isLeft === null;
-    step.run();
-    if (step.isLeft?.()) step.isDue = true;
+function runDue(callbacks: readonly Callback[]): void {
+  for (const callback of callbacks) {
+    if (!callback.isDue) continue;
+    callback.isDue = callback.isLeft === null;
+    callback.run();
+    if (callback.isLeft?.()) callback.isDue = true;
   }
 }
 
@@ -30,7 +30,7 @@ function runDue(steps: readonly Step[]): void {
  * batch (whose records also go into the peers' frames), one frame per peer, and one write per client.
  */
 export class Turn {
-  private readonly stages: Readonly<Record<Stage, Step[]>> = {
+  private readonly stages: Readonly<Record<Stage, Callback[]>> = {
     commands: [],
     disk: [],
     peers: [],
@@ -57,10 +57,10 @@ export class Turn {
    * turn. While `isLeft` returns true, it runs again whenever the stages next run.
    */
   addOnDemand(stage: Stage, run: () => void, isLeft: () => boolean = () => false): () => void {
-    const step = { run, isLeft, isDue: false };
-    this.stages[stage].push(step);
+    const callback = { run, isLeft, isDue: false };
+    this.stages[stage].push(callback);
     return () => {
-      step.isDue = true;
+      callback.isDue = true;
       this.plan();
     };
   }

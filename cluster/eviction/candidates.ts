@@ -369,12 +369,12 @@ export class Candidates {
     done: (error: Error | null, next: Buffer | undefined) => void,
   ): void {
     const iterator = this.context.store.iterate(range);
-    const step = (): void =>
+    const readMore = (): void =>
       iterator.next(WINDOW_KEYS / 2, (error, rows, finished) => {
         const last = rows.find((row) => !visit(row));
-        if (error === null && last === undefined && !finished) return step();
+        if (error === null && last === undefined && !finished) return readMore();
         iterator.close(() => done(error, last && Buffer.concat([last.key, NEXT])));
       });
-    step();
+    readMore();
   }
 }

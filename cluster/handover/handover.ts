@@ -174,12 +174,12 @@ export class Handover {
   }
 
   /** Handles one phase (hold, confirm or resume) of a member's handover. The member may be this node. */
-  answer(member: PeerId, step: string, reply: (answer: string) => void): void {
+  answer(member: PeerId, question: string, reply: (answer: string) => void): void {
     const topology = this.context.topology();
-    if (step.startsWith('hold ')) return this.hold(member, reply, Number(step.slice(5)));
-    if (step === 'resume') this.release(member);
+    if (question.startsWith('hold ')) return this.hold(member, reply, Number(question.slice(5)));
+    if (question === 'resume') this.release(member);
     const isKnown = member === topology.self ? this.isAnnounced : topology.preferred[member] === 1;
-    reply(step === `confirm ${isKnown ? YES : NO}` ? YES : NO);
+    reply(question === `confirm ${isKnown ? YES : NO}` ? YES : NO);
   }
 
   private announce(is: boolean): void {
@@ -213,7 +213,7 @@ export class Handover {
    * Sends a handover phase to all live members, and to this node last. Calls `done` once, with whether this
    * node and all live peers that are not slow agreed in time.
    */
-  private askAll(step: string, done: (allAgree: boolean) => void): void {
+  private askAll(question: string, done: (allAgree: boolean) => void): void {
     const { clock, topology } = this.context;
     const { peers, alive, slow, self } = topology();
     const asked = peers.filter((peer) => alive[peer] === 1);
@@ -234,8 +234,13 @@ export class Handover {
       done(allAgree && clock.elapsed() <= deadline);
     };
     for (const peer of asked)
-      this.node.calls.query(peer, HANDOVER_QUERY, step, (answer) => awaited.has(peer) && answered(answer));
-    this.answer(self, step, answered);
+      this.node.calls.query(
+        peer,
+        HANDOVER_QUERY,
+        question,
+        (answer) => awaited.has(peer) && answered(answer),
+      );
+    this.answer(self, question, answered);
     answered(YES);
   }
 }

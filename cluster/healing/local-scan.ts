@@ -55,7 +55,7 @@ export function scanLocal(
     const rows = Math.min(MAX_ROWS_PER_READ, count + 1);
     const aheadBytes = rows * ROW_BYTES;
     const range = { from: dataKeyFrom(from.slot, db, from.hash), to: dataKeyFrom(endSlot), aheadBytes };
-    new LocalScan(store, store.iterate(range), rows, db, count, isThere, done).step();
+    new LocalScan(store, store.iterate(range), rows, db, count, isThere, done).readMore();
   });
 }
 
@@ -79,7 +79,7 @@ class LocalScan {
     this.rowsLeft = Math.max(ROWS_AT_LEAST, count * ROWS_PER_KEY);
   }
 
-  step(): void {
+  readMore(): void {
     this.iterator.next(this.rowsPerRead, (error, rows, finished) => {
       if (error) return this.end(error, null);
       for (const { key, value } of rows) {
@@ -96,7 +96,7 @@ class LocalScan {
         this.bytes += row.key.length;
       }
       if (finished) this.end(null, null);
-      else this.step();
+      else this.readMore();
     });
   }
 

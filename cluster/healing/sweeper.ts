@@ -258,14 +258,14 @@ export class Sweeper {
     this.flushing = true;
     let rowsLeft = ROWS_PER_SWEEP;
     let bytesLeft = BYTES_PER_SWEEP;
-    const step = (): void => {
+    const readMore = (): void => {
       iterator.next(rowsLeft, (error, rows, finished) => {
         for (const row of rows) {
           this.clearFlushed(row);
           bytesLeft -= sizeOf(row);
         }
         rowsLeft -= rows.length;
-        if (error === null && !finished && rowsLeft > 0 && bytesLeft > 0) return step();
+        if (error === null && !finished && rowsLeft > 0 && bytesLeft > 0) return readMore();
         // Use `??=`, because a flush during this sweep has reset the position to the beginning.
         if (error !== null) this.flushFrom ??= from;
         else if (!finished) this.flushFrom ??= behind(rows[rows.length - 1].key);
@@ -276,7 +276,7 @@ export class Sweeper {
         });
       });
     };
-    step();
+    readMore();
   }
 
   private allFlushed(): void {

@@ -27,7 +27,7 @@ import { type Counted, HASHES, type LocalDone, LocalKeyspace, type ShownByPolicy
  */
 const CHOICE = 50;
 /** The maximum number of keys requested per scan when listing the keys of a slot. */
-const SLOT_KEYS_STEP = 10_000;
+const SLOT_KEYS_PER_SCAN = 10_000;
 const ALL_SLOTS: readonly number[] = Array.from({ length: SLOTS }, (_, slot) => slot);
 
 export interface FoundKey {
@@ -258,8 +258,8 @@ export class ClusterKeyspace implements NodePart {
   ): void {
     const found: string[] = [];
     const goOn = (cursor: number): void => {
-      const step = Math.min(count - found.length, SLOT_KEYS_STEP);
-      this.scanBefore(slot + 1, db, cursor, step, (failure, next, keys) => {
+      const portion = Math.min(count - found.length, SLOT_KEYS_PER_SCAN);
+      this.scanBefore(slot + 1, db, cursor, portion, (failure, next, keys) => {
         if (failure !== null) return done(failure, []);
         for (const key of keys) if (found.length < count) found.push(key);
         if (found.length >= count || Math.floor(next / HASHES) !== slot) done(null, found);

@@ -4,13 +4,13 @@ import type { RingChange } from '../ring/ring-plan.js';
 import { advanced, type RingState } from '../ring/ring-state.js';
 import type { Member } from '../ring/topology.js';
 import { memberNamed, ringOfNames } from './ring-bus.test-support.js';
-import { stepTowards, undone, WAIT } from './ring-changes.js';
+import { nextRingFor, undone, WAIT } from './ring-changes.js';
 
 const SHAPE = { replicas: 3, vnodes: 8 };
 const ABC = ringOfNames('a', 'b', 'c');
 
 function step(ring: RingState, change: RingChange<Member>) {
-  return stepTowards(ring, change, SHAPE);
+  return nextRingFor(ring, change, SHAPE);
 }
 
 /** The change is under way. */

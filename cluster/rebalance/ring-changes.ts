@@ -38,7 +38,7 @@ export function targetOf(ring: RingState): readonly Member[] | null {
  * is still copying. Returns null if nothing has to change, and a string with the reason if the change is
  * refused.
  */
-export function stepTowards(ring: RingState, change: RingChange<Member>, founded: RingShape): Outcome {
+export function nextRingFor(ring: RingState, change: RingChange<Member>, founded: RingShape): Outcome {
   const shape = { ...founded, replicas: replicasToBe(ring, founded.replicas) };
   const all = everybody(ring);
   const target = targetOf(ring);
@@ -65,7 +65,7 @@ export function stepTowards(ring: RingState, change: RingChange<Member>, founded
 }
 
 /** Computes the ring that starts sharding or unsharding the cluster. */
-export function stepToMode(ring: RingState, unsharded: boolean, founded: RingShape): Outcome {
+export function nextRingForMode(ring: RingState, unsharded: boolean, founded: RingShape): Outcome {
   const replicas = replicasToBe(ring, founded.replicas);
   const isSo = (ring.unsharded === true) === unsharded;
   if (ring.regrouping) return isSo ? WAIT : null;
@@ -77,7 +77,7 @@ export function stepToMode(ring: RingState, unsharded: boolean, founded: RingSha
 }
 
 /** Computes the ring that starts changing the number of replicas. */
-export function stepToReplicas(ring: RingState, replicas: number, founded: RingShape): Outcome {
+export function nextRingForReplicas(ring: RingState, replicas: number, founded: RingShape): Outcome {
   const from = replicasToBe(ring, founded.replicas);
   if (replicas === from) return null;
   const { length } = membersToBe(ring);

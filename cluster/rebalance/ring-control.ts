@@ -12,7 +12,7 @@ import {
   type Topology,
 } from '../ring/index.js';
 import { findMember } from './find-member.js';
-import { stepToMode, stepToReplicas, stepTowards, undone } from './ring-changes.js';
+import { nextRingFor, nextRingForMode, nextRingForReplicas, undone } from './ring-changes.js';
 import type { RingRegister } from './ring-register.js';
 
 /**
@@ -117,7 +117,7 @@ export class RingControl {
     const { register, shape, topology } = this.world;
     register.change(
       (ring) => {
-        const next = stepToMode(ring, unsharded, shape);
+        const next = nextRingForMode(ring, unsharded, shape);
         return next === null || typeof next === 'string'
           ? next
           : (this.absentMemberError('changing the sharding') ?? next);
@@ -140,7 +140,7 @@ export class RingControl {
       return done(`the number of replicas must be from 1 to ${MAX_REPLICAS}`, null);
     register.change(
       (ring) => {
-        const next = stepToReplicas(ring, replicas, shape);
+        const next = nextRingForReplicas(ring, replicas, shape);
         if (next === null || typeof next === 'string') return next;
         return (
           this.absentMemberError('changing the number of replicas') ??
@@ -206,7 +206,7 @@ export class RingControl {
   private change(change: RingChange<Member>, done: RingControlDone): void {
     const { register, shape } = this.world;
     register.change(
-      (ring) => stepTowards(ring, change, shape),
+      (ring) => nextRingFor(ring, change, shape),
       (failure) => done(failure, failure === null ? this.note() : null),
     );
   }

@@ -179,10 +179,10 @@ export class RingDriver {
     return this.costly.is ? this.nowMs - this.costly.sinceMs : 0;
   }
 
-  private propose(epoch: number, step: (ring: RingState) => RingState | null): void {
+  private propose(epoch: number, successor: (ring: RingState) => RingState | null): void {
     this.isProposing = true;
     this.world.change(
-      (ring) => (ring.epoch === epoch ? step(ring) : null),
+      (ring) => (ring.epoch === epoch ? successor(ring) : null),
       () => {
         // Ignore the outcome. If the ring has not changed, the next check proposes again.
         this.isProposing = false;

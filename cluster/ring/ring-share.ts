@@ -6,7 +6,7 @@ interface Weighed {
 }
 
 /** The number of bisections, which is enough for the full precision of a double. */
-const STEPS = 60;
+const BISECTIONS = 60;
 
 /** Returns the member's rack. A member without one counts as the only member of its own rack. */
 export function rackOf({ name, rack }: Weighed): string {
@@ -54,7 +54,7 @@ function met(weights: readonly number[], count: number, chance = weights.map(() 
   if (count >= possible - 1e-9) return [...chance];
   let [near, far] = [0, 1];
   while (sum(within(far)) < count) far *= 2;
-  for (let step = 0; step < STEPS; step++) {
+  for (let bisection = 0; bisection < BISECTIONS; bisection++) {
     const middle = (near + far) / 2;
     if (sum(within(middle)) < count) near = middle;
     else far = middle;

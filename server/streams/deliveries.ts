@@ -28,7 +28,7 @@ export interface Pending extends Delivery {
 }
 
 /** Most callers need no more elements, so these are read by themselves. */
-const STEP = 64;
+const FIRST_ELEMENTS = 64;
 
 /** What a consumer group has delivered, and waits for: each delivery is an element, or a part of a run. */
 export class Deliveries {
@@ -96,8 +96,8 @@ export class Deliveries {
     const { row, elements } = this.stream;
     const end = row.countBefore(behind(prefix));
     const start = row.countBefore(prefix + id);
-    yield* walk(elements, start, Math.min(end, start + STEP));
-    if (start + STEP < end) yield* walk(elements, start + STEP, end);
+    yield* walk(elements, start, Math.min(end, start + FIRST_ELEMENTS));
+    if (start + FIRST_ELEMENTS < end) yield* walk(elements, start + FIRST_ELEMENTS, end);
   }
 
   delivery(id: string, delivery: Delivery): Edit {

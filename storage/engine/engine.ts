@@ -77,7 +77,7 @@ export function sizeOf({ key, value }: Entry): number {
 export const MAX_NEXT_BYTES = 1 << 20;
 
 /** The callback of `EngineIterator.next`. `finished` is true if the range has no more entries. */
-export type Stepped = (error: Error | null, entries: Entry[], finished: boolean) => void;
+export type RowsRead = (error: Error | null, entries: Entry[], finished: boolean) => void;
 
 /**
  * Iterates over a snapshot taken when the iterator was created. It must be closed, and allows one `next` at a
@@ -89,7 +89,7 @@ export interface EngineIterator {
    * Reads the next entries: at least one unless the range is finished, at most `max`, and about
    * `MAX_NEXT_BYTES` at most.
    */
-  next(max: number, done: Stepped): void;
+  next(max: number, done: RowsRead): void;
   /**
    * Moves the iterator forward or back to this key, within the same range and snapshot. Requires
    * `Range.seeks`, and must not be called during a `next`.

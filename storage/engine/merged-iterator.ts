@@ -3,7 +3,7 @@ import {
   type Entry,
   MAX_NEXT_BYTES,
   type Range,
-  type Stepped,
+  type RowsRead,
   sizeOf,
 } from './engine.js';
 import type { LogClock } from './log-clock.js';
@@ -29,7 +29,7 @@ export class MergedIterator implements EngineIterator {
     private readonly clock: LogClock,
   ) {}
 
-  next(max: number, done: Stepped): void {
+  next(max: number, done: RowsRead): void {
     if (this.stored.length > 0 || this.finished) return this.clock.defer(() => this.give(max, done));
     this.inner.next(max, (error, entries, finished) => {
       if (error !== null) return done(error, [], false);
@@ -50,7 +50,7 @@ export class MergedIterator implements EngineIterator {
     this.inner.close(done);
   }
 
-  private give(max: number, done: Stepped): void {
+  private give(max: number, done: RowsRead): void {
     const entries: Entry[] = [];
     for (let bytes = 0; this.hasNext && entries.length < max && bytes < MAX_NEXT_BYTES; ) {
       const entry = this.take();

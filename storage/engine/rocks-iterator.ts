@@ -1,4 +1,4 @@
-import { type EngineIterator, type Entry, MAX_NEXT_BYTES, type Stepped, sizeOf } from './engine.js';
+import { type EngineIterator, type Entry, MAX_NEXT_BYTES, type RowsRead, sizeOf } from './engine.js';
 import { type Packed, unpack } from './packed-buffers.js';
 import { type Call, CLOSED } from './rocks-calls.js';
 import type { Replied } from './rocks-thread.js';
@@ -36,7 +36,7 @@ export class RocksIterator implements EngineIterator {
     private readonly host: IteratorHost,
   ) {}
 
-  next(max: number, done: Stepped): void {
+  next(max: number, done: RowsRead): void {
     if (this.closed || this.host.isClosing()) {
       this.abandon();
       return void process.nextTick(done, new Error(CLOSED), [], false);
@@ -126,7 +126,7 @@ export class HeldIterator implements EngineIterator {
     this.withReal(() => {});
   }
 
-  next(max: number, done: Stepped): void {
+  next(max: number, done: RowsRead): void {
     this.withReal((real) => real.next(max, done));
   }
 
@@ -150,7 +150,7 @@ export class HeldIterator implements EngineIterator {
 
 /** The iterator that a closed database returns. Every read fails. */
 export class ClosedIterator implements EngineIterator {
-  next(_max: number, done: Stepped): void {
+  next(_max: number, done: RowsRead): void {
     process.nextTick(done, new Error(CLOSED), [], false);
   }
 

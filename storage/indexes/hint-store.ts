@@ -128,7 +128,7 @@ export class HintStore {
   load(done: (error: Error | null) => void): void {
     const found = new Map<string, Hint[]>();
     const iterator = this.store.iterate(hintRange());
-    const step = (): void => {
+    const readMore = (): void => {
       iterator.next(ROWS_PER_TRIP, (error, rows, finished) => {
         for (const { key, value } of rows) {
           const { target, data } = parseHintKey(key);
@@ -137,7 +137,7 @@ export class HintStore {
           if (hints === undefined) found.set(target, [hint]);
           else hints.push(hint);
         }
-        if (error === null && !finished) return step();
+        if (error === null && !finished) return readMore();
         iterator.close(() => {
           const isOver = error === null || isCorruption(error);
           if (isOver) for (const [target, hints] of found) this.install(target, hints);
@@ -146,7 +146,7 @@ export class HintStore {
         });
       });
     };
-    step();
+    readMore();
   }
 
   /**

@@ -40,14 +40,14 @@ export class Quarantine {
   start(): void {
     const iterator = this.store.iterate(quarantineRange());
     const found: Held[] = [];
-    const step = (): void => {
+    const readMore = (): void => {
       iterator.next(ROWS_PER_TRIP, (error, rows, finished) => {
         for (const { key, value } of rows) if (value.length >= TIME_BYTES) found.push(heldOf(key, value));
-        if (error === null && !finished) step();
+        if (error === null && !finished) readMore();
         else iterator.close(() => this.restore(found));
       });
     };
-    step();
+    readMore();
   }
 
   /**

@@ -23,7 +23,7 @@ export function walkRows(
 ): void {
   const iterator = store.iterate(range);
   let wanted = FIRST_ROWS;
-  const step = (): void => {
+  const readMore = (): void => {
     iterator.next(wanted, (error, rows, finished) => {
       let bytes = 1;
       let enough = false;
@@ -36,9 +36,9 @@ export function walkRows(
         if (error !== null || failure !== null || enough || finished)
           return iterator.close(() => done(error ?? failure));
         wanted = Math.max(1, Math.min(MAX_ROWS, Math.floor((BYTES_AT_ONCE * rows.length) / bytes)));
-        step();
+        readMore();
       });
     });
   };
-  step();
+  readMore();
 }

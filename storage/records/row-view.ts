@@ -1,4 +1,4 @@
-import type { EngineIterator, Entry, Range, Stepped } from '../engine/index.js';
+import type { EngineIterator, Entry, Range, RowsRead } from '../engine/index.js';
 import { SLOTS } from '../values/index.js';
 import { allElements, dataKeyFrom } from './key-layout.js';
 import type { RecordStore } from './record-store.js';
@@ -12,7 +12,7 @@ export interface RowReader {
    * Reads the first rows of a range of records or of body rows. It returns at least one row, unless
    * `finished` says that there are no more.
    */
-  read(range: Range, done: Stepped): void;
+  read(range: Range, done: RowsRead): void;
 }
 
 /** Returns the lowest possible key after this one. */
@@ -46,7 +46,7 @@ export class RowView implements RowReader {
     this.elements = new Cursor(store, allElements());
   }
 
-  read(range: Range, done: Stepped): void {
+  read(range: Range, done: RowsRead): void {
     (range.from[0] === this.elements.range.from[0] ? this.elements : this.records).read(range, done);
   }
 
@@ -78,7 +78,7 @@ class Cursor {
     this.at = range.from;
   }
 
-  read(range: Range, done: Stepped): void {
+  read(range: Range, done: RowsRead): void {
     if (this.isClosed) return done(new Error('the view is closed'), [], false);
     if (this.waiting !== null) return void this.waiting.push(() => this.read(range, done));
     this.moveTo(range.from);
@@ -115,7 +115,7 @@ class Cursor {
     this.iterator.seek(from);
   }
 
-  private give(to: Buffer, done: Stepped): void {
+  private give(to: Buffer, done: RowsRead): void {
     const rows = this.ahead.splice(0, countBefore(this.ahead, to));
     const isAll = this.ahead.length > 0 || this.isFinished;
     this.at = isAll ? to : behindRow(rows.at(-1)!.key);

@@ -1,8 +1,8 @@
 /** Latencies below this have one histogram bucket per ms. Longer ones have four buckets per doubling. */
 const EXACT_MS = 16;
 const EXACT_BITS = 4;
-const STEPS = 4;
-const BUCKETS = EXACT_MS + 12 * STEPS;
+const SUB_BUCKETS = 4;
+const BUCKETS = EXACT_MS + 12 * SUB_BUCKETS;
 /**
  * Once the histogram holds this many samples, the next refresh halves all counts, so that recent answers
  * weigh more.
@@ -100,14 +100,14 @@ export class PeerLatency {
 function bucketOf(ms: number): number {
   if (ms < EXACT_MS) return Math.max(0, ms);
   const power = 31 - Math.clz32(ms);
-  const step = (ms >> (power - 2)) & (STEPS - 1);
-  return Math.min(BUCKETS - 1, EXACT_MS + (power - EXACT_BITS) * STEPS + step);
+  const sub = (ms >> (power - 2)) & (SUB_BUCKETS - 1);
+  return Math.min(BUCKETS - 1, EXACT_MS + (power - EXACT_BITS) * SUB_BUCKETS + sub);
 }
 
 /** Returns the longest latency that falls into the bucket, in ms. */
 function upperEnd(bucket: number): number {
   if (bucket < EXACT_MS) return bucket;
-  const power = EXACT_BITS + Math.floor((bucket - EXACT_MS) / STEPS);
-  const step = (bucket - EXACT_MS) % STEPS;
-  return 2 ** power + (step + 1) * 2 ** (power - 2) - 1;
+  const power = EXACT_BITS + Math.floor((bucket - EXACT_MS) / SUB_BUCKETS);
+  const sub = (bucket - EXACT_MS) % SUB_BUCKETS;
+  return 2 ** power + (sub + 1) * 2 ** (power - 2) - 1;
 }

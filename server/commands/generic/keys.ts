@@ -2,8 +2,8 @@ import type { Keyspace, ServerCommandSpec } from '../../execution/call/index.js'
 import { NO_KEYS } from '../../execution/table/index.js';
 import { FoundKeys } from './found-keys.js';
 
-/** Keys asked for in one step. */
-const STEP = 10_000;
+/** Keys asked for in one scan. */
+const KEYS_PER_SCAN = 10_000;
 
 const TOO_MANY = 'ERR so many keys match that the reply would exceed client-output-buffer-limit: use SCAN';
 
@@ -49,21 +49,21 @@ function scanAll(
   let goOn = true;
   // A keyspace may answer at once or later: a loop here, so that many answers at once do not pile up on the
   // stack.
-  const steps = (): void => {
+  const scanOn = (): void => {
     goOn = true;
     if (running) return;
     running = true;
     while (goOn) {
       goOn = false;
-      keyspace.scan(db, cursor, STEP, (error, next, items) => {
+      keyspace.scan(db, cursor, KEYS_PER_SCAN, (error, next, items) => {
         if (error !== null) return done(error);
         for (const { key } of items) found.take(key);
         cursor = next;
         if (next === 0 || found.areTooMany) done(null);
-        else steps();
+        else scanOn();
       });
     }
     running = false;
   };
-  steps();
+  scanOn();
 }

@@ -16,7 +16,7 @@ function readRow(
   name: string,
   facts: Pick<
     CommandSpec,
-    'arity' | 'since' | 'summary' | 'complexity' | 'syntax' | 'elementAt' | 'elementStep'
+    'arity' | 'since' | 'summary' | 'complexity' | 'syntax' | 'elementAt' | 'elementStride'
   >,
   answer: (hash: Elements, call: Call) => void,
 ): CommandSpec {
@@ -49,7 +49,7 @@ export const readFieldCommands: readonly CommandSpec[] = [
     {
       arity: -3,
       elementAt: 2,
-      elementStep: 1,
+      elementStride: 1,
       since: '2.0.0',
       summary: 'Reads several fields of a hash',
       complexity: 'O(N) for N named fields',

@@ -25,19 +25,20 @@ export const backupCommand: ServerCommandSpec = {
   syntax: 'KV.BACKUP BEGIN [REDIS-8 | REDIS-7] [MINORITY] | NEXT | END',
   run(call) {
     const { argv, client, reply, server } = call;
-    const [step, ...rest] = argv.slice(1).map((word) => word.toLowerCase());
-    const acceptsMinority = step === 'begin' && rest.at(-1) === 'minority';
+    const [action, ...rest] = argv.slice(1).map((word) => word.toLowerCase());
+    const acceptsMinority = action === 'begin' && rest.at(-1) === 'minority';
     if (acceptsMinority) rest.pop();
     const [format = server.settings.values.backupFormat] = rest;
-    if (rest.length > (step === 'begin' ? 1 : 0)) return reply.error(Errors.syntax);
-    if (step === 'next') return next(call);
-    if (step === 'end')
+    if (rest.length > (action === 'begin' ? 1 : 0)) return reply.error(Errors.syntax);
+    if (action === 'next') return next(call);
+    if (action === 'end')
       return server.backups.end(client)
         ? reply.ok()
         : reply.error(
             'ERR this connection has not read a backup to its end with KV.BACKUP NEXT; if one was in progress, it has been cancelled',
           );
-    if (step !== 'begin' || (format !== 'redis-8' && format !== 'redis-7')) return reply.error(Errors.syntax);
+    if (action !== 'begin' || (format !== 'redis-8' && format !== 'redis-7'))
+      return reply.error(Errors.syntax);
     // Rules that keep a user from SYNC mean to keep it from all keys and password hashes.
     const denied = refuseByRights(server, client, server.table.find(SYNC)!, SYNC);
     if (denied !== null) return reply.error(denied);

@@ -108,7 +108,7 @@ export const zaddCommands: readonly CommandSpec[] = [
     flags: ['write', 'denyoom', 'fast'],
     keys: ONE_KEY,
     elementAt: -1,
-    elementStep: -2,
+    elementStride: -2,
     since: '1.2.0',
     group: 'sorted-set',
     summary: 'Puts members into a sorted set or changes their scores, optionally under a condition',

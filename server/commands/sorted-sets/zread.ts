@@ -16,7 +16,7 @@ import { membersOf, removeScored, scoreOf } from './sorted-set.js';
 
 type Facts = Pick<
   CommandSpec,
-  'arity' | 'since' | 'summary' | 'complexity' | 'syntax' | 'elementAt' | 'elementStep'
+  'arity' | 'since' | 'summary' | 'complexity' | 'syntax' | 'elementAt' | 'elementStride'
 >;
 
 function readRow(name: string, facts: Facts, answer: (set: Elements, call: Call) => void): CommandSpec {
@@ -141,7 +141,7 @@ export const memberCommands: readonly CommandSpec[] = [
     {
       arity: -3,
       elementAt: 2,
-      elementStep: 1,
+      elementStride: 1,
       since: '6.2.0',
       summary: 'Reads the scores of several members',
       complexity: 'O(N) for N named members',
@@ -173,7 +173,7 @@ export const memberCommands: readonly CommandSpec[] = [
     flags: ['write', 'fast'],
     keys: ONE_KEY,
     elementAt: 2,
-    elementStep: 1,
+    elementStride: 1,
     since: '1.2.0',
     group: 'sorted-set',
     summary: 'Takes members out of a sorted set',

@@ -123,7 +123,7 @@ export const msetCommands: readonly CommandSpec[] = [
     flags: ['write', 'denyoom', 'movablekeys'],
     keys: NO_KEYS,
     counted: 1,
-    countedStep: 2,
+    countedStride: 2,
     serial: (argv) => argv.some((word, i) => i > 3 && /^(nx|xx)$/i.test(word)),
     since: '8.4.0',
     group: 'string',

@@ -70,15 +70,15 @@ function* fetched(large: LargeElements, names: readonly string[]): Iterable<stri
  * undefined if it names none, or too many.
  */
 export function namedElements(
-  { elementAt, elementStep }: { readonly elementAt?: number; readonly elementStep?: number },
+  { elementAt, elementStride }: { readonly elementAt?: number; readonly elementStride?: number },
   argv: readonly string[],
 ): readonly string[] | undefined {
   if (elementAt === undefined) return undefined;
   const first = elementAt < 0 ? argv.length + elementAt : elementAt;
-  if (elementStep === undefined) return [argv[first]];
-  if (argv.length > Math.abs(elementStep) * LOADED_BEFORE) return undefined;
+  if (elementStride === undefined) return [argv[first]];
+  if (argv.length > Math.abs(elementStride) * LOADED_BEFORE) return undefined;
   const names: string[] = [];
-  for (let at = first; at > 1 && at < argv.length; at += elementStep) names.push(argv[at]);
+  for (let at = first; at > 1 && at < argv.length; at += elementStride) names.push(argv[at]);
   return names;
 }
 

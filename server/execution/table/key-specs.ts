@@ -199,7 +199,7 @@ export function keySpecsOf(row: CommandRow): KeySpec[] {
 
 function ownKeySpecs({ spec, isWrite }: CommandRow): KeySpec[] {
   const { first, last, step } = spec.keys;
-  const { counted, countedStep } = spec;
+  const { counted, countedStride } = spec;
   if (first === 0 && counted === undefined) return [];
   const usual = isWrite ? 'RW access update' : 'RO access';
   const [own, rest] = (FLAGS[spec.name] ?? [usual]).map((flags) => flags.split(' '));
@@ -208,7 +208,7 @@ function ownKeySpecs({ spec, isWrite }: CommandRow): KeySpec[] {
       flags: rest ?? own,
       first: counted,
       last: 0,
-      step: countedStep ?? 1,
+      step: countedStride ?? 1,
       counted: true,
     };
     return first === 0 ? [numbered] : [{ flags: own, first, last, step }, numbered];

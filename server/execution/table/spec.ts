@@ -217,7 +217,7 @@ export interface CommandSpec<C extends Call = Call> {
   /** The index of the argument that gives the number of keys after it, as in `SINTERCARD 2 a b`. */
   readonly counted?: number;
   /** The number of arguments per counted key, if it is not one, as in `MSETEX 2 a 1 b 2`. */
-  readonly countedStep?: number;
+  readonly countedStride?: number;
   /**
    * Set if the handler fetches its keys itself. The command then runs alone: after the connection's earlier
    * commands, and before its later ones.
@@ -264,7 +264,7 @@ export interface CommandSpec<C extends Call = Call> {
    * The distance between further arguments that name elements. It is negative if they come before the one at
    * `elementAt`.
    */
-  readonly elementStep?: number;
+  readonly elementStride?: number;
   /**
    * Marks a conditional command, such as `SET lock id NX`, whose client relies on being the only one to
    * succeed. It goes through its slot's register, and so is linearizable at every level. All its keys are in

@@ -111,10 +111,10 @@ export class CommandRow {
   keysOf(argv: readonly string[], db: number): KeyRef[] {
     if (this.spec.keysOf !== undefined) return this.spec.keysOf(argv, db);
     if (this.oneKey && argv.length > 1) return [{ db, key: argv[1] }];
-    const { counted, countedStep, keys } = this.spec;
+    const { counted, countedStride, keys } = this.spec;
     const { first, last, step } = keys;
     const refs =
-      counted === undefined ? [] : countedKeys(counted, argv, countedStep).map((key) => ({ db, key }));
+      counted === undefined ? [] : countedKeys(counted, argv, countedStride).map((key) => ({ db, key }));
     if (first === 0) return refs;
     const end = last < 0 ? argv.length + last : Math.min(last, argv.length - 1);
     for (let i = first; i <= end; i += step) refs.push({ db, key: argv[i] });

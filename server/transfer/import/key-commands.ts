@@ -61,20 +61,20 @@ function timeText(ms: number): string {
   return ms >= 2 ** 63 ? String(2n ** 63n - 1n) : String(ms > Number.MAX_SAFE_INTEGER ? BigInt(ms) : ms);
 }
 
-/** Commands that may run twice, once all steps before them are done. */
-export interface Step {
+/** Commands that may run twice, once all installments before them are done. */
+export interface Installment {
   readonly commands: readonly Argv[];
   /** The reply to the last command is this count, unless something was lost. */
   readonly count?: number;
 }
 
-/** The steps that write a large collection. Expiries come last, so that nothing expires while it grows. */
+/** Writes a large collection in installments. Expiries come last, so that nothing expires while it grows. */
 export function* inPieces(
   key: string,
   value: DumpedCollection,
   expireAt: number,
   part?: Part,
-): Generator<Step> {
+): Generator<Installment> {
   const before = part?.before ?? 0;
   const { add, argumentsOf, count } = TYPE_COMMANDS[value.type];
   const stream = value.type === STREAM ? streamParts(value) : undefined;

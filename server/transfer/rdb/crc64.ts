@@ -3,12 +3,12 @@ const POLYNOMIAL_LOW = 0xac4bc9b5;
 const POLYNOMIAL_HIGH = 0x95ac9329;
 
 /**
- * "Slicing by 8": what a byte does to the sum when so many others follow it, so that eight are taken in one
- * step.
+ * "Slicing by 8": what a byte does to the sum when so many others follow it, so that eight are taken at
+ * once.
  */
-const STEP = 8;
-const LOW = new Int32Array(STEP * 256);
-const HIGH = new Int32Array(STEP * 256);
+const STRIDE = 8;
+const LOW = new Int32Array(STRIDE * 256);
+const HIGH = new Int32Array(STRIDE * 256);
 for (let byte = 0; byte < 256; byte++) {
   let [low, high] = [byte, 0];
   for (let bit = 0; bit < 8; bit++) {
@@ -20,7 +20,7 @@ for (let byte = 0; byte < 256; byte++) {
   LOW[byte] = low;
   HIGH[byte] = high;
 }
-for (let at = 256; at < STEP * 256; at++) {
+for (let at = 256; at < STRIDE * 256; at++) {
   const [low, high] = [LOW[at - 256], HIGH[at - 256]];
   LOW[at] = ((low >>> 8) | (high << 24)) ^ LOW[low & 0xff];
   HIGH[at] = (high >>> 8) ^ HIGH[low & 0xff];
@@ -31,7 +31,7 @@ export function crc64(bytes: Uint8Array, before?: Buffer): Buffer {
   let low = before?.readInt32LE(0) ?? 0;
   let high = before?.readInt32LE(4) ?? 0;
   let i = 0;
-  for (; i + STEP <= bytes.length; i += STEP) {
+  for (; i + STRIDE <= bytes.length; i += STRIDE) {
     low ^= bytes[i] | (bytes[i + 1] << 8) | (bytes[i + 2] << 16) | (bytes[i + 3] << 24);
     high ^= bytes[i + 4] | (bytes[i + 5] << 8) | (bytes[i + 6] << 16) | (bytes[i + 7] << 24);
     const a = 0x700 + (low & 0xff);
