@@ -15,7 +15,7 @@ type Outcome = 'won' | 'lost' | 'failed';
 export class Round<Voter, Proposal extends { readonly ballot: Ballot } = never> {
   phase: Phase = 'prepare';
   voters: readonly Voter[] = [];
-  /** The highest proposal in the promises. It might be chosen already, so the proposer must keep its value. */
+  /** The highest proposal in the promises. It might be chosen already, so its value must be kept. */
   adopted: Proposal | null = null;
   private readonly replies = { yes: new Set<Voter>(), no: new Set<Voter>(), none: new Set<Voter>() };
   private outcome: Outcome | undefined;
