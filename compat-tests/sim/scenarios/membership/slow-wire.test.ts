@@ -83,6 +83,7 @@ it('a replica that dies while a large value is on its way to it is done without'
   const value = 'x'.repeat(6_000_000);
   world.queue.after(2000, () => replicas[2].crash(true));
   swapIn(value);
-  // It travels as a proposal to both replicas. A string in chunks is not sent again with a hint.
+  // The surviving replica gets it as a proposal, and as an ordinary write because the other one is down. It
+  // also gets the hint for the dead replica, but for a string in chunks that is an offer without the bytes.
   expect(read(replicas[0], value)).toBe(2);
 });
