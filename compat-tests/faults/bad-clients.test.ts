@@ -55,7 +55,7 @@ describe('a client', () => {
   it('that never reads its replies is closed, and costs no more than its limit', async () => {
     const admin = await node.connect();
     expect(await admin.command('CONFIG', 'SET', 'client-output-buffer-limit', '16mb')).toBe('+OK\r\n');
-    // A longer string would be sent in slices, as fast as the client reads.
+    // A longer string would be sent in slices: see `long-replies.test.ts`.
     await admin.command('SET', 'big', 'x'.repeat(MB / 4));
     const before = residentBytes();
     const deaf = await open();

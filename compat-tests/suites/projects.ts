@@ -45,6 +45,7 @@ export const LONG_FILES: readonly string[] = [
   'compat-tests/faults/heavy-commands',
   'compat-tests/faults/hints',
   'compat-tests/faults/hot-keys',
+  'compat-tests/faults/long-replies',
   'compat-tests/faults/node-death',
   'compat-tests/faults/operating',
   'compat-tests/faults/overload',

@@ -22,7 +22,7 @@ export const bitcountCommand: CommandSpec = {
     const text = textIn(value);
     const range = countRange(call.argv, text.length);
     if (typeof range === 'string') return reply.error(range);
-    call.replyFromText((range.last - range.first) / 8, replyWithCount(reply, text, range));
+    call.replyFromText((range.last - range.first) / 8, replyWithCount(reply, text, range), true);
   },
 };
 

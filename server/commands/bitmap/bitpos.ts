@@ -36,7 +36,7 @@ export const bitposCommand: CommandSpec = {
       }
       reply.integer(otherwise);
     };
-    call.replyFromText((range.last - range.first) / 8, search());
+    call.replyFromText((range.last - range.first) / 8, search(), true);
   },
 };
 

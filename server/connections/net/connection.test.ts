@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Stats } from '../../monitoring/observe/stats.js';
 import { Connection } from './connection.js';
 import { SessionBench } from './session.test-support.js';
@@ -11,12 +11,24 @@ let ended: boolean;
 let reads: boolean;
 let connection: Connection;
 let unread: number;
+/** The bytes of the socket's current write that the kernel has yet to take. */
+let handle: { writeQueueSize: number };
+let limit: typeof NO_LIMIT;
+let stats: Stats;
 beforeEach(() => {
   bench = new SessionBench();
   ended = false;
   reads = true;
   unread = 0;
+  handle = { writeQueueSize: 0 };
+  limit = NO_LIMIT;
   const socket = {
+    _handle: handle,
+    writableNeedDrain: true,
+    on: () => socket,
+    destroy: () => {
+      ended = true;
+    },
     pause: () => {
       reads = false;
     },
@@ -33,9 +45,9 @@ beforeEach(() => {
     setTimeout: () => {},
   } as unknown as Socket;
   const { client, decoder, session } = bench;
-  const stats = { netIn: 0, netOut: 0 } as Stats;
+  stats = { netIn: 0, netOut: 0, outputLimitCloses: 0 } as Stats;
   connection = new Connection(socket, client, decoder, session, stats, {
-    output: () => NO_LIMITS,
+    output: () => ({ normal: limit, slave: NO_LIMIT, pubsub: NO_LIMIT }),
     elapsedMs: () => 0,
     uploads: new Uploads({ sharedBytes: () => 1 << 20, stalledBytes: () => 1 << 20, isTaken: () => false }),
     readers: new SlowReaders(() => 1 << 20),
@@ -44,7 +56,6 @@ beforeEach(() => {
 });
 
 const NO_LIMIT = { hard: 0, soft: 0, seconds: 0 };
-const NO_LIMITS = { normal: NO_LIMIT, slave: NO_LIMIT, pubsub: NO_LIMIT };
 
 /** The end of a turn, if anybody has asked for it. */
 function turn(): void {
@@ -140,6 +151,73 @@ it('whoever watches a connection can end it with a reply that nothing is behind'
   answer();
   expect([bench.values.join(''), ended]).toEqual(['abc', true]);
   expect(heard).toHaveBeenCalledTimes(2);
+});
+
+describe('a long reply that waits for its client', () => {
+  const MB = 1 << 20;
+  beforeEach(() => {
+    vi.useFakeTimers();
+    limit = { hard: 16 * MB, soft: 0, seconds: 0 };
+    unread = MB;
+    handle.writeQueueSize = MB;
+    Object.assign(bench.executor, {
+      coordinator: { hold: () => () => {} },
+      work: { soon: (run: () => void) => run() },
+    });
+    bench.session.sendsPartsBy(
+      (bytes, next) => connection.sendPart(bytes, next),
+      () => connection.hardLimit,
+    );
+  });
+  afterEach(() => void vi.useRealTimers());
+
+  /** Runs a command. Its reply is sent in slices if `isLong`. */
+  function answer(bytes: number, isLong = true): void {
+    // The client has read nothing for so long that its commands have resumed.
+    bench.session.isAheadOfClient = false;
+    connection.take(Buffer.from('SET k a\r\n'));
+    const call = bench.started.pop()!;
+    const next = () => ({ done: false, value: call.reply.raw('slice') });
+    if (isLong) call.restOfReply = { steps: { next }, record: null, bytes };
+    else call.reply.raw('x'.repeat(bytes));
+    call.finish(null);
+  }
+
+  const isClosedAfter = (seconds: number): boolean => {
+    vi.advanceTimersByTime(seconds * 1000);
+    return ended;
+  };
+
+  it.each([[[20]], [[6, 6, 6]]])('counts against the limit once the client reads nothing: %j MB', (sizes) => {
+    for (const size of sizes) answer(size * MB);
+    expect([isClosedAfter(9), isClosedAfter(1), stats.outputLimitCloses]).toEqual([false, true, 1]);
+  });
+
+  it('counts against the soft limit after its seconds', () => {
+    limit = { hard: 0, soft: 2 * MB, seconds: 30 };
+    answer(6 * MB);
+    expect([isClosedAfter(30), isClosedAfter(1)]).toEqual([false, true]);
+  });
+
+  it('may be of any length while the client reads', () => {
+    answer(100 * MB);
+    for (let i = 0; i < 10; i++) {
+      expect(isClosedAfter(8)).toBe(false);
+      handle.writeQueueSize -= 1000;
+    }
+  });
+
+  it('waits for ten minutes if it is within the limit', () => {
+    answer(6 * MB);
+    expect([isClosedAfter(599), isClosedAfter(1), stats.outputLimitCloses]).toEqual([false, true, 0]);
+  });
+
+  it('has no more replies in memory behind it than the limit and one', () => {
+    answer(MB);
+    for (let i = 0; i < 3; i++) answer(6 * MB, false);
+    connection.take(Buffer.from('SET k b\r\n'));
+    expect([bench.values.join(''), isClosedAfter(10)]).toEqual(['aaaa', true]);
+  });
 });
 
 describe('a command that waits for a node which stood still', () => {

@@ -6,7 +6,7 @@ import type { ReplyBytes, RequestDecoder } from '../resp/index.js';
 import { Outbox } from './outbox.js';
 import type { Session } from './session.js';
 import { BEHIND_BYTES, type Reader, type SlowReaders } from './slow-readers.js';
-import { UnreadOutput } from './unread-output.js';
+import { isOwedTooMuch, UnreadOutput } from './unread-output.js';
 import type { Uploader, Uploads } from './uploads.js';
 
 /**
@@ -21,10 +21,10 @@ const WHOLE_CHUNK_BYTES = 64 * 1024;
 const CHUNKS_IN_A_TURN = 4;
 
 /**
- * A client is disconnected if the next part of its long reply has waited this many ms for it to read. Until
- * the reply ends, the disk cannot free the pages of the value that is being sent.
+ * A client is disconnected if the next part of its long reply has waited this many seconds for it to read.
+ * Until the reply ends, the disk cannot free the pages of the value that is being sent.
  */
-const STALL_MS = 600_000;
+const STALL_SECONDS = 600;
 
 /**
  * The output limit for unauthenticated clients, which only get errors. Redis has had the same limit since
@@ -226,10 +226,10 @@ export class Connection implements Uploader, Reader {
     if (session.hasReplies) this.write(session.takeReplies());
     this.write(bytes);
     if (this.hasRoomForPart || !socket.writableNeedDrain) return next();
-    const timer = setTimeout(() => this.destroy(), STALL_MS).unref();
+    const timer = this.watchStall();
     const goOn = (): void => {
       this.goOn = null;
-      clearTimeout(timer);
+      clearInterval(timer);
       socket.off('drain', goOn).off('close', goOn);
       next();
     };
@@ -237,8 +237,36 @@ export class Connection implements Uploader, Reader {
     socket.on('drain', goOn).on('close', goOn);
   }
 
+  /** Checks every second whether the client that a long reply waits for has to be closed. */
+  private watchStall(): NodeJS.Timeout {
+    let [waitedSeconds, silentSeconds] = [0, 0];
+    let mark = this.readingMark;
+    const check = (): void => {
+      silentSeconds = mark === this.readingMark ? silentSeconds + 1 : 0;
+      mark = this.readingMark;
+      const owed = this.unread + this.session.owedBytes;
+      if (isOwedTooMuch(this.limits.output().normal, owed, silentSeconds)) this.closeUnread();
+      else if (++waitedSeconds >= STALL_SECONDS) this.destroy();
+    };
+    return setInterval(check, 1000).unref();
+  }
+
+  /**
+   * A number that changes whenever the kernel takes bytes. `unread` falls only when a whole write has ended,
+   * and Node.js joins all waiting bytes into one write. Its own socket timeouts use this field too.
+   */
+  private get readingMark(): number {
+    const { _handle } = this.socket as { _handle?: { writeQueueSize?: number } | null };
+    return this.unread + (_handle?.writeQueueSize ?? 0);
+  }
+
+  /** The hard limit on unread replies, or Infinity if there is none. */
+  get hardLimit(): number {
+    return this.limits.output().normal.hard || Number.POSITIVE_INFINITY;
+  }
+
   private get hasRoomForPart(): boolean {
-    const limit = this.limits.output().normal.hard || Number.POSITIVE_INFINITY;
+    const limit = this.hardLimit;
     // Allow more unread output while the socket is paused: the client may be blocked writing its pipeline,
     // and will read only afterwards.
     const mayBeStuck = this.paused && !this.session.isAheadOfClient;

@@ -314,7 +314,10 @@ export class Listener implements SessionHost {
     this.clients.set(id, client);
     if (values.tcpKeepalive > 0) socket.setKeepAlive(true, values.tcpKeepalive * 1000);
     const own = connection;
-    session.sendsPartsBy((bytes, next) => own.sendPart(bytes, next));
+    session.sendsPartsBy(
+      (bytes, next) => own.sendPart(bytes, next),
+      () => own.hardLimit,
+    );
     client.transfer = (bytes, done) => own.transfer(bytes, done);
     socket.on('data', (chunk) => own.take(chunk));
     socket.on('drain', () => own.drained());

@@ -14,12 +14,17 @@ export class LongReplies {
   /** For each call with an unfinished reply, the function that releases the pages of its value. */
   private readonly releases = new Map<CommandCall, () => void>();
   private sending: CommandCall | null = null;
+  /** The bytes of `sending` that have been written. */
+  private sentBytes = 0;
+  /** The bytes of the whole replies that wait in memory behind a long one. */
+  private heldBytes = 0;
 
   constructor(
     private readonly executor: Executor,
     private readonly client: ClientState,
     private readonly send: SendPart,
     private readonly sent: () => void,
+    private readonly mostHeldBytes: () => number,
   ) {}
 
   /** Whether a long reply is partly sent. Nothing else may be written until it ends. */
@@ -27,15 +32,35 @@ export class LongReplies {
     return this.sending !== null;
   }
 
-  /** Keeps the pages of a finished call's value on disk until its reply has been sent. */
-  keep(call: CommandCall): void {
-    this.releases.set(call, this.executor.coordinator.hold(call.restOfReply!.record));
+  /** Whether so many replies wait in memory behind a long one that no further command may start. */
+  get isFull(): boolean {
+    return this.heldBytes > 0 && this.heldBytes > this.mostHeldBytes();
+  }
+
+  /** The approximate bytes that have yet to be written of the long replies, and of those behind them. */
+  get owedBytes(): number {
+    let bytes = 0;
+    for (const { restOfReply } of this.releases.keys()) bytes += restOfReply!.bytes;
+    return Math.max(0, bytes - this.sentBytes) + this.heldBytes;
+  }
+
+  /** Notes a finished call. If its reply is long, the pages of its value stay on disk until it is sent. */
+  finished(call: CommandCall): void {
+    const { restOfReply } = call;
+    if (restOfReply !== null) this.releases.set(call, this.executor.coordinator.hold(restOfReply.record));
+    else if (this.releases.size > 0) this.heldBytes += call.reply.length;
+  }
+
+  /** Notes that a whole reply of this length no longer waits. */
+  emitted(bytes: number): void {
+    this.heldBytes = Math.max(0, this.heldBytes - bytes);
   }
 
   /** Starts sending the call's reply, and calls `sent` at its end. All earlier replies must be complete. */
   start(call: CommandCall): void {
     if (this.sending !== null) return;
     this.sending = call;
+    this.sentBytes = 0;
     this.scheduleSlice(call);
   }
 
@@ -53,6 +78,7 @@ export class LongReplies {
     if (this.client.replyMode !== 'on') return this.end(call);
     try {
       if (call.restOfReply!.slices.next().done !== true) {
+        this.sentBytes += call.reply.length;
         if (call.reply.empty) this.scheduleSlice(call);
         else this.send(call.reply.take(), () => this.scheduleSlice(call));
         return;

@@ -72,6 +72,7 @@ export class SessionBench {
     memory: { uses: { isOn: false } },
   } as unknown as ServerContext;
   readonly session: Session;
+  readonly executor: Executor;
 
   constructor() {
     const { server } = this;
@@ -92,6 +93,7 @@ export class SessionBench {
         this.waited.push(this.unread.ofClient(this.now));
       },
     } as unknown as Executor;
+    this.executor = executor;
     this.client.transaction = new Transaction(this.client, executor);
     const host: SessionHost = {
       executor,

@@ -110,9 +110,17 @@ export class Session implements CallOwner, Applicant {
     private readonly host: SessionHost,
   ) {}
 
-  /** Enables sending long replies in slices through `send`. Without this call, every reply is built whole. */
-  sendsPartsBy(send: SendPart): void {
-    this.long = new LongReplies(this.host.executor, this.client, send, () => this.emitDone());
+  /**
+   * Enables sending long replies in slices through `send`. Without this call, every reply is built whole.
+   * Commands wait while the replies behind a long one take more than `mostHeldBytes`.
+   */
+  sendsPartsBy(send: SendPart, mostHeldBytes: () => number): void {
+    this.long = new LongReplies(this.host.executor, this.client, send, () => this.emitDone(), mostHeldBytes);
+  }
+
+  /** See `LongReplies.owedBytes`. */
+  get owedBytes(): number {
+    return this.long?.owedBytes ?? 0;
   }
 
   /** Whether no command is in progress and no reply waits to be written. */
@@ -169,7 +177,8 @@ export class Session implements CallOwner, Applicant {
   }
 
   private get isBusy(): boolean {
-    return this.full || this.isAheadOfClient || this.underWay >= this.host.maxPipeline();
+    if (this.full || this.isAheadOfClient || this.long?.isFull) return true;
+    return this.underWay >= this.host.maxPipeline();
   }
 
   /**
@@ -296,7 +305,7 @@ export class Session implements CallOwner, Applicant {
     if (error !== undefined) stats.failed(error);
     if (call.inStats) stats.finished(call, error !== undefined);
     if (this.closed) call.restOfReply = null;
-    if (call.restOfReply !== null) this.long!.keep(call);
+    this.long?.finished(call);
     this.emitDone();
   }
 
@@ -309,6 +318,7 @@ export class Session implements CallOwner, Applicant {
         break;
       }
       const first = queue[this.head++];
+      this.long?.emitted(first.reply.length);
       this.emit(first);
       if (this.afterwards.length > 0) this.runAfter(first);
       if (this.free.length < KEPT_CALLS) this.free.push(first);

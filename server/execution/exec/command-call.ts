@@ -112,10 +112,14 @@ export class CommandCall extends CommandFrame implements Routable {
   /** True if the session can send a long reply in slices. */
   mayReplyInSlices = false;
   /**
-   * For a reply that is sent in slices: the iterator that writes the rest of it, and the record that it
-   * reads. The session runs the iterator.
+   * For a reply that is sent in slices: the iterator that writes the rest of it, the record that it reads,
+   * and its approximate length. The session runs the iterator.
    */
-  restOfReply: { readonly slices: Iterator<void>; readonly record: KeyRecord | null } | null = null;
+  restOfReply: {
+    readonly slices: Iterator<void>;
+    readonly record: KeyRecord | null;
+    readonly bytes: number;
+  } | null = null;
   /** Takes over the call if its handler has thrown `STAGE_FIRST` to build a long collection on disk. */
   storeLong: ((call: CommandCall) => void) | undefined;
   private isLate = false;
@@ -225,13 +229,15 @@ export class CommandCall extends CommandFrame implements Routable {
   }
 
   override replyInSlices(elements: Elements, count: number, slices: Iterator<void>): void {
-    const isLong = count > LONG_REPLY.elements || bytesIn(elements, count) > LONG_REPLY.bytes;
-    if (isLong && this.mayReplyLater) this.restOfReply = { slices, record: this.record(0) };
+    const bytes = bytesIn(elements, count);
+    const isLong = count > LONG_REPLY.elements || bytes > LONG_REPLY.bytes;
+    if (isLong && this.mayReplyLater) this.restOfReply = { slices, record: this.record(0), bytes };
     else super.replyInSlices(elements, count, slices);
   }
 
-  override replyFromText(bytes: number, slices: Iterator<void>): void {
-    if (bytes > TEXT_SLICE.bytes && this.mayReplyLater) this.restOfReply = { slices, record: this.record(0) };
+  override replyFromText(bytes: number, slices: Iterator<void>, isShort = false): void {
+    if (bytes > TEXT_SLICE.bytes && this.mayReplyLater)
+      this.restOfReply = { slices, record: this.record(0), bytes: isShort ? 0 : bytes };
     else super.replyFromText(bytes, slices);
   }
 

@@ -150,8 +150,11 @@ export interface Call {
    * except `reply`.
    */
   replyInSlices(elements: Elements, count: number, slices: Iterator<void>): void;
-  /** Like `replyInSlices`, for a reply that is made from `bytes` bytes of a string. */
-  replyFromText(bytes: number, slices: Iterator<void>): void;
+  /**
+   * Like `replyInSlices`, for a reply that is made from `bytes` bytes of a string. `isShort` means that the
+   * reply is only a number.
+   */
+  replyFromText(bytes: number, slices: Iterator<void>, isShort?: boolean): void;
   /** Replaces the key's value with a collection of these elements. */
   replace(key: string, type: CollectionType, elements: Iterable<NewElement> | Staged, expireAt: number): void;
   /**
