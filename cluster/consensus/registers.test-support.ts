@@ -58,6 +58,7 @@ export function operationOf(request: Request): Operation {
   return new Operation(request, {
     reach: () => false,
     fetched: () => {},
+    hold: () => () => {},
     ended: () => {},
     replace: () => {},
   });

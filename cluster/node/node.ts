@@ -134,7 +134,9 @@ export class Node {
     const { shipments, reads, flow } = this.coordinator;
     flow.isDiskBehind = () => this.replica.backlog.isFull;
     this.addPart(flow);
-    reads.fetchMissing = (peer, entry, done) => this.replica.bases.ask(peer, entry, done);
+    reads.fetchMissing = (peer, entry, resume, isAwaited) =>
+      this.replica.bases.wait(peer, entry, { resume, isAwaited });
+    reads.borrowed = this.replica.borrowed;
     this.readAnswers = new AnswerDispatch(reads, store.writers, hlc, clock, log);
     store.attach({
       commitBegins: (seq) => shipments.commitBegins(seq),

@@ -3,6 +3,7 @@ import type { KeyRecord } from '../../storage/values/index.js';
 import type { Level } from '../ring/index.js';
 import { type Bounce, Failure, type IncomingCall, type Step } from '../rpc/index.js';
 import { stateOf } from '../versions/index.js';
+import { isHuge } from './large/huge.js';
 import type { KeyRead, ReadOwner } from './reads/key-read.js';
 import type { RequestKeys, StoredKey } from './request-keys.js';
 import type { Place, WriteOrder } from './write-order.js';
@@ -219,6 +220,7 @@ export interface Carrier {
 interface Owner {
   readonly reach: ReachKey;
   fetched(operation: Operation): void;
+  hold(record: KeyRecord | null): () => void;
   ended(request: Request): void;
   replace(operation: Operation, index: number, next: KeyRecord): void;
 }
@@ -272,6 +274,8 @@ export class Operation implements LoadWaiter, ReadOwner {
    */
   order: WriteOrder | undefined;
   place: Place | null = null;
+  /** Functions that release the pages of large values that were read before the operation's other keys. */
+  private releases: (() => void)[] | null = null;
 
   constructor(
     readonly request: Request,
@@ -329,6 +333,11 @@ export class Operation implements LoadWaiter, ReadOwner {
     const place = this.places[read.index];
     place.found = record;
     place.foundSeq = read.ownSeq;
+    // Copying another key's value may take longer than the pages of this one are kept.
+    if (this.pending > 1 && isHuge(record)) {
+      this.releases ??= [];
+      this.releases.push(this.owner.hold(record));
+    }
     this.failure ??= failure;
     this.owner.fetched(this);
   }
@@ -398,7 +407,7 @@ export class Operation implements LoadWaiter, ReadOwner {
   /** Ends the operation and reports the outcome to its request. Null means success. */
   end(failure: Failure | null): void {
     const { step } = this.request;
-    this.owner.ended(this.request);
+    this.leave();
     this.request.finish(failure);
     step?.finished();
   }
@@ -410,7 +419,7 @@ export class Operation implements LoadWaiter, ReadOwner {
 
   /** Ends a step with its stored reply, because an earlier attempt was already applied. */
   replay(answer: string): void {
-    this.owner.ended(this.request);
+    this.leave();
     this.request.step!.replay(answer);
   }
 
@@ -421,7 +430,12 @@ export class Operation implements LoadWaiter, ReadOwner {
   move(failure: Failure, bounce?: Bounce): void {
     const { moved } = this.request;
     if (moved === undefined) return this.end(failure);
-    this.owner.ended(this.request);
+    this.leave();
     moved(bounce);
+  }
+
+  private leave(): void {
+    if (this.releases !== null) for (const release of this.releases) release();
+    this.owner.ended(this.request);
   }
 }

@@ -7,6 +7,7 @@ import { applyRecord } from './apply.js';
 import { DiskBacklog } from './disk-backlog.js';
 import { HintAnswer, type Hints } from './hints.js';
 import { IncomingShipment } from './incoming-shipment.js';
+import { BorrowedRecords } from './large/borrowed-records.js';
 import { type CollectionChange, coversChange, decodeChange, isOffer } from './large/collection-change.js';
 import { MissingBases } from './large/missing-bases.js';
 import { RecentBases } from './large/recent-bases.js';
@@ -47,6 +48,7 @@ export class Replica {
   written = 0;
   readonly reads: ReplicaReads;
   readonly bases: MissingBases;
+  readonly borrowed: BorrowedRecords;
   readonly recent: RecentBases;
   /**
    * Delivers the reply to a command that this node forwarded to `peer`, once this node has logged its write.
@@ -71,6 +73,7 @@ export class Replica {
       context,
       (entry, record) => this.admitClock(record) && applyRecord(store, entry, record),
     );
+    this.borrowed = new BorrowedRecords(context, this.bases, (record) => this.admitClock(record));
     this.recent = new RecentBases(store.writers);
     this.reads = new ReplicaReads(store, transport, topology, this.counters, clock);
   }
@@ -251,6 +254,7 @@ export class Replica {
   expire(limitMs: number): void {
     this.backlog.tick();
     this.bases.expire(limitMs);
+    this.borrowed.expire(limitMs);
     this.reads.sendWaiting(limitMs);
     for (const [peer, open] of this.incoming) {
       for (const [id, shipment] of open) {

@@ -46,6 +46,11 @@ export abstract class ForwardedRequest {
    */
   isJointWrite = false;
   /**
+   * True for a plain read that any replica may run. It avoids a coordinator that is filling a new disk, which
+   * would have to copy the value first.
+   */
+  avoidsFilling = false;
+  /**
    * The reply log that the step uses; `number` is the step's number in that log. Null until the step is first
    * sent.
    */

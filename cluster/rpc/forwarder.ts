@@ -244,9 +244,12 @@ export class Forwarder {
     return this.isPaused || (this.waiting.length > 0 && (this.waitingOfSlot.get(slot) ?? 0) > 0);
   }
 
-  private ownerOf({ slot, serial, passedBy }: ForwardedRequest): number {
+  private ownerOf({ slot, serial, passedBy, avoidsFilling }: ForwardedRequest): number {
     const topology = this.topology();
-    return serial ? topology.firstLiveReplica(slot, passedBy) : topology.firstLive[slot];
+    if (serial) return topology.firstLiveReplica(slot, passedBy);
+    const owner = topology.firstLive[slot];
+    const source = avoidsFilling && topology.filling[owner] === 1 ? topology.firstLiveSource(slot) : NOBODY;
+    return source === NOBODY ? owner : source;
   }
 
   private attempt(request: ForwardedRequest): void {

@@ -53,6 +53,8 @@ export interface CopyOrder {
   /** The local record. Elements that it already has are not transferred. */
   readonly base: KeyRecord | null;
   readonly pace?: Pace;
+  /** True if only reads want the record. Such a copy does not mean that this node is behind. */
+  readonly isBorrowed?: boolean;
   /**
    * Called with the peer's record, or with undefined if the copy failed, but never before `start` returns.
    * The callback must store the record or hold its pages at once. `bytes` counts the traffic in both
@@ -135,7 +137,7 @@ export class Copies {
     if (this.running.size === 0) return false;
     const limitMs = this.context.clock.elapsed() - LONG_COPY_MS;
     for (const { copied, differences, order, sinceMs } of this.running.values()) {
-      const isMuch = copied?.isStaged || differences > PIECES.scattered;
+      const isMuch = !order.isBorrowed && (copied?.isStaged || differences > PIECES.scattered);
       if (isMuch && sinceMs <= limitMs && (key ?? order.key.key) === order.key.key) return true;
     }
     return false;

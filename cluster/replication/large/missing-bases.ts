@@ -23,6 +23,8 @@ export interface Waiter {
    * enough. Other waiters need a snapshot taken after they arrived.
    */
   readonly follows?: boolean;
+  /** True if a client waits for the record, so that no copy of its key may be throttled. */
+  readonly isAwaited?: boolean;
 }
 
 interface Missing {
@@ -44,6 +46,8 @@ interface Missing {
   readonly joined: Waiter[];
   copy: Copy | undefined;
   pace: Pace;
+  /** Requests the next piece. It is set only while the copy waits for its throttle. */
+  endPause?: (() => void) | undefined;
   /** Bytes sent and received. */
   bytes: number;
   /** The number of times that the copy has restarted because the local record changed. */
@@ -89,6 +93,7 @@ export class MissingBases {
   }
 
   wait(peer: number, { db, slot, key }: RecordEntry, waiter: Waiter): void {
+    if (waiter.isAwaited) this.unthrottle(db, key);
     const name = nameOf(peer, db, key);
     const known = this.missing.get(name);
     if (known !== undefined) {
@@ -116,6 +121,16 @@ export class MissingBases {
     this.copy(name, missing);
   }
 
+  /** Lifts the throttle of the key's copies from all peers, because one copy may wait for another. */
+  private unthrottle(db: number, key: string): void {
+    for (const peer of this.context.topology().peers) {
+      const missing = this.missing.get(nameOf(peer, db, key));
+      if (missing === undefined) continue;
+      missing.pace = AT_ONCE;
+      missing.endPause?.();
+    }
+  }
+
   private copy(name: string, missing: Missing): void {
     const { peer, entry } = missing;
     const done = (record: KeyRecord | null | undefined, bytes: number): void => {
@@ -139,7 +154,7 @@ export class MissingBases {
       peer,
       key: entry,
       base: present() ?? null,
-      pace: (bytes, next) => missing.pace(bytes, next),
+      pace: (bytes, next) => pause(missing, bytes, next),
       done,
       again,
       ...(this.mayRestart(missing) && { present }),
@@ -217,6 +232,17 @@ export class MissingBases {
     }
     this.store.unpin(entry);
   }
+}
+
+/** Calls `next` once: when the throttle allows it, or earlier through `endPause`. */
+function pause(missing: Missing, bytes: number, next: () => void): void {
+  const endPause = (): void => {
+    if (missing.endPause !== endPause) return;
+    missing.endPause = undefined;
+    next();
+  };
+  missing.endPause = endPause;
+  missing.pace(bytes, endPause);
 }
 
 function nameOf(peer: number, db: number, key: string): string {

@@ -1,9 +1,9 @@
 import { LOST_TEXT, type LoadWaiter, type RecordEntry } from '../../../storage/records/index.js';
 import type { KeyRecord } from '../../../storage/values/index.js';
 import { DEFAULT, type Level } from '../../ring/index.js';
-import { type RecordDots, sameRecord } from '../../versions/index.js';
+import { hasAllOf, NO_DOTS, type RecordDots, sameRecord } from '../../versions/index.js';
 import { travelsAsChanges } from '../large/split-siblings.js';
-import { join, ONLY_EMPTY, ReadAnswer, TOO_FAR, UNCONFIRMED, Want } from './read-answer.js';
+import { join, NOT_COPIED, ONLY_EMPTY, ReadAnswer, UNCONFIRMED, Want } from './read-answer.js';
 import type { ReadEffects } from './read-effects.js';
 import { WriteBack } from './write-back.js';
 
@@ -29,6 +29,9 @@ export interface ReadOwner {
  * For a large collection, replicas send a list of their versions instead of a digest. While it is being
  * written, some replica nearly always lacks the latest change, which is still in transit. The read waits for
  * that change, and sends the collection only to a replica that does not receive it.
+ *
+ * A large value that this node lacks is copied into the local record. If that record is not one of the
+ * answers, the value is sent whole, or borrowed if it is too long for that.
  */
 export class KeyRead implements LoadWaiter {
   /** When the read's first attempt began. All times in this class are by `Clock.elapsed`. */
@@ -86,6 +89,7 @@ export class KeyRead implements LoadWaiter {
   /** True once the owner has been given a result or a failure, or the read has been restarted. */
   private concluded = false;
   private damagedCopies = 0;
+  private hasCopyFailed = false;
   private over = false;
 
   constructor(
@@ -164,7 +168,9 @@ export class KeyRead implements LoadWaiter {
     if (this.writeBack?.isWaitingFor(replica)) return this.writeBack.heard(replica, dots);
     const answer = this.find(replica);
     if (answer === undefined || answer.answered || answer.want === Want.Digest) return;
-    answer.hear(dots);
+    if (!answer.isBorrowing) answer.hear(dots);
+    else if (hasAllOf(dots, answer.record ?? NO_DOTS)) [answer.answered, answer.isBorrowing] = [true, false];
+    else return this.lost(replica);
     this.proceed(answer);
   }
 
@@ -183,6 +189,23 @@ export class KeyRead implements LoadWaiter {
     answer.answered = true;
     answer.isCompleted = true;
     this.proceed(answer);
+  }
+
+  /**
+   * Called with the copy of a replica's record. A copy may include versions that the replica has yet to log,
+   * so the record counts only when the replica has listed them, which it does after logging.
+   */
+  borrowed(replica: number, record: KeyRecord | null): void {
+    const answer = this.find(replica);
+    if (answer?.isBorrowing !== true) return;
+    answer.record = record;
+    if (!this.effects.ask(this, replica, Want.Dots)) this.lost(replica);
+  }
+
+  /** Called when a copy of the replica's large value has failed. */
+  notCopied(replica: number): void {
+    this.hasCopyFailed = true;
+    this.lost(replica);
   }
 
   /** Called when the replica will not answer. Another one is asked if the quorum needs it. */
@@ -267,6 +290,7 @@ export class KeyRead implements LoadWaiter {
         return;
       }
     }
+    if (!full && this.answers.some(({ isBorrowing }) => isBorrowing)) return;
     // No full record has arrived, because the replica that was to send it is slow. Ask one that has answered.
     if (!full) return this.askFull(this.answers.find((answer) => answer.answered)!);
     const merged = this.merged();
@@ -428,7 +452,7 @@ export class KeyRead implements LoadWaiter {
     this.close();
     if (this.damagedCopies === this.replicas) return this.owner.readDone(this, null, LOST_TEXT);
     const text = `NOQUORUM ${answered} of ${this.needed} needed replicas answered: try again, and check for nodes that are down; nothing was read or written`;
-    this.owner.readDone(this, null, failure ?? text);
+    this.owner.readDone(this, null, failure ?? (this.hasCopyFailed ? NOT_COPIED : text));
   }
 
   private closeIfComplete(): void {
@@ -487,9 +511,10 @@ export class KeyRead implements LoadWaiter {
     const hasOwn =
       answer.refused === undefined ? this.entry?.record != null : this.entry?.record !== undefined;
     if (answer.mayComplete && hasOwn && this.effects.complete(this, answer.replica)) return;
-    if (answer.refused === Want.Whole) return this.fail(TOO_FAR);
     answer.want = answer.refused === undefined ? Want.Record : Want.Whole;
-    if (!this.effects.ask(this, answer.replica, answer.want)) this.lost(answer.replica);
+    answer.isBorrowing = answer.refused === Want.Whole;
+    if (answer.isBorrowing) this.effects.borrow(this, answer, this.merged());
+    else if (!this.effects.ask(this, answer.replica, answer.want)) this.lost(answer.replica);
   }
 
   private recordOf(answer: ReadAnswer): KeyRecord | null {

@@ -4,6 +4,7 @@ import { ALL, ClusterLevel, DEFAULT, type Topology } from '../../ring/index.js';
 import { Message, PeerCalls } from '../../rpc/index.js';
 import { applyRecord } from '../apply.js';
 import type { CoordinatorContext } from '../coordinator-options.js';
+import type { BorrowedRecords } from '../large/borrowed-records.js';
 import { DelayedRepair } from '../large/delayed-repair.js';
 import { isHuge } from '../large/huge.js';
 import { RecordSender } from '../large/record-sender.js';
@@ -78,9 +79,15 @@ export class QuorumReads implements ReadEffects<KeyRead> {
   private readonly offers: DelayedRepair;
   /**
    * Copies from the peer the elements of a large collection that the local entry lacks. `isThere` is false if
-   * the copy failed or timed out.
+   * the copy failed or timed out. `isAwaited` is true if a client waits for the copy.
    */
-  fetchMissing: (peer: number, entry: RecordEntry, done: (isThere: boolean) => void) => void = () => {};
+  fetchMissing: (
+    peer: number,
+    entry: RecordEntry,
+    done: (isThere: boolean) => void,
+    isAwaited: boolean,
+  ) => void = () => {};
+  borrowed: Pick<BorrowedRecords, 'borrow' | 'peerDown'> | undefined;
   private isCheckScheduled = false;
   private checkedAt = 0;
 
@@ -214,8 +221,23 @@ export class QuorumReads implements ReadEffects<KeyRead> {
   complete(read: KeyRead, peer: number): boolean {
     const { entry } = read;
     if (entry === undefined || this.context.topology().isReplica[entry.slot] === 0) return false;
-    this.fetchMissing(peer, entry, (isThere) => (isThere ? read.completed(peer) : read.lost(peer)));
+    const done = (isThere: boolean): void => {
+      read.elapsedMs = this.elapsedMs();
+      if (isThere) read.completed(peer);
+      else read.notCopied(peer);
+    };
+    this.fetchMissing(peer, entry, done, read.isAwaited);
     return true;
+  }
+
+  borrow(read: KeyRead, { replica: peer, wanted }: ReadAnswer, base: KeyRecord | null): void {
+    const done = (record: KeyRecord | null | undefined): void => {
+      // The time of the copy must not count as the latency of the read's next request.
+      read.elapsedMs = this.elapsedMs();
+      if (record === undefined) read.notCopied(peer);
+      else read.borrowed(peer, record);
+    };
+    this.borrowed!.borrow({ peer, key: read, wanted: wanted!, base, done });
   }
 
   loadOwn(read: KeyRead, entry: RecordEntry): void {
@@ -307,6 +329,7 @@ export class QuorumReads implements ReadEffects<KeyRead> {
   /** Stops waiting for a member that is down. Its reads ask other replicas instead. */
   peerDown(peer: number): void {
     for (const { read } of this.asked.takeAll((one) => one.peer === peer)) read.lost(peer);
+    this.borrowed?.peerDown(peer);
     this.latency.clearLate(peer);
   }
 

@@ -12,12 +12,9 @@ export type Want = (typeof Want)[keyof typeof Want];
 /** A flag on a `Want`: the replica must wait for the outcome of its pending proposals before it answers. */
 export const WANTS_FINAL = 0x80;
 
-/**
- * The error for a read of a collection that this node does not store, and that is too long to be sent in one
- * message.
- */
-export const TOO_FAR =
-  "NOQUORUM the collection is too large to be read through a node that has no copy of it: send the command to one of the key's replicas; nothing was read or written";
+/** The error for a read that lacks answers after a copy of a large value has failed. */
+export const NOT_COPIED =
+  'NOQUORUM this node could not copy the large value from a replica: check its disk and its connections, or send the command to another node; nothing was read or written';
 
 export const ONLY_EMPTY =
   'NOQUORUM only replicas that are still refilling a new disk answered, and they may lack the key: start or reconnect the nodes that are down; nothing was read or written';
@@ -52,6 +49,11 @@ export class ReadAnswer {
    * record was too long. Undefined if it never did.
    */
   refused: Want | undefined;
+  /**
+   * True while the replica's record is being borrowed (`large/borrowed-records.ts`). That lasts until the
+   * replica has confirmed that it has logged the copied versions.
+   */
+  isBorrowing = false;
 
   constructor(
     readonly replica: number,

@@ -18,10 +18,15 @@ export interface ReadEffects<Read> {
   askSoon(read: Read, peer: number): void;
   /**
    * Starts to copy the peer's large collection into the local record, and then calls the read's `completed`,
-   * or `lost` on failure. Returns false if this node is not a replica or the read has no local entry; the
-   * peer must then send the whole record.
+   * or `notCopied` on failure. Returns false if this node is not a replica or the read has no local entry;
+   * the peer must then send the whole record.
    */
   complete(read: Read, peer: number): boolean;
+  /**
+   * Starts to copy a record that is too long for a message, and then calls the read's `borrowed`, or
+   * `notCopied` on failure. `base` is what the read has from other replicas.
+   */
+  borrow(read: Read, answer: ReadAnswer, base: KeyRecord | null): void;
   /**
    * Waits for the key's pending proposals and loads its local record. Then calls the read's `loaded`, or
    * `lost` if the proposals did not settle.

@@ -1,5 +1,6 @@
 import type { KeyRecord } from '../../../storage/values/index.js';
 import { hasAllOf, type RecordDots } from '../../versions/index.js';
+import { isNeverWhole } from '../large/huge.js';
 
 /** The actions that a write-back needs from its read. */
 export interface WriteBackEffects {
@@ -85,7 +86,9 @@ export class WriteBack {
     while (this.missing > this.waiting.size) {
       const replica = this.effects.nextReplica();
       if (replica === undefined) return this.effects.ended(false);
-      this.send(replica);
+      // A node that has only borrowed such a record cannot send it, but the replica probably has it.
+      if (isNeverWhole(this.record)) this.askSoon(replica, 0);
+      else this.send(replica);
     }
   }
 }

@@ -1,9 +1,15 @@
 import { Moves } from '../../../cluster/consensus/leader/moves.js';
+import { BorrowedRecords, type Borrower } from '../../../cluster/replication/large/borrowed-records.js';
+import { MissingBases } from '../../../cluster/replication/large/missing-bases.js';
+import { NO_DOTS } from '../../../cluster/versions/index.js';
+import { ForwardedRead } from '../../../server/execution/exec/forwarded-read.js';
 import { LargeValues } from '../../../server/execution/exec/large-values.js';
+import { Forwarded } from '../../../server/execution/exec/router.js';
 import { Bodies } from '../../../storage/records/bodies.js';
 import { ChunkedString } from '../../../storage/values/chunked-string.js';
 import { Survivors } from '../../../storage/values/collections/survivors.js';
 import { inScene, type Mutant, replace } from '../mutants/mutant.js';
+import { readBehindOldCopy, readBesideThrottledCopy, replyTooLongToForward } from './distant-reads.js';
 import {
   costOfLargeValues,
   largeValues,
@@ -80,5 +86,25 @@ export const valueMutants: readonly Mutant[] = [
             write.apply(this, args);
           },
       ),
+  ),
+  inScene(
+    'old copy shared',
+    'a read takes a copy that began before the latest write',
+    readBehindOldCopy,
+    () =>
+      replace<BorrowedRecords, [Borrower], void>(
+        BorrowedRecords.prototype,
+        'borrow',
+        (borrow) =>
+          function (borrower) {
+            borrow.call(this, { ...borrower, wanted: NO_DOTS });
+          },
+      ),
+  ),
+  inScene('read throttled', 'a read waits for a copy at the pace of a repair', readBesideThrottledCopy, () =>
+    replace(MissingBases.prototype, 'unthrottle', () => () => {}),
+  ),
+  inScene('refusal passed on', 'a reply that is too long to forward is refused', replyTooLongToForward, () =>
+    replace(ForwardedRead.prototype, 'answered', () => Forwarded.prototype.answered),
   ),
 ];

@@ -12,6 +12,7 @@ import type { KeyRef } from '../table/index.js';
 import { CommandCall, replyingTo } from './command-call.js';
 import type { CommandFrame } from './command-frame.js';
 import type { ExecHost } from './exec-host.js';
+import { ForwardedRead } from './forwarded-read.js';
 import { isJoint } from './joint.js';
 import { haveDatabases } from './key-access.js';
 import { LargeSteps } from './large-steps.js';
@@ -19,7 +20,7 @@ import { Fanout } from './pieces/fanout.js';
 import { canBeCut, isLong, LongCommand } from './pieces/long-command.js';
 import { isLongSet, LongSet } from './pieces/long-set.js';
 import { LongStore } from './pieces/long-store.js';
-import { becomesStep, Forwarded, route } from './router.js';
+import { becomesStep, route } from './router.js';
 import { startScript } from './scripts/script-request.js';
 import { registerRefusal } from './step-memory.js';
 
@@ -176,7 +177,7 @@ export class Executor implements ExecHost {
       call.promote(true);
     const isCut = !topology.alone && row.isWrite && !call.serial && row.spec.fanout !== undefined;
     if (isCut && call.keys.count > 1) this.split(call);
-    else if (this.mustForwardRead(call)) this.node.forwarder.start(new Forwarded(this, call));
+    else if (this.mustForwardRead(call)) this.node.forwarder.start(new ForwardedRead(this, call));
     else if (this.largeSteps.takes(call)) this.startLarge(call);
     else route(this, call, this.lanesOf(call));
   }

@@ -18,6 +18,8 @@ const ALWAYS_STORED = 400_000;
  * Extra memory per element of a new collection in a cluster, where the element is encoded, sent and decoded.
  */
 const PROPOSED_ELEMENT_BYTES = 300;
+/** The start of the refusal at `max-command-memory`. Nodes recognise it in their peers' replies. */
+export const NEEDS_MEMORY = 'ERR this needs at least';
 
 /**
  * Counts the memory that a command, script or transaction uses for the elements that it has read from pages
@@ -87,7 +89,7 @@ export class WorkingSet {
     const most = commandBytes(this.server.settings.values);
     if (needed <= most) return;
     throw new Refusal(
-      `ERR this needs at least ${needed} bytes of memory with the elements of ${quoted(key)}, and max-command-memory is ${most}: read, write or remove fewer elements at once`,
+      `${NEEDS_MEMORY} ${needed} bytes of memory with the elements of ${quoted(key)}, and max-command-memory is ${most}: read, write or remove fewer elements at once`,
     );
   }
 

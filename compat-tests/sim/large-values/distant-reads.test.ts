@@ -1,0 +1,46 @@
+import { expect, it } from 'vitest';
+import {
+  borrowingUnderFaults,
+  partReadWhileRefilling,
+  readBehindOldCopy,
+  readBesideThrottledCopy,
+  readsOfOutsider,
+  readsWhileJoining,
+  readsWhileRefilling,
+  replyTooLongToForward,
+} from './distant-reads.js';
+
+it.each(['auto', 'yes'] as const)(
+  'a node with a new disk answers reads of large values: sharding %s',
+  (sharding) => {
+    expect(readsWhileRefilling(1, sharding)).toEqual([]);
+  },
+);
+
+it('a read does not wait for the throttle of a repair', () => {
+  expect(readBesideThrottledCopy(1)).toEqual([]);
+});
+
+it('a read shares no copy that is older than an acknowledged write', () => {
+  expect(readBehindOldCopy(1)).toEqual([]);
+});
+
+it('a node with a new disk leaves the read of a part to a replica that has the value', () => {
+  expect(partReadWhileRefilling(1)).toEqual([]);
+});
+
+it.each(['auto', 'yes'] as const)('a joining node answers reads of large values: sharding %s', (sharding) => {
+  expect(readsWhileJoining(1, sharding)).toEqual([]);
+});
+
+it('a node that is no replica answers reads of large values, and keeps nothing of them', () => {
+  expect(readsOfOutsider(1)).toEqual([]);
+});
+
+it('a reply that is too long to be forwarded is sent in slices by the node of its client', () => {
+  expect(replyTooLongToForward(1)).toEqual([]);
+});
+
+it('a borrowed value comes from another replica if one dies, and a full disk is named', () => {
+  expect(borrowingUnderFaults(1)).toEqual([]);
+});

@@ -1,0 +1,204 @@
+import { LONG_REPLY } from '../../../server/execution/exec/command-frame.js';
+import { TEXT_STEP } from '../../../server/execution/table/index.js';
+import { PIECES } from '../../../storage/records/index.js';
+import { useTinyPages } from '../../../storage/records/tiny-pages.js';
+import { CHUNKS } from '../../../storage/values/index.js';
+import { brokenBodies } from '../checks/bodies.js';
+import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
+import type { SimSettings } from '../world/sim-instance.js';
+import type { SimNode } from '../world/sim-node.js';
+
+// Scenes in which a node reads values that it lacks, and that are too long for one message.
+
+const TEXT = 'abcdefghij'.repeat(200);
+const ITEMS = Array.from({ length: 20 }, (_, i) => `${i}`.padEnd(100, '.'));
+const SET_TEXT = `SET # ${TEXT}`;
+const PUSH_ITEMS = `RPUSH # ${ITEMS.join(' ')}`;
+/** Longer than the grace of unused pages, ms. */
+const RECLAIMED_MS = 30_000;
+const PAGE = 'e'.charCodeAt(0);
+/** At this many bytes a second, one piece takes longer than a request waits. */
+const TRICKLE = 20;
+
+/** A write, the pipeline that reads it, and the replies. `#` stands for the key. */
+type Case = readonly [write: string, reads: readonly string[], due: string];
+
+const CASES: readonly Case[] = [
+  [SET_TEXT, ['STRLEN #'], '2000'],
+  [SET_TEXT, ['GET #'], TEXT],
+  [SET_TEXT, ['GET #', 'GET #', 'STRLEN #'], `${TEXT} ${TEXT} 2000`],
+  [SET_TEXT, ['MGET none #'], `[nil ${TEXT}]`],
+  [SET_TEXT, ['EXISTS none #'], '1'],
+  [PUSH_ITEMS, ['LRANGE # 0 -1'], `[${ITEMS.join(' ')}]`],
+  [PUSH_ITEMS, ['EXISTS none #'], '1'],
+];
+
+function withTinyMessages<Result>(run: () => Result): Result {
+  const restorePages = useTinyPages();
+  const bounds: readonly (readonly [object, object])[] = [
+    [PIECES, { mostWholeBytes: 800 }],
+    [CHUNKS, { bytes: 100, above: 200 }],
+    [TEXT_STEP, { bytes: 500 }],
+    [LONG_REPLY, { elements: 10 }],
+  ];
+  const usual = bounds.map(([bound]) => ({ ...bound }));
+  for (const [bound, tiny] of bounds) Object.assign(bound, tiny);
+  try {
+    return run();
+  } finally {
+    for (const [i, [bound]] of bounds.entries()) Object.assign(bound, usual[i]);
+    restorePages();
+  }
+}
+
+class Scene extends ThreeNodes {
+  /**
+   * Writes a key for each case and level, so that no read profits from another's copy. The returned function
+   * sends all reads to a node at once, and checks their replies.
+   */
+  prepare(tag: string): (reader: SimNode) => void {
+    const all = ['ONE', 'QUORUM', 'ALL'].flatMap((level) =>
+      CASES.map(([write, reads, due], i) => {
+        const withKey = (line: string): string => line.replace('#', `{${tag}}${level}${i}`);
+        this.ask(this.first, withKey(write));
+        return { lines: [`KV.CONSISTENCY READ ${level}`, ...reads.map(withKey)], due };
+      }),
+    );
+    this.world.runFor(1000);
+    return (reader) => {
+      const replies = all.map(({ lines }) => this.send(reader, ...lines));
+      for (const [i, { lines, due }] of all.entries()) this.expect(`${lines}`, replies[i](), `OK ${due}`);
+    };
+  }
+
+  replaceDisk(node: SimNode): void {
+    node.crash();
+    node.loseDisk();
+    node.start();
+    this.world.runUntil(() => this.world.whole);
+  }
+
+  /** Starts a fourth node, and waits until it takes commands. */
+  join(): SimNode {
+    const node = this.world.addNode();
+    this.world.operator.wants({ what: 'join', node });
+    this.world.runUntil(() => this.world.whole);
+    return node;
+  }
+
+  /** Lets a fourth node join. Returns it, and a hash tag whose keys it does not store. */
+  withOutsider(): readonly [SimNode, string] {
+    const node = this.join();
+    this.world.runUntil(() => this.world.settled);
+    let tag = 0;
+    while (this.world.replicasOf(`${tag}`).includes(node)) tag++;
+    return [node, `${tag}`];
+  }
+}
+
+function play(seed: number, settings: Partial<SimSettings>, run: (scene: Scene) => void): readonly string[] {
+  return withTinyMessages(() => {
+    const scene = new Scene(seed, settings);
+    run(scene);
+    const running = scene.world.nodes.filter((node) => node.running);
+    return [...scene.violations, ...brokenBodies(running).map(({ text }) => text)];
+  });
+}
+
+/** The keys' coordinator comes back with a new disk. Its repair is very slow. */
+export function readsWhileRefilling(seed: number, sharding: 'auto' | 'yes'): readonly string[] {
+  return play(seed, { sharding, repairIntervalSeconds: 600, repairThrottle: TRICKLE }, (scene) => {
+    const read = scene.prepare('k');
+    const [coordinator] = scene.world.replicasOf('k');
+    scene.replaceDisk(coordinator);
+    read(coordinator);
+  });
+}
+
+/** A read needs a value that a very slow repair has begun to copy. */
+export function readBesideThrottledCopy(seed: number): readonly string[] {
+  return play(seed, { repairIntervalSeconds: 600, repairThrottle: TRICKLE }, (scene) => {
+    const { world, first, third } = scene;
+    scene.ask(first, `SET k ${TEXT}`);
+    world.runFor(1000);
+    scene.replaceDisk(third);
+    const isCopying = world.runUntil(() => third.disk.rowsOfKind(PAGE).length > 0, 600_000);
+    scene.expect('the repair has begun', `${isCopying}`, 'true');
+    const askedMs = world.queue.now;
+    scene.expect('the value', scene.ask(third, 'GET k'), TEXT);
+    scene.expect('the read was prompt', `${world.queue.now - askedMs < 1000}`, 'true');
+  });
+}
+
+/** A read of a part goes to a replica that has the value, even if the refilling node coordinates the key. */
+export function partReadWhileRefilling(seed: number): readonly string[] {
+  return play(seed, { sharding: 'yes' }, (scene) => {
+    scene.ask(scene.first, `SET k ${TEXT}`);
+    scene.world.runFor(1000);
+    const [coordinator] = scene.world.replicasOf('k');
+    scene.replaceDisk(coordinator);
+    const { counters } = coordinator.instance!.node.coordinator;
+    scene.expect('the length', scene.ask(coordinator, 'STRLEN k'), '2000');
+    scene.expect('reads on the refilling node', `${counters.quorumReads}`, '0');
+  });
+}
+
+export function readsWhileJoining(seed: number, sharding: 'auto' | 'yes'): readonly string[] {
+  return play(seed, { sharding, streamThrottle: TRICKLE }, (scene) => scene.prepare('k')(scene.join()));
+}
+
+/** A node that is no replica borrows the values, and keeps nothing of them. */
+export function readsOfOutsider(seed: number): readonly string[] {
+  return play(seed, { sharding: 'yes' }, (scene) => {
+    const [outsider, tag] = scene.withOutsider();
+    scene.prepare(tag)(outsider);
+    scene.world.runFor(RECLAIMED_MS);
+    scene.expect('pages left', `${outsider.disk.rowsOfKind(PAGE).length}`, '0');
+  });
+}
+
+/** A value is replaced while it is being borrowed. A later read must not share that copy. */
+export function readBehindOldCopy(seed: number): readonly string[] {
+  return play(seed, { sharding: 'yes' }, (scene) => {
+    const { world } = scene;
+    const [outsider, key] = scene.withOutsider();
+    const newer = TEXT.toUpperCase();
+    scene.ask(scene.first, `KV.AT ALL SET ${key} ${TEXT}`);
+    outsider.disk.delay = () => 50;
+    const early = scene.send(outsider, `KV.AT ONE GET ${key}`);
+    world.runFor(20);
+    scene.ask(scene.first, `KV.AT ALL SET ${key} ${newer}`);
+    scene.expect('the later read', scene.ask(outsider, `KV.AT ONE GET ${key}`), newer);
+    scene.expect('the earlier read', early(), TEXT);
+  });
+}
+
+/** A replica cannot build the whole reply for a node that has forwarded the read. */
+export function replyTooLongToForward(seed: number): readonly string[] {
+  return play(seed, { sharding: 'yes' }, (scene) => {
+    const [outsider, key] = scene.withOutsider();
+    const items = Array(40).fill('x'.repeat(30_000)).join(' ');
+    scene.ask(scene.first, `RPUSH ${key} ${items}`);
+    for (const node of scene.world.nodes) scene.ask(node, 'CONFIG SET max-command-memory 1mb');
+    const reply = scene.ask(outsider, `LRANGE ${key} 0 -1`);
+    scene.expect('the list', reply === `[${items}]` ? 'whole' : reply.slice(0, 200), 'whole');
+  });
+}
+
+/** A node borrows a value while the replica that it copies from dies, and then while its own disk is full. */
+export function borrowingUnderFaults(seed: number): readonly string[] {
+  return play(seed, { sharding: 'yes' }, (scene) => {
+    const { world } = scene;
+    const [outsider, key] = scene.withOutsider();
+    scene.ask(scene.first, `SET ${key} ${TEXT}`);
+    world.runFor(1000);
+    const reply = scene.send(outsider, `GET ${key}`);
+    world.runUntil(() => outsider.disk.rowsOfKind(PAGE).length > 0);
+    world.replicasOf(key)[0].crash(true);
+    scene.expect('the value', reply(), TEXT);
+    world.runFor(NOTICED_MS);
+    outsider.disk.full = true;
+    const [reason] = scene.ask(outsider, `GET ${key}`).split(':');
+    scene.expect('the error', reason, 'NOQUORUM this node could not copy the large value from a replica');
+  });
+}
