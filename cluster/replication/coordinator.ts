@@ -15,6 +15,7 @@ import { hideDamaged, lostWhileWaiting, showDamaged } from './overwrite.js';
 import { PeerRoom } from './peer-room.js';
 import { clockRefusal, othersSuffice, QuorumPrecheck } from './quorum-precheck.js';
 import { QuorumReads } from './reads/quorum-reads.js';
+import type { StoredKey } from './request-keys.js';
 import { Sequencer } from './sequencer.js';
 import type { SerialOperations } from './serial-operations.js';
 import { Shipments } from './shipments.js';
@@ -363,11 +364,22 @@ export class Coordinator extends Versioning {
   private fetchForRead(operation: Operation, topology: Topology): void {
     const byDefault = this.options.readQuorum();
     for (let i = 0; i < operation.count; i++) {
-      const { slot } = operation.places[i];
-      const needed = topology.needed(slot, operation.request.readLevel, byDefault);
-      if (needed === 1 && topology.answersAlone(slot)) this.fetchLocal(operation, i, topology);
+      const place = operation.places[i];
+      const needed = topology.needed(place.slot, operation.request.readLevel, byDefault);
+      if (needed === 1 && this.answersAlone(place, topology)) this.fetchLocal(operation, i, topology);
       else this.fetchQuorum(operation, i, needed, topology);
     }
+  }
+
+  /**
+   * Whether the local record is enough at level ONE. On a node that is filling a new disk, it is if the node
+   * has verified it for a write. Another replica might lack that write, even if the same client has made it.
+   */
+  private answersAlone({ db, slot, key }: StoredKey, topology: Topology): boolean {
+    if (topology.answersAlone(slot)) return true;
+    const entry =
+      topology.coordinates(slot) && topology.isReplica[slot] === 1 ? this.store.peek(db, key) : undefined;
+    return entry !== undefined && stateOf(entry).verifiedEpoch === topology.membershipVersion;
   }
 
   /**

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import {
   borrowingUnderFaults,
+  ownWriteWhileRefilling,
   partReadWhileRefilling,
   readBehindOldCopy,
   readBesideThrottledCopy,
@@ -16,6 +17,10 @@ it.each(['auto', 'yes'] as const)(
     expect(readsWhileRefilling(1, sharding)).toEqual([]);
   },
 );
+
+it('a pipeline at level ONE reads its own write through a node with a new disk', () => {
+  expect(ownWriteWhileRefilling(1)).toEqual([]);
+});
 
 it('a read does not wait for the throttle of a repair', () => {
   expect(readBesideThrottledCopy(1)).toEqual([]);

@@ -143,6 +143,17 @@ export function partReadWhileRefilling(seed: number): readonly string[] {
   });
 }
 
+/** A refilling coordinator leaves reads at ONE to others, but not those of a key that it has just written. */
+export function ownWriteWhileRefilling(seed: number): readonly string[] {
+  return play(seed, { sharding: 'yes' }, (scene) => {
+    const [coordinator] = scene.world.replicasOf('k');
+    scene.replaceDisk(coordinator);
+    const lines = ['a', 'b', 'c'].flatMap((value) => [`SET k ${value}`, 'GET k']);
+    const replies = scene.ask(coordinator, 'KV.CONSISTENCY READ ONE', ...lines);
+    scene.expect('the pipeline', replies, 'OK OK a OK b OK c');
+  });
+}
+
 export function readsWhileJoining(seed: number, sharding: 'auto' | 'yes'): readonly string[] {
   return play(seed, { sharding, streamThrottle: TRICKLE }, (scene) => scene.prepare('k')(scene.join()));
 }
