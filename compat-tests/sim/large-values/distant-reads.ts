@@ -1,5 +1,5 @@
 import { LONG_REPLY } from '../../../server/execution/exec/command-frame.js';
-import { TEXT_STEP } from '../../../server/execution/table/index.js';
+import { TEXT_SLICE } from '../../../server/execution/table/index.js';
 import { PIECES } from '../../../storage/records/index.js';
 import { useTinyPages } from '../../../storage/records/tiny-pages.js';
 import { CHUNKS } from '../../../storage/values/index.js';
@@ -38,7 +38,7 @@ function withTinyMessages<Result>(run: () => Result): Result {
   const bounds: readonly (readonly [object, object])[] = [
     [PIECES, { mostWholeBytes: 800 }],
     [CHUNKS, { bytes: 100, above: 200 }],
-    [TEXT_STEP, { bytes: 500 }],
+    [TEXT_SLICE, { bytes: 500 }],
     [LONG_REPLY, { elements: 10 }],
   ];
   const usual = bounds.map(([bound]) => ({ ...bound }));
