@@ -102,7 +102,7 @@ describe('what a node kept about itself', () => {
     await new Promise((done) => writeFacts(engine, { latest: 5, abandoned: 7 }, undefined, done));
     expect(await read(engine)).toMatchObject({ clock: 5, abandoned: 7 });
     const broken = await disk({ clock: damaged(checked(Buffer.alloc(8))) });
-    await expect(read(broken)).rejects.toThrow(/the clock/);
+    await expect(read(broken)).rejects.toThrow(/last clock reading/);
     expect((await read(broken)).clock).toBe(0);
   });
 

@@ -42,7 +42,8 @@ export function fileOf(disk: PageDisk, key: DataKey, { body, origin }: Head): Pa
 
 /**
  * Reads all rows of a body into memory. It is used for the smaller values of a snapshot, and for bodies from
- * before folder format 4, which have one row per element. `continued` is called before each disk read but the first.
+ * before folder format 4, which have one row per element. `continued` is called before each disk read but the
+ * first.
  */
 export function readWholeBody(
   rows: RowSource,

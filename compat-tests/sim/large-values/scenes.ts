@@ -116,8 +116,8 @@ export function longSetBesideDeath(seed: number): readonly string[] {
 }
 
 /**
- * After a crash, the first write of a large list waits while a slow disk delivers the list's long journal. That
- * takes several times `request-timeout`, and the write must still succeed.
+ * After a crash, the first write of a large list waits while a slow disk delivers the list's long journal.
+ * That takes several times `request-timeout`, and the write must still succeed.
  */
 export function longJournalOnSlowDisk(seed: number, nodes = 1): readonly string[] {
   return withTinyValues(() => {
