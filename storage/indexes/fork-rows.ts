@@ -15,7 +15,7 @@ import {
 
 /**
  * This many ticks after startup, the node first searches the disk for rows that earlier runs have left behind
- * while copying a large collection from a peer (see `ForkRows`).
+ * in large collections (see `ForkRows`).
  */
 const FIRST_LOOK_TICKS = 1200;
 /**
@@ -25,10 +25,10 @@ const FIRST_LOOK_TICKS = 1200;
 const MARKS_AT_ONCE = 256;
 
 /**
- * Frees the rows of abandoned forks. A fork is a second tree in a large collection's body, into which a
- * replica writes the changes that it lacks. Its rows are tracked only in memory, so after a crash they are
- * found through the fork's mark row. Rows beyond those that the head record uses are reserved, and the next
- * checkpoint frees them.
+ * Frees the rows of abandoned forks and of unfinished checkpoints. A fork is a second tree in a large
+ * collection's body, into which a replica writes the changes that it lacks. Such rows are tracked only in
+ * memory, so after a crash they are found through the body's mark row, which names the key that owns the
+ * body. Rows beyond those that the head record uses are reserved, and the next checkpoint frees them.
  *
  * Guarantee: a mark is deleted only when its body is dropped, or has no row that the head record does not
  * account for.
@@ -45,10 +45,13 @@ export class ForkRows {
     if (!reclaimer.hasForkMarks || this.isBusy || this.ticks % GRACE.ticks !== 0) return;
     this.isBusy = true;
     reclaimer.hasForkMarks = false;
-    this.read(forkRange(), MARKS_AT_ONCE, (marks) => {
-      reclaimer.hasForkMarks ||= marks?.length !== 0;
-      this.visit([...(marks ?? [])]);
-    });
+    // Wait for pending commits first, because one may carry the mark that has set the flag.
+    this.store.whenSettled(() =>
+      this.read(forkRange(), MARKS_AT_ONCE, (marks) => {
+        reclaimer.hasForkMarks ||= marks?.length !== 0;
+        this.visit([...(marks ?? [])]);
+      }),
+    );
   }
 
   private visit(marks: Entry[]): void {
@@ -69,7 +72,8 @@ export class ForkRows {
       this.read(range, 1, (rows) =>
         store.whenSettled((error) => {
           const isQuiet = !hadFork && !hasOpenFork(entry);
-          if (rows !== undefined && error === null && isQuiet) this.free(entry, mark.key, rows.at(0)?.key);
+          if (rows !== undefined && error === null && isQuiet && this.isUnchanged(mark))
+            this.free(entry, mark.key, rows.at(0)?.key);
           store.unpin(entry);
           this.visit(marks);
         }),
@@ -89,10 +93,22 @@ export class ForkRows {
     const end = lastRow === undefined ? 0 : rowOfPage(lastRow) + 1;
     // A fork (second tree) that is still tracked in memory is freed or adopted by the key's next commit.
     if (paged?.fork !== undefined) return store.upkeep.requestCheckpoint(entry);
+    if (paged?.isCheckpointing) return;
     if (paged === undefined || end <= paged.pages.next) return store.putFirst(mark, null);
-    if (paged.isCheckpointing) return;
-    store.bodies.reserve(paged.file, Math.max(end, paged.reserved));
+    // Reserved rows force a checkpoint into one commit. So save many changes first, in slices, and leave the
+    // rows that remain to the next pass.
+    if (paged.hasShortCheckpoint) store.bodies.reserve(paged.file, Math.max(end, paged.reserved));
     store.upkeep.requestCheckpoint(entry);
+  }
+
+  /** Whether the mark still names the same key. A `RENAME` may have rewritten it since it was read. */
+  private isUnchanged({ key, value }: Entry): boolean {
+    try {
+      return this.store.bodies.engine.getManyNow([key])[0]?.equals(value) === true;
+    } catch {
+      // The next pass reads the mark again.
+      return false;
+    }
   }
 
   /** Reads up to `most` rows from the start of the range. `done` gets undefined if the read fails. */

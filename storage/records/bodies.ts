@@ -196,9 +196,14 @@ export class Bodies implements PageDisk {
    * written for.
    */
   newFile(key: DataKey, original?: number): PageFile {
-    this.reclaimer.scan();
+    const file = new PageFile(this, key, this.newId(), original);
+    this.reclaimer.willWrite(droppedKey(file.prefix));
     this.wrote ??= 'pages';
-    return new PageFile(this, key, this.newId(), original);
+    return file;
+  }
+
+  marked(): void {
+    this.reclaimer.hasForkMarks = true;
   }
 
   /**
@@ -252,11 +257,14 @@ export class Bodies implements PageDisk {
   ): HeldVersion {
     const { elements } = version.collection;
     const { key: formerKey } = (elements.home as PagedBody | undefined)?.file ?? {};
+    const wasDropped = this.dropped.has(elements.home as PagedBody);
     const paged = this.bodyFor(owner, elements);
     const { id, prefix } = paged.file;
     const isMoved = formerKey !== undefined && paged === elements.home && !isSameKey(formerKey, owner);
     const isTakenOver = paged.saved !== undefined && bodyWith(owner.body, id) === undefined;
     if (paged.isInDoubt || isTakenOver) batch.del(droppedKey(prefix));
+    // The body may have a fork mark that names its former key, or may have lost the mark while it had no key.
+    if ((isMoved || wasDropped) && paged.pages.next > FEW_ROWS) paged.file.mark(batch);
     // Write a large extension of a string straight into pages. Going through the journal would write it
     // twice.
     const isBulk =
@@ -281,6 +289,7 @@ export class Bodies implements PageDisk {
     // A retry after a failed write uses the same mark key. So it overwrites a mark that reached the disk
     // despite the failure.
     const mark = freedKey(file.prefix, pages.journal);
+    this.reclaimer.willWrite(mark);
     sink.put(mark, markValue(freed));
     return () => {
       logged();
@@ -450,7 +459,6 @@ export class Bodies implements PageDisk {
     owner.body = next;
     const dropped = bodiesOf(before).filter(({ id }) => bodyWith(next, id) === undefined);
     if (dropped.length === 0) return written;
-    this.reclaimer.scan();
     const markOf = ({ id, paged, origin = owner }: Body): Buffer =>
       droppedKey(paged?.file.prefix ?? bodyKey(origin, id));
     for (const body of dropped) {
@@ -459,6 +467,7 @@ export class Bodies implements PageDisk {
       const rows = paged === undefined || paged.isInDoubt ? Number.POSITIVE_INFINITY : paged.pages.next;
       // For a small body, list its rows in the mark. That saves a range scan when they are deleted.
       const list = rows > FEW_ROWS ? undefined : Array.from({ length: rows - 1 }, (_, i) => i + 1);
+      this.reclaimer.willWrite(markOf(body));
       batch.put(markOf(body), markValue(list));
     }
     const over = (error: Error | null): void => {

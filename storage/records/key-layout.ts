@@ -263,8 +263,8 @@ export function rowOfPage(bytes: Buffer): number {
 const FORK = metaKey('fork ');
 
 /**
- * Returns the key of the marker row which records that a fork (a second version, which no record refers to
- * yet) writes rows into this body.
+ * Returns the key of the marker row which records that this body may have rows that no record refers to yet:
+ * those of a fork (a second version) or of an unfinished checkpoint.
  */
 export function forkKey(body: Buffer): Buffer {
   return Buffer.concat([FORK, body]);

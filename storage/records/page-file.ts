@@ -21,7 +21,8 @@ import {
   type WriterTable,
   writePage,
 } from '../values/index.js';
-import { bodyKey, type DataKey, pageKey } from './key-layout.js';
+import { checked } from './checked-row.js';
+import { bodyKey, type DataKey, dataKey, forkKey, pageKey } from './key-layout.js';
 import type { PageCache } from './page-cache.js';
 
 /** The engine, cache and buffers that all page files of a store share. */
@@ -32,6 +33,8 @@ export interface PageDisk {
   readonly out: PageWriter;
   /** Reports that the tree node's page is missing or damaged, after two attempts to read it. */
   missing<K, E extends K>(file: PageFile, node: Node<K, E>, format: PageFormat<K, E>): void;
+  /** Reports that a fork mark was added to a commit. A disk that is only read needs no such method. */
+  marked?(): void;
 }
 
 /** Accepts rows to write to disk. The value is valid only during the call. */
@@ -88,6 +91,16 @@ export class PageFile {
 
   rowKey(row: number): Buffer {
     return pageKey(this.prefix, row);
+  }
+
+  /**
+   * Writes the body's fork mark, which names the key that owns it. The mark says that the body may have rows
+   * beyond those that its record uses. See `indexes/fork-rows.ts`.
+   */
+  mark(sink: RowSink): void {
+    const { slot, db, hash, key } = this.key;
+    sink.put(forkKey(this.prefix), checked(dataKey(slot, db, hash, key)));
+    this.disk.marked?.();
   }
 
   /** Returns a reader for the row's value, or undefined if the value is missing or damaged. */

@@ -81,7 +81,7 @@ interface Checkpoint {
  * A second body in the same page file, in which a new version is built while the record still uses the
  * original. It starts from the pages of the last checkpoint, and writes its own pages to later rows. So the
  * cost of updating a copy depends only on the changes. Nothing is freed until a record refers to the fork.
- * After a crash, later writes overwrite its rows.
+ * After a crash, its rows are found through its mark (`PageFile.mark`).
  */
 export interface Fork {
   readonly body: PagedBody;
@@ -103,7 +103,7 @@ const NO_ROWS: readonly number[] = [];
  * pages, and frees the replaced pages and the journal.
  *
  * A long checkpoint is written in *slices*, one per commit, to rows ahead of the journal. Only the last
- * commit makes the record refer to them. After a crash, later writes overwrite them.
+ * commit makes the record refer to them. The first carries a fork mark, so that a crash leaks none of them.
  *
  * Invariant: the collection's stubs and patches refer only to pages of the last checkpoint. So every other
  * row may be freed.
@@ -185,6 +185,11 @@ export class PagedBody implements Home {
   /** Whether a checkpoint is running. It needs further commits to finish, even if nothing changes. */
   get isCheckpointing(): boolean {
     return this.underWay !== undefined;
+  }
+
+  /** Whether a checkpoint of the present changes is small enough to be written in one commit. */
+  get hasShortCheckpoint(): boolean {
+    return isShort(this.changedBytes);
   }
 
   /** Reads every page of the last checkpoint, and yields the size in bytes of each item in its trees. */
@@ -409,6 +414,7 @@ export class PagedBody implements Home {
     const isAtOnce = !this.isCheckpointing && (isShort(pageBytes) || next <= FEW_ROWS);
     if (isAtOnce || this.isClosing) return this.checkpoint(sink, elements, isScored);
     if (this.underWay === undefined) {
+      this.file.mark(sink);
       // Leave room before the new pages for two journal rows per slice: one needed, and one spare.
       this.underWay = this.plan(elements, isScored, next + 1 + 2 * Math.ceil(pageBytes / JOURNAL.sliceBytes));
       if (isScored) this.ranks!.adopt(elements, this.underWay.scores!);

@@ -15,10 +15,15 @@ const ROWS_AT_ONCE = 1024;
 /** The most deletion marks that one multi-get reads. */
 const MARKS_AT_ONCE = 64;
 /**
- * The scan for deletion marks left by an earlier run starts after this many ticks, or earlier when a body is
- * first created or dropped.
+ * The scan for deletion marks left by an earlier run starts after this many ticks, or earlier when this run
+ * first writes a mark.
  */
 const SCAN_TICK = 1200;
+/**
+ * A failed scan is not resumed once this run has written more deletion marks than this. The marks of earlier
+ * runs then wait for the next start.
+ */
+const MOST_OWN_MARKS = 100_000;
 const HELD_TICKS = 20;
 const ALL = -1;
 const ROW_BYTES = 6;
@@ -67,12 +72,17 @@ export function markValue(rows?: readonly number[]): Buffer {
  */
 export class Reclaimer {
   /**
-   * True if the disk should be searched for marker rows of forks, which are second versions written into an
-   * existing body. `indexes/fork-rows.ts` clears it when a search starts.
+   * True if the disk should be searched for fork marks (`PageFile.mark`). `indexes/fork-rows.ts` clears it
+   * when a search starts.
    */
   hasForkMarks = false;
   private ticks = 0;
-  private isScanned = false;
+  /** The tick at which the scan for the deletion marks of earlier runs starts, or resumes after a failure. */
+  private scanTick = SCAN_TICK;
+  /** The part of the deletion marks that the scan has not reached. Undefined until the scan starts. */
+  private unscanned: Range | undefined = undefined;
+  /** The keys of the deletion marks that this run writes. Undefined once the scan is over. */
+  private ownMarks: Set<string> | undefined = new Set();
   private isBusy = false;
   /** The deletion marks that are in their grace period, in the order in which they were queued. */
   private readonly queue = new Set<Mark>();
@@ -115,7 +125,7 @@ export class Reclaimer {
   }
 
   tick(): void {
-    if (++this.ticks >= SCAN_TICK) this.scan();
+    if (++this.ticks >= this.scanTick) this.scan();
     // While any `hold` exists, recheck the blocked deletion marks only every `HELD_TICKS` ticks, because a
     // long hold can block many.
     if (this.holds.size === 0 || this.ticks % HELD_TICKS === 0)
@@ -129,19 +139,30 @@ export class Reclaimer {
   }
 
   /**
-   * Queues the deletion marks left by earlier runs, once. Call it before this run writes a mark, because a
-   * new mark may belong to a body that is still being filled.
+   * Must be called before this run writes a deletion mark. The scan must not queue that mark, because it may
+   * belong to a body that is still being filled.
    */
+  willWrite(mark: Buffer): void {
+    this.ownMarks?.add(mark.latin1Slice());
+    if (this.unscanned === undefined) this.scan();
+  }
+
+  /** Queues the deletion marks left by earlier runs. If a read fails, it resumes after a grace period. */
   scan(): void {
-    if (this.isScanned) return;
-    this.isScanned = true;
-    const found = (key: Buffer): void => void this.add(Buffer.from(key), parseDroppedKey(key).body);
-    this.walk(
-      droppedRange(),
-      found,
-      (goOn) => goOn(null),
-      () => {},
-    );
+    const { ownMarks } = this;
+    if (ownMarks === undefined) return;
+    this.scanTick = Number.POSITIVE_INFINITY;
+    this.unscanned ??= droppedRange();
+    const range = this.unscanned;
+    const found = (key: Buffer): void => {
+      this.unscanned = { ...range, from: Buffer.concat([key, Buffer.alloc(1)]) };
+      if (!ownMarks.has(key.latin1Slice())) this.add(Buffer.from(key), parseDroppedKey(key).body);
+    };
+    const end = (error: Error | null): void => {
+      if (error === null || ownMarks.size > MOST_OWN_MARKS) this.ownMarks = undefined;
+      else this.scanTick = this.ticks + GRACE.ticks;
+    };
+    this.walk(range, found, (goOn) => goOn(null), end);
   }
 
   private classify(mark: Mark): void {

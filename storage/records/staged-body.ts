@@ -10,9 +10,7 @@ import {
   scoreTreeOf,
   withRanked,
 } from '../values/index.js';
-import { checked } from './checked-row.js';
-import { type DataKey, dataKey, droppedKey, forkKey } from './key-layout.js';
-import type { PageFile } from './page-file.js';
+import { type DataKey, droppedKey } from './key-layout.js';
 import type { Fork, PagedBody } from './paged-body.js';
 import { markValue } from './reclaimer.js';
 import type { RecordStore } from './record-store.js';
@@ -139,7 +137,7 @@ export class StagedBody {
         if (write.bytes > 0 || write.freed.length > 0)
           logged = fork === undefined ? store.bodies.free(sink, paged, write) : write.logged;
         if (fork !== undefined) {
-          if (logged !== undefined) markFork(store, paged.file);
+          if (logged !== undefined) paged.file.mark(sink);
           for (const row of write.freed) fork.freed.push(row);
           store.bodies.reserve(paged.file, write.pages.next);
         }
@@ -162,13 +160,4 @@ export class StagedBody {
     const entry = store.peek(key.db, key.key);
     if (entry?.body?.paged?.fork === fork) store.upkeep.requestCheckpoint(entry);
   }
-}
-
-/**
- * Records on disk that a fork (a second version, which no record refers to yet) writes rows into this file.
- * Call it for each commit that carries such rows. See `indexes/fork-rows.ts`.
- */
-function markFork(store: RecordStore, { prefix, key }: PageFile): void {
-  store.putFirst(forkKey(prefix), checked(dataKey(key.slot, key.db, key.hash, key.key)));
-  store.bodies.reclaimer.hasForkMarks = true;
 }
