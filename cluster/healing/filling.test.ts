@@ -30,6 +30,7 @@ describe('a node whose disk is new', () => {
   let facts: (MemberFacts | undefined)[];
   let isWhole: boolean;
   let now: number;
+  let lines: string[];
   const tick = (): void => {
     now += 1000;
     filling.tick(0, now);
@@ -41,9 +42,10 @@ describe('a node whose disk is new', () => {
     facts = members.map(({ nodeId }) => factsOf(nodeId));
     isWhole = false;
     now = 0;
+    lines = [];
     filling = new Filling({
       topology: () => topology,
-      log: QUIET,
+      log: { ...QUIET, info: (_, text) => void lines.push(text) },
       isNew: true,
       isWhole: () => isWhole,
       idOf: (peer) => members[peer].nodeId,
@@ -60,6 +62,16 @@ describe('a node whose disk is new', () => {
     filling.compared(2);
     expect(filling.isFilling).toBe(false);
     expect([topology.isSource(SLOT), topology.answersAlone(SLOT)]).toEqual([true, true]);
+  });
+
+  it.each([
+    [[1], 'has caught up'],
+    [[1, 2], 'found no complete replica'],
+  ])('says whether it had a source of data, if the peers %j are new too', (newPeers, text) => {
+    for (const peer of newPeers) facts[peer] = factsOf(topology.members[peer].nodeId, true);
+    tick();
+    for (const peer of [1, 2]) filling.compared(peer);
+    expect(lines).toEqual([expect.stringContaining(text)]);
   });
 
   it('does not wait for who is down, but answers while nobody else is up', () => {

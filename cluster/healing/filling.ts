@@ -7,6 +7,9 @@ import type { PeerId } from '../rpc/index.js';
 
 /** Interval for checking the peers' gossiped state and whether this node has finished filling, in ms. */
 const CHECK_EVERY_MS = 1000;
+/** This is no warning, because the founders of a cluster cannot tell their start from a loss of all disks. */
+const NO_SOURCE =
+  'this node found no complete replica to catch up with, because all replicas of some keys have new or restored data folders; that is normal in a new cluster: otherwise check for missing keys, and restore them from a backup';
 
 export interface FillingWorld {
   readonly topology: () => Topology;
@@ -110,10 +113,11 @@ export class Filling {
 
   private finishIfComplete(): void {
     if (!this.filling || !(this.world.isWhole() || this.hasAll())) return;
-    if (this.lacksSource()) this.onAllLost();
+    const lacksSource = this.lacksSource();
+    if (lacksSource) this.onAllLost();
     this.filling = false;
     this.updateSelf();
-    this.world.log.info({}, 'this node has caught up with the other replicas');
+    this.world.log.info({}, lacksSource ? NO_SOURCE : 'this node has caught up with the other replicas');
   }
 
   private updateSelf(): void {
