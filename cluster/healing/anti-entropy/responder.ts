@@ -25,6 +25,7 @@ import {
   type Offer,
   type Out,
   type SentRecord,
+  UNREADABLE,
   type Wire,
 } from './wire.js';
 import { type Done, LISTED, type Worker } from './worker.js';
@@ -352,8 +353,7 @@ export class Responder {
   private answerList(peer: PeerId, request: number, range: HashRange, done: Done): void {
     const { store, summaries, wire } = this.ground;
     listRange(store, summaries, range, MAX_HASHES, (error, list) => {
-      const bytes =
-        error === null ? wire.sendList(peer, request, list) : wire.sendEnd(peer, request, End.Cannot);
+      const bytes = error === null ? wire.sendList(peer, request, list) : this.sendUnreadable(peer, request);
       done(bytes, list.hashes.length * LISTED);
     });
   }
@@ -410,14 +410,20 @@ export class Responder {
           if (record === undefined) counts[at]++;
           store.unpin(entry);
         }
-        const what = error === null ? End.Done : End.Cannot;
-        for (let i = 0; i <= last; i++)
-          bytes += wire.sendEnd(peer, asked[i].request, what, counts[i], i === last ? upTo : ranges[i].to);
+        for (let i = 0; i <= last; i++) {
+          const { request, range } = asked[i];
+          if (error !== null) bytes += this.sendUnreadable(peer, request);
+          else bytes += wire.sendEnd(peer, request, End.Done, counts[i], i === last ? upTo : range.to);
+        }
         done(bytes, records, last + 1);
       };
       const entries = unloaded.map(({ entry }) => entry);
       loadAll(store, entries, finish, true);
     });
+  }
+
+  private sendUnreadable(peer: PeerId, request: number): number {
+    return this.ground.wire.sendEnd(peer, request, End.Cannot, 0, UNREADABLE);
   }
 
   private count(push: Push, taken: Taken, seq: number): void {

@@ -195,6 +195,8 @@ export class Session {
     const open = this.open.get(this.peer, request);
     if (open === undefined) return true;
     if (what === End.Working) open.deadline = this.nextDeadline;
+    else if (what === End.Cannot && number !== 0)
+      this.fail("the peer could not read its data: check that node's disk");
     else if (what === End.Cannot) this.close('the peer is busy or not ready', true);
     else {
       this.open.take(this.peer, request);

@@ -216,6 +216,25 @@ describe('a stream', () => {
     expect(failures).toEqual([[]]);
   });
 
+  it.each([
+    ['records', false],
+    ['keys', true],
+  ])('names the disk of a peer that cannot read its %s', (_, hasOwn) => {
+    ring.nodes[0].put(slots[0], 'a', 'newer', 2);
+    if (hasOwn) ring.nodes[2].put(slots[0], 'a', 'older');
+    const { store } = ring.nodes[0].disk;
+    const { iterate } = store;
+    store.iterate = (range) => {
+      const walk = iterate.call(store, range);
+      const next: typeof walk.next = (most, done) =>
+        walk.next(most, () => done(new Error('IO error'), [], false));
+      return { next, seek: (key) => walk.seek(key), close: (done) => walk.close(done) };
+    };
+    stream(2, 0, [slots[0]]);
+    ring.pass(500);
+    expect(ends).toMatchObject([{ failure: "the peer could not read its data: check that node's disk" }]);
+  });
+
   it('ends with a word when the replica has become none', () => {
     const foreign = ring.nodes[2].topology.isReplica.indexOf(1);
     const stranger = [0, 1].find((node) => !ring.nodes[2].topology.replicas(foreign).includes(node))!;

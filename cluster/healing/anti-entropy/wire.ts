@@ -47,10 +47,16 @@ export const End = {
   Done: 1,
   /** The request is still being worked on, so the asking node should keep waiting. */
   Working: 2,
-  /** The request was refused, or the disk could not be read. A later attempt may succeed. */
+  /**
+   * The request was refused, or the disk could not be read. In the latter case the message's last number is
+   * not 0 (see `UNREADABLE`). A later attempt may succeed.
+   */
   Cannot: 3,
 } as const;
 export type End = (typeof End)[keyof typeof End];
+
+/** The last number of an `End.Cannot` message if the sender could not read its disk. */
+export const UNREADABLE = 1;
 
 /**
  * Maximum number of tree branches or slots in one request. The answer for this many branches is about 130 KB.
