@@ -69,10 +69,11 @@ export class Replica {
     const { store, transport, topology, clock } = context;
     this.store = store;
     this.backlog = new DiskBacklog(context, maxPendingBytes);
-    this.bases = new MissingBases(
-      context,
-      (entry, record) => this.admitClock(record) && applyRecord(store, entry, record),
-    );
+    this.bases = new MissingBases(context, (entry, record) => {
+      const isAdmitted = this.admitClock(record);
+      if (isAdmitted) applyRecord(store, entry, record);
+      return isAdmitted;
+    });
     this.borrowed = new BorrowedRecords(context, this.bases, (record) => this.admitClock(record));
     this.recent = new RecentBases(store.writers);
     this.reads = new ReplicaReads(store, transport, topology, this.counters, clock);

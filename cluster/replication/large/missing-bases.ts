@@ -5,10 +5,10 @@ import { AT_ONCE, Copies, type Copy, type Pace } from './copies.js';
 
 /**
  * Called when the wait for a fetch ends. `isThere` is true if the peer's record, or the answer that it has
- * none, has arrived. The record has then been merged, unless the local one was not loaded or the merge
- * refused it. `bytes` counts the traffic.
+ * none, has arrived. `isMerged` is true if the local record also includes it. That is not so if the local
+ * record was unloaded meanwhile, or if the merge refused the peer's. `bytes` counts the traffic.
  */
-export type Resume = (isThere: boolean, bytes: number) => void;
+export type Resume = (isThere: boolean, bytes: number, isMerged: boolean) => void;
 
 /** A caller that waits for a record to be fetched from a peer. */
 export interface Waiter {
@@ -80,8 +80,8 @@ export class MissingBases {
 
   constructor(
     private readonly context: NodeContext,
-    /** Merges the record that the peer has sent into the local entry. */
-    private readonly merge: (entry: RecordEntry, record: KeyRecord) => void,
+    /** Merges the record that the peer has sent into the local entry. Returns false if it refuses the record. */
+    private readonly merge: (entry: RecordEntry, record: KeyRecord) => boolean,
   ) {
     this.store = context.store;
     this.copies = new Copies(context);
@@ -169,8 +169,8 @@ export class MissingBases {
     const found = this.missing.get(name);
     if (found === undefined) return;
     this.missing.delete(name);
-    if (record !== null && found.entry.record !== undefined) this.merge(found.entry, record);
-    this.end(found, true, found.later);
+    const isMerged = record === null || (found.entry.record !== undefined && this.merge(found.entry, record));
+    this.end(found, true, found.later, isMerged);
   }
 
   peerDown(peer: number): void {
@@ -211,7 +211,7 @@ export class MissingBases {
     const all = [...missing.waiting, ...missing.later];
     missing.waiting = missing.waiting.filter(isPatient);
     missing.later = missing.later.filter(isPatient);
-    for (const waiter of all) if (!isPatient(waiter)) waiter.resume(false, 0);
+    for (const waiter of all) if (!isPatient(waiter)) waiter.resume(false, 0, false);
   }
 
   private giveUp(isOver: (one: Missing) => boolean, again: readonly Waiter[] = []): void {
@@ -223,12 +223,12 @@ export class MissingBases {
   }
 
   /** Resumes the waiters of a finished fetch. Those listed in `again` wait for a new fetch instead. */
-  private end(missing: Missing, isThere: boolean, again: readonly Waiter[]): void {
+  private end(missing: Missing, isThere: boolean, again: readonly Waiter[], isMerged = false): void {
     const { peer, waiting, later, entry, bytes } = missing;
     const retried = new Set(again);
     for (const waiter of [...waiting, ...later]) {
       if (retried.has(waiter)) this.wait(peer, entry, waiter);
-      else waiter.resume(isThere, bytes);
+      else waiter.resume(isThere, bytes, isMerged);
     }
     this.store.unpin(entry);
   }

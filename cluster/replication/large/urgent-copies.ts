@@ -22,7 +22,7 @@ export class UrgentCopies {
 
   /** Merges the peer's record into this node's. */
   pull(peer: number, entry: RecordEntry, done: (isCopied: boolean) => void): void {
-    this.bases.ask(peer, entry, done, AT_ONCE);
+    this.bases.ask(peer, entry, (_isThere, _bytes, isMerged) => done(isMerged), AT_ONCE);
   }
 
   /** Asks the peer to copy this node's record and merge it into its own. */

@@ -44,7 +44,10 @@ export const largeMutants: readonly Mutant[] = [
         'answered',
         (original) =>
           function (name, record) {
-            this.merge = (entry, other) => this.store.put(entry, other);
+            this.merge = (entry, other) => {
+              this.store.put(entry, other);
+              return true;
+            };
             original.call(this, name, record);
           },
       ),
@@ -78,7 +81,7 @@ export const largeMutants: readonly Mutant[] = [
 ];
 
 interface Replacing {
-  merge: (entry: RecordEntry, record: KeyRecord) => void;
+  merge: (entry: RecordEntry, record: KeyRecord) => boolean;
   readonly store: RecordStore;
 }
 
