@@ -80,7 +80,7 @@ export class MissingBases {
 
   constructor(
     private readonly context: NodeContext,
-    /** Merges the record that the peer has sent into the local entry. Returns false if it refuses the record. */
+    /** Merges the peer's record into the local entry. Returns false if it refuses the record. */
     private readonly merge: (entry: RecordEntry, record: KeyRecord) => boolean,
   ) {
     this.store = context.store;

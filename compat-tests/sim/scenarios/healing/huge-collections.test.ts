@@ -319,7 +319,7 @@ it('a huge sorted set that both sides of a partition have made does not get into
   // The first node gets both versions before the third gets any.
   const hold = vi
     .spyOn(third.instance!.node.replica.bases, 'wait')
-    .mockImplementation((_, __, { resume }) => resume(false, 0));
+    .mockImplementation((_, __, { resume }) => resume(false, 0, false));
   first.start();
   const versionsOn = ({ instance }: SimNode) =>
     instance?.assembly.store.peek(COMMANDS_DB, KEY)?.record?.siblings.length;
