@@ -50,3 +50,14 @@ it('a string of a script that is longer than the heap does not end the node', as
   const end = "local text = ('a\\255\\0'):rep(1e5) return #text .. text:sub(-4)";
   expect(await connection.command('EVAL', end, '0')).toBe('$10\r\n300000\0a\xff\0\r\n');
 });
+
+it('a sharded node refuses an MGET of too many values, though it holds few of them', async () => {
+  const ring = await RingCluster.start(3, { 'memory-limit': '384mb', replicas: '1' });
+  onTestFinished(() => ring.stop());
+  const client = await ring.nodes[0].connect();
+  const keys = Array.from({ length: 520 }, (_, i) => `long${i}`);
+  await client.pipeline(keys.map((key) => ['SET', key, 'v'.repeat(60_000)]));
+  expect((await client.command('MGET', ...keys)).slice(0, 300)).toContain('memory-limit 402653184 leaves');
+  expect(await client.command('MGET', ...keys.slice(0, 100))).toHaveLength(6 + 100 * 60_010);
+  expect(await client.command('EXISTS', ...keys)).toBe(':520\r\n');
+}, 120_000);

@@ -1,15 +1,19 @@
 import { isCorruption, type StorageEngine } from '../engine/index.js';
-import { CORRUPT, decodeRecord, headOf, type KeyRecord, UnreadablePage } from '../values/index.js';
+import { CHUNKS, CORRUPT, decodeRecord, headOf, type KeyRecord, UnreadablePage } from '../values/index.js';
 import { type Bodies, unreadBodies } from './bodies.js';
 import { dataKey } from './key-layout.js';
 import type { LoadWaiter, RecordEntry } from './record-cache.js';
 
-/** The maximum number of records in one multi-get. Further records wait for the next one. */
-const MAX_LOADS_PER_BATCH = 512;
+/**
+ * The bounds on the number of records in one multi-get. Between them it reads as many as fit into the cache
+ * even if each is as long as a string can be without chunks. Further records wait for the next multi-get.
+ */
+const LOADS_PER_BATCH = { least: 64, most: 512 };
 
 /** The part of the record store that `RecordLoads` needs. */
 export interface LoadHost {
   readonly counters: { loads: number; loadBatches: number; loadsInVain: number };
+  cacheBytes(): number;
   /** Asks for `flush` to be called at the end of this event-loop turn. */
   plan(): void;
   /**
@@ -62,12 +66,14 @@ export class RecordLoads {
   }
 
   /**
-   * Starts one multi-get for up to `MAX_LOADS_PER_BATCH` queued cache misses. Does nothing while the previous
+   * Starts one multi-get for up to `LOADS_PER_BATCH` queued cache misses. Does nothing while the previous
    * multi-get is running. Called at the end of a turn.
    */
   flush(): void {
     if (this.isReading || this.misses.length === 0) return;
-    const entries = this.misses.splice(0, MAX_LOADS_PER_BATCH);
+    const { least, most } = LOADS_PER_BATCH;
+    const fitting = Math.floor(this.host.cacheBytes() / CHUNKS.above);
+    const entries = this.misses.splice(0, Math.min(most, Math.max(least, fitting)));
     this.isReading = true;
     this.host.counters.loads += entries.length;
     this.host.counters.loadBatches++;

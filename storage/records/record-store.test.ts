@@ -162,12 +162,17 @@ describe('a load', () => {
     expect(told).toBe(4);
   });
 
-  it('bounds a multi-get, and gets to all the same', () => {
+  it.each([
+    [256, [512, 512, 176]],
+    [200, [400, 400, 400]],
+    [1, [...Array(18).fill(64), 48]],
+  ])('bounds a multi-get by a cache of %i MB, and gets to all the same', (megabytes, reads) => {
     const { store } = bench;
+    bench.cacheBytes = megabytes << 20;
     let told = 0;
     for (let i = 0; i < 1200; i++) store.load(store.pin(0, 0, `k${i}`), { loaded: () => told++ });
     bench.settle();
-    expect(bench.reads).toEqual([512, 512, 176]);
+    expect(bench.reads).toEqual(reads);
     expect(told).toBe(1200);
   });
 

@@ -85,6 +85,7 @@ export class RecordStore implements CommitHost {
     this.bodies = new Bodies(engine, this.cache.pages, reclaimer, writers, options.newBody, this.upkeep);
     this.loads = new RecordLoads(engine, this.bodies, {
       counters: this.counters,
+      cacheBytes: options.cacheBytes,
       plan: () => this.plan(),
       onIdle: () => {
         if (this.sealing !== null) this.plan();

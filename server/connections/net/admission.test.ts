@@ -6,7 +6,7 @@ let admission: Admission;
 let forwarded: number;
 beforeEach(() => {
   forwarded = 0;
-  const limits = { maxRequests: 1000, maxLag: 1000, maxPendingWriteBytes: 4 * MB };
+  const limits = { maxRequests: 1000, maxLag: 1000, maxPendingWriteBytes: 4 * MB, memoryLimit: 512 * MB };
   admission = new Admission(limits, () => forwarded, { held: 0, heldByLag: 0 });
 });
 
@@ -89,4 +89,58 @@ it('lets only so many sessions run KEYS, in the order in which they came', () =>
   admission.listingEnded(first);
   expect(second.wake).toHaveBeenCalled();
   expect([first, third, second].map((one) => admission.admitsListing(one, 1))).toEqual([false, false, true]);
+});
+
+/** A client that sends one read of so many keys. */
+class Read implements Applicant {
+  admittedBytes = 0;
+  isRunning = false;
+
+  constructor(private readonly keys: number) {
+    this.pump();
+  }
+
+  pump(): void {
+    this.isRunning = admission.admits(this, 100, this.keys);
+    if (this.isRunning) admission.began(this, 100, this.keys);
+  }
+
+  wake(): void {}
+
+  finish(): void {
+    this.isRunning = false;
+    admission.ended(this, 100, this.keys);
+  }
+}
+
+const running = (reads: Read[]): number[] => reads.flatMap((read, i) => (read.isRunning ? [i] : []));
+
+it('runs only as many short reads as fit if every value is long, in the order in which they came', () => {
+  const reads = Array.from({ length: 12 }, () => new Read(16));
+  expect(running(reads)).toEqual([0, 1, 2, 3, 4, 5, 6, 7]);
+  expect(new Read(0).isRunning).toBe(true);
+  reads[0].finish();
+  expect(new Read(1).isRunning).toBe(false);
+  admission.forget(reads[8]);
+  admission.letIn();
+  expect(running(reads)).toEqual([1, 2, 3, 4, 5, 6, 7, 9]);
+});
+
+it('runs reads of very many keys one at a time, and lets short reads pass', () => {
+  const reads = [3000, 200, 3000, 1].map((keys) => new Read(keys));
+  expect(running(reads)).toEqual([0, 3]);
+  reads[0].finish();
+  admission.letIn();
+  expect(running(reads)).toEqual([1, 3]);
+});
+
+it('starts no read of several keys while unread replies fill their budget', () => {
+  const readers = { areFull: true };
+  const limits = { maxRequests: 1000, maxLag: 1000, maxPendingWriteBytes: 4 * MB, memoryLimit: 512 * MB };
+  admission = new Admission(limits, () => 0, { held: 0, heldByLag: 0 }, readers);
+  const reads = [3000, 16, 1].map((keys) => new Read(keys));
+  expect(running(reads)).toEqual([2]);
+  readers.areFull = false;
+  admission.letIn();
+  expect(running(reads)).toEqual([0, 1, 2]);
 });

@@ -1,7 +1,8 @@
 import { TICK_MS } from '../../../cluster/node-part.js';
 import type { Stats } from '../../monitoring/observe/index.js';
-import type { SettingValues } from '../../settings/config/index.js';
+import { type SettingValues, unmeasuredKeys } from '../../settings/config/index.js';
 import { ByteWindow } from './byte-window.js';
+import { ReadTurns, type Starter } from './read-turns.js';
 
 /**
  * The node counts as lagging once this many ticks in a row were more than `max-lag` late. A single late tick
@@ -27,15 +28,13 @@ const OWN_SHARE = 1 / 4;
  * `max-pending-write-bytes`.
  */
 const OVERDRAWN = 2;
+/** A read of at most this many keys is short. A longer one is charged for its values by `Weights`. */
+export const SHORT_READ_KEYS = 16;
 
 /** The part of a session that admission control uses. */
-export interface Applicant {
+export interface Applicant extends Starter {
   /** The estimated memory of the session's commands in progress. `Admission` keeps it up to date. */
   admittedBytes: number;
-  /** Starts as many of the session's commands as may start. */
-  pump(): void;
-  /** Schedules the session's replies to be written at the end of the turn. */
-  wake(): void;
 }
 
 /**
@@ -63,6 +62,11 @@ export class Admission {
   /** The sessions that are running KEYS. Those in `waitingToList` wait to run it. */
   private readonly listing = new Set<Applicant>();
   private readonly waitingToList = new Set<Applicant>();
+  /** Short reads share as many keys as fit into memory even if every value is long. */
+  private readonly shortReads = new ReadTurns((keys) => keys < this.mostReadKeys);
+  /** A read of more keys than that may take all the memory of one request, so such reads run one by one. */
+  private readonly longReads = new ReadTurns((keys) => keys === 0 && !this.readers.areFull);
+  private readonly mostReadKeys: number;
   private current: Applicant | null = null;
   private leftInTurn = 0;
   private leftUntilTick = 0;
@@ -70,7 +74,10 @@ export class Admission {
   private lateTicks = 0;
 
   constructor(
-    private readonly limits: Pick<SettingValues, 'maxRequests' | 'maxLag' | 'maxPendingWriteBytes'>,
+    private readonly limits: Pick<
+      SettingValues,
+      'maxRequests' | 'maxLag' | 'maxPendingWriteBytes' | 'memoryLimit'
+    >,
     /**
      * Returns the number of operations that this node is coordinating, for its own clients or for other
      * nodes, plus the calls that it has sent to other nodes and that have no reply yet.
@@ -82,10 +89,12 @@ export class Admission {
      * only if its session stays within `SMALL_BYTES`.
      */
     private readonly readers: { readonly areFull: boolean } = { areFull: false },
-  ) {}
+  ) {
+    this.mostReadKeys = unmeasuredKeys(limits);
+  }
 
   get isHolding(): boolean {
-    return this.held.size > 0;
+    return this.held.size > 0 || this.shortReads.isHolding || this.longReads.isHolding;
   }
 
   get runsLongCommand(): boolean {
@@ -93,12 +102,13 @@ export class Admission {
   }
 
   /**
-   * Whether the session may start a command of this size. If not, the session is queued, and its `pump` is
-   * called when its turn comes.
+   * Whether the session may start a command of this size, which reads `readKeys` keys. If not, the session is
+   * queued, and its `pump` is called when its turn comes.
    */
-  admits(session: Applicant, bytes: number): boolean {
+  admits(session: Applicant, bytes: number, readKeys = 0): boolean {
+    if (this.turnsOf(readKeys)?.admits(session, session === this.current) === false) return false;
     const hasTurn = this.held.size === 0 || (session === this.current && this.leftInTurn-- > 0);
-    const mayStart = this.hasBytesLeft ? hasTurn : session.admittedBytes + bytes <= SMALL_BYTES;
+    const mayStart = this.hasBytesLeft ? hasTurn : this.isSmall(session.admittedBytes + bytes, readKeys);
     if (mayStart && this.hasCommandsLeft) {
       if (this.lags) this.leftUntilTick--;
       return true;
@@ -136,12 +146,14 @@ export class Admission {
     first?.wake();
   }
 
-  began(session: Applicant, bytes: number): void {
+  began(session: Applicant, bytes: number, readKeys = 0): void {
+    this.turnsOf(readKeys)?.began(readKeys);
     this.commands++;
     this.weigh(session, session.admittedBytes + bytes);
   }
 
-  ended(session: Applicant, bytes: number): void {
+  ended(session: Applicant, bytes: number, readKeys = 0): void {
+    this.turnsOf(readKeys)?.ended(readKeys);
     this.commands--;
     if (bytes >= OVERDRAWN * this.limits.maxPendingWriteBytes) this.endedLongBytes += bytes;
     this.weigh(session, session.admittedBytes - bytes);
@@ -151,6 +163,8 @@ export class Admission {
   forget(session: Applicant): void {
     this.held.delete(session);
     this.waitingToList.delete(session);
+    this.shortReads.forget(session);
+    this.longReads.forget(session);
   }
 
   /**
@@ -158,6 +172,8 @@ export class Admission {
    * loop.
    */
   letIn(): void {
+    this.shortReads.letIn();
+    this.longReads.letIn();
     if (this.held.size === 0) return;
     // A session that has to wait again is added to the end of the set, so this loop reaches it again.
     for (const session of this.held) {
@@ -179,6 +195,16 @@ export class Admission {
     this.leftUntilTick = LAGGING_COMMANDS;
     this.window.tick(elapsedMs, this.bytes);
     this.wakeListing();
+  }
+
+  private turnsOf(readKeys: number): ReadTurns | undefined {
+    if (readKeys > this.mostReadKeys) return this.longReads;
+    return readKeys > 0 && readKeys <= SHORT_READ_KEYS ? this.shortReads : undefined;
+  }
+
+  /** Whether a command may pass the byte limit. A read of several keys could add many unread bytes. */
+  private isSmall(sessionBytes: number, readKeys: number): boolean {
+    return sessionBytes <= SMALL_BYTES && !(readKeys > 2 && this.readers.areFull);
   }
 
   private weigh(session: Applicant, bytes: number): void {

@@ -31,7 +31,7 @@ export function countsForAdmission(call: CommandCall): boolean {
 
 /** Tells `Admission` that a counted command has ended. */
 export function releaseAdmission(call: CommandCall, session: Applicant, admission: Admission): void {
-  admission.ended(session, call.admittedBytes);
+  admission.ended(session, call.admittedBytes, call.admittedReads);
   call.admittedBytes = 0;
   const { server } = call;
   // Only a cluster adjusts the byte window. A single node commits all waiting writes at once, so its window

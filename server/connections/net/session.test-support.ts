@@ -1,6 +1,7 @@
 import type { Clock } from '../../../cluster/environment.js';
 import type { Coordinator } from '../../../cluster/replication/coordinator.js';
 import { UnreadTime } from '../../../cluster/rpc/unread-time.js';
+import { getCommands } from '../../commands/strings/get.js';
 import { setCommands } from '../../commands/strings/set.js';
 import type { ServerContext } from '../../execution/call/server-call.js';
 import { CommandCall } from '../../execution/exec/command-call.js';
@@ -12,7 +13,7 @@ import { RequestDecoder } from '../resp/decoder.js';
 import { Admission } from './admission.js';
 import { Session, type SessionHost } from './session.js';
 
-/** A session whose commands begin, and end when the test says so. It knows SET. */
+/** A session whose commands begin, and end when the test says so. It knows SET and GET. */
 export class SessionBench {
   readonly topology = { membershipVersion: 1 };
   readonly forwarder = { holdsAny: false, holds: () => this.forwarder.holdsAny };
@@ -49,7 +50,7 @@ export class SessionBench {
     maxQueryBuffer: () => 1 << 20,
   });
   readonly server = {
-    table: new CommandTable(setCommands),
+    table: new CommandTable([...setCommands, ...getCommands]),
     settings: {
       values: {
         memoryLimit: 'auto',
@@ -71,6 +72,11 @@ export class SessionBench {
     scripts: { long: { refuses: () => false } },
     memory: { uses: { isOn: false } },
   } as unknown as ServerContext;
+  readonly admission = new Admission(
+    { maxRequests: 1000, maxLag: 1000, maxPendingWriteBytes: 1 << 20, memoryLimit: 512 << 20 },
+    () => 0,
+    this.server.stats,
+  );
   readonly session: Session;
   readonly executor: Executor;
 
@@ -97,11 +103,7 @@ export class SessionBench {
     this.client.transaction = new Transaction(this.client, executor);
     const host: SessionHost = {
       executor,
-      admission: new Admission(
-        { maxRequests: 1000, maxLag: 1000, maxPendingWriteBytes: 1 << 20 },
-        () => 0,
-        server.stats,
-      ),
+      admission: this.admission,
       holdUp: () => this.paused || this.diskLags,
       holdsKeys: () => false,
       paused: () => this.paused,

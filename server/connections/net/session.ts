@@ -399,7 +399,7 @@ export class Session implements CallOwner, Applicant {
     call.init(argv, row, client, this, now);
     call.startedAt = server.preciseNow();
     this.queue.push(call);
-    const tooLarge = this.weights.take(call, this.underWay);
+    const tooLarge = this.weights.take(call);
     if (tooLarge !== null) call.row = server.table.none;
     const objection =
       typeof found === 'string' ? found : (tooLarge ?? objectionTo(row, argv, client, server));
@@ -440,7 +440,7 @@ export class Session implements CallOwner, Applicant {
     if (!this.hasItsTurn(call)) return false;
     if (isListing(call) && call.refusal === null)
       return this.host.admission.admitsListing(this, mostListings(call.server));
-    return !usesKeys(call) || this.host.admission.admits(this, this.weights.of(call, this.underWay));
+    return !usesKeys(call) || this.host.admission.admits(this, this.weights.of(call), this.weights.readKeys);
   }
 
   private hasItsTurn(call: CommandCall): boolean {
@@ -482,8 +482,9 @@ export class Session implements CallOwner, Applicant {
     if (this.unreadMs === 0) executor.start(call);
     else executor.node.calls.unread.begin(this.unreadMs, () => executor.start(call));
     if (!call.done && countsForAdmission(call)) {
-      call.admittedBytes = this.weights.of(call, this.underWay);
-      this.host.admission.began(this, call.admittedBytes);
+      call.admittedBytes = this.weights.of(call);
+      call.admittedReads = this.weights.readKeys;
+      this.host.admission.began(this, call.admittedBytes, call.admittedReads);
     }
     if (call.hasRun || asStep) return;
     if (call.row.reaches && mayTouchAnything(call)) this.alone = call;

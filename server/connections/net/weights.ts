@@ -1,6 +1,7 @@
 import type { ServerContext } from '../../execution/call/index.js';
 import { type CommandCall, RequestMemory, takesAnySize } from '../../execution/exec/index.js';
 import { requestBytes, unmeasuredKeys } from '../../settings/config/index.js';
+import { SHORT_READ_KEYS } from './admission.js';
 
 /**
  * Approximate memory that a running command allocates. `ARGUMENT_BYTES` is added for each argument, which may
@@ -15,11 +16,6 @@ const STRING_BYTES = 32;
  * includes all copies of its data.
  */
 const HEAVY_BYTES = 1024 * 1024;
-/**
- * A read is charged extra for values of unknown length if it has more keys than this. So is a read in a
- * pipeline of more commands than this, until the pipeline's first command has finished.
- */
-const TRUSTED_READS = 16;
 /** The assumed size of a KEYS reply if no output limit is set. */
 const UNLIMITED_LISTING_BYTES = 256 << 20;
 
@@ -27,26 +23,22 @@ const UNLIMITED_LISTING_BYTES = 256 << 20;
 export class Weights {
   /** The memory of the most recently read command while it waits to start. */
   heldBytes = 0;
+  /** The number of keys that the most recently read command reads. */
+  readKeys = 0;
   /**
    * The memory of the most recently read command while it runs. For EXEC it includes the whole transaction.
    */
   private runningBytes = 0;
-  private readKeys = 0;
   /** The length of the last reply, which is the estimate for the next one. */
   private replyBytes = 0;
-  /**
-   * True if no command has finished since the session was last idle, so that `replyBytes` may be out of date.
-   */
-  private isReplySizeUnknown = true;
 
   /**
    * Estimates the memory of a newly read command. Returns an error line if a command above `HEAVY_BYTES`,
    * outside a transaction, needs more memory than one request may use. Otherwise returns null, as it always
    * does for a client that `takesAnySize` exempts.
    */
-  take(call: CommandCall, underWay: number): string | null {
+  take(call: CommandCall): string | null {
     const { row, argv, client, server } = call;
-    if (underWay === 1) this.isReplySizeUnknown = true;
     this.heldBytes = 0;
     for (let i = 0; i < argv.length; i++) this.heldBytes += argv[i].length;
     this.runningBytes = COMMAND_BYTES + argv.length * ARGUMENT_BYTES + this.heldBytes;
@@ -65,14 +57,11 @@ export class Weights {
 
   answered(replyBytes: number): void {
     this.replyBytes = replyBytes;
-    this.isReplySizeUnknown = false;
   }
 
   /** Returns the estimated memory of the most recently read command, including its reply. */
-  of({ row, server }: CommandCall, underWay: number): number {
-    const isBlindRead = this.isReplySizeUnknown && underWay > TRUSTED_READS && row.isRead;
-    const unknown =
-      this.readKeys > TRUSTED_READS || isBlindRead ? unknownReplyBytes(server, this.readKeys) : 0;
+  of({ server }: CommandCall): number {
+    const unknown = this.readKeys > SHORT_READ_KEYS ? unknownReplyBytes(server, this.readKeys) : 0;
     return this.runningBytes + Math.max(this.replyBytes, unknown);
   }
 }
@@ -84,7 +73,7 @@ function keysReadBy({ row, argv }: Pick<CommandCall, 'row' | 'argv'>): number {
 
 /**
  * The memory to charge for a read whose values are of unknown length, so that all admitted reads fit even if
- * every value is long. Reads of very many keys are measured instead.
+ * every value is long. Reads of very many keys take turns and are measured instead.
  */
 function unknownReplyBytes({ settings: { values } }: ServerContext, keys: number): number {
   const most = unmeasuredKeys(values);

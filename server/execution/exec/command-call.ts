@@ -86,6 +86,8 @@ export class CommandCall extends CommandFrame implements Routable {
    * `server/connections/net/admission.ts`.
    */
   admittedBytes = 0;
+  /** The keys that admission counts as being read, while `admittedBytes` is above 0. */
+  admittedReads = 0;
   /** True if an earlier attempt on another node may have been applied. */
   doubtful = false;
   /**

@@ -189,6 +189,8 @@ export class Executor implements ExecHost {
   private startLarge(call: CommandCall): void {
     const { keys, owner } = call;
     const mayCut = (call.isPromoted || !call.serial) && canBeCut(call);
+    // This node can measure only its own copies. A read in pieces measures the values as they arrive.
+    if (mayCut && !call.serial && !this.isReplicaOfAll(call)) return this.split(call);
     const cut = (): void => {
       call.serial = false;
       call.isPromoted = false;
@@ -205,6 +207,12 @@ export class Executor implements ExecHost {
     const start = (textBytes: number): void =>
       mayCut && textBytes + keys.count * MESSAGE_KEY_BYTES > MOST_MESSAGE_BYTES ? cut() : route(this, call);
     this.largeSteps.add(call, [call], start, mayCut ? cut : undefined);
+  }
+
+  private isReplicaOfAll({ keys }: CommandCall): boolean {
+    const { isReplica } = this.node.topology;
+    for (let i = 0; i < keys.count; i++) if (isReplica[keys.at(i).slot] !== 1) return false;
+    return true;
   }
 
   /**
