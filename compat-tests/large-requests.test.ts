@@ -75,6 +75,16 @@ describe.each([1, 3])('%i nodes with memory-limit 384mb', (count) => {
     },
   );
 
+  it.each([
+    ["local t = {} for i = 1, 60 do t[i] = ('x'):rep(1e6) .. i end", 'leaves 44040192 bytes for Lua'],
+    ['local t = {} for i = 1, 40 do t[i] = ARGV[1] end return t', 'memory-limit allows 29826161 bytes'],
+    ["local s = ARGV[1]:sub(-1e5) for i = 1, 320 do redis.call('set', 'w' .. i, s) end", LIMIT],
+  ])('end a script that needs too much, and apply nothing of it: %s', SLOW, async (body, why) => {
+    const script = `redis.call('incr', 'half') ${body}`;
+    expect(await client.command('EVAL', script, '0', MB)).toContain(why);
+    expect(await client.command('EXISTS', 'half', 'w1')).toBe(':0\r\n');
+  });
+
   it('serve clients that send large transactions and KEYS at once', SLOW, async () => {
     const clients = await Promise.all(names(6, '').map(() => ring.nodes[0].connect()));
     const replies = await Promise.all(

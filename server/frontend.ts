@@ -36,6 +36,7 @@ import { reportOf } from './monitoring/info/index.js';
 import { askReports, Stats } from './monitoring/observe/index.js';
 import { LIBRARIES, LibraryStore, Scripts, YES } from './scripts/index.js';
 import { DenialLog, usersOf } from './settings/acl/index.js';
+import { luaLimits } from './settings/config/index.js';
 import { Backups } from './transfer/backup/index.js';
 
 /** Nobody could be asked for a script. */
@@ -232,6 +233,7 @@ export class Frontend {
       clock.elapsed,
       () => settings.values.busyReplyThreshold,
       libraries,
+      luaLimits(settings.values),
     );
   }
 

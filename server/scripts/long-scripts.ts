@@ -1,3 +1,4 @@
+import type { LuaLimits } from './lua/state.js';
 import { LuaThread, type ScriptThread } from './lua-thread.js';
 
 /** A script keeps its node's thread for so long at most, ms: all other clients wait meanwhile. */
@@ -35,6 +36,7 @@ export class LongScripts {
     private readonly elapsed: () => number,
     /** `busy-reply-threshold`, ms; 0: none */
     private readonly thresholdMs: () => number,
+    private readonly limits: LuaLimits,
   ) {}
 
   /** How long a script may run before it counts as long, ms; 0: for ever. */
@@ -83,7 +85,7 @@ export class LongScripts {
   }
 
   startThread(): ScriptThread {
-    return new LuaThread();
+    return new LuaThread(this.limits);
   }
 
   add(script: LongScript): void {

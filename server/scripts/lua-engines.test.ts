@@ -6,7 +6,7 @@ import { LuaEngines } from './lua-engines.js';
 const limited = (number: number) => rightsFrom(`~${number}:* resetchannels +@all`);
 
 function enginesOf(megabytes: number): LuaEngines {
-  return new LuaEngines(() => ({ bytes: megabytes << 20 }) as LuaEngine);
+  return new LuaEngines(() => ({ bytes: megabytes << 20 }) as LuaEngine, 256 << 20);
 }
 
 it('only users with the same rights share a Lua', () => {

@@ -2,11 +2,10 @@ import type { Rights } from '../settings/acl/index.js';
 import type { LuaEngine } from './lua/engine.js';
 
 /**
- * Instances for limited users, and their memory together, of which each takes at least 16 MB. At either bound
- * the one that was used longest ago ends.
+ * The most instances for limited users, of which each takes at least 16 MB. At this bound, or at that of
+ * their memory together, the one that was used longest ago ends.
  */
 const MAX_LIMITED = 16;
-const MAX_LIMITED_BYTES = 256 << 20;
 
 /**
  * One Lua for each set of rights. So a script that breaks out of the sandbox finds no data and no code of a
@@ -20,7 +19,10 @@ export class LuaEngines {
   /** By the text of their rights; the last was used last. */
   private readonly limited = new Map<string, LuaEngine>();
 
-  constructor(private readonly make: () => LuaEngine) {
+  constructor(
+    private readonly make: () => LuaEngine,
+    private readonly limitedBytes: number,
+  ) {
     this.forCatalogue = make();
     this.unlimited = make();
   }
@@ -37,7 +39,7 @@ export class LuaEngines {
     let bytes = engine.bytes;
     for (const other of limited.values()) bytes += other.bytes;
     for (const [text, oldest] of limited) {
-      if (limited.size < MAX_LIMITED && bytes <= MAX_LIMITED_BYTES) break;
+      if (limited.size < MAX_LIMITED && bytes <= this.limitedBytes) break;
       bytes -= oldest.bytes;
       limited.delete(text);
     }

@@ -1,6 +1,7 @@
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
 import type { ReplyBytes } from '../connections/resp/index.js';
 import type { ScriptInput, Source } from './lua/engine.js';
+import type { LuaLimits } from './lua/state.js';
 
 /**
  * Places in the memory that both threads share: 1 while a command's reply waits to be taken, and 1 once the
@@ -13,6 +14,7 @@ export interface Shared {
   readonly signals: Int32Array;
   /** The replies of commands come through it. */
   readonly replies: MessagePort;
+  readonly limits: LuaLimits;
 }
 
 export interface Job {
@@ -45,8 +47,8 @@ export class LuaThread {
   private readonly channel = new MessageChannel();
   private readonly worker: Worker;
 
-  constructor() {
-    const workerData: Shared = { signals: this.signals, replies: this.channel.port2 };
+  constructor(limits: LuaLimits) {
+    const workerData: Shared = { signals: this.signals, replies: this.channel.port2, limits };
     this.worker = new Worker(new URL('./lua-worker.js', import.meta.url), {
       workerData,
       execArgv: [],

@@ -11,11 +11,11 @@ const BATCH_BYTES = 1 << 20;
 /** or after so many looks at the clock: an error in it may be what ends a loop. */
 const BATCH_LOOKS = 200;
 
-const { signals, replies } = workerData as Shared;
+const { signals, replies, limits } = workerData as Shared;
 /** Commands whose replies the script does not look at. A change of threads costs more than most of them. */
 let batch = { commands: [] as string[][], bytes: 0, looks: 0 };
 let lateLooks = 0;
-const engine = new LuaEngine(elapsed, () => 1);
+const engine = new LuaEngine(elapsed, () => 1, limits);
 
 /**
  * The clock stands still until the script is interrupted, and from then on every look finds the time over.

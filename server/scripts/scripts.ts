@@ -6,6 +6,7 @@ import type { LibraryStore } from './library-store.js';
 import { LongScripts, NOT_BUSY } from './long-scripts.js';
 import { LuaEngine, type ScriptInput, type Source } from './lua/engine.js';
 import type { ScriptCalls } from './lua/redis-library.js';
+import type { LuaLimits } from './lua/state.js';
 import { LuaEngines } from './lua-engines.js';
 import { readScript, type Script, sha1hex } from './script-text.js';
 
@@ -71,9 +72,10 @@ export class Scripts {
     /** `busy-reply-threshold`, ms */
     thresholdMs: () => number,
     private readonly libraries: LibraryStore,
+    limits: LuaLimits,
   ) {
-    this.long = new LongScripts(elapsed, thresholdMs);
-    this.engines = new LuaEngines(() => new LuaEngine(elapsed, () => this.long.turnMs));
+    this.long = new LongScripts(elapsed, thresholdMs, limits);
+    this.engines = new LuaEngines(() => new LuaEngine(elapsed, () => this.long.turnMs, limits), limits.bytes);
     this.functions = new FunctionLibraries(this.engines, libraries);
   }
 

@@ -34,6 +34,7 @@ export class WorkingSet {
   private read = 0;
   private written = 0;
   private replyBytes = 0;
+  private scriptBytes = 0;
   /** The bytes written so far, by database and key. */
   private writtenByKey: Map<string, number>[] | undefined;
 
@@ -51,6 +52,7 @@ export class WorkingSet {
     this.read = 0;
     this.written = 0;
     this.replyBytes = 0;
+    this.scriptBytes = 0;
     this.writtenByKey = undefined;
   }
 
@@ -68,8 +70,21 @@ export class WorkingSet {
    */
   replied(bytes: number): void {
     this.replyBytes += bytes;
-    if (this.replyBytes <= ALWAYS_BYTES || !this.refuses) return;
-    const refusal = valuesRefusal(this.server, this.replyBytes);
+    this.expectValues(this.replyBytes);
+  }
+
+  /**
+   * Counts the values in a script's write command. They are not part of the request, so its size did not show
+   * them. Throws a `Refusal` if they exceed what `memory-limit` allows.
+   */
+  scriptWrote(argv: readonly string[]): void {
+    for (let i = 2; i < argv.length; i++) this.scriptBytes += argv[i].length;
+    this.expectValues(this.scriptBytes);
+  }
+
+  private expectValues(bytes: number): void {
+    if (bytes <= ALWAYS_BYTES || !this.refuses) return;
+    const refusal = valuesRefusal(this.server, bytes);
     if (refusal !== null) throw refusal;
   }
 

@@ -15,8 +15,9 @@ const NESTED = 'local t = 1 for i = 1, 16 do t = {t, t} end';
 function engineOf(
   maxMs = 0,
   elapsed = (): number => performance.now(),
+  limits = { bytes: 256 << 20, copiedBytes: 256 << 20 },
 ): (body: string, calls?: ScriptCalls, args?: readonly string[]) => string {
-  const engine = new LuaEngine(elapsed, () => maxMs);
+  const engine = new LuaEngine(elapsed, () => maxMs, limits);
   return (body, calls = NO_CALLS, args = []) => {
     const reply = new ReplyWriter();
     engine.run(readScript(body) as Script, { keys: [], args }, calls, reply);
@@ -80,6 +81,23 @@ describe('scripts in Lua', () => {
     expect(reply).toMatch(/^-ERR .*not enough memory/);
     expect(run("return ('xy'):rep(2^31 - 1)")).toMatch(/^-ERR .*not enough memory/);
     expect(run('return 5')).toBe(':5\r\n');
+  });
+
+  it.each([
+    'return t',
+    'return cjson.encode(t)',
+    'return cmsgpack.pack(t)',
+    "return redis.call('rpush', 'list', unpack(t))",
+    "return struct.pack(('s'):rep(#t), unpack(t))",
+    'pcall(cjson.encode, t) return 1',
+    `${NESTED} return t`,
+    `${NESTED} return cjson.encode(t)`,
+    `${NESTED} return cmsgpack.pack(t)`,
+  ])('cannot copy more out of Lua at once than the limit allows: %s', (end) => {
+    const run = engineOf(0, undefined, { bytes: 32 << 20, copiedBytes: 1e6 });
+    const table = "local t = {} for i = 1, 20 do t[i] = ('x'):rep(1e5) end";
+    expect(run(`${table} ${end}`)).toMatch(/^-ERR .*not enough memory: memory-limit allows 1000000 .*\r\n$/);
+    expect(run(`${table} for i = 1, 20 do cjson.encode(t[i]) end return 5`)).toBe(':5\r\n');
   });
 
   it('find nothing that another has left', () => {

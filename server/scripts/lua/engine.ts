@@ -9,13 +9,13 @@ import { redisLibrary, type ScriptCalls } from './redis-library.js';
 import { type LuaFunction, registerFunction } from './register-function.js';
 import { writeValue } from './replies.js';
 import { Sandbox } from './sandbox.js';
-import { LuaState, LuaType, type Pointer, REGISTRY } from './state.js';
+import { CopyTooLarge, type LuaLimits, LuaState, LuaType, type Pointer, REGISTRY } from './state.js';
 import { structLibrary } from './struct-library.js';
 
-/** No Lua takes more memory: a script that wants it gets the error `not enough memory`. */
-const MAX_BYTES = 256 << 20;
-/** One that has taken more is not used again: it gives nothing back. */
-const KEPT_BYTES = 64 << 20;
+/** A Lua that has taken more than this share of its limit is not used again: it gives nothing back. */
+const KEPT_SHARE = 1 / 4;
+/** A Lua starts with 16 MB, and is kept up to this size under any limit. */
+const ALWAYS_KEPT_BYTES = 32 << 20;
 /** Functions it keeps; with more, those of scripts that are made anew with each call, it begins afresh. */
 const MAX_FUNCTIONS = 10_000;
 /**
@@ -72,6 +72,7 @@ export class LuaEngine {
     private readonly elapsed: () => number,
     /** ms; 0: none */
     private readonly maxMs: () => number,
+    private readonly limits: LuaLimits,
   ) {}
 
   /** What it holds of the process's memory. */
@@ -94,7 +95,7 @@ export class LuaEngine {
     const place = this.scriptIn(loaded, script);
     if (typeof place === 'string') return reply.error(place);
     this.calls = calls;
-    this.within(loaded, (L) => {
+    this.answer(loaded, script.sha, reply, (L) => {
       setTexts(loaded, L, 'KEYS', keys);
       setTexts(loaded, L, 'ARGV', args);
       this.call(loaded, L, place, [], script.sha, reply);
@@ -121,7 +122,7 @@ export class LuaEngine {
     if (entry === undefined) return reply.error('ERR Function not found');
     const loaded = this.load();
     this.calls = calls;
-    this.within(loaded, (L) => {
+    this.answer(loaded, name, reply, (L) => {
       for (const global of ['KEYS', 'ARGV']) {
         loaded.state.api.lua_pushnil(L);
         loaded.sandbox.setGlobal(L, global);
@@ -144,8 +145,10 @@ export class LuaEngine {
         sandbox.withGlobals(L, libraryGlobals, () => loadLibrary(state, L, code.slice(code.indexOf('\n')))),
       );
     } catch (thrown) {
-      if (!(thrown instanceof ScriptTimeout)) throw thrown;
-      error = 'ERR Error registering functions: ERR FUNCTION LOAD timeout';
+      if (thrown instanceof CopyTooLarge) error = `ERR Error registering functions: ERR ${this.copyRefusal}`;
+      else if (thrown instanceof ScriptTimeout)
+        error = 'ERR Error registering functions: ERR FUNCTION LOAD timeout';
+      else throw thrown;
     } finally {
       this.registering = undefined;
     }
@@ -164,6 +167,21 @@ export class LuaEngine {
     this.loaded?.libraries.clear();
   }
 
+  /** Like `within`, for a run that writes `reply`. If it copies too much, an error replaces the reply. */
+  private answer(loaded: Loaded, name: string, reply: ReplyWriter, run: (L: Pointer) => void): void {
+    try {
+      this.within(loaded, run);
+    } catch (thrown) {
+      if (!(thrown instanceof CopyTooLarge)) throw thrown;
+      reply.take();
+      reply.error(`ERR Error running script ${name}, ${this.copyRefusal}`);
+    }
+  }
+
+  private get copyRefusal(): string {
+    return `not enough memory: memory-limit allows ${this.limits.copiedBytes} bytes in one reply, command or encoded value of a script`;
+  }
+
   /** Runs something on the Lua thread. A thread that was left in the middle of a call is replaced. */
   private within<T>(loaded: Loaded, run: (L: Pointer) => T): T {
     const { state, watch } = loaded;
@@ -176,6 +194,7 @@ export class LuaEngine {
       const L = loaded.thread || api.lua_newthread(main);
       loaded.thread = 0;
       watch(L);
+      state.beginCopy();
       const result = run(L);
       api.lua_settop(L, 0);
       loaded.thread = L;
@@ -187,7 +206,8 @@ export class LuaEngine {
       this.calls = undefined;
       watch(0);
       api.stackRestore(stack);
-      if (!isSound || state.bytes > KEPT_BYTES) this.loaded = undefined;
+      const keptBytes = Math.max(ALWAYS_KEPT_BYTES, this.limits.bytes * KEPT_SHARE);
+      if (!isSound || state.bytes > keptBytes) this.loaded = undefined;
       else if (loaded.thread === 0) api.lua_settop(main, 0);
     }
   }
@@ -205,13 +225,15 @@ export class LuaEngine {
     api.lua_rawgeti(L, REGISTRY, sandbox.errorHandler);
     api.lua_rawgeti(L, REGISTRY, place);
     for (const texts of args) pushTexts(state, L, texts);
-    if (api.lua_pcall(L, args.length, 1, 1) === 0) writeValue(state, L, reply, calls.resp);
+    const hasFailed = api.lua_pcall(L, args.length, 1, 1) !== 0;
+    state.beginCopy();
+    if (!hasFailed) writeValue(state, L, reply, calls.resp);
     else reply.error(failureOf(state, L, name));
   }
 
   private load(): Loaded {
     if (this.loaded !== undefined && this.loaded.scripts.size < MAX_FUNCTIONS) return this.loaded;
-    const state: LuaState = new LuaState(MAX_BYTES, (L) => {
+    const state: LuaState = new LuaState(this.limits, (L) => {
       if (this.elapsed() > this.deadline) throw new ScriptTimeout(L === undefined ? '' : placeIn(state, L));
     });
     const redis = redisLibrary(state, () => this.calls!);

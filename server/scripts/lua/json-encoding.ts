@@ -46,7 +46,7 @@ export class JsonEncoding {
   private add(depth: number): void {
     const { state, L } = this;
     const { api } = state;
-    state.step();
+    state.stepOut();
     const type = api.lua_type(L, -1);
     if (type === LuaType.string) this.text += quoted(state.text(L, -1)!);
     else if (type === LuaType.number) this.text += this.number(-1);

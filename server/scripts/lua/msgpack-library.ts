@@ -62,7 +62,7 @@ export function msgpackLibrary(state: LuaState): Library {
 function pack(state: LuaState, L: Pointer, depth: number): string {
   const { api } = state;
   const type = api.lua_type(L, -1);
-  state.step();
+  state.stepOut();
   let packed = '\xc0';
   if (type === LuaType.string) packed = packText(state.text(L, -1)!);
   else if (type === LuaType.boolean) packed = api.lua_toboolean(L, -1) ? '\xc3' : '\xc2';

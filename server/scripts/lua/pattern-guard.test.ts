@@ -11,6 +11,7 @@ function luaOf(maxMs: number): (body: string, ...args: string[]) => string {
   const engine = new LuaEngine(
     () => performance.now(),
     () => maxMs,
+    { bytes: 256 << 20, copiedBytes: 256 << 20 },
   );
   return (body, ...args) => {
     const reply = new ReplyWriter();

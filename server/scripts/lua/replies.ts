@@ -157,7 +157,7 @@ export function writeValue(state: LuaState, L: Pointer, reply: ReplyWriter, resp
 /** Writes a plain value, or the head of one that contains others. */
 function beginValue(state: LuaState, L: Pointer, reply: ReplyWriter, resp: number): PushNext | undefined {
   const { api } = state;
-  state.step();
+  state.stepOut();
   if (api.lua_checkstack(L, VALUE_PLACES) === 0) {
     reply.error('ERR reached lua stack limit');
     return undefined;

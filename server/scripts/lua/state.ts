@@ -97,6 +97,23 @@ const STEPS_PER_LOOK = 4096;
 /** An instruction that copies so many bytes takes as long as thousands of others. */
 const LONG_COPY_BYTES = 64 * 1024;
 
+/** A value that is copied out of Lua counts this much beside its text, for the strings that are joined. */
+const COPIED_VALUE_BYTES = 48;
+
+/** The bounds on one interpreter's memory. */
+export interface LuaLimits {
+  /** A script that wants more memory gets the error `not enough memory`. */
+  readonly bytes: number;
+  /**
+   * The most that one reply or one call of a library may copy out of Lua. A table can hold the same string or
+   * table many times, so its copy can be far larger than Lua's memory.
+   */
+  readonly copiedBytes: number;
+}
+
+/** Ends a script, past every `pcall`, that copies more than `LuaLimits.copiedBytes` at once. */
+export class CopyTooLarge extends Error {}
+
 /**
  * Lua takes a chunk that begins with ESC for compiled code, and does not check that. Behind a space it is a
  * syntax error, as in Redis.
@@ -120,20 +137,23 @@ export class LuaState {
   private readonly names = new Map<string, Pointer>();
   private readonly seen: string[] = Array(SEEN_TEXTS).fill('');
   private steps = 0;
+  private copiedBytes = 0;
+  readonly maxBytes: number;
   /** Has the thread that runs a script look at the clock before its next instruction. */
   private hurry = (): void => {};
 
   constructor(
-    readonly maxBytes: number,
+    private readonly limits: LuaLimits,
     /** Throws when the script has run for too long. */
     readonly look: (L?: Pointer) => void,
   ) {
+    this.maxBytes = limits.bytes;
     const module = luaModule();
     const surroundings = (): LuaApi => this.api;
     const copied = (bytes: number): void => {
       if (bytes >= LONG_COPY_BYTES) this.hurry();
     };
-    const instance = new WebAssembly.Instance(module, importsOf(module, surroundings, maxBytes, copied));
+    const instance = new WebAssembly.Instance(module, importsOf(module, surroundings, limits.bytes, copied));
     this.api = instance.exports as unknown as LuaApi;
     this.heap = Buffer.from(this.api.memory.buffer);
     this.api.emscripten_stack_init();
@@ -153,6 +173,22 @@ export class LuaState {
     if (++this.steps < STEPS_PER_LOOK) return;
     this.steps = 0;
     this.look();
+  }
+
+  /** Like `step`, for a value that is copied out of Lua. */
+  stepOut(): void {
+    this.step();
+    this.countCopy(COPIED_VALUE_BYTES);
+  }
+
+  /** Starts the count of `LuaLimits.copiedBytes` again. */
+  beginCopy(): void {
+    this.copiedBytes = 0;
+  }
+
+  private countCopy(bytes: number): void {
+    this.copiedBytes += bytes;
+    if (this.copiedBytes > this.limits.copiedBytes) throw new CopyTooLarge();
   }
 
   // --- texts ---
@@ -256,6 +292,7 @@ export class LuaState {
   load(L: Pointer, given: string, name: string): string | null {
     const { api } = this;
     const code = asSource(given);
+    this.beginCopy();
     const bytes = api.malloc(code.length + 1);
     if (bytes === 0) return 'not enough memory';
     this.write(bytes, code);
@@ -268,7 +305,11 @@ export class LuaState {
   }
 
   pushFunction(L: Pointer, run: HostFunction): void {
-    this.api.lua_pushcclosure(L, this.tabled(asWasm(run, 1, true)), 0);
+    const counted = (caller: Pointer): number => {
+      this.beginCopy();
+      return run(caller);
+    };
+    this.api.lua_pushcclosure(L, this.tabled(asWasm(counted, 1, true)), 0);
   }
 
   /**
@@ -328,6 +369,7 @@ export class LuaState {
   private slice(at: Pointer): string {
     const heap = this.fresh();
     const length = heap.readUInt32LE(this.length);
+    this.countCopy(length);
     if (length > SHORT_BYTES) return heap.latin1Slice(at, at + length);
     const place = (at >>> 3) % SEEN_TEXTS;
     const known = this.seen[place];

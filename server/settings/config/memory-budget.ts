@@ -31,6 +31,9 @@ export const SMALL_STEP_KEYS = 20_000;
 /** The memory of a key whose value is long, but not stored in parts. A cluster makes six copies of it. */
 const LONG_RECORD_BYTES = 6 * 256 * 1024;
 
+/** No Lua interpreter takes more, however high the limit is. */
+export const MOST_LUA_BYTES = 256 * MB;
+
 type Limit = Pick<SettingValues, 'memoryLimit'>;
 
 /**
@@ -71,6 +74,27 @@ export function cacheBytes({ cacheSize }: Pick<SettingValues, 'cacheSize'>): num
 /** What one request may take of `memory-limit`. The caches and the other requests share the last third. */
 export function requestBytes(values: Limit): number {
   return Math.floor(((Math.max(LEAST_MEMORY_BYTES, memoryLimitOf(values)) - BASE_BYTES) * 2) / 3);
+}
+
+/**
+ * What one Lua interpreter may take. A script that restarts in another thread has two for a moment, and the
+ * values that it reads and writes need room too.
+ */
+export function luaBytes(values: Limit): number {
+  return Math.min(MOST_LUA_BYTES, Math.floor(requestBytes(values) / 2 / MB) * MB);
+}
+
+/** The bounds of a Lua interpreter. What a script copies out of it is in memory three times. */
+export function luaLimits(values: Limit): { bytes: number; copiedBytes: number } {
+  return { bytes: luaBytes(values), copiedBytes: Math.floor(requestBytes(values) / 3) };
+}
+
+/**
+ * The longest string that a node loads from the files of a Redis. The node is both client and server then,
+ * and has the string in memory up to eight times, beside the garbage of the one before.
+ */
+export function loadedStringBytes(values: Limit): number {
+  return Math.floor((Math.max(LEAST_MEMORY_BYTES, memoryLimitOf(values)) - BASE_BYTES) / 10);
 }
 
 /** What the heap has left beside the program and the record cache. */

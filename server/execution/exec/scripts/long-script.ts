@@ -172,7 +172,7 @@ class LongScriptRun implements LongScript {
     const end = await this.thread.run(job, (asked) =>
       'batch' in asked ? this.serveBatch(run, calls, trace, asked.batch) : serve(run, calls, asked),
     );
-    if ('reply' in end) return finalReply(end.reply, trace);
+    if ('reply' in end) return finalReply(end.reply, trace, call.server);
     this.end = `${this.end}${end.place}`;
     throw new RunAborted();
   }

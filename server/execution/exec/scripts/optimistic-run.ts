@@ -11,7 +11,7 @@ import {
 import type { QueuedCommand, WatchedKey } from '../../../connections/client/index.js';
 import type { ReplyBytes } from '../../../connections/resp/index.js';
 import { effectOf, JoinedCommands, ScriptNeeds } from '../../../scripts/index.js';
-import { commandBytes, SMALL_STEP_KEYS } from '../../../settings/config/index.js';
+import { commandBytes, luaBytes, SMALL_STEP_KEYS } from '../../../settings/config/index.js';
 import { hasPeers } from '../../call/index.js';
 import type { KeyRef } from '../../table/index.js';
 import type { AtomicRun } from '../atomic-run.js';
@@ -20,8 +20,6 @@ import { fingerprint, isChanged, type WatchDone, WatchRead } from '../transactio
 import { DryRun } from './dry-run.js';
 import { asText } from './script-run.js';
 
-/** A run may hold a third of `max-command-memory` in keys and writes, but at least this many bytes. */
-const LEAST_BYTES = 256 << 20;
 /** Memory overhead of one key or command, in addition to its strings. */
 const ENTRY_BYTES = 256;
 /** Memory overhead of one argument, in addition to its text. */
@@ -167,10 +165,14 @@ export class OptimisticRun extends DryRun {
     return all;
   }
 
-  /** Counts memory that the run holds until it ends, and aborts the run if that exceeds the limit. */
+  /**
+   * Counts memory that the run holds until it ends, and aborts the run if that exceeds the limit: a third of
+   * `max-command-memory`, but at least as much as Lua may take.
+   */
   keep(texts: readonly string[], entryBytes = ENTRY_BYTES): void {
     this.bytes += texts.reduce((sum, { length }) => sum + length, entryBytes);
-    if (this.bytes > LEAST_BYTES && this.bytes > commandBytes(this.executor.server.settings.values) / 3)
+    const { values } = this.executor.server.settings;
+    if (this.bytes > luaBytes(values) && this.bytes > commandBytes(values) / 3)
       throw new RunAborted(
         'ERR the keys and writes of the script need more memory than max-command-memory allows: split the script, or raise that setting',
       );

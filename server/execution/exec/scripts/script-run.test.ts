@@ -29,6 +29,7 @@ function start(unanswered: number, answer: string): { run(): string; fetch(): vo
     () => 0,
     () => 500,
     libraries,
+    { bytes: 256 << 20, copiedBytes: 256 << 20 },
   );
   const needs = new ScriptNeeds();
   const atomic = {

@@ -15,7 +15,8 @@ import {
   withOwnWrites,
 } from '../../../scripts/index.js';
 import { type Denial, denialLine } from '../../../settings/acl/index.js';
-import { hasPeers, NO_REPLICAS } from '../../call/index.js';
+import { luaBytes, MOST_LUA_BYTES, memoryLimitOf } from '../../../settings/config/index.js';
+import { hasPeers, NO_REPLICAS, type ServerContext } from '../../call/index.js';
 import { type CommandRow, countedKeys } from '../../table/index.js';
 import { type AtomicRun, NOT_LOCAL } from '../atomic-run.js';
 import { TURN_USED_UP } from '../call-codec.js';
@@ -51,18 +52,26 @@ export function runScript(atomic: AtomicRun, call: CommandFrame): void {
   const prepared = prepareScript(atomic, call, trace);
   if (typeof prepared === 'string') return call.reply.error(prepared);
   call.server.scripts.run(prepared.program, prepared.input, prepared.calls, call.reply, atomic.rights);
-  call.reply.raw(finalReply(call.reply.take(), trace));
+  call.reply.raw(finalReply(call.reply.take(), trace, call.server));
 }
 
 /**
  * Returns the reply of a finished script. Throws a `Refusal` if the script ended with one of RingKV's
  * `CATCHABLE` errors.
  */
-export function finalReply(reply: ReplyBytes, trace: ScriptTrace): ReplyBytes {
+export function finalReply(reply: ReplyBytes, trace: ScriptTrace, server: ServerContext): ReplyBytes {
   if (!isError(reply)) return reply;
-  if (CATCHABLE.test(asText(reply))) throw refusalOf(asText(reply));
+  if (CATCHABLE.test(asText(reply))) throw refusalOf(withLuaLimit(asText(reply), server));
   trace.counts.endedWith(asText(reply));
   return reply;
+}
+
+/** Adds the setting to Lua's own `not enough memory`, if a higher limit would give Lua more. */
+function withLuaLimit(errorReply: string, { settings: { values } }: ServerContext): string {
+  const bytes = luaBytes(values);
+  if (bytes === MOST_LUA_BYTES) return errorReply;
+  const why = `memory-limit ${memoryLimitOf(values)} leaves ${bytes} bytes for Lua`;
+  return errorReply.replace(/not enough memory(?=\r\n$)/, `$&: ${why}`);
 }
 
 function refusalOf(errorReply: string): Refusal {
@@ -174,7 +183,10 @@ class ScriptRun implements ScriptCalls {
     // The only denial left here is for a SORT pattern. As in Redis, it counts as an error of a command that
     // has run.
     const reply = denial === null ? this.run(argv, row!) : `-${denialLine(denial, '')}\r\n`;
-    if (row!.isWrite) this.lacksMemory = false;
+    if (row!.isWrite) {
+      this.lacksMemory = false;
+      this.step.workingSet.scriptWrote(argv);
+    }
     this.whole.server.stats.scriptCallsRun++;
     this.trace.ran(row!, argv, this.db, reply);
     return reply;
