@@ -158,6 +158,16 @@ describe('a new node', () => {
     expect(await node.command('CLUSTER', 'INFO')).toContain('cluster_state:ok');
   });
 
+  it.each([
+    ['dump.rdb', (value: string) => rdbFile(9, key(0, 'long', string(value)))],
+    ['appendonly.aof', (value: string) => encode(['SET', 'long', value])],
+  ])('refuses a string in %s that does not fit into memory-limit', async (name, fileOf) => {
+    const node = await nodeIn(folderWith({ [name]: fileOf('v'.repeat(14e6)) }));
+    node.spawn({ 'memory-limit': '384mb' });
+    expect(await node.process.ended()).toBe(2);
+    expect(node.process.output).toMatch(/more than 13421772.* memory-limit 402653184 .*ringkv import/);
+  });
+
   it('starts empty, without what it has loaded, once a file that fails half-way is moved away', async () => {
     const dir = folderWith({ 'appendonly.aof': INCR + encode(['SADD', 'count', 'a']) });
     const node = await nodeIn(dir);

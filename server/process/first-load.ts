@@ -1,3 +1,4 @@
+import { constants } from 'node:buffer';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -7,7 +8,7 @@ import type { DataFolder } from '../../storage/folder/index.js';
 import { innerSockets, type Listener } from '../connections/net/index.js';
 import type { OriginFacts, ServerContext } from '../execution/call/index.js';
 import { userFrom } from '../settings/acl/index.js';
-import { commandBytes } from '../settings/config/index.js';
+import { commandBytes, loadedStringBytes, memoryLimitOf } from '../settings/config/index.js';
 import {
   type Checked,
   checkSaved,
@@ -136,7 +137,7 @@ export class FirstLoad {
       log.warn({}, `this node starts empty: ${choice}`);
       return false;
     }
-    const data = withOwnNames(await openSaved(choice.path), server);
+    const data = withOwnNames(withinMemory(await openSaved(choice.path), server), server);
     log.info(
       { bytes: data.totalBytes },
       `loading ${data.description}${choice.why ? `, since ${choice.why}` : ''}`,
@@ -286,5 +287,15 @@ function withOwnNames(data: SavedData, { table: { names } }: ServerContext): Sav
       yield items;
     }
   };
+  return data;
+}
+
+/** Reports a string that does not fit into `memory-limit` without reading it into memory. */
+function withinMemory(data: SavedData, { settings: { values } }: ServerContext): SavedData {
+  const maxStringBytes = loadedStringBytes(values);
+  if (maxStringBytes >= constants.MAX_STRING_LENGTH) return data;
+  const limitAdvice = `the most that a node with memory-limit ${memoryLimitOf(values)} loads at its start: raise memory-limit, or use ringkv import`;
+  const read = data.read.bind(data);
+  data.read = (options) => read({ ...options, maxStringBytes, limitAdvice });
   return data;
 }

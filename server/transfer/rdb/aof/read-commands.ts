@@ -34,7 +34,7 @@ export async function* readCommands(
   source: AsyncIterable<Buffer>,
   options: ReadOptions & { readonly offset?: number } = {},
 ): AsyncGenerator<LoggedCommand[], void> {
-  yield* batchesOf(new CommandParser(maxStringBytesOf(options), options.offset ?? 0), source);
+  yield* batchesOf(new CommandParser(options, options.offset ?? 0), source);
 }
 
 export function sizeOfCommand({ offset, end, argv }: LoggedCommand): number {
@@ -48,10 +48,10 @@ class CommandParser implements Parser<LoggedCommand> {
   private offset: number;
 
   constructor(
-    mostBytes: number,
+    private readonly options: ReadOptions,
     private readonly start: number,
   ) {
-    this.reader = new Reader(undefined, mostBytes, 0);
+    this.reader = new Reader(undefined, maxStringBytesOf(options), 0);
     this.offset = start;
   }
 
@@ -88,6 +88,11 @@ class CommandParser implements Parser<LoggedCommand> {
           throw new Damage('an argument of the command there has no length');
         const length = lengthIn(yield* reader.line(LENGTH_LINE_BYTES));
         held += OVERHEAD_BYTES + length;
+        const { limitAdvice } = this.options;
+        if (length > reader.mostBytes && limitAdvice !== undefined) {
+          const reason = `an argument there has ${length} bytes, more than ${reader.mostBytes}, ${limitAdvice}`;
+          throw new ReadError('foreign', this.offset, reason);
+        }
         if (length > reader.mostBytes || held > MOST_HELD_BYTES)
           throw new Damage(`the command there is too large, with an argument of ${length} bytes`);
         argv.push(yield* reader.raw(length));

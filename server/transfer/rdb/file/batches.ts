@@ -11,6 +11,8 @@ export interface ReadOptions {
    * default V8's longest string.
    */
   readonly maxStringBytes?: number;
+  /** Tells the user where `maxStringBytes` comes from, and how to load a longer string. */
+  readonly limitAdvice?: string;
 }
 
 export const maxStringBytesOf = ({ maxStringBytes = Number.POSITIVE_INFINITY }: ReadOptions): number =>

@@ -90,7 +90,7 @@ export class RdbParser implements Parser<RdbItem> {
   private idleMs: number | undefined;
   private frequency: number | undefined;
 
-  constructor(options: ReadOptions) {
+  constructor(private readonly options: ReadOptions) {
     this.reader = new Reader(undefined, maxStringBytesOf(options), 0);
   }
 
@@ -276,7 +276,9 @@ export class RdbParser implements Parser<RdbItem> {
   }
 
   private tooLarge(type: string): Unsupported {
-    return this.unsupported(type, `a part of it is larger than the limit of ${this.reader.mostBytes} bytes`);
+    const { limitAdvice } = this.options;
+    const reason = `a part of it is larger than the limit of ${this.reader.mostBytes} bytes`;
+    return this.unsupported(type, limitAdvice === undefined ? reason : `${reason}, ${limitAdvice}`);
   }
 
   private unknown(what: string): ReadError {
