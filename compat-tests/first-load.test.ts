@@ -165,7 +165,9 @@ describe('a new node', () => {
     const node = await nodeIn(folderWith({ [name]: fileOf('v'.repeat(14e6)) }));
     node.spawn({ 'memory-limit': '384mb' });
     expect(await node.process.ended()).toBe(2);
-    expect(node.process.output).toMatch(/more than 13421772.* memory-limit 402653184 .*ringkv import/);
+    expect(node.process.output).toMatch(
+      /(more than|limit of) 13421772.* memory-limit 402653184 .*ringkv import/,
+    );
   });
 
   it('starts empty, without what it has loaded, once a file that fails half-way is moved away', async () => {

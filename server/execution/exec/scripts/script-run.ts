@@ -185,7 +185,7 @@ class ScriptRun implements ScriptCalls {
     const reply = denial === null ? this.run(argv, row!) : `-${denialLine(denial, '')}\r\n`;
     if (row!.isWrite) {
       this.lacksMemory = false;
-      this.step.workingSet.scriptWrote(argv);
+      this.atomic.workingSet.scriptWrote(argv);
     }
     this.whole.server.stats.scriptCallsRun++;
     this.trace.ran(row!, argv, this.db, reply);
