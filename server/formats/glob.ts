@@ -1,11 +1,12 @@
 /**
- * Redis's glob (`util.c`, `stringmatchlen`): `*`, `?`, `[a-z]`, `[^a-z]` and backslash escapes, over bytes.
+ * Matches bytes against a Redis glob (`util.c`, `stringmatchlen`): `*`, `?`, `[a-z]`, `[^a-z]` and backslash
+ * escapes.
  *
- * Only the last `*` is ever tried again: what an earlier one could take instead, the last one can take as
- * well. So the time is bounded by pattern times text, also for `a*a*a*a*b`.
+ * The match backtracks only to the latest `*`, which can absorb any bytes that an earlier one could. So the
+ * time is bounded by pattern length times text length, even for `a*a*a*a*b`.
  */
 export function globMatch(pattern: string, text: string, ignoreCase = false): boolean {
-  // As Redis has it, `*` (every key) is all that matches an empty key besides the empty pattern.
+  // As in Redis, only `*` and the empty pattern match an empty key.
   if (text === '') return pattern === '' || pattern === '*';
   let p = 0;
   let t = 0;
@@ -43,7 +44,7 @@ const CARET = 94;
 const DASH = 45;
 const NO_MATCH = -1;
 
-/** Where the pattern goes on after it has matched `char` at `p`, or NO_MATCH. */
+/** Matches `char` against the pattern item at `p`. Returns the index after that item, or NO_MATCH. */
 function matchOne(pattern: string, p: number, char: number, ignoreCase: boolean): number {
   let wanted = pattern.charCodeAt(p);
   if (wanted === QUESTION) return p + 1;
@@ -52,7 +53,10 @@ function matchOne(pattern: string, p: number, char: number, ignoreCase: boolean)
   return wanted === char || (ignoreCase && lower(wanted) === lower(char)) ? p + 1 : NO_MATCH;
 }
 
-/** `p` is behind the `[`. A class that is not closed ends with the pattern. */
+/**
+ * Matches `char` against the class whose `[` is just before `p`. Returns the index after the class, or
+ * NO_MATCH. An unclosed class extends to the end of the pattern.
+ */
 function matchClass(pattern: string, p: number, char: number, ignoreCase: boolean): number {
   const { length } = pattern;
   const negated = pattern.charCodeAt(p) === CARET;
@@ -75,7 +79,7 @@ function matchClass(pattern: string, p: number, char: number, ignoreCase: boolea
   return Math.min(p + 1, length);
 }
 
-/** Redis compares the bytes of a range as C's signed chars, and takes its ends in either order. */
+/** Redis compares the bytes of a range as C's signed chars, and accepts the two ends in either order. */
 function inRange(from: number, to: number, char: number, ignoreCase: boolean): boolean {
   let low = Math.min(signed(from), signed(to));
   let high = Math.max(signed(from), signed(to));

@@ -1,6 +1,9 @@
 import { readFileSync } from 'node:fs';
 
-/** The password as other Redis images take it. Throws if its file cannot be read. */
+/**
+ * Reads the password from the environment, as Redis container images do. `REDIS_PASSWORD_FILE` takes
+ * precedence. Returns undefined if the password is unset or empty. Throws if the file cannot be read.
+ */
 export function imagePassword(
   env: Readonly<Record<string, string | undefined>> = process.env,
 ): string | undefined {

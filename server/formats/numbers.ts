@@ -2,8 +2,9 @@ const MIN_INT64 = -(2n ** 63n);
 const MAX_INT64 = 2n ** 63n - 1n;
 
 /**
- * A signed 64-bit integer as Redis's `string2ll` takes it: decimal, no leading zeros, plus sign or spaces. A
- * safe integer comes as a number, a larger one as a bigint; undefined when it is none or out of range.
+ * Parses a signed 64-bit integer as Redis's `string2ll` does: decimal, without leading zeros, plus sign or
+ * spaces. Returns a number for a safe integer, otherwise a bigint. Returns undefined if the text is invalid
+ * or out of range.
  */
 export function parseInt64(text: string): number | bigint | undefined {
   const { length } = text;
@@ -25,7 +26,7 @@ export function parseInt64(text: string): number | bigint | undefined {
   return normalized(big);
 }
 
-/** The sum as a signed 64-bit integer, undefined when it would overflow. */
+/** Adds two signed 64-bit integers. Returns undefined on overflow. */
 export function addInt64(a: number | bigint, b: number | bigint): number | bigint | undefined {
   if (typeof a === 'number' && typeof b === 'number') {
     const sum = a + b;
@@ -35,14 +36,15 @@ export function addInt64(a: number | bigint, b: number | bigint): number | bigin
   return sum < MIN_INT64 || sum > MAX_INT64 ? undefined : normalized(sum);
 }
 
-/** A bigint that is a safe integer as a number, so that most arithmetic stays cheap. */
+/** Converts a bigint to a number if it is a safe integer, so that most arithmetic stays cheap. */
 export function normalized(n: bigint): number | bigint {
   const small = Number(n);
   return Number.isSafeInteger(small) ? small : n;
 }
 
 /**
- * A 64-bit integer argument that is used as a count or a time: beyond 2^53 the nearest double serves as well.
+ * Parses a 64-bit integer for use as a count or a time. Beyond 2^53 it is rounded to the nearest double.
+ * Returns undefined if the text is invalid or out of range.
  */
 export function parseInteger(text: string): number | undefined {
   const n = parseInt64(text);
@@ -57,5 +59,7 @@ export function parseInt32(text: string): number | undefined {
   return n === undefined || n < MIN_INT32 || n > MAX_INT32 ? undefined : Number(n);
 }
 
-/** A row's key has one byte for the database, and one value of it is for internal use. */
+/**
+ * A storage key has one byte for the database number, and one of its 256 values is reserved for internal use.
+ */
 export const MAX_DATABASES = 255;

@@ -1,26 +1,32 @@
 /**
- * In an argument, what lies between the scheme or the first colon and the last `@`. A password may hold any
- * character, also in a mistyped URL.
+ * Captures the login in a URL argument: the text after the first colon and its slashes, up to the last `@`.
+ * The pattern is loose because a password may contain any character, and the URL may be mistyped.
  */
 const LOGIN = /:\/*(.+@)/s;
 const QUERY = /:\/.*?(\?.+)/s;
-/** The value that is attached to a flag which the program lacks, as in `--pass=secret` and `-asecret`. */
+/**
+ * Matches the attached value in an "unknown option" error, such as `secret` in `--pass=secret` or `-asecret`.
+ */
 const FLAG_VALUE = /(?<=unknown option '(?:--[\w-]*[^\w'-]|-[^-'])).+(?=')/;
 /** The names of settings and flags whose values are secret, with the usual ways to misspell them. */
 const SECRET =
   '(?:require[-_]?pass(?:word)?|cluster[-_]?secret|(?:master|primary)[-_]?auth|file-pass|rename-command|-pass(?:word)?|-user)';
-/** Such a name inside a quoted value, as when several settings stand in one line. */
+/**
+ * Matches the name of a secret setting, and the text after it, inside a quoted value in a message. This
+ * occurs when several settings are written on one line.
+ */
 const QUOTED = new RegExp(`( '[^\\n]*?(?:${SECRET}| user )=?)[^'\\n][^\\n]*(?=')`, 'gi');
 const SECRET_ARGUMENT = new RegExp(`^(?:.*\\s)?[\\w-]*?${SECRET}(?:[\\s=:]+(.*))?$`, 'is');
 
 /**
- * The words behind the name of a secret, up to the next flag: a password may have been split at its blanks.
+ * Returns the words that follow the name of a secret setting, up to the next `--` flag. There may be several,
+ * because the shell may have split a password at its spaces.
  */
 function secretsIn(args: readonly string[]): string[] {
   let isSecret = false;
   return args.flatMap((arg) => {
     const named = SECRET_ARGUMENT.exec(arg);
-    // Only a server's `--user` is followed by a password.
+    // `--user` is followed by a password only in the commands that start a server.
     const isName =
       named !== null && (arg !== '--user' || /^(.*server|cluster|replace|-.*|.*\.conf)$/.test(args[0]));
     isSecret = isName || (isSecret && !arg.startsWith('--'));
@@ -28,7 +34,7 @@ function secretsIn(args: readonly string[]): string[] {
   });
 }
 
-/** A message of the command line, without the passwords that it may repeat from the arguments. */
+/** Replaces passwords with `***` in a command-line message, which may quote the program's arguments. */
 export function withoutPasswords(message: string, args: readonly string[] = process.argv.slice(2)): string {
   let shown = message.replace(FLAG_VALUE, '***').replace(QUOTED, '$1***');
   for (const secret of secretsIn(args)) {

@@ -1,27 +1,27 @@
-/** A member with its score. */
+/** A member of a sorted set with its score. */
 export type Scored = readonly [member: string, score: number];
 
-/** By score, members of one score by their bytes. */
+/** Orders members by ascending score, and members with equal scores by their bytes. */
 export function byScore([a, x]: Scored, [b, y]: Scored): number {
   if (x !== y) return x - y;
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
 /**
- * A score as Redis reads one (`getDoubleFromObject`): C's `strtod` over the whole text; undefined for what is
- * none, or NaN.
+ * Parses a score as Redis does (`getDoubleFromObject`), with C's `strtod` over the whole text. Returns
+ * undefined for invalid text, NaN, or a number outside the range of a double.
  */
 export function parseScore(text: string): number | undefined {
   const score = /^\s/.test(text) ? undefined : strtod(text);
   if (score === undefined) return undefined;
-  // Too large or too small for a double: C says so, and Redis refuses it.
+  // C reports a range error if a number overflows a double or underflows to zero, and Redis refuses it.
   const isLost = Number.isFinite(score)
     ? score === 0 && /^[-+.0]*[1-9]/.test(text)
     : !/^[-+]?inf/i.test(text);
   return isLost ? undefined : score;
 }
 
-/** A decimal or hexadecimal number or an infinity; undefined for anything else. */
+/** Parses a decimal or hexadecimal number, or an infinity. Returns undefined for any other text. */
 export function strtod(text: string): number | undefined {
   if (/^[-+]?(\d+(\.\d*)?|\.\d+)(e[-+]?\d+)?$/i.test(text)) return Number(text);
   const sign = text.startsWith('-') ? -1 : 1;
@@ -33,8 +33,8 @@ export function strtod(text: string): number | undefined {
 }
 
 /**
- * As Redis prints doubles since 7.2 (`d2string`): whole numbers up to 2^62 in full, others with the fewest
- * digits that say which it is.
+ * Formats a double as Redis does since 7.2 (`d2string`). Integers up to 2^62 are written in full, and other
+ * numbers with the fewest digits that identify the double.
  */
 export function scoreText(score: number): string {
   if (!Number.isFinite(score)) return score > 0 ? 'inf' : '-inf';
@@ -55,7 +55,7 @@ export function scoreText(score: number): string {
   return `${sign}${digits[0]}${rest}e${exponent < 0 ? '-' : '+'}${Math.abs(exponent)}`;
 }
 
-/** As it is kept: there is one zero, so that whole numbers can be added to it. */
+/** Formats a score for storage. Negative zero is stored as `0`, so that integers can be added to it. */
 export function storedScore(score: number): string {
   return scoreText(score === 0 ? 0 : score);
 }

@@ -1,6 +1,6 @@
 /**
- * What Kubernetes says in the environment of each container of a Service named `ringkv`: not of this node,
- * though it looks like its settings
+ * Whether this is an environment variable that Kubernetes sets for a Service named `ringkv`. Such variables
+ * look like settings of this node, but are not
  * (https://kubernetes.io/docs/concepts/services-networking/service/#environment-variables).
  */
 export function isServiceLink(name: string, value: string | undefined): boolean {
