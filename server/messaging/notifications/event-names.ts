@@ -3,12 +3,12 @@ import { parseInteger } from '../../formats/index.js';
 import type { EventClass } from '../../settings/config/index.js';
 
 /**
- * What a command does to its keys, in the order in which they stand in its arguments; of the last name are
- * all that follow.
+ * A command's event names, one for each key in argument order. The last name also applies to all further
+ * keys. An empty name means that the key gets no event.
  */
 type Names = readonly string[];
 
-/** Commands whose event is not called as they are, as `redis-server` tells them. */
+/** The event names of commands whose events `redis-server` does not name after the command. */
 const NAMES: Readonly<Record<string, Names | ((argv: readonly string[]) => Names)>> = {
   ...events('set', 'setnx setex psetex getset mset msetnx msetex bitop cas kv.put'),
   ...events('incrby', 'incr decr decrby'),
@@ -48,15 +48,20 @@ const NAMES: Readonly<Record<string, Names | ((argv: readonly string[]) => Names
   zadd: (argv) => [argv.some((word, i) => i > 1 && /^incr$/i.test(word)) ? 'zincr' : 'zadd'],
 };
 
-/** They make elements go: if none is left the key is deleted, which is an event of its own. */
+/** Events that remove elements. If the collection becomes empty, a separate `del` event follows. */
 const TAKES = /^(hdel|[lr]pop|lrem|ltrim|srem|spop|zrem.*|zpop.*)$/;
-/** What is put elsewhere is there before it is taken away. */
+/** Commands that publish the events of the destination key before those of the source key. */
 export const TELLS_LAST_FIRST: ReadonlySet<string> = new Set(['lmove', 'rpoplpush', 'blmove', 'brpoplpush']);
-/** Their second key is a new one, also in the place of another, and that is told before everything else. */
+/**
+ * Commands whose destination gets a `new` event even if it overwrites a key. That event is published first.
+ */
 export const MAKES_ANEW: ReadonlySet<string> = new Set(['copy', 'move', 'rename', 'renamenx']);
-/** They say by themselves that the key is gone. */
+/** These events already say that the key is gone, so no `del` event follows. */
 const LEAVES = /^(rename|move)_from$/;
-/** Of their keys they write the first, and read the others: which may be the same one. */
+/**
+ * Commands that write only their first key. The other keys are sources and get no event, even if one of them
+ * is also the destination.
+ */
 const STORES_IN_FIRST = /^(bitop|pfmerge|.*store)$/;
 const GENERIC = /^(del|expired|expire|persist|restore|copy_to|(rename|move)_.*)$/;
 
@@ -69,9 +74,11 @@ const CLASS_OF_GROUP: Readonly<Record<string, EventClass>> = {
   stream: 't',
 };
 
-/** A key as a command has found it, and as it left it. */
+/**
+ * The state of a key before a command (`was` there, `didExpire`: had a TTL) and after it (`is`, `expires`).
+ */
 export interface WrittenKey {
-  /** Where it stands among the command's keys. */
+  /** The key's index among the command's keys. */
   readonly place: number;
   readonly was: boolean;
   readonly is: boolean;
@@ -79,7 +86,7 @@ export interface WrittenKey {
   readonly expires: boolean;
 }
 
-/** The events of one written key, in their order. */
+/** Returns the names of the events for one written key, in the order in which they are published. */
 export function eventsOf({ spec }: CommandRow, argv: readonly string[], key: WrittenKey): string[] {
   const given = NAMES[spec.name] ?? [spec.name.replace('|', '-')];
   const names = typeof given === 'function' ? given(argv) : given;
@@ -87,7 +94,7 @@ export function eventsOf({ spec }: CommandRow, argv: readonly string[], key: Wri
   if (name === '' || (key.place > 0 && STORES_IN_FIRST.test(spec.name))) return [];
   if (spec.name === 'msetex') return key.expires && !keepsExpiry(argv) ? ['expire', name] : [name];
   if (spec.name === 'increx' && key.is) return [name, ...timeOf(argv, key)];
-  // With a time that has passed already.
+  // The command set an expiry time that has already passed, which deletes the key.
   if (name === 'set' && !key.is) return ['del'];
   if (name === 'set' && spec.name !== 'bitop')
     return key.expires && !keepsExpiry(argv) ? ['set', 'expire'] : ['set'];
@@ -99,7 +106,7 @@ export function eventsOf({ spec }: CommandRow, argv: readonly string[], key: Wri
   return TAKES.test(name) ? [name, 'del'] : ['del'];
 }
 
-/** LTRIM has an event even if it changes nothing, unless its arguments are wrong. */
+/** Whether the command publishes its event even if it changes nothing. Only LTRIM with valid indexes does. */
 export function tellsOfNothing({ spec }: CommandRow, argv: readonly string[]): boolean {
   return spec.name === 'ltrim' && argv.slice(2).every((at) => parseInteger(at) !== undefined);
 }
@@ -121,7 +128,7 @@ function push(side: string): string {
   return /^left$/i.test(side) ? 'lpush' : 'rpush';
 }
 
-/** What INCREX has done to the key's time. */
+/** Returns the event for INCREX's change to the key's TTL: `expire`, `persist` or none. */
 function timeOf(argv: readonly string[], { expires, didExpire }: WrittenKey): readonly string[] {
   const options = argv.slice(2).map((word) => word.toLowerCase());
   if (options.includes('persist')) return didExpire ? ['persist'] : [];

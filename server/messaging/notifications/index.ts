@@ -1,3 +1,3 @@
-// Keyspace notifications: tells subscribers what a command has done to its keys.
+// Keyspace notifications: publishes events about what commands do to their keys.
 
 export { KeyEvents } from './key-events.js';

@@ -10,8 +10,8 @@ import { classOf, eventsOf, MAKES_ANEW, TELLS_LAST_FIRST, tellsOfNothing } from 
 import { streamEvents } from './stream-events.js';
 
 /**
- * What of a call writes a key, its first argument, and where the database stands behind that; -1: always the
- * call's.
+ * The methods of a call that write the key in their first argument. Each number is the index of the database
+ * among the arguments after the key. -1 means that the method always uses the call's database.
  */
 const WRITES: Readonly<Record<string, number>> = {
   write: 2,
@@ -26,7 +26,7 @@ const WRITES: Readonly<Record<string, number>> = {
   remove: 0,
 };
 
-/** One thing that has happened to a key. */
+/** One keyspace notification. */
 interface KeyEvent {
   readonly type: EventClass;
   readonly name: string;
@@ -39,21 +39,21 @@ interface Touched {
   readonly db: number;
   readonly key: string;
   readonly was: boolean;
-  /** It had a time to expire at. */
+  /** The key had a TTL. */
   readonly didExpire: boolean;
-  /** It was there, but had expired, and nobody has told so yet. */
+  /** The key was still stored but had expired, so an `expired` event is due. */
   readonly expired: boolean;
-  /** Of a stream: what was done to it. */
+  /** The events of a stream edit. Undefined for any other write. */
   readonly streamEvents: readonly string[] | undefined;
 }
 
 /**
- * Keyspace notifications (https://redis.io/docs/latest/develop/use/keyspace-notifications/): the node that
- * runs a write publishes what it did, once enough replicas have it. It does so as soon as one node of the
- * cluster has `notify-keyspace-events`.
+ * Keyspace notifications (https://redis.io/docs/latest/develop/use/keyspace-notifications/). The node that
+ * runs a write publishes its events once enough replicas have the write. All nodes publish if any node of the
+ * cluster sets `notify-keyspace-events`.
  */
 export class KeyEvents implements CallWatcher {
-  /** Of each node that wants any. */
+  /** The event classes in `notify-keyspace-events`, one set for each node that has enabled notifications. */
   private wanted: readonly ReadonlySet<EventClass>[] = [];
 
   constructor(
@@ -73,7 +73,7 @@ export class KeyEvents implements CallWatcher {
     take();
   }
 
-  /** With what expires on this node, and what it evicts. */
+  /** Creates an instance that also publishes this node's expirations and evictions. */
   static of(
     subscribers: Subscribers,
     settings: Settings,
@@ -86,7 +86,7 @@ export class KeyEvents implements CallWatcher {
     keyspace: { numberOf(stored: number): number },
   ): KeyEvents {
     const events = new KeyEvents(subscribers, settings);
-    // Each replica sweeps: one of them tells.
+    // Every replica removes expired keys, but only the slot's first live replica publishes the event.
     sweeper.onExpired = ({ db, slot, key }) => {
       if (events.isOn && node.ready && node.topology.firstLive[slot] === node.topology.self)
         events.expired(keyspace.numberOf(db), key);
@@ -103,7 +103,7 @@ export class KeyEvents implements CallWatcher {
     return this.wanted.length > 0;
   }
 
-  /** Runs a command and notes what it does to its keys. */
+  /** Runs a command, and publishes its events once its outcome is certain. */
   run(call: ServerCall): void {
     const { row } = call;
     if (!row.isWrite) return this.runRead(call);
@@ -117,12 +117,14 @@ export class KeyEvents implements CallWatcher {
     });
   }
 
-  /** It was swept. */
+  /** Publishes the event for an expired key that the sweeper has removed. */
   expired(db: number, key: string): void {
     this.tell({ type: 'x', name: 'expired', db, key });
   }
 
-  /** Fields of a hash were swept, perhaps all. */
+  /**
+   * Publishes the event for expired hash fields. `isGone` is true if no field is left, so the key is deleted.
+   */
   fieldsExpired(db: number, key: string, isGone: boolean): void {
     this.tell({ type: 'h', name: 'hexpired', db, key });
     if (isGone) this.tell({ type: 'g', name: 'del', db, key });
@@ -153,7 +155,9 @@ export class KeyEvents implements CallWatcher {
   }
 }
 
-/** The call, with every key that is written through it noted first. */
+/**
+ * Returns a proxy of the call that records each key's state in `touched` before the first write to that key.
+ */
 function watched(call: ServerCall, touched: Map<string, Touched>): ServerCall {
   return new Proxy(call, {
     get(target, name) {
@@ -180,7 +184,7 @@ function watched(call: ServerCall, touched: Map<string, Touched>): ServerCall {
   });
 }
 
-/** The command's keys that are there, whether or not it has changed them. */
+/** Adds all of the command's existing keys to `touched`, even if the command did not change them. */
 function noteAll(call: ServerCall, touched: Map<string, Touched>): void {
   for (const { db, key } of call.row.keysOf(call.argv, call.db))
     if (!touched.has(`${db}:${key}`) && call.exists(key, db))
@@ -194,7 +198,10 @@ function noteAll(call: ServerCall, touched: Map<string, Touched>): void {
       });
 }
 
-/** Adds what is in a set, or in a sorted set with that score. Of a hash Redis tells that too. */
+/**
+ * Whether an edit of a set or sorted set only adds members that are already present, with the same score.
+ * Always false for a hash, because Redis publishes an event even if a field keeps its value.
+ */
 function changesNothing(call: ServerCall, key: string, rest: readonly unknown[]): boolean {
   const [type, edits] = rest as readonly [CollectionType, readonly Edit[]];
   if ((type !== SET && type !== SORTED_SET) || rest[2] !== undefined) return false;
@@ -218,7 +225,10 @@ function streamEventsOf(
     : undefined;
 }
 
-/** Of a key that is there. A conflict policy is not asked for a value: it may refuse to make one. */
+/**
+ * Whether an existing key has a TTL. Under a conflict policy the siblings are examined directly, because the
+ * policy may refuse to produce a value.
+ */
 function hasExpiry(call: ServerCall, key: string, db: number): boolean {
   const record = call.recordOf(key, db);
   if (call.server.policies.ofRecord(db, key, record) === null) return call.readAny(key, db)!.expireAt > 0;
@@ -236,13 +246,13 @@ function eventsIn(call: ServerCall, touched: ReadonlyMap<string, Touched>): KeyE
   const { row, argv } = call;
   const gone = new Set<Touched>();
   const keys = row.keysOf(argv, call.db);
-  // ZUNIONSTORE and its like: the row names the destination last, though it stands first.
+  // For commands like ZUNIONSTORE, `keysOf` lists the destination last, though it is the first argument.
   const isTurned = row.spec.counted !== undefined && row.spec.keys.first > 0;
   const byKey = (isTurned ? [keys.at(-1)!, ...keys.slice(0, -1)] : keys).map(({ db, key }, place) => {
     const one = touched.get(`${db}:${key}`);
     if (one === undefined) return [];
     const is = call.exists(key, db);
-    // It may be named several times.
+    // A command may name a key several times. Report its deletion only once.
     if (!is && gone.has(one)) return [];
     if (!is) gone.add(one);
     const expires = is && hasExpiry(call, key, db);

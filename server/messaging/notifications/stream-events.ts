@@ -1,7 +1,7 @@
 import { CONSUMER, ENTRY, IDEMPOTENCE } from '../../../storage/values/index.js';
 import type { Edit, Elements } from '../../execution/table/index.js';
 
-/** Their own effect Redis does not tell. */
+/** Stream commands for which Redis publishes no event under the command's own name. */
 const SILENT: ReadonlySet<string> = new Set([
   'xreadgroup',
   'xclaim',
@@ -13,8 +13,8 @@ const SILENT: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * The events of a command that changes the stream so, which cannot be told by the command's name. `isCut`:
- * entries go that the edits do not name.
+ * Derives the event names of a stream command from its edits, because the command's name is not enough.
+ * `isCut` is true if the command also trims entries that the edits do not list.
  */
 export function streamEvents(
   command: string,
@@ -26,7 +26,7 @@ export function streamEvents(
   const isDeleted = isCut || names.some(({ name, isGone }) => isGone && name.startsWith(ENTRY));
   if (command === 'xdelex' || command === 'xackdel') return isDeleted ? ['xdel'] : [];
   const own = SILENT.has(command) ? [] : [command.replace('|', '-')];
-  // An entry that was sent again is not added, only counted.
+  // A duplicate of an idempotent XADD only updates a counter. It adds no entry, so it has no event.
   if (command === 'xadd' && names.every(({ name }) => name.startsWith(IDEMPOTENCE))) return [];
   if (command === 'xadd') return isDeleted ? [...own, 'xtrim'] : own;
   const isJoined = names.some(

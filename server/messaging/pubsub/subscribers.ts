@@ -8,10 +8,10 @@ import { type ReplyBytes, ReplyWriter, type RespVersion } from '../../connection
 import { globMatch } from '../../formats/index.js';
 import type { Settings } from '../../settings/config/index.js';
 
-/** A message is no answer to a command about keys: it need not wait for any. */
+/** A pub/sub message concerns no slot, so it need not wait for replies to commands with keys. */
 const NO_SLOTS: ReadonlySet<number> = new Set();
 
-/** What is there before the server is put together. */
+/** The parts of a node that exist before the server is assembled. */
 interface Opened {
   readonly transport: Transport;
   readonly settings: Settings;
@@ -19,7 +19,7 @@ interface Opened {
 
 type ByName = Map<string, Set<ClientState>>;
 
-/** The clients of this node by what they have subscribed to. */
+/** This node's subscribed clients, indexed by channel or pattern. */
 export class Subscribers {
   private readonly clients: Readonly<Record<ChannelKind, ByName>> = {
     [Kind.Channel]: new Map(),
@@ -27,7 +27,7 @@ export class Subscribers {
     [Kind.ShardChannel]: new Map(),
   };
 
-  /** Of this node, joined with those of the others. */
+  /** Creates this node's subscriber table and connects it to the cluster's pub/sub. */
   static of(node: Node, { transport, settings }: Opened, turn: Turn, clock: Clock): Subscribers {
     const cluster: PubSub = new PubSub(transport, {
       plan: turn.addOnDemand(
@@ -49,7 +49,7 @@ export class Subscribers {
     cluster.deliver = (kind, channel, message) => void this.deliver(kind, channel, message);
   }
 
-  /** Channels or patterns with subscribers on this node. */
+  /** Returns the number of channels or patterns of this kind that have subscribers on this node. */
   count(kind: ChannelKind): number {
     return this.clients[kind].size;
   }
@@ -73,7 +73,7 @@ export class Subscribers {
     this.cluster.listen(kind, name, clients.size);
   }
 
-  /** The connection has ended, or begins anew. */
+  /** Removes all subscriptions of a client whose connection is closed or reset. */
   forget(client: ClientState): void {
     const { subscriptions } = client;
     if (subscriptions === null) return;
@@ -82,14 +82,14 @@ export class Subscribers {
     client.subscriptions = null;
   }
 
-  /** How many a message will reach in the whole cluster. */
+  /** Returns the number of subscribers in the whole cluster that a message on this channel would reach. */
   reach(kind: ChannelKind, channel: string): number {
     let clients = 0;
     for (const listeners of this.cluster.everywhere()) clients += listeners.reached(kind, channel, globMatch);
     return clients;
   }
 
-  /** To all subscribers in the cluster; how many they are. */
+  /** Sends a message to its subscribers in the whole cluster, and returns their number. */
   publish(kind: ChannelKind, channel: string, message: string): number {
     return this.deliver(kind, channel, message) + this.cluster.publish(kind, channel, message);
   }

@@ -2,9 +2,9 @@ import type { Operation } from '../../../cluster/replication/index.js';
 import type { KeyRecord } from '../../../storage/values/index.js';
 
 /**
- * What a client with CLIENT TRACKING has read in a draft. A draft's writes all come at its end, and each
- * takes its key out of the tracking table. So a key that was read after its last write has to be remembered
- * after them.
+ * The keys that a client with CLIENT TRACKING has read in a draft, a run whose writes are buffered until it
+ * ends. Applying a write removes its key from the tracking table. So a key that was read after its last write
+ * must be added to the table after the writes are applied.
  */
 export class DraftReads {
   private readonly reads: { readonly place: number; readonly record: KeyRecord | null }[] = [];
@@ -15,14 +15,14 @@ export class DraftReads {
     private readonly remember: (key: string, slot: number) => void,
   ) {}
 
-  /** The key at that place of the operation was read just now. */
+  /** Records that the client has just read the key at index `place` of the operation. */
   add(place: number): void {
     this.reads.push({ place, record: this.operation.record(place) });
   }
 
   /**
-   * The draft is complete. What it has changed since it was read is remembered now, so that its writes
-   * invalidate it.
+   * Call this before the buffered writes are applied. Keys that changed after they were read enter the
+   * tracking table at once, so that the writes invalidate them. The other keys wait for `afterWrites`.
    */
   beforeWrites(): void {
     for (const { place, record } of this.reads) {

@@ -1,4 +1,4 @@
-// Client-side caching: remembers who has read which key, and tells them when it changes.
+// Client-side caching: records which clients have read each key, and notifies them when the key changes.
 
 export { DraftReads } from './draft-reads.js';
 export { Tracking } from './tracking.js';

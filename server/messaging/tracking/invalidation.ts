@@ -1,12 +1,12 @@
 import type { ClientState } from '../../connections/client/index.js';
 import { type ReplyBytes, ReplyWriter } from '../../connections/resp/index.js';
 
-/** The channel by which connections that speak RESP2 get what others push. */
+/** The pub/sub channel on which RESP2 connections receive invalidation messages. */
 const INVALIDATE_CHANNEL = '__redis__:invalidate';
 
 /**
- * As the connection that gets it understands it; null: it has no way to understand any. `keys` null:
- * everything.
+ * Encodes an invalidation message for the connection `to`. A null `keys` invalidates all keys. Returns null
+ * for a RESP2 connection, unless it is a subscribed target of REDIRECT.
  */
 export function invalidation(
   to: ClientState,
@@ -30,7 +30,7 @@ export function invalidation(
   return writer.take();
 }
 
-/** For a connection that speaks RESP3. */
+/** Encodes the RESP3 push message that tells a client that its REDIRECT target, client `id`, is gone. */
 export function brokenRedirect(id: number): ReplyBytes {
   const writer = new ReplyWriter(3);
   writer.push(2);

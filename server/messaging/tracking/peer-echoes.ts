@@ -1,14 +1,18 @@
-/** A peer's report waits for this node's own change for one to two such periods, ms. */
+/**
+ * A peer's report of a changed key is held for one to two of these periods, while this node has yet to apply
+ * the same change.
+ */
 const PERIOD_MS = 500;
-/** So many keys are kept in a period. Reports of further ones are passed on at once. */
+/** The most keys that one period's map holds. Peers' reports beyond this limit are broadcast at once. */
 const MOST_KEYS = 100_000;
 
-/** Counts by key: those of this period, and those of the one before. */
+/** Counts by key: first for the current period, then for the previous one. */
 type Counts = readonly [Map<string, number>, Map<string, number>];
 
 /**
- * In an unsharded cluster every replica reports the keys of a step. A broadcast should name them once and
- * together, which it does when this node applies the step. That change cancels one report of each peer.
+ * Suppresses duplicate BCAST invalidations. In an unsharded cluster every replica reports the keys that a
+ * step changes. Clients should get those keys once and together, when this node applies the step. So each
+ * change applied here cancels one report from each peer.
  */
 export class PeerEchoes {
   private expected: Counts = [new Map(), new Map()];
@@ -19,12 +23,18 @@ export class PeerEchoes {
     for (let i = 0; i < peers; i++) if (!takeOne(this.reported, key)) addOne(this.expected, key);
   }
 
-  /** False: the report has to be passed on at once. */
+  /**
+   * Takes a peer's report of a changed key. Returns true if the report was cancelled or is being held, and
+   * false if the caller must broadcast it at once.
+   */
   absorbs(key: string): boolean {
     return takeOne(this.expected, key) || addOne(this.reported, key);
   }
 
-  /** The reported keys that this node has not changed in time. */
+  /**
+   * Starts a new period if one is due. Returns the keys that peers have reported but this node has not
+   * changed in time.
+   */
   takeOverdue(elapsedMs: number): Iterable<string> {
     if (elapsedMs < this.endsMs) return [];
     this.endsMs = elapsedMs + PERIOD_MS;

@@ -1,19 +1,19 @@
 import type { ClientState } from '../../connections/client/index.js';
 
 /**
- * Changed keys kept for one message to broadcasting clients; beyond it they are told that anything may have
- * changed.
+ * The most changed keys in one BCAST message for a prefix. Beyond that, its clients are told to invalidate
+ * all keys.
  */
 const MAX_BROADCAST_KEYS = 10_000;
 
-/** Who wants to hear of keys that begin so, and what there is to tell at the end of this turn. */
+/** The clients that track one key prefix, and the changed keys to send them at the end of this turn. */
 interface Prefix {
   readonly clients: Set<ClientState>;
-  /** Each with the client whose command changed it, as far as that is known. */
+  /** Maps each changed key to the client that last changed it, for NOLOOP. Null if no client is credited. */
   changed: Map<string, ClientState | null>;
 }
 
-/** CLIENT TRACKING BCAST: clients by the prefixes they have asked for. */
+/** The clients of CLIENT TRACKING BCAST, indexed by the prefixes that they track. */
 export class PrefixTable {
   private readonly prefixes = new Map<string, Prefix>();
 
@@ -40,8 +40,8 @@ export class PrefixTable {
   }
 
   /**
-   * What each client is to be told, prefix by prefix and key by key in the order of their bytes; null: too
-   * much to be named.
+   * Passes the pending changed keys to `tell` for each prefix and client, and clears them. Prefixes and keys
+   * come in byte order. `keys` is null if too many keys have changed to list them.
    */
   take(tell: (client: ClientState, keys: readonly string[] | null) => void): void {
     const inOrder = [...this.prefixes]
@@ -64,7 +64,7 @@ export class PrefixTable {
   }
 }
 
-/** Not by the alphabet of some language. */
+/** Compares strings by their bytes, regardless of locale. */
 function byBytes(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }

@@ -1,12 +1,14 @@
-/** Keys that are noted at most. At the bound all keys count as changed for the scripts under way. */
+/**
+ * The most changed keys that are recorded. Beyond that, all keys count as changed for the running scripts.
+ */
 const MAX_KEYS = 10_000;
 
 /**
- * The keys that have changed while scripts of tracking clients are under way in a cluster. A script's reads
- * are known only when it has ended, and the news of a change may be here before that.
+ * The keys that have changed while scripts of tracking clients run in a cluster. A script's reads are known
+ * only when it ends, and the report of a change may arrive before that.
  */
 export class RecentChanges {
-  /** Counts changes. */
+  /** A logical clock that advances with each recorded change. */
   private moment = 0;
   private allChangedAt = 0;
   private readonly changedAt = new Map<string, number>();
@@ -16,7 +18,7 @@ export class RecentChanges {
     return this.scripts > 0;
   }
 
-  /** A script begins. The result is for `hasChanged`. */
+  /** Registers a script that starts. Returns the value to pass to `hasChanged` as `since`. */
   begin(): number {
     this.scripts++;
     return this.moment;

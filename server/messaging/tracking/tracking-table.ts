@@ -1,21 +1,21 @@
 import { SLOTS } from '../../../cluster/ring/index.js';
 
-/** So many clients of one key are looked at, whether they are still there. */
+/** Once a key has this many clients, they are checked and the disconnected ones are removed. */
 const CROWD = 64;
 
-/** Ids of clients: nearly always there is one. */
+/** The ids of a key's clients. The usual single id is stored without a Set. */
 type Ids = number | Set<number>;
 
 /**
- * Which clients may hold which keys, by slot: Redis's tracking table (`src/tracking.c`). Like there,
- * databases make no difference, and a client that has gone is only noticed when its key comes up.
+ * Records which clients may have cached which keys, by slot. This is Redis's tracking table
+ * (`src/tracking.c`). As in Redis, it ignores database numbers, and removes disconnected clients lazily.
  */
 export class TrackingTable {
-  /** Keys, and clients of all keys together. */
+  /** The number of tracked keys. `items` is the number of pairs of a key and a client. */
   keys = 0;
   items = 0;
   private readonly slots: (Map<string, Ids> | undefined)[] = [];
-  /** Where the next key to be given up is looked for. */
+  /** The slot of the key that `next` last chose for eviction. The following search starts after it. */
   private hand = 0;
 
   constructor(private readonly isThere: (id: number) => boolean) {}
@@ -33,7 +33,8 @@ export class TrackingTable {
     } else if (ids.has(id)) return;
     else {
       ids.add(id);
-      // With each power of two: a key that never changes would keep all who have ever read it.
+      // Remove disconnected clients at each power of two. Otherwise a key that never changes would keep the
+      // id of every client that has ever read it.
       if (ids.size >= CROWD && (ids.size & (ids.size - 1)) === 0) this.dismiss(ids);
     }
     this.items++;
@@ -51,7 +52,7 @@ export class TrackingTable {
     return this.slots[slot] !== undefined;
   }
 
-  /** Takes a key out; who may hold it. */
+  /** Removes a key from the table, and returns the ids of the clients that may have cached it. */
   take(key: string, slot: number): Iterable<number> {
     const map = this.slots[slot];
     const ids = map?.get(key);
@@ -72,7 +73,9 @@ export class TrackingTable {
     return this.slots[slot]?.size ?? 0;
   }
 
-  /** Some key, another one each time: the oldest of the next slot that has any. */
+  /**
+   * Chooses a key to evict: the oldest key of the next slot that has any. Returns null if the table is empty.
+   */
   next(): { readonly key: string; readonly slot: number } | null {
     if (this.keys === 0) return null;
     for (;;) {

@@ -7,14 +7,17 @@ import { PrefixTable } from './prefix-table.js';
 import { RecentChanges } from './recent-changes.js';
 import { TrackingTable } from './tracking-table.js';
 
-/** What it needs of its server. */
+/** The services that `Tracking` needs from the server. */
 export interface TrackingHost {
   client(id: number): ClientState | undefined;
-  /** 0 = no limit. */
+  /** The most keys in the tracking table. 0 means no limit. */
   maxKeys(): number;
-  /** `flush` has to be called at the end of this turn. */
+  /** Schedules a call of `Tracking.flush` for the end of this turn of the event loop. */
   plan(): void;
-  /** This node applies every step, and the client's reads find each step that any replica has applied. */
+  /**
+   * Whether this node applies every step of an unsharded cluster, and the client's read level finds each step
+   * that any replica has applied.
+   */
   readsEveryStep(client: ClientState): boolean;
   livePeers(): number;
   readonly changes: {
@@ -25,8 +28,8 @@ export interface TrackingHost {
 }
 
 /**
- * Where it is not known what has changed so many keys are named; if it may be more, clients are told to
- * forget everything.
+ * When change reports for some slots are lost, their tracked keys are invalidated one by one, up to this
+ * number. If there are more, clients are told to invalidate all keys.
  */
 const MAX_NAMED = 1000;
 
@@ -34,14 +37,14 @@ const MAX_NAMED = 1000;
  * CLIENT TRACKING: server-assisted caching in clients
  * (https://redis.io/docs/latest/develop/reference/client-side-caching/).
  *
- * Promise: a client is told after it has read a key, at the latest when any replica that answered it knows of
- * a change; a message is never in front of the reply that it takes back. It may be told more often than there
- * was a change: each replica tells of it when it comes there, since a read at a low level may have had the
- * older value in between.
+ * A client that has read a key gets an invalidation at the latest when any replica that answered the read
+ * knows of a change. The invalidation never precedes the reply that it invalidates. One change may cause
+ * several invalidations: each replica reports the change on arrival, because a read at a low consistency
+ * level may have returned the older value in between.
  */
 export class Tracking implements ChangeListener {
   readonly table = new TrackingTable((id) => this.host.client(id) !== undefined);
-  /** Whose command runs, if it tracks: the changes until it has run are its own. */
+  /** The tracking client whose command is running, or null. NOLOOP treats changes as this client's own. */
   private writer: ClientState | null = null;
   private isInScript = false;
   private readonly recent = new RecentChanges();
@@ -50,7 +53,8 @@ export class Tracking implements ChangeListener {
   private broadcasting = 0;
   private readonly echoes = new PeerEchoes();
   /**
-   * `readsEveryStep` holds for all clients; undefined: not asked since the last tick or the last new client.
+   * Whether peers' duplicate change reports may be dropped, which requires `readsEveryStep` for all tracking
+   * clients. Undefined means that it must be computed again, after a tick or a call of `enable`.
    */
   private dropsEchoes: boolean | undefined;
 
@@ -64,7 +68,10 @@ export class Tracking implements ChangeListener {
     return this.prefixes.size;
   }
 
-  /** The options go together, and with those before (`client-tracking.ts` of the commands). */
+  /**
+   * Turns tracking on. The command (`client-tracking.ts`) has already checked that the options are compatible
+   * with each other and with the client's earlier ones.
+   */
   enable(client: ClientState, options: TrackingOptions): void {
     if (this.clients.size === 0) this.host.changes.listen(this);
     this.clients.add(client);
@@ -84,7 +91,7 @@ export class Tracking implements ChangeListener {
     }
   }
 
-  /** Also when the connection has ended. */
+  /** Turns tracking off for a client. This is also called when its connection closes. */
   disable(client: ClientState): void {
     const { tracking } = client;
     if (tracking === null) return;
@@ -97,15 +104,18 @@ export class Tracking implements ChangeListener {
     this.host.changes.listen(null);
   }
 
-  /** Before a key is asked for at other nodes: what changes there from now on comes here. */
+  /**
+   * Call this before reading a key from other nodes. It subscribes to the slot's changes and tracks the key.
+   */
   expect(client: ClientState, key: string, slot: number): void {
     this.host.changes.follow(slot);
     this.remember(client, key, slot);
   }
 
   /**
-   * Before a script runs in a cluster. `slots`: where it can read; null: anywhere. The result must be called
-   * once, with the keys that the script has read, and before the client is answered.
+   * Call this before a script runs in a cluster. `slots` are the slots that the script can read, or null for
+   * all. The returned function must be called once, with the keys that the script read, before the client is
+   * answered.
    */
   expectScript(client: ClientState, slots: readonly number[] | null): (keys: readonly string[]) => void {
     if (slots === null) this.host.changes.followAll();
@@ -120,16 +130,16 @@ export class Tracking implements ChangeListener {
     };
   }
 
-  /** The client has read the key. */
+  /** Records that the client has read the key, and evicts keys if the table exceeds its limit. */
   remember(client: ClientState, key: string, slot: number): void {
     this.table.add(key, slot, client.id);
     const most = this.host.maxKeys();
     if (most > 0) while (this.table.keys > most) this.giveUpOne();
   }
 
-  // --- what has changed ---
+  // --- changes ---
 
-  /** The changes that `work` makes are the client's own. */
+  /** Runs `work`, and attributes its changes to `client` for NOLOOP. */
   writing<Result>(client: ClientState, work: () => Result): Result {
     const before = this.writer;
     this.writer = client;
@@ -140,9 +150,7 @@ export class Tracking implements ChangeListener {
     }
   }
 
-  /**
-   * The changes that `work` makes are a script's. As in Redis, NOLOOP does not keep them out of a broadcast.
-   */
+  /** Runs `work` as a script. As in Redis, BCAST clients get a script's changes even with NOLOOP. */
   scripted<Result>(work: () => Result): Result {
     const before = this.isInScript;
     this.isInScript = true;
@@ -200,7 +208,7 @@ export class Tracking implements ChangeListener {
     return this.broadcasting > 0 || this.recent.isNoting || this.table.has(slot);
   }
 
-  /** The end of a turn: what was broadcast in it. */
+  /** Sends the BCAST invalidations that were collected during this turn of the event loop. */
   flush(): void {
     if (this.broadcasting > 0) this.prefixes.take((client, keys) => this.tell(client, keys));
   }
@@ -215,13 +223,16 @@ export class Tracking implements ChangeListener {
     }
   }
 
-  /** Redis's way of keeping the table small: the clients are told that the key has changed. */
+  /**
+   * Evicts one key from the tracking table. As in Redis, its clients get an invalidation as if it had
+   * changed.
+   */
   private giveUpOne(): void {
     const { key, slot } = this.table.next()!;
     this.invalidate(key, slot);
   }
 
-  /** `keys` null: everything. */
+  /** Sends an invalidation to the client or its REDIRECT target. A null `keys` invalidates all keys. */
   private tell(client: ClientState, keys: readonly string[] | null): void {
     const tracking = client.tracking!;
     const { redirect } = tracking.options;
@@ -236,7 +247,8 @@ export class Tracking implements ChangeListener {
       const bytes = invalidation(to, redirect !== 0, keys);
       if (bytes !== null) to.push(bytes, to === client ? slots : null);
     };
-    // In front of no reply of the client's own, as far as that is in our hands with two connections.
+    // A redirected invalidation waits for the client's pending replies on these slots. The order of arrival
+    // over two connections still cannot be guaranteed.
     if (to === client) push();
     else client.whenAnswered(push, slots);
   }
