@@ -5,14 +5,17 @@ import { count, ms, time } from './words.js';
 
 const WIDTH = 600;
 const HEIGHT = 120;
-/** A page that was just opened has a shorter chart, not an empty one. */
+/**
+ * The shortest and the longest time span of a chart. A newly opened page starts with the shortest, so that
+ * its chart does not look empty.
+ */
 const SPAN_MS = [30_000, 120_000] as const;
 
 interface Chart {
   readonly title: string;
   readonly value: (work: WorkView) => number;
   readonly text: (value: number) => string;
-  /** The scale never shows less: a quiet cluster has a flat line. */
+  /** The minimum for the top of the y axis, so that a quiet cluster shows a flat line. */
   readonly least: number;
 }
 
@@ -21,7 +24,7 @@ const CHARTS: readonly Chart[] = [
   { title: 'Latency, p99', value: ({ p99 }) => p99, text: ms, least: 1 },
 ];
 
-/** Requests and latencies of the last two minutes. */
+/** Draws the charts of request rate and p99 latency for up to the last two minutes. */
 export function charts(looks: readonly Look[]): JSX.Element[] {
   return CHARTS.map((chart) => drawn(chart, looks));
 }
@@ -64,7 +67,7 @@ function drawn({ title, value, text, least }: Chart, looks: readonly Look[]): JS
   ]);
 }
 
-/** 1, 2 or 5 times a power of ten. */
+/** Rounds up to 1, 2 or 5 times a power of ten. */
 function niceTop(value: number): number {
   const power = 10 ** Math.floor(Math.log10(value));
   return ([1, 2, 5].find((step) => step * power >= value) ?? 10) * power;

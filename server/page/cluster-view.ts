@@ -1,26 +1,26 @@
 import type { RingMember } from '../../cluster/ring/ring-tokens.js';
 
 /**
- * What `/cluster` answers and the page shows. Times are ms, sizes bytes, unless a name says otherwise.
- * Members go by their `address`.
+ * The response of `/cluster`, which the status page shows. Times are in ms and sizes in bytes, unless a name
+ * says otherwise. Members are referred to by their `address`.
  */
 export interface ClusterView {
-  /** Unix ms. */
+  /** When the view was made, in Unix ms. */
   readonly time: number;
-  /** The node that was asked. */
+  /** The address of the node that answered the request. */
   readonly asked: string;
-  /** The gravest of `advice`. */
+  /** The highest severity in `advice`, or `ok` if there is no advice. */
   readonly state: Gravity;
   readonly advice: readonly Advice[];
   readonly replicas: number;
   readonly vnodes: number;
-  /** The setting: beginnings of keys that share a slot. */
+  /** The value of the `slot-prefixes` setting: key prefixes whose keys share a slot. */
   readonly slotPrefixes: string;
   readonly ring: RingChangeView;
   readonly read: WorkView;
   readonly write: WorkView;
   readonly members: readonly MemberView[];
-  /** What members have missed and others keep for them. */
+  /** For each member that has missed writes, a summary of the hints that other nodes keep for it. */
   readonly hints: readonly HintView[];
   readonly repair: RepairView;
   readonly hotKeys: readonly HotKeyView[];
@@ -29,16 +29,16 @@ export interface ClusterView {
 export const GRAVITIES = ['ok', 'info', 'warning', 'critical'] as const;
 export type Gravity = (typeof GRAVITIES)[number];
 
-/** What somebody should know, and do. */
+/** A condition that the operator should know about, and what to do about it. */
 export interface Advice {
   readonly gravity: Exclude<Gravity, 'ok'>;
   readonly title: string;
   readonly text: string;
-  /** To be typed as it is, but for words in capitals. */
+  /** Commands for the operator to type. Words in capitals are placeholders. */
   readonly commands: readonly string[];
 }
 
-/** Of commands with keys that clients have asked for lately. */
+/** The recent rate and latency percentiles (ms) of client commands that have keys. */
 export interface WorkView {
   readonly perSecond: number;
   readonly p50: number;
@@ -49,7 +49,7 @@ export interface WorkView {
 export interface RingChangeView {
   readonly epoch: number;
   readonly phase: string;
-  /** In words; empty: no change is under way. */
+  /** A description of the ring change in progress. Empty if there is none. */
   readonly change: string;
   /** `sharded` or `unsharded`. */
   readonly mode: string;
@@ -57,22 +57,22 @@ export interface RingChangeView {
   readonly slotsTotal: number;
   readonly bytes: number;
   readonly bytesPerSecond: number;
-  /** null: nobody can say. */
+  /** The estimated time until the slots have moved. Null if there is no estimate. */
   readonly secondsLeft: number | null;
   readonly waitingFor: readonly string[];
-  /** Why no node can join, and what to do; undefined: one can. */
+  /** Why no node can join, and what to do about it. Undefined if a node can join. */
   readonly joinObjection?: string;
-  /** Empty if the cluster is sharded, or has no majority. */
+  /** The leader of an unsharded cluster. Empty if the cluster is sharded or has no majority. */
   readonly leader?: string;
-  /** How many more nodes may fail; negative if too many have. */
+  /** How many more nodes may fail before writes stop. Negative if too many have already failed. */
   readonly canLose?: number;
-  /** Which nodes cannot vote, and what to do; empty if all can. */
+  /** A text that says which nodes cannot vote, and what to do. Empty if all can vote. */
   readonly votingTrouble?: string;
-  /** The share of slots of which fewer than a majority of the replicas is up. */
+  /** The fraction of slots, from 0 to 1, that have fewer than a majority of their replicas up. */
   readonly withoutMajority: number;
   /**
-   * Whose the slots are, and, while they move, whose they are to be (in the phase `clearing`: whose they
-   * were).
+   * The ring members that own the slots. During a ring change, `other` lists the future members, or the
+   * former ones in the phase `clearing`. Otherwise `other` is null.
    */
   readonly current: readonly RingMember[];
   readonly other: readonly RingMember[] | null;
@@ -80,28 +80,31 @@ export interface RingChangeView {
 
 export interface MemberView {
   readonly id: string;
-  /** Where clients reach it. */
+  /** The address that clients connect to. */
   readonly address: string;
-  /** Its name in the ring. */
+  /** The member's cluster bus address, which is its name in the ring. */
   readonly bus: string;
   readonly rack: string;
   readonly weight: number;
-  /** `up`, `suspect` or `down`, as the node sees it that was asked. */
+  /** `up`, `suspect` or `down`, as seen by the node that answered the request. */
   readonly state: string;
   readonly filling: boolean;
-  /** It keeps others waiting, who do without it as far as they can. */
+  /** The member answers slowly, so the other nodes avoid it where they can. */
   readonly slow: boolean;
-  /** What the present change of the ring makes of it; `member`: nothing. */
+  /** The member's role in the ring change in progress. It is `member` if the node has no special role. */
   readonly role: string;
-  /** By how much its clock is off, if it is more than allowed. */
+  /** The offset of the member's clock in ms, if it exceeds the allowed drift. Otherwise 0. */
   readonly clockOffBy: number;
   readonly version: string;
-  /** Of all copies of slots. */
+  /** The member's fraction of all slot replicas in the cluster, from 0 to 1. */
   readonly share: number;
-  /** null: it did not say. */
+  /** The member's key count. Null if the member did not report it. */
   readonly keys: number | null;
   readonly diskBytes: number | null;
-  /** What only the member itself knows; null: it is down, or older than that. */
+  /**
+   * Statistics that the member reports about itself. Null if it sent none, for example because it is down or
+   * runs an older version.
+   */
   readonly report: MemberReport | null;
 }
 
@@ -112,10 +115,10 @@ export interface MemberReport {
   readonly memoryBytes: number;
   readonly diskSize: number;
   readonly diskFree: number;
-  /** Why its disk takes no writes; empty: it does. */
+  /** Why the member's disk refuses writes. Empty if the disk accepts them. */
   readonly writeError: string;
   readonly damagedRecords: number;
-  /** Of the certificate that runs out first; null: it has none. */
+  /** Seconds until the first of the member's TLS certificates expires. Null if it has no certificate. */
   readonly certificateSeconds: number | null;
 }
 
@@ -127,12 +130,14 @@ export interface HintView {
   readonly delivering: boolean;
 }
 
-/** All nodes together. A slot counts once for each pair of nodes that compare it. */
+/**
+ * The progress of repair, summed over all nodes. A slot counts once for each pair of nodes that compare it.
+ */
 export interface RepairView {
   readonly running: boolean;
   readonly slotsLeft: number;
   readonly slotsTotal: number;
-  /** Nodes that could not compare all they have. */
+  /** The addresses of nodes whose repair could not compare all their data. */
   readonly failing: readonly string[];
 }
 

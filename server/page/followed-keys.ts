@@ -3,7 +3,7 @@ import type { RingChange } from './ring-change.js';
 import type { Mark } from './ring-drawing.js';
 import { visible } from './words.js';
 
-/** Somebody who has yet to type one sees what happens to these. */
+/** The example keys that the list starts with. */
 const EXAMPLES = ['user:1', 'user:2', 'cart:1', 'cart:2', 'session:1'];
 const MOST = 50;
 const MOST_CHARACTERS = 1000;
@@ -12,8 +12,8 @@ let keys: readonly string[] = EXAMPLES;
 let typed = '';
 
 /**
- * Keys to be watched while nodes are tried out: who has their copies, and what becomes of these. `badge`
- * stands for a node.
+ * Draws an editable list of keys, with the nodes that hold each key before and after a simulated ring change.
+ * `badge` draws a node's icon, and `called` returns its display name.
  */
 export function followedKeys(
   change: RingChange,
@@ -65,7 +65,7 @@ export function followedKeys(
   ]);
 }
 
-/** Where they are on the ring; those that move stand out. */
+/** Returns a marker on the ring drawing for each listed key. Keys that gain a new replica are highlighted. */
 export function keyMarks({ follow }: RingChange): Mark[] {
   return keys.map((key) => {
     const { before, after, at } = follow(key);
@@ -74,7 +74,7 @@ export function keyMarks({ follow }: RingChange): Mark[] {
   });
 }
 
-/** Who keeps one; and who gives one to whom. */
+/** Draws the nodes that keep their replica of a key, and an arrow for each replica that moves. */
 function copiesOf(
   { before, after }: ReturnType<RingChange['follow']>,
   badge: (name: string) => JSX.Element,

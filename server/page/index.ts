@@ -1,4 +1,4 @@
-// The page of the HTTP port. It runs in a browser; the server shares only the shape of what it sends there.
+// The status page of the HTTP port. It runs in a browser. The server imports only the shape of its data.
 
 export {
   type Advice,

@@ -1,28 +1,28 @@
 import type { ClusterView } from './cluster-view.js';
 
 const ASK_EVERY_MS = 1000;
-/** Hidden pages look seldom: nobody sees it, and the title still tells. */
+/** The polling interval of a hidden tab. It still polls, because its title shows the cluster's state. */
 const HIDDEN_EVERY_MS = 10_000;
-/** A node that hangs must not leave "All is well" standing. */
+/** The timeout of a poll. Without it, the page would keep showing "All is well" while the node hangs. */
 const PATIENCE_MS = 5000;
-/** Two minutes of a look each second. */
+/** The number of samples kept for the charts: two minutes at one sample per second. */
 const KEPT = 120;
-/** What is left is extrapolated from the last so many looks. */
+/** The number of recent samples from which the remaining time of a task is estimated. */
 const PACE_LOOKS = 15;
 
-/** One look at the cluster, as the charts need it. */
+/** One sample of the cluster's state, with the fields that charts and progress estimates need. */
 export type Look = Pick<ClusterView, 'time' | 'read' | 'write' | 'hints' | 'repair'>;
 
 export interface Live {
-  /** The latest answer; undefined: there was none yet. */
+  /** The latest successful response. Undefined until the first one arrives. */
   readonly view: ClusterView | undefined;
-  /** Oldest first. */
+  /** The recent samples, oldest first. */
   readonly looks: readonly Look[];
-  /** Why there is no newer one; empty: there is. */
+  /** Why the latest poll failed. Empty if it succeeded. */
   readonly failure: string;
 }
 
-/** Asks for the cluster again and again, and tells `changed` what has come. */
+/** Polls `/cluster` forever, and calls `changed` after each poll, even a failed one. */
 export async function follow(changed: (live: Live) => void): Promise<never> {
   let live: Live = { view: undefined, looks: [], failure: '' };
   for (;;) {
@@ -34,7 +34,7 @@ export async function follow(changed: (live: Live) => void): Promise<never> {
 
 async function look({ view, looks }: Live): Promise<Live> {
   try {
-    // Browsers fetch no address with a password in it, which that of the page may have.
+    // The page's URL may contain a password, and browsers refuse to fetch such URLs. So build one without it.
     const url = new URL('cluster', location.origin + location.pathname);
     const response = await fetch(url, { signal: AbortSignal.timeout(PATIENCE_MS) });
     const answer = await response.json();
@@ -50,7 +50,10 @@ async function look({ view, looks }: Live): Promise<Live> {
   }
 }
 
-/** Until nothing is left, if it goes on as lately, s; null: nobody can say. */
+/**
+ * Estimates the seconds until `left` reaches zero at its recent rate. Returns null if the samples span less
+ * than two seconds, or if `left` is not decreasing.
+ */
 export function secondsLeft(looks: readonly Look[], left: (look: Look) => number): number | null {
   const recent = looks.slice(-PACE_LOOKS);
   const [first, last] = [recent[0], recent.at(-1)];

@@ -10,11 +10,11 @@ import { underWay } from './under-way.js';
 import { whatIf } from './what-if.js';
 import { visible } from './words.js';
 
-/** The other page. */
+/** The URL fragment of the planning page. */
 const PLAN = '#plan';
 
 let live: Live = { view: undefined, looks: [], failure: '' };
-/** The name of the member that stands out on the ring. */
+/** The bus address of the member that the user has selected, which is highlighted on the ring. */
 let picked: string | undefined;
 
 function page({ view, looks, failure }: Live): JSX.Element {

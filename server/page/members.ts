@@ -3,10 +3,12 @@ import type { MemberView } from './cluster-view.js';
 import { colourOf } from './ring-drawing.js';
 import { count, ms, percent, size, visible } from './words.js';
 
-/** What stands in each column after the first; on a phone in front of each figure. */
+/** The titles of the columns after "Node". On a phone each title is shown in front of its value. */
 const COLUMNS = ['State', 'Share', 'Keys', 'Disk', 'Requests/s', 'p99 read', 'p99 write'];
 
-/** `pick` gets the member's index, or -1. */
+/**
+ * Draws the table of nodes. A click calls `pick` with the member's index, or with -1 to clear the selection.
+ */
 export function memberTable(
   members: readonly MemberView[],
   picked: number,
@@ -15,7 +17,8 @@ export function memberTable(
   const head = ['Node', ...COLUMNS].map((title, i) =>
     h('th', { scope: 'col', role: 'columnheader', class: i > 1 ? 'number' : '' }, title),
   );
-  // A phone shows rows as blocks, and some browsers forget then that it is a table.
+  // The ARIA roles are explicit because phones show rows as blocks, and some browsers then drop the table
+  // semantics.
   return h('table', { class: 'members', role: 'table' }, [
     h('caption', {}, 'Nodes'),
     h('thead', { role: 'rowgroup' }, h('tr', { role: 'row' }, head)),

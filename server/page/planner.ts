@@ -8,7 +8,7 @@ const [DATA, ...OTHERS] = QUESTIONS;
 const FIELDS = [DATA, { ...KEYS, title: 'or how many keys there are' }, ...OTHERS];
 const answers: Record<string, string> = {};
 
-/** How many machines a cluster needs: the same as `ringkv plan`, worked out as one types. */
+/** Draws a form that computes how many machines a cluster needs, like `ringkv plan`, as the user types. */
 export function planner(draw: () => void): JSX.Element {
   const result = planned(answers);
   return h('section', { class: 'planner' }, [

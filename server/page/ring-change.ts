@@ -8,12 +8,12 @@ export interface RingShape {
   readonly vnodes: number;
 }
 
-/** What a change of the members means, for all slots and for single keys. */
+/** The effect of a membership change on the placement of all slots, and of single keys. */
 export interface RingChange {
   readonly shifts: readonly SlotShift[];
   /**
-   * Whose a key's copies are before and after, the first one first, and where on the ring the key is: a part
-   * of the circle.
+   * Returns the names of a key's replicas before and after the change, in preference order. `at` is the key's
+   * position on the ring, from 0 to 1.
    */
   follow(key: string): { readonly before: string[]; readonly after: string[]; readonly at: number };
 }
@@ -21,7 +21,10 @@ export interface RingChange {
 let workedOutFor = '';
 let workedOut: RingChange | undefined;
 
-/** Worked out once for each list of members: the page is drawn every second. */
+/**
+ * Computes the effect of a membership change. The last result is cached, because the page is redrawn every
+ * second.
+ */
 export function ringChange(
   before: readonly RingMember[],
   after: readonly RingMember[],

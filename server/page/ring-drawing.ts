@@ -5,28 +5,36 @@ import type { MemberView } from './cluster-view.js';
 import { percent } from './words.js';
 
 const CENTRE = 160;
-/** Shares, */
+/** The outer and inner radius of the outer band, which shows each member's share of the data. */
 const OUTER = [154, 118] as const;
-/** and the ring itself: which node comes first at each place of it. */
+/**
+ * The outer and inner radius of the inner band, which shows the first replica at each position of the ring.
+ */
 const INNER = [108, 98] as const;
 const MARKED = (INNER[0] + INNER[1]) / 2;
-/** Room between two shares, as a part of the circle. */
+/** The gap between two members' arcs, as a fraction of the circle. */
 const GAP = 0.003;
 const PLACES = 2 ** 32;
-/** As many as there are colours in the style sheet. */
+/** The number of member colours in the style sheet. */
 export const COLOURS = 8;
 
 export const colourOf = (index: number): string => `member-${index % COLOURS}`;
 
 export type RingPart = Pick<MemberView, 'address' | 'bus' | 'share' | 'state' | 'filling'>;
 
-/** Something at a place of the ring: a part of the circle. */
+/**
+ * A marker on the ring drawing. `at` is its position from 0 to 1, and `stands` is `out` for a highlighted
+ * one.
+ */
 export interface Mark {
   readonly at: number;
   readonly stands: 'out' | 'back';
 }
 
-/** Who owns how much, and where on the ring. `picked`: the one that stands out; -1: none. */
+/**
+ * Draws each member's share of the data and its positions on the ring. `picked` is the index of the
+ * highlighted member, or -1 for none.
+ */
 export function ringDrawing(
   members: readonly RingPart[],
   ring: readonly RingMember[],
@@ -75,7 +83,10 @@ export function ringDrawing(
 let drawnFor = '';
 let drawn: string[] = [];
 
-/** Of each member the places where it comes first. Worked out by the ring's own code, once for each ring. */
+/**
+ * Returns an SVG path for each member, covering the ring positions where it is the first replica. It uses the
+ * cluster's own placement code, and caches the last result.
+ */
 function placesOf(members: readonly RingPart[], ring: readonly RingMember[], vnodes: number): string[] {
   const key = JSON.stringify([members.map(({ bus }) => bus), ring, vnodes]);
   if (key === drawnFor) return drawn;
@@ -96,9 +107,12 @@ function placesOf(members: readonly RingPart[], ring: readonly RingMember[], vno
   return drawn;
 }
 
-/** A piece of a ring; `from` and `to` are parts of the circle, from its top clockwise. */
+/**
+ * Returns the SVG path of a ring segment. `from` and `to` are fractions of the circle, clockwise from the
+ * top.
+ */
 function arc(from: number, to: number, outer: number, inner: number): string {
-  // A whole circle has no two ends that an arc could join.
+  // An SVG arc needs two distinct ends, so stop just short of a full circle.
   const end = Math.min(to, from + 0.9999);
   const large = end - from > 0.5 ? 1 : 0;
   const point = (at: number, radius: number): string => `${x(at, radius)} ${y(at, radius)}`;

@@ -4,7 +4,7 @@ import { ms, visible } from './words.js';
 
 const MARKS: Readonly<Record<Gravity, string>> = { ok: '✓', info: '✓', warning: '!', critical: '✕' };
 
-/** The one look: all is well, or what is wrong and what to type. */
+/** Draws the status summary: either "All is well", or the problems and the commands that fix them. */
 export function status(view: ClusterView): JSX.Element {
   const { state, advice } = view;
   const isWell = state === 'ok' || state === 'info';
@@ -49,8 +49,8 @@ function commands({ commands }: Advice): JSX.Element | null {
 function copy(text: string): (event: Event) => void {
   return ({ currentTarget }) => {
     const button = currentTarget as HTMLButtonElement;
-    // Browsers have a clipboard only for pages from this machine, or by TLS. Elsewhere the text is selected
-    // for the user's own copying.
+    // Browsers offer the clipboard only to pages from localhost or over TLS. Elsewhere the text is selected,
+    // so that the user can copy it.
     const copied = navigator.clipboard?.writeText(text) ?? Promise.reject(new Error('no clipboard'));
     copied.then(
       () => button.classList.add('copied'),

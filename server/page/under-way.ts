@@ -5,7 +5,7 @@ import { count, size, time, visible } from './words.js';
 
 const PHASES = ['copying', 'joint', 'sealed', 'clearing'];
 
-/** Moving slots, missed writes and repairs, each with what is left of it. */
+/** Draws the progress of slot moves, hint delivery and repair. */
 export function underWay({ ring, hints, repair, members }: ClusterView, looks: readonly Look[]): JSX.Element {
   const tasks: (JSX.Element | false)[] = [
     ring.phase !== 'stable' &&
@@ -48,7 +48,7 @@ export function underWay({ ring, hints, repair, members }: ClusterView, looks: r
   ]);
 }
 
-/** `done`: from 0 to 1; null: it has yet to begin, or nobody can say. */
+/** Draws one task. `done` is its progress from 0 to 1. If it is null, no progress bar is shown. */
 function task(title: string, done: number | null, facts: readonly (string | false)[]): JSX.Element {
   const label = { 'aria-label': title };
   return h('li', {}, [

@@ -8,16 +8,18 @@ import { ringChange } from './ring-change.js';
 import { colourOf, ringDrawing } from './ring-drawing.js';
 import { percent, size, visible } from './words.js';
 
-/** More are not told apart on a drawing, and each takes its time to be seated. */
+/**
+ * The most nodes in a simulated ring. More cannot be told apart in the drawing, and placing each takes time.
+ */
 const MOST = 100;
 
-/** The members as somebody tries them out; undefined: as they are. */
+/** The member list as the user has edited it. Undefined means that the cluster's real members are shown. */
 let tried: readonly RingMember[] | undefined;
 let added = 0;
 
 /**
- * Lets people add and remove nodes and keys, and shows what would move: worked out by the code that the nodes
- * go by. Nothing happens to the cluster.
+ * Lets the user add and remove nodes and keys, and shows which data would move. It uses the same placement
+ * code as the nodes, and does not change the cluster.
  */
 export function whatIf(view: ClusterView, draw: () => void): JSX.Element {
   const { replicas, vnodes, ring, slotPrefixes } = view;
@@ -91,7 +93,10 @@ export function whatIf(view: ClusterView, draw: () => void): JSX.Element {
   ]);
 }
 
-/** Everybody who is or was a member, in an order that stays: each keeps its number and its colour. */
+/**
+ * Returns the names of all real and simulated members, real ones first. The stable order lets each real
+ * member keep its number and colour.
+ */
 function namesOf({ members, ring }: ClusterView, tried: readonly RingMember[]): string[] {
   const all = [...ring.current, ...tried].map(({ name }) => name);
   const known = members.map(({ bus }) => bus).filter((name) => all.includes(name));

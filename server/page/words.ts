@@ -1,6 +1,6 @@
 export { size, time } from '../formats/units.js';
 
-/** Other characters of a name are shown by their numbers: two keys that differ look different. */
+/** Invisible characters. They are shown as `\u` escapes, so that different keys look different. */
 const UNSEEN = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\uFFFD]/gu;
 
 export function visible(name: string): string {
@@ -8,7 +8,7 @@ export function visible(name: string): string {
   return name.replace(UNSEEN, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 
-/** 1,234 or 12.3 k or 4.6 M. */
+/** Formats a count, such as `1,234`, `12.3 k` or `4.6 M`. */
 export function count(number: number): string {
   if (number < 10_000) return Math.round(number).toLocaleString('en');
   const [divided, unit] =
@@ -16,7 +16,9 @@ export function count(number: number): string {
   return `${divided.toFixed(divided < 100 ? 1 : 0)} ${unit}`;
 }
 
-/** Two digits say enough; the chart's line moves, not the last digit. */
+/**
+ * Formats a latency given in ms, coarsely so that the last digit does not flicker. Zero is shown as a dash.
+ */
 export function ms(time: number): string {
   if (time === 0) return '–';
   if (time >= 1000) return `${(time / 1000).toFixed(1)} s`;
