@@ -1,11 +1,12 @@
 /**
- * What these write depends on the moment, or their replies name versions: a second run would not do the same.
+ * Commands that cannot be replayed with the same result: their writes depend on the time, or their replies
+ * contain versions.
  */
 const UNREPEATABLE = /^(xclaim|xautoclaim|cas|kv\..*)$/;
 
 /**
- * A command that changes the same records once more in the same way; null: there is none. `reply` is what the
- * first run answered. Redis rewrites commands for its replicas like this.
+ * Returns a command that replays the writes of `argv` deterministically, or null if there is none. `reply` is
+ * the reply of the first run. Redis rewrites commands for its replicas in the same way.
  */
 export function effectOf(name: string, argv: readonly string[], reply: string): readonly string[] | null {
   if (name === 'spop') return ['srem', argv[1], ...bulksOf(reply)];
@@ -14,7 +15,7 @@ export function effectOf(name: string, argv: readonly string[], reply: string): 
   return argv.map((text, i) => (i === at ? bulksOf(reply)[0] : text));
 }
 
-/** All bulk strings in a reply. */
+/** Returns all bulk strings in an encoded RESP reply, at any depth. */
 export function bulksOf(reply: string): string[] {
   const bulks: string[] = [];
   for (let at = 0; at < reply.length; ) {
@@ -28,7 +29,7 @@ export function bulksOf(reply: string): string[] {
   return bulks;
 }
 
-/** Behind the options of XADD. */
+/** Returns the index of XADD's id argument, which follows the options. */
 function placeOfId(argv: readonly string[]): number {
   let at = 2;
   while (!/^[\d*]/.test(argv[at])) {

@@ -13,12 +13,12 @@ export interface Library {
 }
 
 type Done = (failure: string | null) => void;
-/** FUNCTION RESTORE: what becomes of libraries that there are. */
+/** How FUNCTION RESTORE treats the existing libraries. */
 export type RestorePolicy = 'append' | 'replace' | 'flush';
 
 /**
- * The functions that FCALL can call, by what the libraries register when they are loaded into Lua: with the
- * first command that asks.
+ * The libraries and functions that FCALL can call. The catalogue is built on first use, by loading each
+ * stored library into Lua to see which functions it registers.
  */
 export class FunctionLibraries {
   private catalogue: ReadonlyMap<string, Library> | undefined;
@@ -33,20 +33,20 @@ export class FunctionLibraries {
     };
   }
 
-  /** By name. */
+  /** All libraries that load without an error, by name. */
   get all(): ReadonlyMap<string, Library> {
     if (this.catalogue !== undefined) return this.catalogue;
     const all = new Map<string, Library>();
     for (const [name, code] of this.store.codes) {
       const functions = this.engines.forCatalogue.library(code);
-      // It was loaded on another node: here it would be at fault only if that runs another version.
+      // Skip a library that fails to load. It passed FUNCTION LOAD on some node, perhaps of another version.
       if (typeof functions !== 'string') all.set(name, { name, code, functions });
     }
     this.catalogue = all;
     return all;
   }
 
-  /** In any case, as in Redis. */
+  /** Finds a function by name. The name is case-insensitive, as in Redis. */
   find(name: string): { readonly library: Library; readonly entry: LuaFunction } | undefined {
     for (const library of this.all.values()) {
       const entry = library.functions.get(name);
@@ -58,7 +58,7 @@ export class FunctionLibraries {
     return undefined;
   }
 
-  /** FUNCTION LOAD: `done` gets an error line, or the library's name. */
+  /** Runs FUNCTION LOAD. `done` gets an error line, or null and the library's name. */
   load(code: string, mayReplace: boolean, done: (failure: string | null, name: string) => void): void {
     const library = this.read(code, mayReplace, this.all);
     if (typeof library === 'string') return done(library, '');
@@ -94,7 +94,9 @@ export class FunctionLibraries {
     else this.store.change(changes, done);
   }
 
-  /** A library that may stand beside the others, or an error line. */
+  /**
+   * Loads a library and checks its names for conflicts with `others`. Returns the library or an error line.
+   */
   private read(code: string, mayReplace: boolean, others: ReadonlyMap<string, Library>): Library | string {
     const named = libraryName(code);
     if (typeof named === 'string') return named;

@@ -1,4 +1,4 @@
-// Keeps Lua scripts and libraries of functions, and runs them. What `redis.call` does is handed in.
+// Stores and runs Lua scripts and function libraries. The caller supplies the implementation of `redis.call`.
 
 export { effectOf } from './effects.js';
 export type { RestorePolicy } from './functions.js';

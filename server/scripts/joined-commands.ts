@@ -1,43 +1,56 @@
 import { pageOrder } from '../../storage/values/index.js';
 
 /**
- * Commands that do for several elements what they do for each in turn, and the arguments that an element
- * takes.
+ * The commands that can be joined, each with its number of arguments per element. One such command with
+ * several elements has the same effect as one command per element.
  */
 const WIDTHS: ReadonlyMap<string, number> = new Map([
   ...['sadd', 'srem', 'rpush', 'lpush', 'hdel', 'zrem'].map((name) => [name, 1] as const),
   ...['hset', 'zadd'].map((name) => [name, 2] as const),
 ]);
-/** A joined command is sorted in one go, which takes some tens of milliseconds at this length. */
+/**
+ * The most arguments of a joined command. Its elements are sorted without a pause, which takes tens of
+ * milliseconds at this length.
+ */
 const MOST_ARGUMENTS = 1 << 17;
-/** The elements of a piece. A longer one would keep other clients waiting. */
+/**
+ * The usual number of elements in each piece of a split command. Longer pieces would keep other clients
+ * waiting.
+ */
 const PIECE_ELEMENTS = 256;
-/** A collection with more elements has no order of insertion, in Redis or here. */
+/**
+ * A hash or set with more elements than this does not keep insertion order, in Redis or here. So its elements
+ * may be added in any order.
+ */
 const UNORDERED_ELEMENTS = 1024;
 
 /**
- * Makes one command of several that add to, or remove from, the same collection. Most of the cost of a change
- * is the collection's new version. The records end up the same; replies and keyspace notifications do not.
+ * Joins several commands that add to, or remove from, the same collection into one. That saves creating a new
+ * version of the collection each time, which is most of the cost. The resulting records are the same, but
+ * replies and keyspace notifications differ.
  */
 export class JoinedCommands {
-  /** By database and key: the last command, where no other kind of command has come since. */
+  /**
+   * For each database and key, the last command, to which further elements may be appended. Any command that
+   * cannot be joined clears this map.
+   */
   private readonly open = new Map<string, string[]>();
 
-  /** How many commands each joined one stands for. */
+  /** The number of original commands in each joined command. */
   private readonly counts = new Map<string[], number>();
 
   countOf(argv: string[]): number {
     return this.counts.get(argv) ?? 1;
   }
 
-  /** Never more pieces than it stands for commands. */
+  /** Splits a joined command into short ones, at most as many as were joined. Other commands stay whole. */
   piecesOf(argv: string[]): string[][] {
     return this.counts.has(argv) ? inPieces(argv, this.countOf(argv)) : [argv];
   }
 
   /**
-   * Takes the next command. True: it has become a part of an earlier one. Otherwise later ones may be added
-   * to its `argv`.
+   * Takes the next command. Returns true if it was appended to an earlier command. Otherwise the caller must
+   * run it, and later calls may append elements to its `argv`.
    */
   join(argv: string[], db = 0): boolean {
     if (!isJoinable(argv)) {
@@ -55,7 +68,8 @@ export class JoinedCommands {
 }
 
 /**
- * Cuts a joined command into short ones. Elements that share a page come together, so each page changes once.
+ * Splits a joined command into at most `mostPieces` commands. If the order of the elements does not matter,
+ * they are sorted by storage page, so that each page is changed only once.
  */
 export function inPieces(argv: string[], mostPieces: number): string[][] {
   if (argv.length <= PIECE_ELEMENTS) return [argv];
@@ -81,6 +95,6 @@ function isJoinable(argv: readonly string[]): boolean {
   const name = argv[0].toLowerCase();
   const width = WIDTHS.get(name);
   if (width === undefined || argv.length < 3 || argv.length % width !== 0) return false;
-  // The options of ZADD come before its first score.
+  // A ZADD with options cannot be joined. Without options, a score follows the key.
   return name !== 'zadd' || /^[-+.\d]/.test(argv[2]);
 }

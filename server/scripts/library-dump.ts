@@ -1,20 +1,20 @@
 import { crc64, packedString, stringAt } from '../transfer/rdb/index.js';
 
-/** What stands before a library in an RDB file. */
+/** The opcode that precedes a function library in an RDB file. */
 const LIBRARY = 0xf5;
-/** Of the RDB format: the first with libraries. */
+/** The first RDB version that supports function libraries. */
 const VERSION = 10;
 const CHECKSUM_BYTES = 8;
 const FOOTER_BYTES = 2 + CHECKSUM_BYTES;
 
-/** FUNCTION DUMP, for our RESTORE or Redis's. */
+/** Encodes the payload of FUNCTION DUMP. FUNCTION RESTORE accepts it both here and in Redis. */
 export function dumpLibraries(codes: Iterable<string>): string {
   const parts = [...codes].flatMap((code) => [Buffer.from([LIBRARY]), ...packedString(code)]);
   const body = Buffer.concat([...parts, Buffer.from([VERSION, 0])]);
   return Buffer.concat([body, crc64(body)]).toString('latin1');
 }
 
-/** The libraries' code, or an error line. */
+/** Decodes a FUNCTION DUMP payload. Returns the source code of each library, or an error line. */
 export function librariesOf(dump: string, maxBytes: number): readonly string[] | string {
   const bytes = Buffer.from(dump, 'latin1');
   const end = bytes.length - CHECKSUM_BYTES;

@@ -3,26 +3,29 @@ import { metaKey } from '../../storage/records/index.js';
 
 export const LIBRARIES_ROW = metaKey('libraries');
 
-/** A library as every node keeps it; without code it was deleted. */
+/** A function library as every node stores it. A null `code` marks a deleted library. */
 export interface StoredLibrary {
   readonly name: string;
   readonly code: string | null;
-  /** Unix ms, above all stamps that the node knew: of two states the later one counts. */
+  /**
+   * The time of the change in Unix ms, raised above all stamps that the writing node knew. The higher stamp
+   * wins a merge.
+   */
   readonly stamp: number;
 }
 
 type Libraries = readonly StoredLibrary[];
 
 export interface LibraryWorld extends FactWorld {
-  /** Unix ms */
+  /** Returns the current time in Unix ms. */
   readonly nowMs: () => number;
-  /** Gives a peer what this node knows. `isKept`: it is on that peer's disk. */
+  /** Sends this node's encoded libraries to a peer. `isKept` is true if the peer has stored them on disk. */
   readonly tell: (peer: number, libraries: string, done: (isKept: boolean) => void) => void;
 }
 
 /**
- * The libraries of functions, as a shared fact. A change replaces whole libraries, so it need not read from
- * others first.
+ * Stores the function libraries as a shared fact, a value that every node keeps. A change replaces whole
+ * libraries, so it need not read from other nodes first.
  */
 export class LibraryStore {
   readonly fact: SharedFact<Libraries>;
@@ -44,7 +47,7 @@ export class LibraryStore {
     );
   }
 
-  /** By name. */
+  /** The source code of each library that is not deleted, by library name. */
   get codes(): ReadonlyMap<string, string> {
     const codes = new Map<string, string>();
     for (const { name, code } of this.fact.value) if (code !== null) codes.set(name, code);
@@ -52,7 +55,8 @@ export class LibraryStore {
   }
 
   /**
-   * Sets or deletes (null) libraries; `done` gets an error line, or null when a majority has them on disk.
+   * Stores libraries by name, and deletes those whose code is null. `done` gets an error line, or null once a
+   * majority of the nodes has the change on disk.
    */
   change(codes: ReadonlyMap<string, string | null>, done: (failure: string | null) => void): void {
     const stamp = Math.max(this.world.nowMs(), ...this.fact.value.map((library) => library.stamp + 1));
@@ -60,7 +64,10 @@ export class LibraryStore {
     this.fact.change(changed, done);
   }
 
-  /** Another node's libraries; `done` when they are on the disk here. */
+  /**
+   * Merges the libraries that a peer has sent. `done` gets true once they are on this node's disk, and false
+   * if they are malformed or cannot be stored.
+   */
   take(libraries: string, done: (isKept: boolean) => void): void {
     const told = parse(libraries);
     if (told === undefined) done(false);
@@ -75,7 +82,7 @@ function merge(own: Libraries, told: Libraries): Libraries {
   return news.length === 0 ? own : [...byName.values()];
 }
 
-/** Every node decides alike, also about two of one moment. */
+/** Whether `one` wins over `other`. Equal stamps are decided by the code, so that all nodes agree. */
 function isLater(one: StoredLibrary, other: StoredLibrary): boolean {
   if (one.stamp !== other.stamp) return one.stamp > other.stamp;
   return (one.code ?? '') > (other.code ?? '');

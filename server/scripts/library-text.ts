@@ -1,7 +1,7 @@
 import { nameObjection } from './lua/register-function.js';
 
 /**
- * The name that a library gives itself in its first line, or an error line
+ * Parses the `#!lua name=...` line of a library, and returns the name or an error line
  * (https://redis.io/docs/latest/develop/programmability/functions-intro/).
  */
 export function libraryName(code: string): { readonly name: string } | string {

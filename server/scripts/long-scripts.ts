@@ -1,24 +1,30 @@
 import type { LuaLimits } from './lua/state.js';
 import { LuaThread, type ScriptThread } from './lua-thread.js';
 
-/** A script keeps its node's thread for so long at most, ms: all other clients wait meanwhile. */
+/** The longest time that one run of a script may block the main thread. All other clients wait meanwhile. */
 const LONGEST_TURN_MS = 500;
 
 export const NOT_BUSY = 'NOTBUSY No scripts in execution right now.';
 export const UNKILLABLE =
   'UNKILLABLE Sorry the script already executed write commands against the dataset. You can either wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE command.';
-/** For functions too, as in Redis. */
+/** The error of a killed script. As in Redis, a killed function gets the same text. */
 const KILLED = 'ERR Script killed by user with SCRIPT KILL...';
 const STOPPING = 'ERR the node is stopping; nothing of the script was applied';
 
-/** A script that has taken too long for the node's own thread. */
+/** A script that took too long on the main thread, and runs again in a worker thread. */
 export interface LongScript {
   readonly client: { readonly id: number };
   readonly argv: readonly string[];
   readonly isFunction: boolean;
-  /** Never rejects. The result answers its client. */
+  /**
+   * Runs the script. The promise never rejects, and resolves to a function that sends the reply to the
+   * client.
+   */
   run(): Promise<() => void>;
-  /** It is to end with this error line. Why it cannot, or null. */
+  /**
+   * Asks the script to end with this error line. Returns null on success, or an error line if it cannot be
+   * killed.
+   */
   kill(line: string): string | null;
 }
 
@@ -27,35 +33,44 @@ export class LongScripts {
   running: LongScript | null = null;
   private readonly waiting: LongScript[] = [];
   private sinceMs = 0;
-  /** How long the running script has waited for records and replicas, and since when it waits again. */
+  /**
+   * The total time of the running script's finished waits for records and replicas. `waitsSinceMs` is the
+   * start of its current wait, if any.
+   */
   private waitedMs = 0;
   private waitsSinceMs: number | undefined;
   private isStopped = false;
 
   constructor(
     private readonly elapsed: () => number,
-    /** `busy-reply-threshold`, ms; 0: none */
+    /** Returns `busy-reply-threshold` in ms. 0 means no threshold. */
     private readonly thresholdMs: () => number,
     private readonly limits: LuaLimits,
   ) {}
 
-  /** How long a script may run before it counts as long, ms; 0: for ever. */
+  /** How long a script may run on the main thread before it counts as long, in ms. 0 means no limit. */
   get turnMs(): number {
     return Math.min(this.thresholdMs(), LONGEST_TURN_MS);
   }
 
-  /** Of the one that runs, with its first turn. */
+  /** How long the current script has been running, including `turnMs` for its attempt on the main thread. */
   get durationMs(): number {
     return Math.floor(this.elapsed() - this.sinceMs);
   }
 
-  /** Whether this node's clients are answered BUSY. A slow disk or a busy leader must not cause that. */
+  /**
+   * Whether this node answers clients with BUSY, because a script has run past `busy-reply-threshold`. The
+   * script's waits do not count, so a slow disk or a busy leader cannot cause BUSY.
+   */
   get isBusy(): boolean {
     if (!this.isOverdue) return false;
     return (this.waitsSinceMs ?? this.elapsed()) - this.sinceMs - this.waitedMs >= this.thresholdMs();
   }
 
-  /** The running script fetches keys or applies its writes. That time does not count towards BUSY. */
+  /**
+   * Runs `work`, which fetches the running script's keys or applies its writes. This time does not count
+   * towards BUSY.
+   */
   async waitFor<Result>(work: () => Promise<Result>): Promise<Result> {
     if (this.waitsSinceMs !== undefined) return work();
     const startMs = this.elapsed();
@@ -68,17 +83,20 @@ export class LongScripts {
     }
   }
 
-  /** Whether the running script has begun longer ago than `busy-reply-threshold`. */
+  /** Whether a script is running and has taken at least `busy-reply-threshold`, including its waits. */
   get isOverdue(): boolean {
     return this.running !== null && this.turnMs > 0 && this.durationMs >= this.thresholdMs();
   }
 
-  /** Not who waits for a long script: what it has sent behind that has its turn afterwards. */
+  /**
+   * Whether this client must be answered with BUSY. A client whose own long script is running or queued is
+   * exempt: its later commands wait for that script.
+   */
   refuses(client: LongScript['client']): boolean {
     return this.isBusy && ![this.running!, ...this.waiting].some((script) => script.client === client);
   }
 
-  /** While a script runs. */
+  /** The BUSY error line. Use it only while a script is running. */
   get busyLine(): string {
     const kill = this.running!.isFunction ? 'FUNCTION KILL' : 'SCRIPT KILL';
     return `BUSY Redis is busy running a script. You can only call ${kill} or SHUTDOWN NOSAVE.`;
@@ -94,7 +112,7 @@ export class LongScripts {
     if (this.running === null) this.next();
   }
 
-  /** SCRIPT KILL or FUNCTION KILL: an error line, or null. */
+  /** Runs SCRIPT KILL or FUNCTION KILL on this node. Returns an error line, or null on success. */
   kill(isFunction: boolean): string | null {
     const { running } = this;
     if (running === null) return NOT_BUSY;
@@ -111,7 +129,7 @@ export class LongScripts {
     this.sinceMs = this.elapsed() - this.turnMs;
     this.waitedMs = 0;
     void this.running?.run().then((answer) => {
-      // First: what its client sends next must not be answered BUSY because of it.
+      // Move on before replying, so that the client's next command does not get BUSY for the finished script.
       this.next();
       answer();
     });

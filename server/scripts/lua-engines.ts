@@ -2,21 +2,24 @@ import type { Rights } from '../settings/acl/index.js';
 import type { LuaEngine } from './lua/engine.js';
 
 /**
- * The most instances for limited users, of which each takes at least 16 MB. At this bound, or at that of
- * their memory together, the one that was used longest ago ends.
+ * The most Lua engines for users with restricted ACL rights. Each takes at least 16 MB. At this limit, or the
+ * limit of their total memory, the least recently used engine is dropped.
  */
 const MAX_LIMITED = 16;
 
 /**
- * One Lua for each set of rights. So a script that breaks out of the sandbox finds no data and no code of a
- * user with other rights. An instance that has ended is made anew when it is needed, and its libraries begin
- * without their variables.
+ * Keeps one Lua engine for each set of ACL rights. So a script that escapes the sandbox finds no data or code
+ * of a user with other rights. A dropped engine is recreated on demand, and its libraries lose their
+ * variables.
  */
 export class LuaEngines {
-  /** Runs no function, but finds out which ones a library registers. */
+  /**
+   * The engine that loads libraries only to list the functions that they register. It never calls those
+   * functions.
+   */
   readonly forCatalogue: LuaEngine;
   private readonly unlimited: LuaEngine;
-  /** By the text of their rights; the last was used last. */
+  /** The engines of restricted users, keyed by the text of their rights, least recently used first. */
   private readonly limited = new Map<string, LuaEngine>();
 
   constructor(

@@ -4,15 +4,15 @@ import type { ScriptInput, Source } from './lua/engine.js';
 import type { LuaLimits } from './lua/state.js';
 
 /**
- * Places in the memory that both threads share: 1 while a command's reply waits to be taken, and 1 once the
- * script is to end.
+ * Indexes of the flags that both threads share. `answered` is 1 while a reply waits for the worker to take
+ * it. `interrupted` is 1 once the script must stop.
  */
 export const Signal = { answered: 0, interrupted: 1 } as const;
 
-/** What the thread is started with. */
+/** The `workerData` of the worker thread. */
 export interface Shared {
   readonly signals: Int32Array;
-  /** The replies of commands come through it. */
+  /** The port on which the worker receives the main thread's replies. */
   readonly replies: MessagePort;
   readonly limits: LuaLimits;
 }
@@ -22,26 +22,34 @@ export interface Job {
   readonly input: ScriptInput;
   readonly resp: 2 | 3;
   /**
-   * Whether calls whose results it does not look at may come in batches. Their errors cannot be raised where
-   * they belong.
+   * Whether `redis.call`s whose results the script ignores may be sent in batches. An error in a batch cannot
+   * be raised at the call that caused it.
    */
   readonly mayBatch: boolean;
 }
 
-/** The script's reply; or where it was interrupted, as the end of an error line. */
+/**
+ * The outcome of a job: the script's reply or, if it was interrupted, its source location as the suffix of an
+ * error line.
+ */
 export type JobEnd = { readonly reply: ReplyBytes } | { readonly place: string };
 
-/** What a script asks of the server; it waits for the answer. */
+/**
+ * A request from the script's thread to the main thread: a command, a batch, an ACL check or a log line. The
+ * script blocks until the answer arrives.
+ */
 export type Asked =
   | { readonly argv: string[]; readonly resp: 2 | 3 }
   | { readonly batch: readonly string[][] }
   | { readonly check: string[] }
   | { readonly level: number; readonly text: string };
 
-/** What runs a long script. */
+/** The interface of the thread that runs a long script. */
 export type ScriptThread = Pick<LuaThread, 'run' | 'interrupt' | 'close'>;
 
-/** Lua in a thread of its own (`lua-worker.ts`). The commands of its scripts run in this one. */
+/**
+ * Runs Lua in a worker thread (`lua-worker.ts`). The commands that its scripts call run on the main thread.
+ */
 export class LuaThread {
   private readonly signals = new Int32Array(new SharedArrayBuffer(8));
   private readonly channel = new MessageChannel();
@@ -56,7 +64,10 @@ export class LuaThread {
     });
   }
 
-  /** After a rejection, of `serve` too, the thread can only be closed. */
+  /**
+   * Runs a job, and answers its requests with `serve`. Rejects if the worker or `serve` fails. After that,
+   * the thread can only be closed.
+   */
   run(job: Job, serve: (asked: Asked) => Promise<string>): Promise<JobEnd> {
     const { worker } = this;
     return new Promise((resolve, reject) => {

@@ -1,24 +1,28 @@
-/** The program of a `LuaThread`. */
+/** The entry point of the worker thread that `LuaThread` starts. */
 import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads';
 import { ReplyWriter } from '../connections/resp/index.js';
 import { LuaEngine, ScriptTimeout } from './lua/engine.js';
 import type { ScriptCalls } from './lua/redis-library.js';
 import { type Asked, type Job, type JobEnd, type Shared, Signal } from './lua-thread.js';
 
-/** A batch is sent when it has so many commands or bytes, */
+/** A batch is sent to the main thread once it reaches this many commands, or `BATCH_BYTES`. */
 const BATCH_COMMANDS = 16_384;
 const BATCH_BYTES = 1 << 20;
-/** or after so many looks at the clock: an error in it may be what ends a loop. */
+/**
+ * A batch is also sent after this many timeout checks, because an error in the batch may be what ends the
+ * script's loop.
+ */
 const BATCH_LOOKS = 200;
 
 const { signals, replies, limits } = workerData as Shared;
-/** Commands whose replies the script does not look at. A change of threads costs more than most of them. */
+/** Buffered commands whose replies the script ignores. A thread switch costs more than most commands. */
 let batch = { commands: [] as string[][], bytes: 0, looks: 0 };
 let lateLooks = 0;
 const engine = new LuaEngine(elapsed, () => 1, limits);
 
 /**
- * The clock stands still until the script is interrupted, and from then on every look finds the time over.
+ * The clock for the engine's timeout checks. It stays at 0 until the script is interrupted, and then makes
+ * every check time out. It also sends a batch that has waited too long.
  */
 function elapsed(): number {
   if (Atomics.load(signals, Signal.interrupted) !== 0) return 2 * ++lateLooks;
@@ -42,7 +46,7 @@ function sendBatch(): void {
 function ask(question: Asked): string {
   sendBatch();
   parentPort!.postMessage(question);
-  // The notice of the answer before may come only now.
+  // Wait in a loop, because a late notification of the previous answer may wake this thread.
   while (Atomics.exchange(signals, Signal.answered, 0) === 0) Atomics.wait(signals, Signal.answered, 0);
   return receiveMessageOnPort(replies)!.message;
 }

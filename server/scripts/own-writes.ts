@@ -1,17 +1,20 @@
 import { globMatch } from '../formats/index.js';
 import { bulksOf } from './effects.js';
 
-/** A key that a run has made or deleted so far. */
+/** A key that the running script or transaction has created or deleted so far. */
 export interface OwnWrite {
   readonly key: string;
-  /** As TYPE says it; null: it is deleted. */
+  /** The key's type as TYPE reports it, or null if the key was deleted. */
   readonly type: string | null;
 }
 
-/** Commands that look at what is stored, where the drafts of a run are not yet. */
+/** Commands that read the whole stored keyspace, and so miss the writes that a script has not yet applied. */
 export const LOOKS_AT_ALL: ReadonlySet<string> = new Set(['keys', 'scan', 'dbsize', 'randomkey']);
 
-/** The reply of one of them as the run has to see it. */
+/**
+ * Adjusts the reply of KEYS, SCAN, DBSIZE or RANDOMKEY for the keys that the running script or transaction
+ * has created or deleted. `ownWrites` returns those among the given keys, or all of them for null.
+ */
 export function withOwnWrites(
   name: string,
   argv: readonly string[],
@@ -21,7 +24,7 @@ export function withOwnWrites(
   if (reply.startsWith('-')) return reply;
   const found = bulksOf(reply);
   const cursor = name === 'scan' ? found.shift()! : '0';
-  // A scan finds new keys with its last step.
+  // SCAN returns the newly created keys in its last reply, whose cursor is 0.
   const writes = ownWrites(cursor === '0' ? null : found);
   if (writes.length === 0) return reply;
   const made = writes.filter(({ type }) => type !== null);
@@ -40,7 +43,7 @@ export function scanReply(cursor: string, keys: readonly string[]): string {
   return `*2\r\n${bulk(cursor)}${bulks(keys)}`;
 }
 
-/** Of SCAN. */
+/** Returns the value of a SCAN option, or undefined if it is absent. The last occurrence wins. */
 export function optionOf(argv: readonly string[], name: string): string | undefined {
   const at = argv.findLastIndex((word, i) => i >= 2 && i % 2 === 0 && word.toLowerCase() === name);
   return at < 0 ? undefined : argv[at + 1];

@@ -3,62 +3,68 @@ import { bulksOf } from './effects.js';
 import { optionOf, scanReply } from './own-writes.js';
 
 const DEFAULT_COUNT = 10;
-/** One SCAN looks at no more keys on the disk. */
+/** The COUNT of one read-ahead SCAN, which is the most keys that a SCAN examines on disk. */
 const STEP = 10_000;
 /**
- * Keys that a walk reads ahead: few at first, since a script may take only a step or two. The last number
- * holds from then on.
+ * How many keys successive reads fetch ahead. The numbers start small, because a script may call SCAN only
+ * once or twice. The last number applies to all later reads.
  */
 const AHEAD = [1000, STEP, 2 * STEP, 4 * STEP, 8 * STEP];
 /**
- * A walk asks once for so many keys from the start. If those are all, and in the cache, SCAN answers without
- * the disk.
+ * The COUNT of a single attempt to scan the whole database from cursor 0. If it has no more keys than this
+ * and all are cached, SCAN answers without reading the disk.
  */
 const MOST_FROM_CACHE = 200_000;
 /**
- * Scripts give a page to `unpack`, which takes fewer than 8,000 values. In Redis a larger COUNT is safe where
- * few keys match.
+ * Limits the keys in one reply, whatever COUNT says. Scripts pass them to `unpack`, which takes fewer than
+ * 8,000 values. In Redis a larger COUNT is safe if few keys match.
  */
 const MOST_IN_PAGE = 5000;
-/** A cursor as SCAN gives it, but for the first. */
+/** Matches a valid SCAN cursor other than the initial 0. */
 const LATER_CURSOR = /^[1-9]\d{0,13}$/;
-/** With more it forgets all: only a long script gets so far, and that never runs again with these pages. */
+/**
+ * Beyond this size all cached replies are dropped. Only a long script gets that far, and it never runs again
+ * with the same cache.
+ */
 const MOST_BYTES = 32 << 20;
-/** What a page costs beside its text, about. */
+/** The approximate memory overhead of one cached reply, in addition to its text. */
 const PAGE_BYTES = 256;
 
-/** Runs a command, and tells its reply now or later. */
+/** Runs a command, and calls `done` with its reply, either synchronously or later. */
 type Ask = (argv: readonly string[], done: (reply: string) => void) => void;
 
 interface Found {
   readonly key: string;
-  /** Its cursor. */
+  /** The SCAN cursor that points at this key. */
   readonly at: number;
 }
 
-/** The SCANs of one database with the same options. */
+/** The cached SCAN replies for one database and one set of options. */
 interface Walk {
-  /** Replies by their cursors. */
+  /** Encoded replies, keyed by the cursor of the request. */
   readonly pages: Map<string, string>;
-  /** How often it has read. */
+  /** The number of `read` calls so far, which determines how far the next one reads ahead. */
   reads: number;
 }
 
 /**
- * The replies for a script that walks the keys with SCAN. The disk answers later, and for each answer the
- * script has to begin again. So after the first step many keys are read at once, and cut into pages of COUNT
- * matching keys. Their cursors are valid for any SCAN.
+ * Caches SCAN replies for a script. The disk answers asynchronously, so each uncached SCAN restarts the
+ * script. After the first SCAN, many keys are therefore read at once and split into replies of COUNT matching
+ * keys. Their cursors are valid for any SCAN.
  */
 export class ScanPages {
   private readonly walks = new Map<string, Walk>();
-  /** Of the replies that it has read. */
+  /** The approximate memory used by the cached replies. */
   private bytes = 0;
 
   find(db: number, argv: readonly string[]): string | undefined {
     return this.walks.get(nameOf(db, argv))?.pages.get(argv[1]);
   }
 
-  /** Afterwards `find` has the reply. */
+  /**
+   * Fetches the reply for this SCAN, and perhaps later ones. Once `done` is called, `find` returns that
+   * reply.
+   */
   read(db: number, argv: readonly string[], ask: Ask, done: () => void): void {
     if (this.bytes > MOST_BYTES) this.forget();
     const name = nameOf(db, argv);
@@ -102,7 +108,8 @@ export class ScanPages {
 }
 
 /**
- * Replies by their cursors. `found` are all keys that match from the cursor `first` up to the cursor `end`.
+ * Splits keys into SCAN replies, keyed by the cursor of the request. `found` holds all matching keys from the
+ * cursor `first` up to the cursor `end`.
  */
 function pagesOf(first: string, found: Found[], count: number, end: string): Map<string, string> {
   const pages = new Map<string, string>();
@@ -110,7 +117,7 @@ function pagesOf(first: string, found: Found[], count: number, end: string): Map
   let cursor = first;
   let page: string[] = [];
   for (const [i, { key, at }] of sorted.entries()) {
-    // No cursor lies between keys with the same hash.
+    // Keys with the same hash stay in one reply, because no cursor can point between them.
     if (page.length >= Math.min(count, MOST_IN_PAGE) && at !== sorted[i - 1].at) {
       pages.set(cursor, scanReply(String(at), page));
       cursor = String(at);

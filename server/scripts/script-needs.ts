@@ -1,19 +1,25 @@
 import type { KeyRef } from '../execution/table/index.js';
 import { ScanPages } from './scan-pages.js';
 
-/** What the scripts of a request have turned out to need. It stays from one run to the next. */
+/**
+ * The keys and replies that a request's scripts have turned out to need. They are kept when the scripts
+ * restart.
+ */
 export class ScriptNeeds {
-  /** Keys that were not declared. */
+  /** Keys that the scripts accessed without declaring them. */
   readonly keys: KeyRef[] = [];
   private replies: Map<string, string> | undefined;
   private pages: ScanPages | undefined;
-  /** Runs that lacked something, and the time that they and their scans took, ms. */
+  /**
+   * The number of runs that were abandoned for a missing key or reply. `spentMs` is the total time of the
+   * abandoned runs and their scans.
+   */
   misses = 0;
   spentMs = 0;
-  /** They have used up their turn: no further run is tried in the node's own thread. */
+  /** True once the scripts have used up their time on the main thread. No further run is tried there. */
   isLong = false;
 
-  /** What is asked of other nodes, or of the disk: replies by the question. */
+  /** Cached answers from other nodes or the disk, keyed by the request. */
   get answers(): Map<string, string> {
     this.replies ??= new Map();
     return this.replies;

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 
 /**
- * What a script says about itself in its first line
+ * A flag that a script can declare in its `#!lua` line
  * (https://redis.io/docs/latest/develop/programmability/eval-intro/#eval-flags).
  */
 export type ScriptFlag = 'no-writes' | 'allow-oom' | 'allow-stale' | 'no-cluster' | 'allow-cross-slot-keys';
@@ -14,19 +14,19 @@ const FLAGS: ReadonlySet<string> = new Set<ScriptFlag>([
   'allow-cross-slot-keys',
 ]);
 
-/** A script as EVAL brings it. */
+/** A parsed script of EVAL or SCRIPT LOAD. */
 export interface Script {
   readonly sha: string;
   readonly body: string;
-  /** Null where it has no first line of the kind: then it may do everything. */
+  /** The flags in the script's `#!lua` line. Null if it has no such line, so no flag rules apply. */
   readonly flags: ReadonlySet<string> | null;
-  /** What is given to Lua: the lines keep their numbers. */
+  /** The source for Lua: the body with its `#!lua` line emptied, so that line numbers stay the same. */
   readonly code: string;
 }
 
 /**
- * Whether a script with these flags may not begin above `maxmemory`. One without flags may, and its calls are
- * judged one by one.
+ * Whether a script with these flags is refused at its start when memory is above `maxmemory`. A script
+ * without a `#!lua` line (null) may start, and each of its commands is checked instead.
  */
 export function needsMemory(flags: ReadonlySet<string> | null): boolean {
   return flags !== null && !flags.has('allow-oom') && !flags.has('no-writes');
@@ -36,7 +36,7 @@ export function sha1hex(bytes: string): string {
   return createHash('sha1').update(bytes, 'latin1').digest('hex');
 }
 
-/** Or an error line. */
+/** Parses a script's optional `#!lua` line and computes its SHA-1. Returns the script or an error line. */
 export function readScript(body: string): Script | string {
   const sha = sha1hex(body);
   if (!body.startsWith('#!')) return { sha, body, flags: null, code: body };

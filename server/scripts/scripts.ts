@@ -11,24 +11,30 @@ import { LuaEngines } from './lua-engines.js';
 import { readScript, type Script, sha1hex } from './script-text.js';
 
 /**
- * Scripts known only because EVAL has run them: beyond it the one not used for the longest time is forgotten,
- * as in Redis since 7.4.
+ * The most cached scripts that did not come from SCRIPT LOAD. Beyond that, the least recently used one is
+ * evicted, as in Redis since 7.4.
  */
 const MAX_PASSING = 500;
-/** V8 hashes a longer string by its length alone. */
+/**
+ * The longest script body whose SHA-1 is cached. V8 hashes longer strings by length alone, so they would
+ * collide as Map keys.
+ */
 const MOST_NAMED_CHARS = 16_000;
 
-/** The other members that can be reached. */
+/** Lets the script cache send requests to the other reachable members of the cluster. */
 export interface ScriptPeers {
   readonly peers: () => readonly number[];
   readonly ask: (peer: number, question: string, done: (answer: string | null) => void) => void;
-  /** So many there are, up or not. */
+  /** Returns the number of other members, whether they are up or down. */
   readonly members: () => number;
-  /** Calls it in a moment. */
+  /** Calls `run` after a short delay. */
   readonly later: (run: () => void) => void;
 }
 
-/** A node that has just started reaches nobody for a moment. */
+/**
+ * The most attempts to fetch a script while no peer answers. A node that has just started briefly reaches no
+ * peer.
+ */
 const MOST_TRIES = 20;
 
 /** A script or a function, ready to run. */
@@ -37,39 +43,42 @@ export interface Program {
   readonly source: Source;
 }
 
-/** Questions between nodes, by their first letter; what follows is a name or a body. */
+/** The first letter of a request between nodes gives its type. A script's SHA-1 or body may follow. */
 const GET = 'g';
 const LOAD = 'l';
 const FLUSH = 'f';
-/** With a `FUNCTION` behind it for FUNCTION KILL. Its answer is an error line, or `KILLED`. */
+/**
+ * The request for SCRIPT KILL, or for FUNCTION KILL if `FUNCTION` follows. The answer is an error line or
+ * `KILLED`.
+ */
 const KILL = 'k';
 const FUNCTION = 'f';
 const KILLED = '+';
-/** See `LibraryStore`. */
+/** The prefix of a request that carries a peer's function libraries, for `LibraryStore.take`. */
 export const LIBRARIES = 'F';
 export const YES = '1';
 
 /**
- * The script cache (https://redis.io/docs/latest/develop/programmability/eval-intro/#script-cache) of a node.
- * SCRIPT LOAD tells all nodes; a name that is not known here is asked of them.
+ * A node's script cache (https://redis.io/docs/latest/develop/programmability/eval-intro/#script-cache).
+ * SCRIPT LOAD sends the script to all reachable nodes. An unknown SHA-1 is looked up on the other nodes.
  */
 export class Scripts {
   private readonly loaded = new Map<string, Script>();
   private readonly passing = new Map<string, Script>();
-  /** The last one in `passing`. */
+  /** The most recently used script in `passing`, which need not be moved to the end of that map again. */
   private lastUsed: Script | undefined;
-  /** The names of bodies that EVAL has brought: SHA-1 takes as long as a short script. */
+  /** Caches the SHA-1 of EVAL bodies, because hashing takes as long as running a short script. */
   private readonly names = new Map<string, string>();
   private readonly engines: LuaEngines;
   readonly functions: FunctionLibraries;
   readonly long: LongScripts;
-  /** Scripts that were forgotten to make room. */
+  /** The number of scripts evicted from the cache. */
   evicted = 0;
 
   constructor(
     private readonly others: ScriptPeers,
     elapsed: () => number,
-    /** `busy-reply-threshold`, ms */
+    /** Returns `busy-reply-threshold` in ms. */
     thresholdMs: () => number,
     private readonly libraries: LibraryStore,
     limits: LuaLimits,
@@ -79,7 +88,10 @@ export class Scripts {
     this.functions = new FunctionLibraries(this.engines, libraries);
   }
 
-  /** The script of EVAL, or an error line. It is known from here on. */
+  /**
+   * Returns the script for an EVAL body, compiling and caching it if it is new. Returns an error line if it
+   * is invalid.
+   */
   take(body: string, rights: Rights): Script | string {
     const known = this.find(this.nameOf(body));
     if (known !== undefined) return known;
@@ -103,12 +115,12 @@ export class Scripts {
     return passing;
   }
 
-  /** What an EVAL runs. */
+  /** Returns the program that EVAL runs for this script. */
   program(script: Script): Program {
     return { flags: script.flags, source: script };
   }
 
-  /** What an FCALL runs; undefined: there is no such function. */
+  /** Returns the program that FCALL runs, or undefined if there is no such function. */
   functionProgram(name: string): Program | undefined {
     const found = this.functions.find(name);
     if (found === undefined) return undefined;
@@ -116,21 +128,27 @@ export class Scripts {
     return { flags: entry.flags, source: { code: library.code, name: entry.name } };
   }
 
-  /** Of what EVAL, EVALSHA, FCALL or their like is to run. Null: it has none, or is not known here. */
+  /**
+   * Returns the flags of the script or function that an EVAL, EVALSHA or FCALL variant would run. `first` is
+   * the command's first argument. Returns null if the script has no `#!lua` line, is invalid, or is unknown
+   * here.
+   */
   flagsOf(command: string, first: string): ReadonlySet<string> | null {
     if (command.startsWith('fcall')) return this.functionProgram(first)?.flags ?? null;
     const script = command.startsWith('evalsha') ? this.find(first) : readScript(first);
     return typeof script === 'object' ? script.flags : null;
   }
 
-  /** In this thread. What `calls` throws comes through, and so does `ScriptTimeout`. */
+  /**
+   * Runs a program on the main thread. Exceptions from `calls`, and `ScriptTimeout`, propagate to the caller.
+   */
   run({ source }: Program, input: ScriptInput, calls: ScriptCalls, reply: ReplyWriter, rights: Rights): void {
     this.engines.of(rights).runSource(source, input, calls, reply);
   }
 
   /**
-   * Ends the long script of this node, or else those of the others: a load balancer may have sent its client
-   * anywhere. `done` gets an error line, or null.
+   * Kills this node's long script or, if it has none, those of the other nodes: a load balancer may have sent
+   * the client to any node. `done` gets an error line, or null on success.
    */
   kill(isFunction: boolean, done: (failure: string | null) => void): void {
     if (this.long.running !== null) return done(this.long.kill(isFunction));
@@ -140,7 +158,7 @@ export class Scripts {
     });
   }
 
-  /** Asks the other nodes for a script; `find` finds it then, if there is one. */
+  /** Asks the other nodes for the script with this SHA-1, and caches it if one of them has it. */
   fetch(name: string, done: () => void, tries = 1): void {
     this.askAll(GET + name.toLowerCase(), (answers) => {
       const found = answers.find((answer) => answer?.startsWith(YES));
@@ -153,7 +171,7 @@ export class Scripts {
     });
   }
 
-  /** The same for several. */
+  /** Fetches from the other nodes each of these scripts that is not cached here. */
   fetchAll(names: readonly string[], done: () => void): void {
     const missing = names.filter((name) => this.find(name) === undefined);
     let left = missing.length;
@@ -164,7 +182,10 @@ export class Scripts {
       });
   }
 
-  /** SCRIPT LOAD: `done` gets its name when every node that can be reached knows it, or an error line. */
+  /**
+   * Runs SCRIPT LOAD. `done` gets an error line, or null and the SHA-1 once all reachable nodes have been
+   * asked to cache the script.
+   */
   load(body: string, rights: Rights, done: (error: string | null, sha: string) => void): void {
     const script = this.check(body, rights);
     if (typeof script === 'string') return done(script, '');
@@ -177,7 +198,7 @@ export class Scripts {
     this.askAll(FLUSH, done);
   }
 
-  /** Answers another node. */
+  /** Handles another node's request about scripts or libraries. */
   answer(question: string, reply: (answer: string) => void): void {
     if (question.startsWith(LIBRARIES))
       this.libraries.take(question.slice(1), (isKept) => reply(isKept ? YES : ''));

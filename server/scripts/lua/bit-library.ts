@@ -1,7 +1,10 @@
 import type { Library } from './sandbox.js';
 import type { LuaState, Pointer } from './state.js';
 
-/** Added to a number it leaves this in the lowest 32 bits, rounded half to even: as the original does it. */
+/**
+ * Adding this to a double leaves the double's integer value, rounded half to even, in the lowest 32 bits of
+ * the sum. Lua BitOp converts numbers in the same way.
+ */
 const MAGIC = 2 ** 52 + 2 ** 51;
 const SUM = new DataView(new ArrayBuffer(8));
 

@@ -1,27 +1,27 @@
-// How Redis on x86-64 turns Lua's numbers into integers. C leaves it open for numbers that do not fit; the
-// processor gives the least integer.
+// Converts Lua numbers to integers as Redis does on x86-64. C leaves the result undefined for a number that
+// does not fit; the processor returns the most negative integer.
 
 const LONG_MIN = -(2n ** 63n);
 export const INT_MIN = -(2 ** 31);
 export const INT_MAX = 2 ** 31 - 1;
 
-/** `(long) value` */
+/** Emulates C's `(long) value` on x86-64. */
 export function toLong(value: number): bigint {
   return Math.abs(value) < 2 ** 63 ? BigInt(Math.trunc(value)) : LONG_MIN;
 }
 
-/** `(unsigned long) value` */
+/** Emulates C's `(unsigned long) value` on x86-64. */
 export function toUnsignedLong(value: number): bigint {
   if (value >= 2 ** 63) return value < 2 ** 64 ? BigInt(value) : 0n;
   return BigInt.asUintN(64, toLong(value));
 }
 
-/** `(int) value` */
+/** Emulates C's `(int) value` on x86-64. */
 export function toInt(value: number): number {
   return Math.abs(value) < 2 ** 31 ? value | 0 : INT_MIN;
 }
 
-/** `(int) (long) value`, which `luaL_checkint` gives: the lower 32 bits. */
+/** Emulates C's `(int) (long) value`, as in `luaL_checkint`: the lower 32 bits of the integer. */
 export function lowerBits(value: number): number {
   return Math.abs(value) < 2 ** 63 ? value | 0 : 0;
 }

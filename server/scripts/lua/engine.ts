@@ -12,23 +12,30 @@ import { Sandbox } from './sandbox.js';
 import { CopyTooLarge, type LuaLimits, LuaState, LuaType, type Pointer, REGISTRY } from './state.js';
 import { structLibrary } from './struct-library.js';
 
-/** A Lua that has taken more than this share of its limit is not used again: it gives nothing back. */
+/**
+ * A Lua instance that has grown beyond this fraction of its memory limit, and beyond `ALWAYS_KEPT_BYTES`, is
+ * discarded after the run. WebAssembly memory never shrinks.
+ */
 const KEPT_SHARE = 1 / 4;
-/** A Lua starts with 16 MB, and is kept up to this size under any limit. */
+/** A Lua instance starts with 16 MB. Up to this size it is reused, however low the memory limit is. */
 const ALWAYS_KEPT_BYTES = 32 << 20;
-/** Functions it keeps; with more, those of scripts that are made anew with each call, it begins afresh. */
+/**
+ * The most compiled scripts in one Lua instance. At this limit the instance is replaced, so that clients that
+ * generate a new script for each call cannot fill it.
+ */
 const MAX_FUNCTIONS = 10_000;
 /**
- * Instructions between two looks at the clock. Some take long: `table.insert` may move a million elements.
+ * The number of Lua instructions between two timeout checks. One instruction can be slow: `table.insert` may
+ * move a million elements.
  */
 const LOOK_EVERY = 1000;
 
-/** After one of these Lua itself cannot be trusted any more. */
+/** Exceptions that may leave the Lua instance corrupt, so that it must be discarded. */
 const BROKEN = [RangeError, WebAssembly.RuntimeError, LuaPanic];
 
 /** The script has run for too long. */
 export class ScriptTimeout extends Error {
-  /** `place`: where it was, such as `user_script:3`; empty where that is not known. */
+  /** `place` is where the script was stopped, such as `user_script:3`. It is empty if that is unknown. */
   constructor(readonly place: string) {
     super();
   }
@@ -37,26 +44,29 @@ export class ScriptTimeout extends Error {
 /** A script, or a function with the code of its library. */
 export type Source = Script | { readonly code: string; readonly name: string };
 
-/** What a script runs with. */
+/** The keys and arguments of a script or function call. */
 export interface ScriptInput {
   readonly keys: readonly string[];
   readonly args: readonly string[];
 }
 
-/** What a library's functions are called by, as they were registered. */
+/** The functions that a library has registered, by name. */
 export type Functions = ReadonlyMap<string, LuaFunction>;
 
 interface Loaded {
   readonly state: LuaState;
   readonly sandbox: Sandbox;
-  /** The thread of the last run, which the stack of the main thread keeps alive; 0: there is none. */
+  /**
+   * The Lua thread of the last run, kept for reuse, or 0 if there is none. The stack of Lua's main thread
+   * protects it from garbage collection.
+   */
   thread: Pointer;
   readonly watch: (L: Pointer) => void;
-  /** By the scripts' names: places in the registry. */
+  /** Maps each compiled script's SHA-1 to its reference in Lua's registry. */
   readonly scripts: Map<string, number>;
-  /** By their code. */
+  /** Maps each loaded library's source code to its functions. */
   readonly libraries: Map<string, Functions>;
-  /** What libraries see while they are loaded. */
+  /** The registry reference of the globals that a library sees while it is being loaded. */
   readonly libraryGlobals: number;
 }
 
@@ -68,27 +78,27 @@ export class LuaEngine {
   private deadline = 0;
 
   constructor(
-    /** Time that goes on, ms. */
+    /** A monotonic clock, in ms. */
     private readonly elapsed: () => number,
-    /** ms; 0: none */
+    /** Returns the time limit of one run, in ms. 0 means no limit. */
     private readonly maxMs: () => number,
     private readonly limits: LuaLimits,
   ) {}
 
-  /** What it holds of the process's memory. */
+  /** The size of the Lua instance's memory, or 0 if no instance is loaded. */
   get bytes(): number {
     return this.loaded?.state.bytes ?? 0;
   }
 
-  /** Why it is no Lua: an error line; or null. */
+  /** Compiles a script. Returns the error line if that fails, and otherwise null. */
   objection(script: Script): string | null {
     const place = this.scriptIn(this.load(), script);
     return typeof place === 'string' ? place : null;
   }
 
   /**
-   * Runs it and writes its one reply. What `calls` throws comes through, and so does `ScriptTimeout`: the
-   * script has ended then wherever it was.
+   * Runs a script and writes its reply. Exceptions from `calls`, and `ScriptTimeout`, abort the script and
+   * propagate to the caller.
    */
   run(script: Script, { keys, args }: ScriptInput, calls: ScriptCalls, reply: ReplyWriter): void {
     const loaded = this.load();
@@ -114,7 +124,7 @@ export class LuaEngine {
     calls: ScriptCalls,
     reply: ReplyWriter,
   ): void {
-    // It may be another Lua by now.
+    // Load the library if necessary: the Lua instance may be new.
     const functions = this.library(code);
     if (typeof functions === 'string') return reply.error(functions);
     const entry = functions.get(name);
@@ -131,7 +141,10 @@ export class LuaEngine {
     });
   }
 
-  /** What a library registers, or an error line. `code`: with its first line, which is no Lua. */
+  /**
+   * Loads a library unless it is already loaded. Returns its functions or an error line. `code` includes the
+   * `#!` line.
+   */
   library(code: string): Functions | string {
     const loaded = this.load();
     const { state, sandbox, libraries, libraryGlobals } = loaded;
@@ -157,17 +170,20 @@ export class LuaEngine {
     return functions;
   }
 
-  /** Forgets all scripts. */
+  /** Discards the Lua instance, with all compiled scripts and loaded libraries. */
   flush(): void {
     this.loaded = undefined;
   }
 
-  /** Libraries begin anew, with nothing that their functions have kept. */
+  /** Unloads all libraries. They are loaded again on next use, and lose their variables. */
   flushLibraries(): void {
     this.loaded?.libraries.clear();
   }
 
-  /** Like `within`, for a run that writes `reply`. If it copies too much, an error replaces the reply. */
+  /**
+   * Calls `run`, which writes `reply`, on the Lua thread. If the script copies too many bytes out of Lua, an
+   * error replaces the reply.
+   */
   private answer(loaded: Loaded, name: string, reply: ReplyWriter, run: (L: Pointer) => void): void {
     try {
       this.within(loaded, run);
@@ -182,7 +198,7 @@ export class LuaEngine {
     return `not enough memory: memory-limit allows ${this.limits.copiedBytes} bytes in one reply, command or encoded value of a script`;
   }
 
-  /** Runs something on the Lua thread. A thread that was left in the middle of a call is replaced. */
+  /** Calls `run` with a Lua thread, under the time limit. If `run` throws, the thread is not reused. */
   private within<T>(loaded: Loaded, run: (L: Pointer) => T): T {
     const { state, watch } = loaded;
     const { api, main } = state;
@@ -263,7 +279,7 @@ export class LuaEngine {
     return this.loaded;
   }
 
-  /** Its place in the registry, or an error line. */
+  /** Compiles a script unless it is already compiled. Returns its registry reference or an error line. */
   private scriptIn({ state, scripts }: Loaded, { sha, code }: Script): number | string {
     const known = scripts.get(sha);
     if (known !== undefined) return known;
@@ -275,13 +291,13 @@ export class LuaEngine {
   }
 }
 
-/** Of a thread that a hook has stopped. */
+/** Returns the source location at which the timeout hook stopped the thread, or '' if it is unavailable. */
 function placeIn(state: LuaState, L: Pointer): string {
   try {
     state.api.luaL_where(L, 0);
     return state.text(L, -1)!.replace(/: $/, '');
   } catch {
-    // Lua has no memory for the text. Its error must not come through: a script could catch that.
+    // Lua has no memory for the text. That error must not propagate, because the script could catch it.
     return '';
   }
 }
@@ -299,7 +315,9 @@ function setTexts({ state, sandbox }: Loaded, L: Pointer, name: string, texts: r
   sandbox.setGlobal(L, name);
 }
 
-/** Lets a library register its functions; an error line, or null. */
+/**
+ * Runs a library's top-level code, which registers its functions. Returns an error line, or null on success.
+ */
 function loadLibrary(state: LuaState, L: Pointer, code: string): string | null {
   const { api } = state;
   const failure = state.load(L, code, '@user_function');
@@ -311,8 +329,8 @@ function loadLibrary(state: LuaState, L: Pointer, code: string): string | null {
 }
 
 /**
- * The error line for what is on top of the stack: the error handler has made a table of it, unless memory was
- * lacking for that too.
+ * Builds the error line from the error value on top of the stack. The error handler has normally made it a
+ * table, but may have lacked the memory for that.
  */
 function failureOf(state: LuaState, L: Pointer, name: string): string {
   const { api } = state;

@@ -1,10 +1,13 @@
 /**
- * What the WebAssembly of Lua needs of its surroundings: memory, and C's `setjmp`. There are no files, no
- * environment and no exit.
+ * The imports of Lua's WebAssembly module: memory growth and C's `setjmp`. The module gets no files and no
+ * environment, and cannot exit the process.
  */
 
 declare global {
-  /** Of the JavaScript interface what is used here: TypeScript has it only beside all that browsers have. */
+  /**
+   * The parts of the WebAssembly API that are used here. TypeScript declares them only with the browser's
+   * types.
+   */
   namespace WebAssembly {
     type ImportValue = (...args: number[]) => unknown;
     type Imports = Record<string, Record<string, ImportValue>>;
@@ -31,7 +34,7 @@ declare global {
 
 const PAGE = 64 * 1024;
 
-/** Lua has given up on itself, outside of any protected call. */
+/** Lua has called `exit` after an error outside any protected call. */
 export class LuaPanic extends Error {}
 
 interface Surroundings {
@@ -43,13 +46,14 @@ interface Surroundings {
 }
 
 /**
- * What Emscripten throws for a `longjmp`: any number. Everything else passes through Lua's protected calls.
+ * The value that is thrown to emulate `longjmp`. As in Emscripten, any thrown number counts as one. Lua's
+ * protected calls catch no other exceptions.
  */
 const LONGJMP = Number.POSITIVE_INFINITY;
 
 /**
- * `module` names what it wants; `surroundings` is asked when it runs. `maxBytes`: no more memory is given.
- * `copied` is told of longer copies.
+ * Builds the imports that `module` declares. `surroundings` returns the instance's exports, and is called
+ * only at run time. Memory cannot grow beyond `maxBytes`. `copied` gets the length of each long `memcpy`.
  */
 export function importsOf(
   module: WebAssembly.Module,
@@ -94,7 +98,10 @@ export function importsOf(
   return imports;
 }
 
-/** More than it asks for, so that it need not ask often. */
+/**
+ * Grows the memory to `wanted` bytes, and by at least a quarter so that growth is rare, but not beyond
+ * `maxBytes`. Returns false if `wanted` bytes cannot be provided.
+ */
 function grow(memory: WebAssembly.Memory, wanted: number, maxBytes: number): boolean {
   const { byteLength } = memory.buffer;
   if (wanted > maxBytes) return false;
@@ -110,8 +117,8 @@ function grow(memory: WebAssembly.Memory, wanted: number, maxBytes: number): boo
 const I32 = 0x7f;
 
 /**
- * A JavaScript function as WebAssembly can call it through its table: of `args` integers, with an integer as
- * its result or none.
+ * Wraps a JavaScript function so that it can be put into a WebAssembly table. The function takes `args`
+ * 32-bit integers, and returns one if `hasResult` is true.
  */
 export function asWasm(run: (...args: number[]) => unknown, args: number, hasResult: boolean): unknown {
   const type = [0x60, args, ...Array<number>(args).fill(I32), ...(hasResult ? [1, I32] : [0])];

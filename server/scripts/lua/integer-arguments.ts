@@ -2,18 +2,22 @@ import { lowerBits } from './c-integers.js';
 import { type LuaState, LuaType, type Pointer } from './state.js';
 import { formatLongs } from './string-format.js';
 
-/** Runs in the place of a function of Lua's own, which it may call. */
+/** A replacement for a built-in Lua function. It may call the built-in through `original`. */
 export type Wrapper = (L: Pointer, original: (L: Pointer) => number) => number;
 
 /** Lua's `LUAI_MAXCSTACK`: no function returns more values. */
 const MAX_RESULTS = 8000;
-/** Beyond either end of every string, and far from where sums of 32 bits overflow. */
+/**
+ * A string position beyond the end of any Lua string, yet small enough that 32-bit arithmetic does not
+ * overflow.
+ */
 const FAR = 2 ** 30;
 const ULONG_MAX = 2n ** 64n - 1n;
 
 /**
- * Lua's functions that need help with large integers, by their library. In WebAssembly `long` and `ptrdiff_t`
- * have 32 bits, and in Redis 64. Functions that take an `int` are right by a patch (`lua-module.ts`).
+ * Returns wrappers, by library name, for the built-in functions that mishandle large integers. `long` and
+ * `ptrdiff_t` have 32 bits in WebAssembly, but 64 in Redis. A patch in `lua-module.ts` fixes the functions
+ * that take an `int`.
  */
 export function integerWrappers(state: LuaState): Record<string, Record<string, Wrapper>> {
   const withPositions: Wrapper = (L, original) => {
@@ -44,7 +48,10 @@ export function integerWrappers(state: LuaState): Record<string, Record<string, 
   };
 }
 
-/** Replaces a position in a string by one that fits 32 bits and means the same. */
+/**
+ * Replaces the string position at stack `index`, if it is huge, with an equivalent one that fits into 32
+ * bits.
+ */
 export function clampPosition({ api }: LuaState, L: Pointer, index: number): void {
   const position = api.lua_tonumber(L, index);
   if (Math.abs(position) <= FAR) return;
@@ -52,7 +59,10 @@ export function clampPosition({ api }: LuaState, L: Pointer, index: number): voi
   api.lua_replace(L, index);
 }
 
-/** With a base Lua reads the digits by `strtoul`. It has found them right when it returns a number. */
+/**
+ * Implements `tonumber`. For a base other than 10, Lua uses `strtoul`, which has only 32 bits here. So the
+ * original validates the digits, and the value is then recomputed with 64 bits.
+ */
 function toNumber(state: LuaState, L: Pointer, original: (L: Pointer) => number): number {
   const { api } = state;
   const base = api.lua_gettop(L) < 2 ? 0 : lowerBits(api.lua_tonumber(L, 2));
@@ -60,7 +70,7 @@ function toNumber(state: LuaState, L: Pointer, original: (L: Pointer) => number)
   if (base === 0 || base === 10 || api.lua_type(L, -1) !== LuaType.number) return results;
   const form = base === 16 ? /([-+]?)(?:0x)?(0*)(\w*)/iy : /([-+]?)(0*)(\w*)/y;
   const [, sign, zeros, digits] = form.exec(state.text(L, 1)!.trimStart())!;
-  // musl takes `0x` alone for a number, and glibc does not.
+  // musl accepts a bare `0x` as a number. glibc does not, so return nil.
   if (zeros === '' && digits === '') {
     api.lua_pushnil(L);
     return 1;
@@ -74,7 +84,7 @@ function toNumber(state: LuaState, L: Pointer, original: (L: Pointer) => number)
   return 1;
 }
 
-/** CVE-2025-46817: `unpack` counts its results in an `int`, which overflows. */
+/** Guards against CVE-2025-46817: `unpack` counts its results in an `int`, which can overflow. */
 function refuseTooManyResults(state: LuaState, L: Pointer): void {
   const { api } = state;
   if (api.lua_gettop(L) < 2) return;
@@ -84,7 +94,10 @@ function refuseTooManyResults(state: LuaState, L: Pointer): void {
   if (last - first >= MAX_RESULTS) state.raise(L, 'too many results to unpack');
 }
 
-/** Lua's own goes round its loop two billion times for an empty string, and cannot be interrupted. */
+/**
+ * Replaces `string.rep`. The built-in may loop two billion times for an empty string, and cannot be
+ * interrupted.
+ */
 function repeat(state: LuaState, L: Pointer): number {
   const text = state.argument(L, 1);
   const count = Math.max(0, state.api.luaL_checkinteger(L, 2));
@@ -93,8 +106,8 @@ function repeat(state: LuaState, L: Pointer): number {
 }
 
 /**
- * `table.insert` moves every place from its position on, also billions of empty ones below 0. Here the clock
- * is looked at meanwhile.
+ * Runs `table.insert` for a negative position, with timeout checks, because it may shift billions of empty
+ * entries. Returns false, and does nothing, for any other call.
  */
 function insertFarBelow(state: LuaState, L: Pointer): boolean {
   const { api } = state;

@@ -1,18 +1,21 @@
 import { strtod } from '../../formats/index.js';
 import type { LuaState, Pointer } from './state.js';
 
-/** What scripts can set. */
+/** The options of `cjson.decode` that scripts can change. */
 export interface DecodingOptions {
   maxDepth: number;
-  /** Hexadecimal numbers, infinities and `nan`, which JSON does not have, are numbers too. */
+  /** Whether to accept numbers that JSON forbids, such as hexadecimal numbers, infinities and `nan`. */
   invalidNumbers: boolean;
 }
 
 interface Token {
   readonly type: string;
-  /** Where it begins. */
+  /** The token's offset in the text. */
   readonly at: number;
-  /** What it is, or what is wrong with it. Of a string without escapes its length. */
+  /**
+   * The token's value, or the message of an error token. For a string without escapes it is the string's
+   * length.
+   */
   readonly value: string | number | boolean;
 }
 
@@ -28,7 +31,9 @@ const SIGNS: Readonly<Record<string, string>> = {
 };
 const SIGN_OF_BYTE = Array.from({ length: 256 }, (_, byte) => SIGNS[String.fromCharCode(byte)]);
 const [QUOTE, BACKSLASH, MINUS, POINT, ZERO, NINE] = [...'"\\-.09'].map((char) => char.charCodeAt(0));
-/** A double holds integers of so many digits exactly, so one division by a power of ten rounds rightly. */
+/**
+ * A double holds integers of this many digits exactly, so one division by a power of ten rounds correctly.
+ */
 const EXACT_DIGITS = 15;
 const ESCAPES: Readonly<Record<string, string>> = {
   '"': '"',
@@ -50,12 +55,15 @@ const WORDS: readonly (readonly [word: string, type: string, value: boolean])[] 
   ['null', 'T_NULL', false],
 ];
 
-/** Pushes what the JSON text of the first argument says, with the errors of Redis's `cjson`. */
+/**
+ * Decodes the JSON text in the first Lua argument, and pushes the value. Errors match those of Redis's
+ * `cjson`.
+ */
 export class JsonDecoding {
   private at = 0;
   private depth = 0;
   private readonly text: string;
-  /** Where the text lies in Lua's memory: most strings are pushed from there. */
+  /** The address of the text in Lua's memory. Strings without escapes are pushed directly from there. */
   private readonly start: Pointer;
 
   constructor(
@@ -158,12 +166,12 @@ export class JsonDecoding {
     return broken(at, 'invalid token');
   }
 
-  /** 0 behind the end, as in C. */
+  /** Returns 0 past the end of the text, like the terminator of a C string. */
   private byteAt(at: number): number {
     return at < this.text.length ? this.text.charCodeAt(at) : 0;
   }
 
-  /** The usual kind: a few digits, perhaps with a point. */
+  /** The fast path for a short decimal number without an exponent. Returns undefined for any other number. */
   private shortNumber(): Token | undefined {
     const { at } = this;
     const first = this.byteAt(at) === MINUS ? at + 1 : at;
@@ -191,7 +199,7 @@ export class JsonDecoding {
 
   private number(): Token {
     const { at, text, options } = this;
-    // JSON has neither hexadecimal numbers nor zeros in front of others.
+    // JSON allows neither hexadecimal numbers nor leading zeros.
     if (!options.invalidNumbers && /^-?(?:0[x\d]|inf|nan)/i.test(text.slice(at, at + 4)))
       return broken(at, 'invalid number');
     const digits = this.match(NUMBER) ?? this.match(NO_JSON_NUMBER);
@@ -219,7 +227,10 @@ export class JsonDecoding {
     return { type: 'T_STRING', at, value };
   }
 
-  /** The UTF-8 of `\uXXXX`, or of two of them that are one character. */
+  /**
+   * Decodes a `\uXXXX` escape, or a surrogate pair of two, to UTF-8 bytes. Returns undefined if it is
+   * invalid.
+   */
   private unicode(): string | undefined {
     const { text, at } = this;
     const [, first, second] =

@@ -2,16 +2,19 @@ import { toInt } from './c-integers.js';
 import { generalText } from './number-text.js';
 import { type LuaState, LuaType, type Pointer } from './state.js';
 
-/** What scripts can set. */
+/** The options of `cjson.encode` that scripts can change. */
 export interface EncodingOptions {
-  /** A sparse array becomes an object instead of an error. */
+  /** If true, a sparse array is encoded as an object. If false, it raises an error. */
   convertsSparse: boolean;
-  /** An array is sparse with so many times more places than values, */
+  /**
+   * An array is sparse if its highest index exceeds both `sparseSafe` and its number of values times this
+   * ratio. 0 disables the check.
+   */
   sparseRatio: number;
-  /** unless its last place is no higher. */
+  /** An array whose highest index is at most this number never counts as sparse. */
   sparseSafe: number;
   maxDepth: number;
-  /** Significant digits. */
+  /** The number of significant digits in encoded numbers. */
   precision: number;
   invalidNumbers: 'off' | 'on' | 'null';
 }
@@ -28,7 +31,7 @@ const ESCAPES: Readonly<Record<string, string>> = {
 };
 const STACK_PLACES = 4;
 
-/** Makes JSON of the value on top of a thread's stack. */
+/** Encodes the value on top of a Lua thread's stack as JSON. */
 export class JsonEncoding {
   private text = '';
 
@@ -66,7 +69,10 @@ export class JsonEncoding {
     else this.addObject(depth);
   }
 
-  /** Its last place; 0 or less for what is no array. */
+  /**
+   * Returns the highest index of the table on top of the stack, or at most 0 if it must be encoded as an
+   * object.
+   */
   private arrayLength(): number {
     const { state, L, options } = this;
     const { api } = state;
@@ -79,7 +85,8 @@ export class JsonEncoding {
         state.pop(L, 2);
         return 0;
       }
-      // A place beyond 32 bits makes it negative: a table by times in milliseconds is an object.
+      // An index that overflows an `int` makes `last` negative. So a table keyed by Unix ms is encoded as an
+      // object.
       if (place > last) last = toInt(place);
       count++;
       state.pop(L);
@@ -134,7 +141,7 @@ export class JsonEncoding {
 }
 
 function quoted(text: string): string {
-  // Most need no escapes.
+  // Most strings need no escapes.
   if (!/["\\/\x00-\x1f\x7f]/.test(text)) return `"${text}"`;
   const escaped = text.replace(
     /["\\/\x00-\x1f\x7f]/g,

@@ -5,8 +5,8 @@ import type { Library } from './sandbox.js';
 import { type LuaState, LuaType, type Pointer } from './state.js';
 
 /**
- * `cjson` (https://kyne.au/~mark/software/lua-cjson-manual.html). What a script sets holds for those after
- * it, as in Redis.
+ * The `cjson` library (https://kyne.au/~mark/software/lua-cjson-manual.html). As in Redis, options that a
+ * script sets also apply to later scripts.
  */
 export function jsonLibrary(state: LuaState): Library {
   const { api } = state;
@@ -22,7 +22,10 @@ export function jsonLibrary(state: LuaState): Library {
   const onlyOne = (L: Pointer): void => {
     if (api.lua_gettop(L) !== 1) api.luaL_argerror(L, 1, state.name('expected 1 argument'));
   };
-  /** What is given at `index`, if anything, is the new value; the value there is now is pushed. */
+  /**
+   * Reads an integer option from the argument at `index`, which defaults to `now`. Pushes and returns the
+   * value.
+   */
   const integer = (L: Pointer, index: number, now: number, least: number, most = INT_MAX): number => {
     const value = api.luaL_optinteger(L, index, now);
     if (value < least || value > most)
@@ -57,7 +60,7 @@ export function jsonLibrary(state: LuaState): Library {
       return 1;
     },
     encode_sparse_array: (L) => {
-      // What is pushed must not stand where an argument was left out.
+      // Pad the stack to three arguments, so that a pushed result is not mistaken for an omitted argument.
       api.lua_settop(L, 3);
       encoding.convertsSparse = onOff(L, encoding.convertsSparse);
       encoding.sparseRatio = integer(L, 2, encoding.sparseRatio, 0);

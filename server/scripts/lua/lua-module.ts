@@ -4,19 +4,23 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 
 /**
- * The binary in its npm package, and in `ringkv`. The build copies it, since that package would bring a
- * thousand files.
+ * The paths of the Lua binary: in its npm package, and in the `ringkv` package. The build copies the binary,
+ * because depending on that npm package would install a thousand files.
  */
 const PLACES = ['node_modules/wasmoon-lua5.1/dist/liblua5.1.wasm', 'dist/lua/liblua5.1.wasm'];
-/** The offsets in this file hold for this binary alone. `wasm-objdump -d` shows them. */
+/**
+ * The checksum of the only binary for which the offsets in this file are valid. `wasm-objdump -d` shows them.
+ */
 const SHA256 = 'cba969b97e8a319eba8996b5df488aed5cdd22a56f2de53b42598e474014e610';
 const NOP = 0x01;
 
-/** Where a `lua_State` has its `ci`, and that its `nresults`. */
+/**
+ * The byte offset of `ci` in a `lua_State`. The next constant is the offset of `nresults` in a `CallInfo`.
+ */
 export const CALL_OF_THREAD = 20;
 export const RESULTS_OF_CALL = 16;
 
-/** Replaces the instructions from `start` up to `end`. Nothing moves: `nop` fills what is left. */
+/** Replaces the bytes from `start` up to `end` with `code`, padded with `nop` so that no other code moves. */
 interface Patch {
   readonly start: number;
   readonly end: number;
@@ -24,19 +28,19 @@ interface Patch {
 }
 
 /**
- * `luaS_newlstr` hashes every `(length >> 5) + 1`th byte, so long strings that differ in a few bytes collide.
- * Redis hashes all.
+ * Makes `luaS_newlstr` hash every byte, as Redis does. Stock Lua hashes only every `(length >> 5) + 1`th
+ * byte, so long strings that differ in a few bytes collide.
  */
 const HASH_EVERY_BYTE: Patch = {
   start: 0x1a774,
   end: 0x1a776,
-  code: [0x41, 31], // i32.const 31, in the place of 5
+  code: [0x41, 31], // i32.const 31, instead of 5
 };
 
 /**
- * `lua_tointeger` gives the lower 32 bits of a 64-bit integer, as `luaL_checkint` does on a 64-bit machine.
- * In the binary `long` and `ptrdiff_t` have 32 bits, so `integer-arguments.ts` and `string-format.ts` also
- * convert as on x86-64.
+ * Makes `lua_tointeger` return the lower 32 bits of a 64-bit integer, as `luaL_checkint` does on a 64-bit
+ * machine. `long` and `ptrdiff_t` still have 32 bits in the binary; `integer-arguments.ts` and
+ * `string-format.ts` emulate x86-64 for those.
  */
 const LOWER_BITS: Patch = {
   start: 0x2487,
@@ -48,7 +52,9 @@ const LOWER_BITS: Patch = {
   ],
 };
 
-/** CVE-2014-5461: `luaD_precall` makes no room for the missing arguments of a function with `...`. */
+/**
+ * Fixes CVE-2014-5461: `luaD_precall` reserves no stack space for the missing arguments of a vararg function.
+ */
 const ROOM_FOR_PARAMETERS: Patch = {
   start: 0xadcc,
   end: 0xadeb,
@@ -61,7 +67,9 @@ const ROOM_FOR_PARAMETERS: Patch = {
 
 let compiled: WebAssembly.Module | undefined;
 
-/** Lua 5.1.5 with our patches. It is compiled with the first script: a node that runs none never loads it. */
+/**
+ * Returns Lua 5.1.5 with our patches. It is compiled on first use, so a node without scripts never loads it.
+ */
 export function luaModule(): WebAssembly.Module {
   compiled ??= new WebAssembly.Module(patched(readBinary()));
   return compiled;
@@ -73,7 +81,7 @@ function readBinary(): Uint8Array {
   return readFileSync(existsSync(inProject) ? inProject : besideProgram);
 }
 
-/** Throws for any other binary than the expected one. */
+/** Returns a patched copy of the Lua binary. Throws if the binary's checksum is not the expected one. */
 export function patched(binary: Uint8Array): Uint8Array {
   if (createHash('sha256').update(binary).digest('hex') !== SHA256)
     throw new Error('liblua5.1.wasm is not the one of wasmoon-lua5.1 1.18.10');

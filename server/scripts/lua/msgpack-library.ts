@@ -3,7 +3,7 @@ import { MsgpackReader } from './msgpack-reader.js';
 import type { Library } from './sandbox.js';
 import { type LuaState, LuaType, type Pointer } from './state.js';
 
-/** Tables inside of tables; deeper ones become nil. */
+/** The deepest nesting of tables that is packed. Deeper tables are packed as nil. */
 const MAX_DEPTH = 16;
 const STACK_PLACES = 4;
 const LONG_END = 2 ** 63;
@@ -58,7 +58,7 @@ export function msgpackLibrary(state: LuaState): Library {
   };
 }
 
-/** The value on top of the stack, which is taken away. */
+/** Pops the value on top of the stack, and returns its MessagePack encoding. */
 function pack(state: LuaState, L: Pointer, depth: number): string {
   const { api } = state;
   const type = api.lua_type(L, -1);
@@ -110,8 +110,8 @@ function packText(text: string): string {
 }
 
 /**
- * `short`: the type of up to `most` elements, whose number is a part of it; `long` that of more, in 16 bits,
- * and the next that of 32.
+ * Encodes a type and a length. A length up to `most` is ORed into the type byte `short`. A greater one
+ * follows the type byte `long` in 16 bits, or `long + 1` in 32 bits.
  */
 function packLength(length: number, short: number, most: number, long: number): string {
   if (length <= most) return String.fromCharCode(short | length);
@@ -139,7 +139,7 @@ function packFloat(value: number): string {
   return bytes.toString('latin1');
 }
 
-/** The type and an integer of `size` bytes. */
+/** Encodes a type byte, followed by `value` as a big-endian integer of `size` bytes. */
 function packBits(type: number, size: number, value: number): string {
   const bytes = Buffer.alloc(9);
   bytes.writeBigUInt64BE(BigInt.asUintN(64, BigInt(value)), 1);

@@ -2,7 +2,7 @@ import type { LuaState, Pointer } from './state.js';
 
 const STACK_PLACES = 4;
 
-/** Pushes values out of MessagePack bytes. */
+/** Decodes MessagePack values and pushes them onto the Lua stack. */
 export class MsgpackReader {
   private readonly buffer: Buffer;
 
@@ -38,7 +38,7 @@ export class MsgpackReader {
     else if (type === 0xca) api.lua_pushnumber(L, this.buffer.readFloatBE(this.take(4)));
     else if (type === 0xcb) api.lua_pushnumber(L, this.buffer.readDoubleBE(this.take(8)));
     else if (type >= 0xcc && type <= 0xce) api.lua_pushnumber(L, this.unsigned(2 ** (type - 0xcc)));
-    // Lua's integers are signed, and so are the largest of these to it.
+    // Lua's integers are signed, so a uint64 is read as a signed number.
     else if (type === 0xcf) api.lua_pushnumber(L, this.signed(8));
     else if (type >= 0xd0 && type <= 0xd3) api.lua_pushnumber(L, this.signed(2 ** (type - 0xd0)));
     else if (type >= 0xd9 && type <= 0xdb) this.pushText(this.unsigned(2 ** (type - 0xd9)));
@@ -80,7 +80,7 @@ export class MsgpackReader {
     return size === 8 ? Number(this.buffer.readBigInt64BE(at)) : this.buffer.readIntBE(at, size);
   }
 
-  /** Where the next `size` bytes begin. */
+  /** Consumes `size` bytes and returns their offset. Raises a Lua error if the input is too short. */
   private take(size: number): number {
     const { at } = this;
     if (at + size > this.bytes.length) this.state.raise(this.L, 'Missing bytes in input.');

@@ -5,11 +5,11 @@ const INCREMENT = 0xb;
 const MOST = 2 ** 31 - 1;
 
 /**
- * The numbers of `math.random`: those of C's `lrand48`, as in Redis, so that scripts see the same for the
- * same seed everywhere.
+ * The generator behind `math.random`. It is C's `lrand48`, as in Redis, so a seed gives the same sequence
+ * everywhere.
  */
 export class NumberSequence {
-  /** 48 bits in halves: products have to be exact. */
+  /** The 48-bit state is kept in two 24-bit halves, so that products are exact in a double. */
   private high = 0x1234ab;
   private low = 0xcd330e;
 
@@ -19,7 +19,7 @@ export class NumberSequence {
     this.low = (bits & 0xff) * 2 ** 16 + 0x330e;
   }
 
-  /** At least 0 and less than 1. */
+  /** Returns the next random number, which is at least 0 and less than 1. */
   next(): number {
     const low = this.low * MULTIPLIER_LOW + INCREMENT;
     const carry = Math.floor(low / HALF);

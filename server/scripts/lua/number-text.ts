@@ -1,4 +1,4 @@
-/** A number as C prints it with `%.<digits>g`, the way Lua and its libraries do. */
+/** Formats a number like C's `%.<digits>g`, which Lua and its libraries use. */
 export function generalText(value: number, digits: number): string {
   if (Number.isNaN(value)) return 'nan';
   if (!Number.isFinite(value)) return value > 0 ? 'inf' : '-inf';
@@ -11,7 +11,10 @@ export function generalText(value: number, digits: number): string {
   return `${withoutZeros(mantissa)}e${exponent < 0 ? '-' : '+'}${places}`;
 }
 
-/** What lies in the middle between two goes to the even one in C, and up in JavaScript. */
+/**
+ * Rounds to `digits` significant digits, in exponential notation. Exact ties round to even as in C, whereas
+ * JavaScript would round them up.
+ */
 function rounded(value: number, digits: number): string {
   const [shortest, power] = value.toExponential().split('e');
   const isMiddle = shortest.endsWith('5') && shortest.replace(/\D/g, '').length === digits + 1;

@@ -1,7 +1,7 @@
 import type { Library } from './sandbox.js';
 import type { LuaState } from './state.js';
 
-/** `os` as Redis leaves it: only the processor time of the process, in seconds. */
+/** The `os` library. As in Redis it has only `clock`, which returns the process's CPU time in seconds. */
 export function osLibrary({ api }: LuaState): Library {
   return {
     clock: (L) => {

@@ -1,10 +1,13 @@
 import { PatternSteps } from './pattern-steps.js';
 import { type LuaState, LuaType, type Pointer } from './state.js';
 
-/** A search that cannot take more steps is left to Lua: some milliseconds. */
+/**
+ * A pattern search whose worst case is at most this many operations, a few milliseconds, runs in Lua
+ * unchecked.
+ */
 const FEW_STEPS = 1e6;
 const [PLAIN, SPECIAL, REPEAT] = [0, 1, 2];
-/** What each byte is in a pattern. */
+/** Classifies each byte of a Lua pattern as a literal, a special character or a repetition operator. */
 const KINDS = Uint8Array.from({ length: 256 }, (_, byte) => {
   const text = String.fromCharCode(byte);
   return '*+-?'.includes(text) ? REPEAT : '^$.([%'.includes(text) ? SPECIAL : PLAIN;
@@ -14,17 +17,26 @@ const KINDS = Uint8Array.from({ length: 256 }, (_, byte) => {
 export const SEARCHES = ['find', 'match', 'gmatch', 'gsub'] as const;
 type Search = (typeof SEARCHES)[number];
 
-/** Sees to it that a search ends, before Lua begins it. */
+/**
+ * Simulates a potentially slow pattern search, with timeout checks, before Lua runs it. Lua's own search
+ * cannot be interrupted.
+ */
 export class PatternGuard {
-  /** `gmatch` looks through the whole text, however often it is called for the first match alone. */
+  /**
+   * The addresses and lengths of the text and pattern of the last simulated `gmatch`. A simulation covers the
+   * whole text, so it is not repeated for a script that keeps asking for only the first match.
+   */
   private seen = '';
 
   constructor(private readonly state: LuaState) {}
 
-  /** With the arguments of a search on the stack. */
+  /**
+   * Checks the search whose arguments are on the stack. Throws if the script's time runs out during the
+   * check.
+   */
   check(L: Pointer, search: Search): void {
     const { api } = this.state;
-    // Anything else is short, or an error.
+    // An argument that is not a string is either a number, whose text is short, or an error.
     if (api.lua_type(L, 1) !== LuaType.string || api.lua_type(L, 2) !== LuaType.string) return;
     const { state } = this;
     const textAt = state.locate(L, 1);
@@ -39,7 +51,7 @@ export class PatternGuard {
       if (kind !== PLAIN) isPlain = false;
       if (kind === REPEAT) repeats++;
     }
-    // Each repetition may try all lengths, and the search all beginnings.
+    // In the worst case each repetition tries every length, and the search tries every start position.
     if ((length + 1) ** (repeats + 1) * (patternLength + 1) <= FEW_STEPS) return;
     const text = memory.subarray(textAt, textAt + length);
     const pattern = memory.subarray(patternAt, patternAt + patternLength);
@@ -58,7 +70,7 @@ export class PatternGuard {
     if (search === 'find' && (isPlain || this.state.api.lua_toboolean(L, 4) !== 0))
       return new PatternSteps(text, pattern, this.state.look).runPlain(start);
     if (search === 'gmatch' && this.isSeen(text, pattern)) return;
-    // For Lua 5.1 a pattern ends there.
+    // In Lua 5.1 a pattern ends at its first NUL byte.
     const zero = pattern.indexOf(0);
     const steps = new PatternSteps(text, zero < 0 ? pattern : pattern.subarray(0, zero), this.state.look);
     const matches = isSingle
@@ -80,7 +92,9 @@ export class PatternGuard {
   }
 }
 
-/** From one on, or from the end where it is negative. */
+/**
+ * Converts a Lua string position to a 0-based offset. Positions count from 1, or from the end if negative.
+ */
 function startOf(place: number, length: number): number {
   return Math.max(0, place < 0 ? length + place : place - 1);
 }

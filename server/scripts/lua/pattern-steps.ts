@@ -1,6 +1,6 @@
-/** Steps between two looks at the clock, about a millisecond. */
+/** The number of byte comparisons between two timeout checks. They take about a millisecond. */
 const LOOK_EVERY = 1 << 16;
-/** Lua's `LUA_MAXCAPTURES`. A pattern with more is an error, which Lua finds itself. */
+/** Lua's `LUA_MAXCAPTURES`. Lua itself reports the error for a pattern with more captures. */
 const MAX_CAPTURES = 32;
 const NOWHERE = -1;
 const POSITION = -2;
@@ -23,26 +23,26 @@ const CLASSES: Readonly<Record<string, RegExp>> = {
   x: /[0-9A-Fa-f]/,
   z: /\x00/,
 };
-/** One bit for each class, by the byte. */
+/** For each byte value, a mask with one bit for each character class that contains the byte. */
 const MEMBERS = Uint16Array.from({ length: 256 }, (_, byte) =>
   Object.values(CLASSES).reduce(
     (bits, one, i) => bits | (one.test(String.fromCharCode(byte)) ? 1 << i : 0),
     0,
   ),
 );
-/** The bit of a letter's class, by its lower case; 0: it stands for itself. */
+/** For each letter that may follow `%`, in either case, the bit of its character class. 0 means a literal. */
 const BITS = Uint16Array.from({ length: 256 }, (_, byte) => {
   const place = Object.keys(CLASSES).indexOf(String.fromCharCode(byte).toLowerCase());
   return place < 0 ? 0 : 1 << place;
 });
 
-/** The pattern is none: Lua has an error for it. */
+/** The pattern is invalid. The simulation stops, and Lua's own search reports the error. */
 class Malformed extends Error {}
 
 /**
- * Goes through a search for a Lua pattern with the very steps that Lua takes
- * (https://www.lua.org/manual/5.1/manual.html#5.4.1), and finds nothing but that it ends. Lua itself cannot
- * be interrupted within a search, and one that tries all ways to match may take years.
+ * Simulates a Lua pattern search with the same backtracking as Lua
+ * (https://www.lua.org/manual/5.1/manual.html#5.4.1), only to prove that it ends in time. Lua cannot be
+ * interrupted during a search, and backtracking may take years.
  */
 export class PatternSteps {
   private steps = 0;
@@ -53,11 +53,14 @@ export class PatternSteps {
   constructor(
     private readonly text: Uint8Array,
     private readonly pattern: Uint8Array,
-    /** Throws when there is no more time. */
+    /** Checks the clock, and throws if the script's time is up. */
     private readonly look: () => void,
   ) {}
 
-  /** From `start` on, until there have been so many matches. Returns where the last one ends, or -1. */
+  /**
+   * Searches from `start` for up to `matches` matches. Returns the end offset of the last match, or -1 if
+   * none.
+   */
   run(start: number, matches: number, mayBeAnchored: boolean): number {
     const isAnchored = mayBeAnchored && this.pattern[0] === NOT;
     let last = NOWHERE;
@@ -75,7 +78,7 @@ export class PatternSteps {
     return last;
   }
 
-  /** The same where the pattern stands for itself. */
+  /** Simulates a search for the pattern as a literal string, from `start` up to the first match. */
   runPlain(start: number): void {
     const { text, pattern } = this;
     for (let at = start; at + pattern.length <= text.length; at++) {
@@ -89,7 +92,10 @@ export class PatternSteps {
     }
   }
 
-  /** Where a match of the pattern from `p` on ends that begins at `s`. */
+  /**
+   * Matches the pattern from offset `p` against the text from offset `s`. Returns the match's end, or
+   * NOWHERE.
+   */
   private match(s: number, p: number): number {
     const { text, pattern } = this;
     for (;;) {
@@ -164,7 +170,10 @@ export class PatternSteps {
     return end;
   }
 
-  /** `%b()`, `%f[set]` and `%1`: where each ends in the text, and in the pattern. */
+  /**
+   * Matches `%b()`, `%f[set]` or a back-reference such as `%1`. Returns the end offsets in the text and in
+   * the pattern. The first is NOWHERE if the item does not match.
+   */
   private special(s: number, p: number, kind: number): readonly [number, number] {
     const { text, pattern } = this;
     if (kind === BALANCED) return [this.balanced(s, p + 2), p + 4];
@@ -178,7 +187,7 @@ export class PatternSteps {
     const place = kind - ZERO - 1;
     if (place < 0 || place >= this.captures || this.lengths[place] === OPEN) throw new Malformed();
     const length = this.lengths[place];
-    // Lua takes a position for a length that no text has.
+    // A back-reference to a position capture never matches, because Lua treats its length as huge.
     if (length === POSITION || text.length - s < length) return [NOWHERE, 0];
     for (let i = 0; i < length; i++) {
       this.step();
@@ -201,7 +210,7 @@ export class PatternSteps {
     return NOWHERE;
   }
 
-  /** Where the item of the pattern that begins at `p` ends: a byte, `%x` or `[set]`. */
+  /** Returns the offset after the pattern item that starts at `p`. An item is a byte, `%x` or `[set]`. */
   private itemEnd(p: number): number {
     const { pattern } = this;
     const byte = pattern[p++];
@@ -228,7 +237,7 @@ export class PatternSteps {
     return pattern[p] === text[s];
   }
 
-  /** `p`: its `[`; `end`: its `]`. */
+  /** Whether `byte` matches the set whose `[` is at pattern offset `p` and whose `]` is at `end`. */
   private inSet(byte: number, p: number, end: number): boolean {
     const { pattern } = this;
     const isOther = pattern[p + 1] === NOT;
@@ -250,7 +259,10 @@ export class PatternSteps {
   }
 }
 
-/** Whether a byte is of the class that a letter after `%` names; its upper case names all others. */
+/**
+ * Whether `byte` matches `%` followed by `letter`. An upper-case letter negates its class, and a character
+ * that names no class matches itself.
+ */
 function isOf(byte: number, letter: number): boolean {
   const bit = BITS[letter];
   if (bit === 0) return byte === letter;

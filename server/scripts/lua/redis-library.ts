@@ -6,20 +6,24 @@ import { pushError, pushReply } from './replies.js';
 import type { Library } from './sandbox.js';
 import { type LuaState, LuaType, type Pointer } from './state.js';
 
-/** What a running script asks of the server. */
+/** The server functions that a running script can call. */
 export interface ScriptCalls {
-  /** What commands are answered in: `redis.setresp`. */
+  /** The RESP version of the replies that the script gets from commands. `redis.setresp` changes it. */
   resp: 2 | 3;
-  /** Runs a command; its reply. Whatever it throws ends the script, past every `pcall`. */
+  /**
+   * Runs a command and returns its encoded reply. An exception ends the script, and `pcall` cannot catch it.
+   */
   command(argv: string[]): string;
   /**
-   * Takes a `redis.call` whose result the script does not look at. It may run later, but before the next
-   * `command`.
+   * Queues a `redis.call` whose result the script ignores. It may run later, but before the next `command`.
    */
   send?(argv: string[]): void;
-  /** `redis.acl_check_cmd`: `ALLOWED`, '' if it is not, or why the question is wrong. */
+  /**
+   * Implements `redis.acl_check_cmd`. Returns `ALLOWED`, '' if the command is denied, or an error message if
+   * the command is invalid.
+   */
   check(argv: string[]): string;
-  /** `redis.log` */
+  /** Implements `redis.log`. */
   log(level: number, text: string): void;
 }
 
@@ -28,7 +32,7 @@ export const ALLOWED = '+';
 const DEBUG = 0;
 const WARNING = 3;
 const ALL_REPLICAS = 3;
-/** As `redis_version` says it: clients and scripts choose features by it. */
+/** The same version as `redis_version` in INFO. Clients and scripts use it to choose features. */
 const VERSION = '7.4.0';
 const VERSION_NUMBER = 0x00070400;
 const CONSTANTS = {
@@ -46,8 +50,8 @@ const CONSTANTS = {
 };
 
 /**
- * The table `redis` of scripts (https://redis.io/docs/latest/develop/programmability/lua-api/). `running`:
- * the script that runs.
+ * Builds the `redis` table of scripts (https://redis.io/docs/latest/develop/programmability/lua-api/).
+ * `running` returns the server functions for the script that is currently running.
  */
 export function redisLibrary(state: LuaState, running: () => ScriptCalls): Library {
   const { api } = state;
@@ -104,7 +108,7 @@ export function redisLibrary(state: LuaState, running: () => ScriptCalls): Libra
     },
     breakpoint: constant(false),
     debug: () => 0,
-    // Effects are what is replicated here, always.
+    // RingKV always replicates a script's effects, so there is nothing to turn on.
     replicate_commands: constant(true),
     set_repl: (L) => {
       if (api.lua_gettop(L) !== 1) return fail(L, 'redis.set_repl() requires one argument.');
@@ -115,7 +119,9 @@ export function redisLibrary(state: LuaState, running: () => ScriptCalls): Libra
   };
 }
 
-/** `redis.call`, which `raises` errors, and `redis.pcall`. */
+/**
+ * Implements `redis.call` if `raises` is true, and otherwise `redis.pcall`, which returns errors as values.
+ */
 function command(state: LuaState, L: Pointer, calls: ScriptCalls, raises: boolean): number {
   const { api } = state;
   const argv = argumentsOf(state, L);
@@ -134,7 +140,7 @@ function command(state: LuaState, L: Pointer, calls: ScriptCalls, raises: boolea
   return raises && reply.startsWith('-') ? api.lua_error(L) : 1;
 }
 
-/** Those of a command, or an error line. */
+/** Reads a command's name and arguments from the Lua stack. Returns them, or an error line. */
 function argumentsOf(state: LuaState, L: Pointer): string[] | string {
   const { api } = state;
   const count = api.lua_gettop(L);
@@ -150,7 +156,7 @@ function argumentsOf(state: LuaState, L: Pointer): string[] | string {
 }
 
 function numberText(value: number): string {
-  // Whole numbers keep all their digits: `1e+8` is no integer for a command.
+  // Write integers with all their digits, because commands do not accept `1e+8` as an integer.
   if (Number.isSafeInteger(value)) return String(value);
   if (Number.isInteger(value) && Math.abs(value) <= 2 ** 62) return String(BigInt(value));
   return Number.isNaN(value) ? 'nan' : scoreText(value);

@@ -1,12 +1,12 @@
 import { pushError } from './replies.js';
 import { type LuaState, LuaType, type Pointer, REGISTRY } from './state.js';
 
-/** A function of a library, as it has registered it. */
+/** A function that a library has registered. */
 export interface LuaFunction {
   readonly name: string;
   readonly description: string | null;
   readonly flags: ReadonlySet<string>;
-  /** In Lua's registry. */
+  /** The callback's reference in Lua's registry. */
   readonly place: number;
 }
 
@@ -21,14 +21,14 @@ const KNOWN_FLAGS: ReadonlySet<string> = new Set([
   'allow-cross-slot-keys',
 ]);
 
-/** What is wrong with the name of a library or a function; or null. */
+/** Returns an error message if the name is invalid for a library or a function, and otherwise null. */
 export function nameObjection(name: string): string | null {
   return /^\w+$/.test(name) ? null : ODD_NAME;
 }
 
 /**
- * `redis.register_function`, with the errors of Redis's. `found`: what the library has registered so far;
- * undefined: none is being loaded.
+ * Builds `redis.register_function`, with Redis's error messages. `found` returns the functions that the
+ * library has registered so far, or undefined if no library is being loaded.
  */
 export function registerFunction(
   state: LuaState,
@@ -103,7 +103,7 @@ function readTable(state: LuaState, L: Pointer): LuaFunction | string {
   return { name, description, flags, place };
 }
 
-/** Of the list on top of the stack; undefined: there is an unknown one. */
+/** Reads function flags from the list on top of the stack. Returns undefined if any flag is unknown. */
 function readFlags(state: LuaState, L: Pointer): ReadonlySet<string> | undefined {
   const { api } = state;
   const flags = new Set<string>();

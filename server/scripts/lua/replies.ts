@@ -3,20 +3,23 @@ import { scoreText } from '../../formats/index.js';
 import { toLong } from './c-integers.js';
 import { type LuaState, LuaType, type Pointer } from './state.js';
 
-/** Places on Lua's stack that one level of a reply needs. */
+/** The Lua stack slots needed for each nesting level of a command's reply. */
 const STACK_PLACES = 6;
-/** The same for a script's result. With this number its depth ends where it does in Redis. */
+/**
+ * The Lua stack slots reserved for each nesting level of a script's result. This number gives the same
+ * maximum depth as in Redis.
+ */
 const VALUE_PLACES = 4;
 
 /**
- * Pushes a command's reply as Lua sees it
+ * Converts a command's RESP reply to a Lua value and pushes it
  * (https://redis.io/docs/latest/develop/programmability/lua-api/#data-type-conversion).
  */
 export function pushReply(state: LuaState, L: Pointer, reply: string): void {
   new ReplyReader(state, L, reply).push();
 }
 
-/** Takes a reply apart in one pass. */
+/** Parses a RESP reply in one pass, and pushes it as a Lua value. */
 class ReplyReader {
   private at = 0;
 
@@ -121,7 +124,10 @@ class ReplyReader {
   }
 }
 
-/** An error as `redis.pcall` returns it. `message`: what follows the minus of an error line. */
+/**
+ * Pushes an error table as `redis.pcall` returns it. `message` is the error line without its leading `-`.
+ * `isCounted` marks an error that the error statistics already include.
+ */
 export function pushError(state: LuaState, L: Pointer, message: string, isCounted = false): void {
   const { api } = state;
   api.lua_createtable(L, 0, 2);
@@ -133,18 +139,18 @@ export function pushError(state: LuaState, L: Pointer, message: string, isCounte
 }
 
 /**
- * Pushes the next value of a table that is being written. False: there is none, and the table is taken off
- * the stack.
+ * Pushes the next value of a table that is being written as a reply. If none is left, it pops the table and
+ * returns false.
  */
 type PushNext = () => boolean;
 
 /**
- * Writes the value on top of the stack as the reply to a client, and takes it away. `resp`: what the script
- * has set.
+ * Pops the value on top of the stack, and writes it as the client's reply. `resp` is the version that the
+ * script chose with `redis.setresp`.
  */
 export function writeValue(state: LuaState, L: Pointer, reply: ReplyWriter, resp: number): void {
-  // No recursion: a table that contains itself goes on until Lua's stack is full, which is deeper than
-  // JavaScript's.
+  // Use a loop, not recursion. A table that contains itself nests until Lua's stack is full, which would
+  // overflow JavaScript's stack first.
   const open: PushNext[] = [];
   do {
     const pushNext = beginValue(state, L, reply, resp);
@@ -154,7 +160,10 @@ export function writeValue(state: LuaState, L: Pointer, reply: ReplyWriter, resp
   } while (open.length > 0);
 }
 
-/** Writes a plain value, or the head of one that contains others. */
+/**
+ * Writes the value on top of the stack. For a list, map or set it writes only the header, and returns a
+ * function that pushes the elements one by one.
+ */
 function beginValue(state: LuaState, L: Pointer, reply: ReplyWriter, resp: number): PushNext | undefined {
   const { api } = state;
   state.stepOut();
@@ -194,7 +203,10 @@ function toInteger(value: number): number | bigint {
   return Number.isSafeInteger(whole) ? whole + 0 : toLong(whole);
 }
 
-/** A table with one of the names that stand for a type of reply. */
+/**
+ * Writes the table on top of the stack if it has a field that names a reply type, such as `err` or `ok`.
+ * Returns false if it has none.
+ */
 function writeNamed(state: LuaState, L: Pointer, reply: ReplyWriter): boolean {
   for (const [name, type, write] of NAMED) {
     const isThere = state.getField(L, -1, name) === type;
@@ -209,7 +221,7 @@ type WriteNamed = (state: LuaState, L: Pointer, reply: ReplyWriter) => void;
 
 const onOneLine = (text: string): string => text.replace(/[\r\n]/g, ' ');
 
-/** In the order in which Redis looks for them. */
+/** The table fields that select a reply type, in the order in which Redis checks them. */
 const NAMED: readonly (readonly [name: string, type: number, write: WriteNamed])[] = [
   ['err', LuaType.string, (state, L, reply) => reply.error(state.text(L, -1)!)],
   ['ok', LuaType.string, (state, L, reply) => reply.simple(onOneLine(state.text(L, -1)!))],
@@ -242,7 +254,10 @@ function writeVerbatim(state: LuaState, L: Pointer, reply: ReplyWriter): void {
   state.pop(L);
 }
 
-/** undefined: the table has no table of this name. */
+/**
+ * Starts a map or set reply from the field `name` of the table on top of the stack. Returns undefined if that
+ * field is not a table.
+ */
 function beginEntries(
   state: LuaState,
   L: Pointer,
@@ -280,7 +295,7 @@ function countEntries({ api }: LuaState, L: Pointer): number {
   return count;
 }
 
-/** Up to the first place that is empty. */
+/** Starts an array reply from the table on top of the stack. The array ends before the first nil. */
 function beginList(state: LuaState, L: Pointer, reply: ReplyWriter): PushNext {
   const { api } = state;
   let count = 0;

@@ -3,7 +3,7 @@ import { NumberSequence } from './number-sequence.js';
 import { PatternGuard, SEARCHES } from './pattern-guard.js';
 import { asSource, GLOBALS, type LuaApi, type LuaState, LuaType, type Pointer, REGISTRY } from './state.js';
 
-/** What Redis's Lua does not have. */
+/** The standard Lua globals that are removed, because scripts in Redis do not have them. */
 const REMOVED = [
   'dofile',
   'loadfile',
@@ -18,8 +18,8 @@ const REMOVED = [
 const READ_ONLY = 'Attempt to modify a readonly table';
 
 /**
- * Tells where an error was made, as Redis does. `debug` is captured here, and scripts do not see it. Errors
- * of C functions count as made by who called these.
+ * The error handler, which adds the source and line to an error, as in Redis. It captures `debug.getinfo`,
+ * which scripts cannot see. An error in a C function gets the location of that function's caller.
  */
 const ERROR_HANDLER = `local getinfo = debug.getinfo
 return function(err)
@@ -34,9 +34,9 @@ return function(err)
 end`;
 
 /**
- * Makes of the reader that `load` is given one that does what `asSource` does. It also ends a source that is
- * longer than Lua's memory: the lexer counts lines and the signs of a long bracket in an `int`
- * (CVE-2025-46819).
+ * Wraps the reader function passed to `load`, so that compiled code is refused, as in `asSource`. It also
+ * refuses source that is longer than Lua's memory limit, because the lexer counts lines and long-bracket
+ * signs in an `int` (CVE-2025-46819).
  */
 const SOURCE_READER = `local read, most = ...
 local bytes = 0
@@ -50,21 +50,27 @@ return function()
   return piece
 end`;
 
-/** What a library has by which name; null is a value that is no nil: a null pointer. */
+/**
+ * The members of a Lua library, by name. A null becomes a null pointer (light userdata), which differs from
+ * nil.
+ */
 export type Library = Readonly<Record<string, number | string | null | ((L: Pointer) => number)>>;
 
 /**
- * The globals of scripts: Lua's own without a way out, and libraries. None of them can be changed, so no
- * script finds what another has left. Redis has patched its Lua for read-only tables; here scripts see an
- * empty table in front of each.
+ * The globals of scripts: Lua's safe built-ins and our libraries. All are read-only, so a script cannot leave
+ * values in them for another. Redis patches Lua to get read-only tables. Here scripts see an empty proxy
+ * table in front of each real one.
  */
 export class Sandbox {
-  /** In Lua's registry. */
+  /** The error handler's reference in Lua's registry. */
   readonly errorHandler: number;
   private readonly globals: number;
-  /** What stands between scripts and the globals. */
+  /**
+   * The registry reference of the metatable of the proxy for the globals. Its `__index` selects the globals
+   * that scripts see.
+   */
   private lockOfGlobals = 0;
-  /** The tables behind those that scripts see, by the pointers to these: places in the registry. */
+  /** Maps the address of each read-only proxy table to the registry reference of the real table behind it. */
   private readonly behind = new Map<Pointer, number>();
   private readonly api: LuaApi;
 
@@ -102,7 +108,7 @@ export class Sandbox {
     this.globals = this.lockGlobals(L);
   }
 
-  /** Takes the value from the top of the stack. */
+  /** Pops the value on top of the stack, and stores it as a global, bypassing the read-only proxy. */
   setGlobal(L: Pointer, name: string): void {
     this.api.lua_rawgeti(L, REGISTRY, this.globals);
     this.api.lua_insert(L, -2);
@@ -110,7 +116,10 @@ export class Sandbox {
     this.state.pop(L);
   }
 
-  /** Globals of another kind: a table `redis` alone. Its place in the registry. */
+  /**
+   * Creates a separate table of globals that contains only a read-only `redis`. Returns its registry
+   * reference.
+   */
   addGlobals(L: Pointer, redis: Library): number {
     const { api, state } = this;
     api.lua_createtable(L, 0, 1);
@@ -122,7 +131,7 @@ export class Sandbox {
     return api.luaL_ref(L, REGISTRY);
   }
 
-  /** Runs something that sees these globals. */
+  /** Calls `run` while scripts see the table of globals with the registry reference `place`. */
   withGlobals<T>(L: Pointer, place: number, run: () => T): T {
     this.show(L, place);
     try {
@@ -152,7 +161,9 @@ export class Sandbox {
     }
   }
 
-  /** Puts an empty table in the place of the one on top of the stack, which can be read through it. */
+  /**
+   * Replaces the table on top of the stack with an empty read-only proxy, which forwards reads to that table.
+   */
   private lock(L: Pointer): void {
     const { api, state } = this;
     api.lua_pushvalue(L, -1);
@@ -170,7 +181,7 @@ export class Sandbox {
     api.lua_remove(L, -2);
   }
 
-  /** `("").len` finds the library through a metatable that all strings share. */
+  /** Protects the metatable that all strings share, through which `("").len` finds the string library. */
   private lockStrings(L: Pointer): void {
     const { api, state } = this;
     state.pushText(L, '');
@@ -184,8 +195,8 @@ export class Sandbox {
   }
 
   /**
-   * `tostring(cjson.null)` is what the C library of Linux makes of a null pointer; the one that Lua was
-   * compiled with writes 0.
+   * Makes `tostring(cjson.null)` return `userdata: (nil)`, as with glibc. The C library in the Lua binary
+   * would print a null pointer as 0.
    */
   private nameNull(L: Pointer): void {
     const { api, state } = this;
@@ -196,14 +207,14 @@ export class Sandbox {
       return 1;
     });
     state.setField(L, -2, '__tostring');
-    // All scripts share this metatable.
+    // Hide this metatable, because all scripts share it.
     api.lua_pushboolean(L, 0);
     state.setField(L, -2, '__metatable');
     api.lua_setmetatable(L, -2);
     state.pop(L);
   }
 
-  /** What the table on top of the stack does not have is an error. */
+  /** Makes reading a missing field of the table on top of the stack raise an error. */
   private refuseMissing(L: Pointer): void {
     const { api, state } = this;
     api.lua_createtable(L, 0, 1);
@@ -215,7 +226,7 @@ export class Sandbox {
     api.lua_setmetatable(L, -2);
   }
 
-  /** Returns the place of the real ones in the registry. */
+  /** Replaces the globals with a read-only proxy. Returns the registry reference of the real table. */
   private lockGlobals(L: Pointer): number {
     const { api, state } = this;
     api.lua_pushvalue(L, GLOBALS);
@@ -243,8 +254,8 @@ export class Sandbox {
   }
 
   /**
-   * Functions that look at tables past their metatables, and `pcall`, which returns the text of an error of
-   * Redis's.
+   * Wraps the functions that bypass metatables, so that they work with the read-only proxies. Also wraps
+   * `pcall`, so that it returns the message of a Redis error table instead of the table.
    */
   private wrapFunctions(L: Pointer): void {
     const { api, state } = this;
@@ -299,8 +310,8 @@ export class Sandbox {
     const reader = api.luaL_ref(L, REGISTRY);
     this.wrap(L, 'load', (caller, original) => {
       api.luaL_checktype(caller, 1, LuaType.function);
-      // CVE-2025-49844: the parser does not keep the chunk's name from the collector while the reader runs.
-      // On the stack it is safe.
+      // CVE-2025-49844: the parser does not protect the chunk's name from garbage collection while the reader
+      // runs. Keeping the name on the stack protects it.
       const name = api.lua_type(caller, 2) <= LuaType.nil ? '=(load)' : state.argument(caller, 2);
       api.lua_settop(caller, 1);
       state.pushText(caller, name.split('\0', 1)[0]);
@@ -313,7 +324,7 @@ export class Sandbox {
     });
   }
 
-  /** Lua cannot be interrupted in the middle of a search. */
+  /** Wraps the pattern functions with a timeout check, because Lua cannot be interrupted during a search. */
   private guardSearches(L: Pointer): void {
     const guard = new PatternGuard(this.state);
     this.state.getField(L, GLOBALS, 'string');

@@ -1,7 +1,7 @@
 import { asWasm, importsOf } from './imports.js';
 import { CALL_OF_THREAD, luaModule, RESULTS_OF_CALL } from './lua-module.js';
 
-/** A pointer into the memory of an instance: a Lua state (a thread) or bytes. */
+/** An address in the WebAssembly instance's memory, of a Lua state (a thread) or of bytes. */
 export type Pointer = number;
 
 /** The functions of Lua's C interface that are used here (https://www.lua.org/manual/5.1/manual.html#3.7). */
@@ -83,26 +83,34 @@ export const LuaType = {
 export const REGISTRY = -10000;
 export const GLOBALS = -10002;
 const MASK_COUNT = 8;
-/** Texts up to so many bytes pass through a buffer of their own. */
+/** The size of the reusable buffer through which strings are copied into Lua. Longer strings use `malloc`. */
 const SCRATCH_BYTES = 64 * 1024;
-/** Up to so many bytes a loop is quicker than a call into Node.js. */
+/** Up to this length, a JavaScript loop over a string's bytes is faster than a native call into Node.js. */
 const SHORT_BYTES = 48;
 /**
- * Short texts that were read last, by their places: Lua keeps one copy of a name, and a script passes it
- * again and again.
+ * The size of the cache of short strings read from Lua, which is indexed by address. Lua interns strings, and
+ * scripts pass the same ones repeatedly.
  */
 const SEEN_TEXTS = 1024;
-/** Steps of a library between two looks at the clock, about a millisecond. */
+/**
+ * The number of values that library functions process between two timeout checks: about a millisecond's work.
+ */
 const STEPS_PER_LOOK = 4096;
-/** An instruction that copies so many bytes takes as long as thousands of others. */
+/**
+ * A memory copy of at least this size triggers a timeout check. It takes as long as thousands of
+ * instructions.
+ */
 const LONG_COPY_BYTES = 64 * 1024;
 
-/** A value that is copied out of Lua counts this much beside its text, for the strings that are joined. */
+/**
+ * The bytes charged against `copiedBytes` for each value copied out of Lua, in addition to its text. They
+ * cover the overhead of concatenated JavaScript strings.
+ */
 const COPIED_VALUE_BYTES = 48;
 
 /** The bounds on one interpreter's memory. */
 export interface LuaLimits {
-  /** A script that wants more memory gets the error `not enough memory`. */
+  /** The limit of Lua's memory. A script that needs more gets the error `not enough memory`. */
   readonly bytes: number;
   /**
    * The most that one reply or one call of a library may copy out of Lua. A table can hold the same string or
@@ -111,27 +119,34 @@ export interface LuaLimits {
   readonly copiedBytes: number;
 }
 
-/** Ends a script, past every `pcall`, that copies more than `LuaLimits.copiedBytes` at once. */
+/**
+ * Thrown when a script copies more than `LuaLimits.copiedBytes` out of Lua at once. `pcall` cannot catch it.
+ */
 export class CopyTooLarge extends Error {}
 
 /**
- * Lua takes a chunk that begins with ESC for compiled code, and does not check that. Behind a space it is a
- * syntax error, as in Redis.
+ * Prevents code from being loaded as bytecode. Lua treats a chunk that starts with ESC as bytecode, and does
+ * not verify it. A leading space turns such a chunk into a syntax error, as in Redis.
  */
 export function asSource(code: string): string {
   return code.startsWith('\x1b') ? ` ${code}` : code;
 }
 
-/** Finds its arguments on the thread's stack, and returns how many results it has pushed. */
+/**
+ * A JavaScript function that Lua can call. It reads its arguments from the thread's stack, and returns the
+ * number of results that it has pushed.
+ */
 type HostFunction = (L: Pointer) => number;
 
-/** One Lua with its memory: the C interface, and bytes in and out of it as latin1 strings. */
+/**
+ * One Lua instance with its own memory. It exposes the C API, and copies bytes in and out as latin1 strings.
+ */
 export class LuaState {
   readonly api: LuaApi;
   readonly main: Pointer;
   private heap: Buffer;
   private readonly scratch: Pointer;
-  /** Where C functions put a length. */
+  /** The address at which C functions such as `lua_tolstring` store a string's length. */
   private readonly length: Pointer;
   /** C strings that live as long as the instance. */
   private readonly names = new Map<string, Pointer>();
@@ -139,7 +154,7 @@ export class LuaState {
   private steps = 0;
   private copiedBytes = 0;
   readonly maxBytes: number;
-  /** Has the thread that runs a script look at the clock before its next instruction. */
+  /** Makes the running Lua thread check for a timeout before its next instruction. */
   private hurry = (): void => {};
 
   constructor(
@@ -163,25 +178,31 @@ export class LuaState {
     this.main = this.api.luaL_newstate();
   }
 
-  /** What it has taken of the process's memory; it never gives any back. */
+  /** The size of the instance's WebAssembly memory, which never shrinks. */
   get bytes(): number {
     return this.api.memory.buffer.byteLength;
   }
 
-  /** Libraries call it for each value that they work on: Lua counts a whole call as one instruction. */
+  /**
+   * Counts one unit of work, and periodically checks for a timeout. Library functions call it for each value,
+   * because Lua counts a whole call as one instruction.
+   */
   step(): void {
     if (++this.steps < STEPS_PER_LOOK) return;
     this.steps = 0;
     this.look();
   }
 
-  /** Like `step`, for a value that is copied out of Lua. */
+  /**
+   * Counts a value that is copied out of Lua, towards both the next timeout check and the limit on copied
+   * bytes.
+   */
   stepOut(): void {
     this.step();
     this.countCopy(COPIED_VALUE_BYTES);
   }
 
-  /** Starts the count of `LuaLimits.copiedBytes` again. */
+  /** Resets the count of bytes that is checked against `LuaLimits.copiedBytes`. */
   beginCopy(): void {
     this.copiedBytes = 0;
   }
@@ -191,7 +212,7 @@ export class LuaState {
     if (this.copiedBytes > this.limits.copiedBytes) throw new CopyTooLarge();
   }
 
-  // --- texts ---
+  // --- strings ---
 
   pushText(L: Pointer, text: string): void {
     const { length } = text;
@@ -202,7 +223,10 @@ export class LuaState {
     this.pushWritten(L, length, (at) => this.write(at, text));
   }
 
-  /** A long result is made in Lua's memory alone: the node's heap may have no room for it. */
+  /**
+   * Pushes `text` repeated `count` times. A long result is built directly in Lua's memory, because the
+   * JavaScript heap may have no room for it.
+   */
   pushRepeated(L: Pointer, text: string, count: number): void {
     const length = text.length * count;
     if (length <= SCRATCH_BYTES) return this.pushText(L, text.repeat(count));
@@ -221,13 +245,16 @@ export class LuaState {
     }
   }
 
-  /** Of a string or a number; undefined for what is neither. */
+  /** Returns the string or number at stack `index` as a string. Returns undefined for any other type. */
   text(L: Pointer, index: number): string | undefined {
     const bytes = this.api.lua_tolstring(L, index, this.length);
     return bytes === 0 ? undefined : this.slice(bytes);
   }
 
-  /** Where the bytes of a string lie in memory, until Lua is called again. `lengthFound` is their number. */
+  /**
+   * Returns the address of the string at stack `index`, and sets `lengthFound` to its length. Both are valid
+   * until the next call into Lua.
+   */
   locate(L: Pointer, index: number): Pointer {
     return this.api.lua_tolstring(L, index, this.length);
   }
@@ -240,19 +267,22 @@ export class LuaState {
     return this.fresh();
   }
 
-  /** An argument that has to be a string: Lua's error says so otherwise. */
+  /** Returns the argument at `index` as a string. Raises a Lua error unless it is a string or a number. */
   argument(L: Pointer, index: number): string {
     return this.slice(this.api.luaL_checklstring(L, index, this.length));
   }
 
-  /** `string`, `table` and so on, of what is at `index`. */
+  /** Returns the Lua type name of the value at stack `index`, such as `string` or `table`. */
   typeName(L: Pointer, index: number): string {
     const heap = this.fresh();
     const start = this.api.lua_typename(L, this.api.lua_type(L, index));
     return heap.toString('latin1', start, heap.indexOf(0, start));
   }
 
-  /** A C string that is never freed: for names of which there are few. */
+  /**
+   * Returns the address of a C string with this text. It is never freed, so use it only for a few fixed
+   * texts.
+   */
   name(text: string): Pointer {
     let pointer = this.names.get(text);
     if (pointer === undefined) {
@@ -265,14 +295,14 @@ export class LuaState {
 
   // --- tables ---
 
-  /** Of the table at `index`, by its own entries alone; what is there is on top of the stack then. */
+  /** Pushes the field `name` of the table at `index`, ignoring metatables. Returns the field's Lua type. */
   getField(L: Pointer, index: number, name: string): number {
     this.pushText(L, name);
     this.api.lua_rawget(L, index < 0 && index > REGISTRY ? index - 1 : index);
     return this.api.lua_type(L, -1);
   }
 
-  /** Takes the value from the top of the stack. */
+  /** Pops the top value and stores it in the field `name` of the table at `index`, ignoring metatables. */
   setField(L: Pointer, index: number, name: string): void {
     this.pushText(L, name);
     this.api.lua_insert(L, -2);
@@ -286,8 +316,8 @@ export class LuaState {
   // --- functions ---
 
   /**
-   * Loads a chunk and leaves it on the stack; its error line when it is no Lua. `name` as Lua has it: `@file`
-   * or `=what`.
+   * Compiles a chunk and pushes it. Returns null on success, and otherwise the error message. `name` is a Lua
+   * chunk name, such as `@file` or `=what`.
    */
   load(L: Pointer, given: string, name: string): string | null {
     const { api } = this;
@@ -313,8 +343,8 @@ export class LuaState {
   }
 
   /**
-   * Returns what makes a thread, and those that it begins, look at the clock after each `count` instructions.
-   * 0: no thread runs.
+   * Returns a function that makes a Lua thread, and its coroutines, check for a timeout every `count`
+   * instructions. Call that function with 0 when no thread is running.
    */
   watcher(count: number): (L: Pointer) => void {
     const { api } = this;
@@ -333,19 +363,19 @@ export class LuaState {
     };
   }
 
-  /** Whether the function that runs was called as a statement. */
+  /** Whether the running function was called as a statement, so that its results are discarded. */
   isResultUnused(L: Pointer): boolean {
     const heap = this.fresh();
     return heap.readInt32LE(heap.readUInt32LE(L + CALL_OF_THREAD) + RESULTS_OF_CALL) === 0;
   }
 
-  /** Lua's own error for that. */
+  /** Raises Lua's own out-of-memory error, by requesting an allocation that cannot succeed. */
   private lackMemory(L: Pointer): never {
     this.api.lua_newuserdata(L, this.maxBytes);
     throw new Error('Lua has more memory than it may');
   }
 
-  /** An error as `luaL_error` makes it: with the place in the script that has called. */
+  /** Raises a Lua error, prefixed with the caller's location in the script, as `luaL_error` does. */
   raise(L: Pointer, message: string): never {
     this.api.luaL_where(L, 1);
     this.pushText(L, message);
@@ -379,7 +409,9 @@ export class LuaState {
     return this.seen[place];
   }
 
-  /** Whenever its memory has grown it is another buffer, and the old one is empty. */
+  /**
+   * Returns a valid view of Lua's memory. Growing the memory detaches the old buffer, whose length becomes 0.
+   */
   private fresh(): Buffer {
     if (this.heap.length === 0) this.heap = Buffer.from(this.api.memory.buffer);
     return this.heap;

@@ -1,13 +1,16 @@
 import { INT_MAX, toLong, toUnsignedLong } from './c-integers.js';
 import { type LuaState, LuaType, type Pointer } from './state.js';
 
-/** `%%`, or flags, width, precision and conversion. Lua refuses longer ones. */
+/**
+ * Matches `%%`, or a format specifier with flags, width, precision and conversion. Lua refuses longer
+ * specifiers.
+ */
 const SPECIFIER = /%%|%([-+ #0]{0,5})([1-9]\d?)?(?:\.(\d{0,2}))?(.?)/gs;
 const BASES: Readonly<Record<string, number>> = { d: 10, i: 10, u: 10, o: 8, x: 16, X: 16 };
 
 /**
- * With the arguments of `string.format` on the stack: turns integers that need a `long` of 64 bits into texts
- * for `%s`.
+ * Rewrites the arguments of `string.format` on the stack. Integers that need a 64-bit `long` are formatted
+ * here, and their specifiers become `%s`.
  */
 export function formatLongs(state: LuaState, L: Pointer): void {
   const { api } = state;
@@ -28,12 +31,12 @@ export function formatLongs(state: LuaState, L: Pointer): void {
   api.lua_replace(L, 1);
 }
 
-/** Every conversion prints it the same with 32 bits as with 64. */
+/** Whether every integer conversion prints this value the same with 32 bits as with 64. */
 function isSmall(value: number): boolean {
   return value > -1 && value <= INT_MAX;
 }
 
-/** As `printf` has it. */
+/** Formats an integer as C's `printf` does with a 64-bit `long`. */
 function integerText(
   value: number,
   flags: string,

@@ -4,11 +4,11 @@ import { type LuaState, LuaType, type Pointer } from './state.js';
 
 const MAX_INTEGER_BYTES = 32;
 const MAX_ALIGNMENT = 8;
-/** Bytes of the types that always have as many, on 64-bit machines. */
+/** The sizes in bytes of the fixed-size format types, on a 64-bit machine. */
 const SIZES: Readonly<Record<string, number>> = { b: 1, h: 2, l: 8, T: 8, f: 4, d: 8, x: 1 };
 const INTEGERS = 'bBhHlLTiI';
 
-/** One entry of a format, behind the zeros that align it. */
+/** One field of a format string. Zero bytes may precede it for alignment. */
 interface Field {
   readonly type: string;
   readonly size: number;
@@ -16,7 +16,9 @@ interface Field {
   readonly alignment: number;
 }
 
-/** `struct` (http://www.inf.puc-rio.br/~roberto/struct/): numbers and texts as C has them in memory. */
+/**
+ * The `struct` library (http://www.inf.puc-rio.br/~roberto/struct/), which packs values in C's binary layout.
+ */
 export function structLibrary(state: LuaState): Library {
   const { api } = state;
   const fail = (L: Pointer, argument: number, message: string): never =>
@@ -25,7 +27,7 @@ export function structLibrary(state: LuaState): Library {
     pack: (L) => {
       let packed = '';
       let argument = 2;
-      // One that is missing is told as nil.
+      // Push nil, so that the error for a missing argument calls it nil.
       api.lua_pushnil(L);
       for (const field of fieldsOf(state, L, state.argument(L, 1))) {
         packed += '\0'.repeat(paddingAt(packed.length, field));
@@ -92,7 +94,10 @@ export function structLibrary(state: LuaState): Library {
   };
 }
 
-/** One at a time: what is wrong with a later one comes after what is wrong with an argument. */
+/**
+ * Parses the format lazily, so that an error in an earlier argument is raised before an error in a later
+ * field.
+ */
 function* fieldsOf(state: LuaState, L: Pointer, format: string): Generator<Field> {
   let isLittle = true;
   let alignment = 1;
