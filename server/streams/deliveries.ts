@@ -27,10 +27,13 @@ export interface Pending extends Delivery {
   readonly id: string;
 }
 
-/** Most callers need no more elements, so these are read by themselves. */
+/** This many elements of a range are read first, on their own, because most callers need no more. */
 const FIRST_ELEMENTS = 64;
 
-/** What a consumer group has delivered, and waits for: each delivery is an element, or a part of a run. */
+/**
+ * The pending entries of a consumer group. Each is stored either as its own element, or in a run: one element
+ * for several entries that were delivered together.
+ */
 export class Deliveries {
   private readonly prefix: string;
   private readonly runPrefix: string;
@@ -59,7 +62,7 @@ export class Deliveries {
     return run === undefined ? undefined : { id, ...decodeDelivery(deliveryOfRun(elements.get(run)!)) };
   }
 
-  /** Those of these ids that are pending, each once. */
+  /** Returns those of the given ids that are pending, without duplicates. */
   pendingAmong(ids: readonly string[]): string[] {
     const names = Array.from(new Set(ids), (id) => this.prefix + id);
     const found: string[] = [];
@@ -68,7 +71,7 @@ export class Deliveries {
     return found;
   }
 
-  /** In the order of their ids, from this one on; only about as many are looked at as are taken. */
+  /** Yields the pending entries in id order, starting at `id` inclusive. It reads them lazily. */
   *pendingFrom(id: string): Generator<Pending> {
     const runs = this.inRunsFrom(id);
     let next = runs.next();
@@ -82,7 +85,7 @@ export class Deliveries {
 
   private *inRunsFrom(id: string): Generator<Pending> {
     const { row } = this.stream;
-    // The one before may reach this far.
+    // The preceding run of deliveries may extend to `id` or beyond.
     const before = row.nameAt(row.countBefore(this.runPrefix + id) - 1);
     const start = before?.startsWith(this.runPrefix) === true ? idIn(before) : id;
     for (const [, payload] of this.elementsFrom(this.runPrefix, start)) {
@@ -109,8 +112,8 @@ export class Deliveries {
   }
 
   /**
-   * The same happens to all of these entries, which are in order: as runs, if nothing is pending there or
-   * behind.
+   * Returns the edits that make these entries pending with the same delivery. `ids` must be sorted. Several
+   * entries are stored compactly as runs, if nothing is pending at or after the first id.
    */
   delivered(ids: readonly string[], delivery: Delivery): Edit[] {
     if (ids.length < 2 || !this.pendingFrom(ids[0]).next().done)
@@ -124,7 +127,10 @@ export class Deliveries {
   }
 }
 
-/** The name of the run that the delivery of this name is a part of. */
+/**
+ * Returns the name of the run, an element with several pending entries, that contains the pending entry named
+ * `delivery`. Returns undefined if no run contains it.
+ */
 function runWith({ row, elements }: Stream, delivery: string): string | undefined {
   const from = runFrom(delivery);
   const name = row.nameAt(row.countBefore(`${from}\0`) - 1);
@@ -133,7 +139,8 @@ function runWith({ row, elements }: Stream, delivery: string): string | undefine
 }
 
 /**
- * Changes a stream. Where something happens to one delivery of a run, the others get elements of their own.
+ * Applies edits to a stream. A run, which stores several pending entries in one element, is split into single
+ * elements if an edit changes one of its entries.
  */
 export function editStream(call: Call, key: string, stream: Stream, edits: readonly Edit[]): void {
   if (edits.length === 0) return;
@@ -150,7 +157,10 @@ export function editStream(call: Call, key: string, stream: Stream, edits: reado
   call.edit(key, STREAM, [...[...runs].flatMap(([run, changed]) => apart(stream, run, changed)), ...left]);
 }
 
-/** The run is gone; so are those of its deliveries that change. */
+/**
+ * Returns the edits that delete a run of pending entries, and store each entry that is not in `changed` as
+ * its own element.
+ */
 function apart({ elements }: Stream, run: string, changed: ReadonlySet<string>): Edit[] {
   const payload = elements.get(run)!;
   const to = deliveryOfRun(payload);

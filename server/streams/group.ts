@@ -21,13 +21,16 @@ import { type Entry, type Stream, streamOf } from './stream.js';
 
 export interface Consumer {
   readonly name: string;
-  /** When it has last asked for something, Unix ms. */
+  /** The time of the consumer's last attempt to read or claim, or of its creation, in Unix ms. */
   readonly seen: number;
-  /** When it has last got something; -1: never. */
+  /** The time at which the consumer last received entries, in Unix ms. -1 means never. */
   readonly active: number;
 }
 
-/** A consumer group as commands look at it. What they change they say by edits of the stream. */
+/**
+ * A read-only view of a consumer group. Its methods return changes as edits, which the caller applies to the
+ * stream.
+ */
 export class ConsumerGroup extends Deliveries {
   private readonly consumerPrefix: string;
   private readonly missedPrefix: string;
@@ -53,7 +56,10 @@ export class ConsumerGroup extends Deliveries {
     return payload === undefined ? undefined : consumerOf(name, payload);
   }
 
-  /** What it has yet to deliver: first what a partition had kept from it. */
+  /**
+   * Returns up to `count` entries to deliver next. Entries that the group skipped during a network partition
+   * come first. `missed` lists the ids of those, including any that have since been deleted.
+   */
   undelivered(count: number): { readonly missed: readonly string[]; readonly entries: readonly Entry[] } {
     const { row, elements, length } = this.stream;
     const start = row.countBefore(this.missedPrefix);
@@ -68,7 +74,10 @@ export class ConsumerGroup extends Deliveries {
     return { missed, entries: [...late, ...fresh] };
   }
 
-  /** The group has delivered these, some of which it had missed. */
+  /**
+   * Returns the edits that advance the group past the delivered `entries`, and remove the `missed` ids from
+   * its list of skipped entries.
+   */
   passed(missed: readonly string[], entries: readonly Entry[]): Edit[] {
     const { stream, state } = this;
     const fresh = entries.flatMap(([id]) => (id > state.lastId ? [id] : []));
@@ -92,13 +101,15 @@ export class ConsumerGroup extends Deliveries {
     return { name: this.consumerPrefix + name, to: null };
   }
 
-  /** Everything that belongs to it. */
+  /**
+   * Returns the edits that delete the group with its consumers, pending entries and list of skipped entries.
+   */
   removal(): Edit[] {
     const own = ([PENDING, RUN, CONSUMER, MISSED] as const).flatMap((kind) => this.parts(kind));
     return [GROUP + this.name, ...own].map((name) => ({ name, to: null }));
   }
 
-  /** Of the entries that there ever were those it has yet to deliver; undefined: nobody knows. */
+  /** The number of entries that the group has yet to deliver. Undefined if it cannot be determined. */
   get lag(): number | undefined {
     const { stream, state } = this;
     if (stream.added === 0) return 0;
@@ -106,7 +117,7 @@ export class ConsumerGroup extends Deliveries {
     return read < 0 ? undefined : stream.added - read;
   }
 
-  /** The names of all that it has of this kind. */
+  /** Returns the names of all of this group's elements of one kind. */
   parts(kind: OfGroup): readonly string[] {
     return this.under(ofGroup(kind, this.name)).map(([name]) => name);
   }
@@ -117,7 +128,7 @@ export class ConsumerGroup extends Deliveries {
   }
 }
 
-/** One delivery more, up to 64 bits. */
+/** Increments a delivery count, which stops at the largest signed 64-bit integer. */
 export function oneMore(count: number | bigint): number | bigint {
   return addInt64(count, 1) ?? count;
 }
@@ -146,7 +157,7 @@ export function noGroup(key: string, group: string): string {
   return `NOGROUP No such key '${beforeNul(key)}' or consumer group '${beforeNul(group)}'`;
 }
 
-/** The same in the words of XGROUP and XINFO. */
+/** Returns the NOGROUP error in the wording of XGROUP and XINFO. */
 export function noGroupOf(key: string, group: string): string {
   return `NOGROUP No such consumer group '${beforeNul(group)}' for key name '${beforeNul(key)}'`;
 }

@@ -4,15 +4,18 @@ import type { Stream } from './stream.js';
 const UNKNOWN = -1;
 
 /**
- * Whether entries may have been deleted between the two ids, both meant: then nobody can count what lies
- * there.
+ * Whether the highest deleted id lies between `from` and `to` inclusive, in a stream that is not empty. If
+ * so, the entries ever added in that range cannot be counted.
  */
 function hasGaps({ length, facts }: Stream, from: string, to = LAST_ID): boolean {
   const { maxDeleted } = facts;
   return length > 0 && maxDeleted !== FIRST_ID && from <= maxDeleted && maxDeleted <= to;
 }
 
-/** How many entries there ever were up to this id, where the ends of the stream tell. */
+/**
+ * Returns how many entries were ever added up to and including `id`. Returns UNKNOWN unless that follows from
+ * the stream's first and last ids.
+ */
 function estimate(stream: Stream, id: string): number {
   const { added, length, lastId, facts } = stream;
   if (added === 0) return 0;
@@ -26,7 +29,10 @@ function estimate(stream: Stream, id: string): number {
   return id === first ? added - length + 1 : UNKNOWN;
 }
 
-/** What a group has read once it has delivered these as well, which lie behind its last one in this order. */
+/**
+ * Returns the group's entries-read counter after it delivers `ids`, or -1 if unknown. The ids are in
+ * ascending order and follow the group's last delivered id.
+ */
 export function readAfter(
   stream: Stream,
   group: Pick<Group, 'lastId' | 'read'>,
@@ -36,7 +42,7 @@ export function readAfter(
   const [first] = stream.slice(0, 1);
   for (const [i, id] of ids.entries()) {
     const isInside = first !== undefined && lastId >= first[0];
-    // What holds behind an entry holds behind the next ones, too.
+    // The counter is known and no later entry was deleted, so each remaining id adds one.
     if (read !== UNKNOWN && isInside && !hasGaps(stream, lastId)) return read + ids.length - i;
     if (stream.added > 0) read = estimate(stream, id);
     lastId = id;
@@ -44,7 +50,10 @@ export function readAfter(
   return read;
 }
 
-/** Entries that there ever were up to the last that the group has delivered; -1: nobody knows. */
+/**
+ * Returns how many entries were ever added up to the group's last delivered id, counting those trimmed after
+ * it. Returns -1 if that is unknown.
+ */
 export function positionOf(stream: Stream, { lastId, read }: Pick<Group, 'lastId' | 'read'>): number {
   const { added, length, facts } = stream;
   if (length === 0) return added;

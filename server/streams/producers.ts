@@ -11,21 +11,21 @@ import type { Call, Edit } from '../execution/table/index.js';
 import type { Stream } from './stream.js';
 import { halvesOf } from './stream-id.js';
 
-/** A producer's name, and what it calls the entry whenever it sends it. */
+/** Identifies an idempotent XADD: the producer, and the name that it gives the entry on every retry. */
 export interface Origin {
   readonly producer: string;
   readonly name: string;
 }
 
-/** How long the names of a producer's entries are remembered, and how many. */
+/** How long a stream remembers the names of idempotent entries, and how many it remembers per producer. */
 export interface Memory {
   readonly seconds: number;
   readonly most: number;
 }
 
-/** All that a stream knows of its producers, as a dump has it. */
+/** A stream's complete state for idempotent producers, in the form that an RDB dump stores. */
 export interface ProducerState extends Memory {
-  /** By producer: the names of its entries and their ids, the oldest first. */
+  /** For each producer, the names and ids of its remembered entries, oldest first. */
   readonly entries: ReadonlyMap<string, readonly (readonly [name: string, id: string])[]>;
   readonly added: number;
   readonly repeated: number;
@@ -35,12 +35,15 @@ const BY_DEFAULT: Memory = { seconds: 100, most: 100 };
 const ADDED = `${IDEMPOTENCE}added`;
 const REPEATED = `${IDEMPOTENCE}repeated`;
 const MEMORY = `${IDEMPOTENCE}memory`;
-/** Entries of another producer that are forgotten at once: it may never come back. */
+/**
+ * Each idempotent XADD also drops up to this many expired names of another producer, which may never write
+ * again.
+ */
 const FORGOTTEN_AT_ONCE = 10;
 
 /**
- * Entries that producers may send again (`XADD ... IDMP`): each is added once. Two elements tell of one: by
- * its name, and by its id, as the oldest go first.
+ * Deduplicates entries that producers send again (`XADD ... IDMP`). Each remembered entry has two elements:
+ * one keyed by its name for lookups, and one keyed by its id so that the oldest can be dropped first.
  */
 export class Producers {
   constructor(private readonly stream: Stream) {}
@@ -52,13 +55,16 @@ export class Producers {
     return { seconds, most };
   }
 
-  /** The id that the entry got. */
+  /**
+   * Returns the id of the entry that the producer added under this name. Undefined if the name is unknown or
+   * expired.
+   */
   idOf({ producer, name }: Origin, now: number): string | undefined {
     const id = this.stream.elements.get(ofGroup(PRODUCED, producer) + name);
     return id === undefined || this.isOld(id, now) ? undefined : id;
   }
 
-  /** What remembers the id of an entry, and forgets older ones. */
+  /** Returns the edits that remember a new entry's name and id, and drop expired or surplus names. */
   remembering(call: Call, { producer, name }: Origin, id: string): Edit[] {
     const own = ofGroup(PRODUCED_IDS, producer);
     return [
@@ -70,10 +76,13 @@ export class Producers {
     ];
   }
 
-  /** It was sent again. */
+  /** The edit that counts one duplicate XADD. */
   readonly repeated: Edit = { name: REPEATED, to: { add: 1 } };
 
-  /** Whatever was remembered otherwise is forgotten. */
+  /**
+   * Returns the edits that set new retention limits and drop all remembered names. Empty if the limits are
+   * unchanged.
+   */
   changing({ seconds, most }: Memory): Edit[] {
     const before = this.memory;
     if (seconds === before.seconds && most === before.most) return [];
@@ -82,13 +91,15 @@ export class Producers {
     return [...all.map(([name]) => ({ name, to: null })), { name: MEMORY, to: `${seconds} ${most}` }];
   }
 
-  /** False: there never was a producer, and nobody has said how to remember them. */
+  /**
+   * False if the stream has never had an idempotent producer, and its retention limits were never changed.
+   */
   private get isUsed(): boolean {
     const { row } = this.stream;
     return row.countBefore(PRODUCED) < row.size;
   }
 
-  /** undefined: see `isUsed`. */
+  /** The producers' state for a dump. Undefined if the stream has never used idempotent producers. */
   get state(): ProducerState | undefined {
     if (!this.isUsed) return undefined;
     const { row, elements } = this.stream;
@@ -99,7 +110,7 @@ export class Producers {
       const prefix = ofGroup(PRODUCED, producer);
       const next = row.countBefore(behind(prefix));
       const own = elements.slice(at, next).map(([name, id]) => [name.slice(prefix.length), id] as const);
-      // The sides of a partition together may have remembered more than may be.
+      // After a network partition heals, the merged names may exceed the limit. Keep the newest.
       entries.set(producer, own.sort(([, a], [, b]) => Number(a > b) - Number(a < b)).slice(-memory.most));
       at = next;
     }
@@ -107,7 +118,7 @@ export class Producers {
     return { ...memory, entries, added, repeated };
   }
 
-  /** As XINFO tells them; undefined: see `isUsed`. */
+  /** The idempotence fields of XINFO STREAM. Undefined if the stream has never used idempotent producers. */
   get figures(): Readonly<Record<string, number>> | undefined {
     if (!this.isUsed) return undefined;
     const { row, elements } = this.stream;
@@ -135,7 +146,10 @@ export class Producers {
     return now - Number(halvesOf(id)[0]) > this.memory.seconds * 1000;
   }
 
-  /** The entries of a producer that are too old, and those that are more than `most`. */
+  /**
+   * Returns the edits that drop a producer's expired names, and its oldest names beyond `most`. At most
+   * `atOnce` names are dropped.
+   */
   private forgetting(prefix: string, now: number, most: number, atOnce = Number.POSITIVE_INFINITY): Edit[] {
     const { row, elements } = this.stream;
     const end = row.countBefore(behind(prefix));
@@ -146,13 +160,16 @@ export class Producers {
       if (end - at <= most && !this.isOld(idIn(name), now)) break;
       const byName = ofGroup(PRODUCED, groupIn(name)) + elements.get(name)!;
       edits.push({ name, to: null });
-      // Two sides of a partition may both have added it.
+      // Both sides of a partition may have added this name, so it may map to another id.
       if (elements.get(byName) === idIn(name)) edits.push({ name: byName, to: null });
     }
     return edits;
   }
 
-  /** Those of the next producer that are too old, so that all have their turn. */
+  /**
+   * Returns the edits that drop some expired names of the producer after `own`, wrapping around. This cleans
+   * up after producers that have stopped writing.
+   */
   private forgettingNext(own: string, now: number): Edit[] {
     const { row } = this.stream;
     const behindOwn = row.nameAt(row.countBefore(behind(own)));
@@ -163,7 +180,10 @@ export class Producers {
   }
 }
 
-/** The elements of a stream with this state: none for that of a stream that never had a producer. */
+/**
+ * Converts the producers' state from a dump to stream elements. Default limits and zero counters need no
+ * element.
+ */
 export function producerElements(state: ProducerState): (readonly [name: string, value: string])[] {
   const { seconds, most, added, repeated } = state;
   const elements = new Map<string, string>();

@@ -2,14 +2,14 @@ import { FIRST_ID, ID_BYTES, LAST_ID } from '../../storage/values/index.js';
 
 export const INVALID_ID = 'ERR Invalid stream ID specified as stream command argument';
 const MOST = 2n ** 64n - 1n;
-/** Longer ones Redis does not look at. */
+/** The longest id text that Redis parses. */
 const LONGEST = 127;
-/** Both halves fit into a double. */
+/** Matches an id whose two numbers are short enough to be exact as doubles. */
 const PLAIN_ID = /^(\d{1,15})-(\d{1,15})$/;
 const WORD = 2 ** 32;
 const scratch = Buffer.alloc(ID_BYTES);
 
-/** An id as it is kept: see `stream-layout.ts`. */
+/** Encodes an id in its stored form of 16 bytes (see `stream-layout.ts`). */
 export function idOf(ms: number | bigint, sequence: number | bigint): string {
   writeHalf(ms, 0);
   writeHalf(sequence, 8);
@@ -24,7 +24,7 @@ function writeHalf(n: number | bigint, at: number): void {
   }
 }
 
-/** Milliseconds and sequence number. */
+/** Decodes a stored id into milliseconds and sequence number. */
 export function halvesOf(id: string): readonly [ms: number | bigint, sequence: number | bigint] {
   scratch.latin1Write(id, 0);
   return [readHalf(0), readHalf(8)];
@@ -35,13 +35,16 @@ function readHalf(at: number): number | bigint {
   return n <= Number.MAX_SAFE_INTEGER ? n : scratch.readBigUInt64BE(at);
 }
 
-/** As clients see it. */
+/** Formats a stored id as clients see it, such as `1526919030474-55`. */
 export function idText(id: string): string {
   const [ms, sequence] = halvesOf(id);
   return `${ms}-${sequence}`;
 }
 
-/** An unsigned integer as Redis's `string2ull` takes it: what is none to its own parser it gives to C's. */
+/**
+ * Parses an unsigned 64-bit integer like Redis's `string2ull`, which tries its strict parser and then C's
+ * `strtoull`. Returns undefined for invalid text.
+ */
 function unsigned(text: string): bigint | undefined {
   if (/^-?(0|[1-9]\d{0,18})$/.test(text)) {
     const n = BigInt(text);
@@ -55,8 +58,8 @@ function unsigned(text: string): bigint | undefined {
 }
 
 /**
- * `1526919030474-55`, or the milliseconds alone: then the sequence number is `otherwise`. undefined: it is no
- * id.
+ * Parses an id such as `1526919030474-55`. A missing sequence number defaults to `otherwise`. Returns
+ * undefined for invalid text.
  */
 export function parseId(text: string, otherwise: number | bigint = 0): string | undefined {
   const plain = PLAIN_ID.exec(text);
@@ -70,14 +73,14 @@ export function parseId(text: string, otherwise: number | bigint = 0): string | 
   return ms === undefined || sequence === undefined ? undefined : idOf(ms, sequence);
 }
 
-/** The milliseconds of `1526919030474-*`; undefined: it is something else. */
+/** Returns the milliseconds of an id such as `1526919030474-*`, or undefined for any other text. */
 export function parseOpenId(text: string): bigint | undefined {
   return text.endsWith('-*') && text.indexOf('-') === text.length - 2
     ? unsigned(text.slice(0, -2))
     : undefined;
 }
 
-/** The id behind this one; undefined: it is the last there is. */
+/** Returns the smallest id greater than `id`, or undefined if `id` is the greatest possible one. */
 export function nextId(id: string): string | undefined {
   if (id === LAST_ID) return undefined;
   const [ms, sequence] = halvesOf(id);
@@ -91,13 +94,16 @@ function previousId(id: string): string | undefined {
   return sequence === 0n ? idOf(ms - 1n, MOST) : idOf(ms, sequence - 1n);
 }
 
-/** From one id to another, with both. */
+/** A range of stream ids that includes both ends. */
 export interface Interval {
   readonly from: string;
   readonly to: string;
 }
 
-/** What XRANGE and its like take: `-`, `+`, an id, or `(` and an id that is not meant. Or an error line. */
+/**
+ * Parses the bounds of XRANGE and similar commands. Each is `-`, `+`, an id, or `(` and an id for an
+ * exclusive bound. Returns the inclusive range or an error line.
+ */
 export function parseInterval(start: string, end: string): Interval | string {
   const isOpen = [start, end].map((text) => text.length > 1 && text.startsWith('('));
   const from = parseBound(isOpen[0] ? start.slice(1) : start, 0, isOpen[0]);
@@ -110,7 +116,10 @@ export function parseInterval(start: string, end: string): Interval | string {
   return last === undefined ? 'ERR invalid end ID for the interval' : { from: first, to: last };
 }
 
-/** An id or, unless `isStrict`, `-` or `+`. */
+/**
+ * Parses an id. Unless `isStrict`, `-` and `+` mean the least and the greatest id. Returns undefined if
+ * invalid.
+ */
 export function parseBound(
   text: string,
   otherwise: number | bigint = 0,

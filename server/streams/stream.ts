@@ -17,10 +17,10 @@ import type { ReplyWriter } from '../connections/resp/index.js';
 import { type Call, type Edit, type Elements, walk } from '../execution/table/index.js';
 import { idText } from './stream-id.js';
 
-/** Its id, and its fields and values as they are kept. */
+/** A stream entry: its id, and its fields and values in their stored encoding. */
 export type Entry = readonly [id: string, payload: string];
 
-/** What a stream holds, as commands look at it. Nothing here takes longer because the stream is long. */
+/** A read-only view of a stream for commands. Lookups do not scan the stream's entries. */
 export class Stream {
   readonly row: Row;
   readonly facts: StreamFacts;
@@ -41,35 +41,41 @@ export class Stream {
     return this.elements.size > 0;
   }
 
-  /** Entries. */
+  /** The number of entries in the stream. */
   get length(): number {
     return this.behindEntries - this.firstEntry;
   }
 
-  /** Entries that there ever were. */
+  /** The number of entries ever added, including deleted and trimmed ones. */
   get added(): number {
     return this.length + this.facts.removed;
   }
 
-  /** Entries before this id. */
+  /** Returns the number of entries whose id is less than `id`. */
   countBefore(id: string): number {
     return this.row.countBefore(ENTRY + id) - this.firstEntry;
   }
 
-  /** Entries from one id to another, with both; the last of them where they are wanted backwards. */
+  /**
+   * Returns up to `count` entries from `from` to `to` inclusive. If `isBackwards`, it returns the last ones
+   * of that range, newest first.
+   */
   between(from: string, to: string, count = Number.POSITIVE_INFINITY, isBackwards = false): readonly Entry[] {
     const found = this.slice(...this.placesBetween(from, to, count, isBackwards));
     return isBackwards ? found.toReversed() : found;
   }
 
-  /** The place of the first of those, and that behind the last. */
+  /**
+   * Returns the start index and the exclusive end index of up to `count` entries from `from` to `to`
+   * inclusive. If `isBackwards`, these are the last entries of that range.
+   */
   placesBetween(from: string, to: string, count: number, isBackwards: boolean): readonly [number, number] {
     const start = this.countBefore(from);
     const end = Math.max(start, this.countBefore(to) + (this.elements.has(ENTRY + to) ? 1 : 0));
     return isBackwards ? [Math.max(start, end - count), end] : [start, Math.min(end, start + count)];
   }
 
-  /** The same as `slice`, with only a few entries in memory at a time. */
+  /** Yields the entries from index `start` up to `end` (exclusive), with only a few in memory at a time. */
   *walk(start: number, end: number, isBackwards = false): Iterable<Entry> {
     const { elements, firstEntry, length } = this;
     for (const [name, payload] of walk(
@@ -81,14 +87,14 @@ export class Stream {
       yield [idIn(name), payload];
   }
 
-  /** The names of all elements but the first so many entries. */
+  /** Returns the names of all of the stream's elements except its first `count` entries. */
   namesWithout(count: number): string[] {
     const { elements, firstEntry } = this;
     const others = elements.slice(0, firstEntry).concat(elements.slice(firstEntry + count, elements.size));
     return others.map(([name]) => name);
   }
 
-  /** Entries by their place, as far as there are any. */
+  /** Returns the entries from index `start` up to `end` (exclusive), or up to the end of the stream. */
   slice(start: number, end: number): readonly Entry[] {
     const { firstEntry, length } = this;
     const found = this.elements.slice(firstEntry + start, firstEntry + Math.min(end, length));
@@ -99,18 +105,20 @@ export class Stream {
     return this.elements.get(ENTRY + id);
   }
 
-  /** What deletes these entries, which are there. */
+  /** Returns the edits that delete these entries, which must exist, and update the highest deleted id. */
   deletion(ids: readonly string[]): Edit[] {
     const maxDeleted = ids.reduce((most, id) => (id > most ? id : most), this.facts.maxDeleted);
     return this.without(ids, this.lastId, maxDeleted);
   }
 
-  /** What trims the stream by these entries; `lastId` may be that of one that is being added. */
+  /**
+   * Returns the edits that trim these entries. `lastId` may be the id of an entry that the same command adds.
+   */
   trimming(ids: readonly string[], lastId = this.lastId): Edit[] {
     return this.without(ids, lastId, this.facts.maxDeleted);
   }
 
-  /** The facts once so many entries are trimmed. */
+  /** Returns the edit that updates the stream's metadata after `count` entries are trimmed. */
   trimmedBy(count: number, lastId = this.lastId): Edit {
     return { name: FACTS, to: encodeFacts({ ...this.facts, lastId, removed: this.facts.removed + count }) };
   }
@@ -121,14 +129,14 @@ export class Stream {
   }
 }
 
-/** An entry's fields and values in turn. */
+/** Decodes an entry's payload into alternating fields and values. */
 export const entryTexts: (payload: string) => readonly string[] = decodeEntry;
 
 export function streamOf(call: Call, key: string): Stream {
   return new Stream(call.elements(key, STREAM));
 }
 
-/** What begins a stream without an entry. */
+/** The edit that creates an empty stream. */
 export const BEGINNING: Edit = {
   name: FACTS,
   to: encodeFacts({ lastId: FIRST_ID, maxDeleted: FIRST_ID, removed: 0 }),
