@@ -7,13 +7,13 @@ import { isOwnBackup } from '../rdb/index.js';
 import type { Backup } from './backup.js';
 
 /**
- * A backup leaves so much of a disk to the database, or this share of a small disk. It fails rather than take
- * that.
+ * Disk space that a backup must leave free for the database: `RESERVE_BYTES`, or `RESERVE_SHARE` of the disk
+ * if that is less. A backup that would use this space fails.
  */
 const RESERVE_BYTES = 256 << 20;
 const RESERVE_SHARE = 0.1;
 
-/** The file at `path` stays as it is unless this resolves. */
+/** Writes the backup to a temporary file, which replaces the file at `path` only when it is complete. */
 export async function writeBackup(backup: Backup, path: string): Promise<void> {
   const file = await WholeFile.begin(path);
   try {
@@ -29,8 +29,9 @@ export async function writeBackup(backup: Backup, path: string): Promise<void> {
 }
 
 /**
- * Gives a file that RingKV has not written a second name, before a backup takes its place. It is the user's
- * way back to Redis, and may hold what was left out when it was loaded.
+ * If RingKV did not write the file at `path`, keeps it as `<path>.original` (or `.original-N`) before a
+ * backup replaces it. That file is the user's way back to Redis, and may hold data that was skipped when it
+ * was loaded.
  */
 export async function keepOriginal(path: string): Promise<void> {
   const file = await stat(path).catch(() => undefined);
@@ -38,7 +39,7 @@ export async function keepOriginal(path: string): Promise<void> {
   for (let n = 1; ; n++) {
     const kept = `${path}.original${n === 1 ? '' : `-${n}`}`;
     const other = await stat(kept).catch(() => undefined);
-    // Some file systems have no links.
+    // Some file systems have no hard links.
     if (other === undefined)
       return link(path, kept).catch(() => copyFile(path, kept, constants.COPYFILE_EXCL));
     if (other.ino === file.ino) return;
@@ -48,7 +49,7 @@ export async function keepOriginal(path: string): Promise<void> {
 async function leaveReserve(folder: string, bytes: number): Promise<void> {
   const { bsize, blocks, bavail } = await statfs(folder);
   const reserve = Math.min(RESERVE_BYTES, Math.floor(blocks * bsize * RESERVE_SHARE));
-  // Some network file systems tell no size.
+  // Some network file systems report a size of 0.
   if (blocks > 0 && bavail * bsize - bytes < reserve)
     throw new Error(
       `it would leave less than ${size(reserve)} free on the disk of ${folder}: free some space there`,

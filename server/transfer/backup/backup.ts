@@ -8,7 +8,10 @@ import { REDIS_VERSION, VERSION } from '../../version.js';
 import { type RdbFormat, RdbWriter } from '../rdb/index.js';
 import { KeyWriter } from './key-writer.js';
 
-/** So many bytes go to a disk or a socket together, at least. */
+/**
+ * Minimum size of a piece of the backup, which goes to a disk or socket in one write. The last may be
+ * smaller.
+ */
 const PIECE_BYTES = 256 * 1024;
 
 export interface BackupHost {
@@ -19,12 +22,12 @@ export interface BackupHost {
   readonly server: () => ServerContext;
 }
 
-/** What goes into a file. `all` includes users. */
+/** What a backup holds: keys, function libraries and users (`all`), only libraries, or none of these. */
 export type Contents = 'all' | 'functions' | 'nothing';
 
-/** One snapshot of the cluster as the bytes of an RDB file. It reads no further than it is asked to. */
+/** Encodes one snapshot of the cluster as an RDB file. It reads the snapshot only as pieces are requested. */
 export class Backup {
-  /** Its last piece was handed out. */
+  /** True once `nextPiece` has reached the end of the file. */
   isWhole = false;
   private readonly file: RdbWriter;
   private readonly chunks = this.write();
@@ -32,7 +35,8 @@ export class Backup {
   private writer: KeyWriter | undefined;
   private cancelled: Error | undefined;
   /**
-   * Ends the wait for the snapshot. A node that stops would wait for ever for a member that does not answer.
+   * Rejects the wait for the snapshot to open. Without it, a node that is stopping would wait forever for a
+   * member that does not answer.
    */
   private stopWaiting: ((reason: Error) => void) | undefined;
 
@@ -53,7 +57,10 @@ export class Backup {
     return this.isWhole ? 100 : Math.floor(100 * (this.snapshot?.progress ?? 0));
   }
 
-  /** What its owner should know of a whole file. */
+  /**
+   * Warnings for the user about the finished file, such as possibly missing writes or data that Redis cannot
+   * load.
+   */
   get notes(): readonly string[] {
     const { fieldExpiries, producers, readableEntries } = this.file.lacking;
     const absent = this.snapshot?.absent ?? [];
@@ -74,7 +81,9 @@ export class Backup {
     return notes.filter(([count]) => count > 0).map(([count, what]) => `${what}: ${count}`);
   }
 
-  /** One call at a time, until `isWhole` or a rejection. */
+  /**
+   * Returns the next bytes of the file. Calls must not overlap, and must stop after `isWhole` or a rejection.
+   */
   async nextPiece(): Promise<Buffer> {
     if (this.cancelled !== undefined) throw this.cancelled;
     const parts: Buffer[] = [];
@@ -89,7 +98,7 @@ export class Backup {
     return Buffer.concat(parts);
   }
 
-  /** Frees the snapshot. Further pieces are refused. */
+  /** Closes the snapshot. Pending and later calls of `nextPiece` reject. */
   cancel(reason: Error): void {
     this.cancelled ??= reason;
     this.snapshot?.close(reason.message);
@@ -100,7 +109,8 @@ export class Backup {
     const { file, contents } = this;
     const snapshot = await this.open();
     const { origin, scripts, users, policies, writers } = this.host.server();
-    // The default user last: a restore that runs as that user may lose its rights by it.
+    // The default user comes last, because a restore that runs as that user may lose its rights by restoring
+    // it.
     const ownUsers = users.sorted().filter(({ line }) => !isPlainDefaultUser(line));
     ownUsers.sort((a, b) => Number(a.name === 'default') - Number(b.name === 'default'));
     file.field('redis-ver', REDIS_VERSION);
@@ -129,7 +139,10 @@ export class Backup {
     }
   }
 
-  /** Hands over what is written. Clients have a turn after each chunk, so also within a long string. */
+  /**
+   * Yields the buffered output if the buffer is full, and lets the event loop serve clients. It does so after
+   * each chunk, so a long string does not block them.
+   */
   private async *giveWay(): AsyncGenerator<Buffer> {
     const turn = (): Promise<void> => new Promise((resolve) => this.host.clock.defer(resolve));
     if (!this.file.isFull) return await turn();

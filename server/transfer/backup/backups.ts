@@ -8,11 +8,14 @@ import { Backup, type BackupHost } from './backup.js';
 import { keepOriginal, writeBackup } from './backup-file.js';
 import { Schedule } from './schedule.js';
 
-/** So many clients may read backups at once: each holds a snapshot on every node. Another gets an error. */
+/**
+ * Maximum number of clients that read backups from this node at once; further ones get an error. Each backup
+ * holds a snapshot on every node.
+ */
 const MOST_READERS = 8;
 /**
- * KV.BACKUP NEXT is answered within this time, without bytes if need be, so that its client can tell a slow
- * node from a dead one, ms.
+ * KV.BACKUP NEXT is answered within this time, with no bytes if none are ready, so that the client can tell a
+ * slow node from a dead one.
  */
 const ANSWER_MS = 1000;
 const NO_BYTES = Buffer.alloc(0);
@@ -21,19 +24,26 @@ const STOPPING = 'the node is stopping';
 /** A backup under way. */
 interface Run {
   readonly backup: Backup;
-  /** For the log: a path, or a client's address. */
+  /** The destination, for the log: a file's path or a client's address. */
   readonly to: string;
   /** Unix ms. */
   readonly beganMs: number;
-  /** The piece that a KV.BACKUP NEXT could not wait for. */
+  /**
+   * The piece being fetched for KV.BACKUP NEXT. If it is not ready in time, it stays here for the next call.
+   */
   piece?: Promise<Buffer> | undefined;
 }
 
-/** All backups of a node, whoever asks for them, and what INFO tells of them. */
+/**
+ * Runs all backups of a node (saves, scheduled ones, and those that clients read), and counts them for INFO.
+ */
 export class Backups implements BackupCalls {
   readonly schedule: Schedule;
   lastSaveMs: number;
-  /** `dbfilename` was written. If this fails, the backup is good all the same. */
+  /**
+   * Called after a backup was saved to `dbfilename`. If the callback fails, the save still counts as
+   * successful.
+   */
   onSaved: () => Promise<void> = async () => {};
   private readonly running = new Set<Run>();
   private readonly readers = new Map<ClientState, Run>();
@@ -76,7 +86,8 @@ export class Backups implements BackupCalls {
       new Promise((resolve, reject) =>
         client.transfer(bytes, (error) => (error ? reject(error) : resolve())),
       );
-    // Only the same mark behind the last byte tells the client that it has all.
+    // The length is not known in advance. A random marker precedes the file, and is repeated to signal its
+    // end.
     const mark = randomBytes(20).toString('hex');
     let hasSent = false;
     try {
@@ -84,7 +95,7 @@ export class Backups implements BackupCalls {
       hasSent = true;
       await transfer(Buffer.concat([Buffer.from(`$EOF:${mark}\r\n`), first]));
       while (!run.backup.isWhole) await transfer(await run.backup.nextPiece());
-      // The client may hang up as soon as it has the mark.
+      // The client may disconnect as soon as it has the end marker, which must not count as a failure.
       this.readers.delete(client);
       await transfer(Buffer.from(mark));
       this.finish(run);
@@ -136,7 +147,7 @@ export class Backups implements BackupCalls {
     if (this.readers.has(client)) this.drop(client, new Error('the client disconnected'));
   }
 
-  /** Gives up all backups. Resolves when their drafts are deleted. */
+  /** Cancels all backups, including later ones. Resolves when their temporary files are deleted. */
   async stop(): Promise<void> {
     this.isStopped = true;
     for (const { backup } of this.running) backup.cancel(new Error(STOPPING));
@@ -174,7 +185,8 @@ export class Backups implements BackupCalls {
     const run = this.start(resolve(dir, name));
     this.saving = run;
     try {
-      // Not at the start: a node that never saves runs with any name.
+      // The name is checked here and not at start-up, so a node that never saves can run with any
+      // `dbfilename`.
       await this.write(run, async () => {
         if (name !== basename(name) || /^\.{0,2}$/.test(name) || isOwnName(name))
           throw new Error(
@@ -236,7 +248,7 @@ export class Backups implements BackupCalls {
     if (run !== undefined) this.finish(run, error);
   }
 
-  /** Only the first call for a run counts. */
+  /** Counts and logs the end of a backup, as a failure if `error` is given. Later calls for it do nothing. */
   private finish(run: Run, error?: Error): void {
     if (!this.running.delete(run)) return;
     const { backup, to } = run;

@@ -16,8 +16,8 @@ import { CollectionView } from '../../execution/table/index.js';
 import { type RdbWriter, type Sibling, UnexpiredFields } from '../rdb/index.js';
 
 /**
- * Writes records as a plain client would read them at one moment, and beside that the versions that nothing
- * has merged.
+ * Writes each key of a snapshot to the RDB file as an ordinary Redis client would read it at `now`. Unmerged
+ * concurrent versions (siblings) are also written, in a RingKV-specific field.
  */
 export class KeyWriter {
   keys = 0;
@@ -27,11 +27,14 @@ export class KeyWriter {
     private readonly file: RdbWriter,
     private readonly policies: ConflictPolicies,
     private readonly writers: WriterTable,
-    /** Unix ms. */
+    /** Time of the snapshot, in Unix ms. Expiries are judged against it. */
     private readonly now: number,
   ) {}
 
-  /** Of a collection or a long string it returns the steps that write it. */
+  /**
+   * For a collection or a long string, returns a generator that the caller must run to write the key. Other
+   * keys are handled at once, and the result is undefined.
+   */
   write(found: SnapshotKey): Generator<void> | undefined {
     const { db, key, record, shown } = found;
     if (hasRivals(record)) return void this.writeSiblings(found);

@@ -3,9 +3,15 @@ import { join, resolve } from 'node:path';
 import type { Log } from '../../../cluster/environment.js';
 import type { SettingValues } from '../../settings/config/index.js';
 
-/** A failed backup is tried again after so long, or in the next period if that comes sooner, ms. */
+/**
+ * A failed backup is retried after this time, or in the next period of `backup-interval` if that begins
+ * sooner.
+ */
 const RETRY_MS = 300_000;
-/** `ringkv-20270131T020000Z-0123abcd.rdb`: when it began, and the beginning of the node's id. */
+/**
+ * Matches a file name like `ringkv-20270131T020000Z-0123abcd.rdb`: the backup's start time and a prefix of
+ * the node id.
+ */
 const NAME = /^ringkv-(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\dZ)-(\w+)\.rdb$/;
 const ID_DIGITS = 8;
 
@@ -15,19 +21,23 @@ export interface ScheduleHost {
   /** Unix ms. */
   readonly now: () => number;
   readonly log: Log;
-  /** Runs `prepare`, and writes a backup. It reports a failure of either, and then rejects. */
+  /** Runs `prepare`, then writes a backup to `path`. If either fails, it logs the failure and rejects. */
   readonly write: (path: string, prepare: () => Promise<unknown>) => Promise<void>;
 }
 
 /**
- * One backup in each period of `backup-interval`. The names of the files are its only memory, so a restart
- * neither skips a backup nor adds one. It knows only files with this node's id, so nodes may share a folder.
+ * Takes one backup in each period of `backup-interval`. Its only persistent state is the file names, so a
+ * restart neither skips a backup nor adds one. It considers only files with this node's id, so nodes may
+ * share a folder.
  *
- * It deletes no file that is older than the data folder. A node with a fixed `node-id` may have lost its
- * disk: then those files are all that is left of its data, and its new ones are empty.
+ * It never deletes a backup that is older than the data folder. A node with a fixed `node-id` may have lost
+ * its disk: then those files are all that is left of its data, and its new backups are empty.
  */
 export class Schedule {
-  /** When the newest file that it has seen was begun, Unix ms; 0: there is none. */
+  /**
+   * Start time (Unix ms) of this node's newest backup file when the folder was last listed, or 0 if there was
+   * none.
+   */
   newestMs = 0;
   private doneMs: number | undefined;
   private failedMs: number | undefined;
@@ -35,10 +45,13 @@ export class Schedule {
 
   constructor(private readonly host: ScheduleHost) {}
 
-  /** To be called every second. It never rejects. `createdMs`: of the data folder. */
+  /**
+   * Takes a backup if one is due. Call it every second; it never rejects. `createdMs` is the creation time of
+   * the data folder.
+   */
   async look(createdMs: number): Promise<void> {
     const now = this.host.now();
-    // Names have whole seconds, so this one would look older than the data folder.
+    // File names have whole seconds, so a backup taken in this second would look older than the data folder.
     if (Math.floor(now / 1000) === Math.floor(createdMs / 1000)) return;
     if (this.host.values.backupInterval === 0 || this.isBusy || this.isInPeriod(this.doneMs, now)) return;
     if (this.isInPeriod(this.failedMs, now) && now - this.failedMs! < RETRY_MS) return;
@@ -83,7 +96,7 @@ export class Schedule {
     return `ringkv-${time}-${this.host.nodeId().slice(0, ID_DIGITS)}.rdb`;
   }
 
-  /** Of this node's files, the oldest first. */
+  /** Returns the start times (Unix ms) of this node's backup files in the folder, oldest first. */
   private async timesIn(folder: string): Promise<number[]> {
     const names = await readdir(folder).catch(() => []);
     return names.sort().flatMap((name) => {

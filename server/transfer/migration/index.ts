@@ -1,3 +1,3 @@
-// MIGRATE: takes keys to another server.
+// MIGRATE: moves or copies keys to another server.
 
 export { type Migration, migrate } from './migration.js';

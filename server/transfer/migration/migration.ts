@@ -2,33 +2,39 @@ import { DEFAULT } from '../../../cluster/ring/index.js';
 import type { ServerCall } from '../../execution/call/index.js';
 import { Target, TargetError } from './target.js';
 
-/** What MIGRATE is asked for. */
+/** The parsed arguments of MIGRATE. */
 export interface Migration {
-  /** A dump in the format to try where the target does not know the usual one; undefined: there is none. */
+  /**
+   * Re-encodes a dump for a second try after the target rejected its format. Returns undefined if there is no
+   * other format.
+   */
   readonly otherFormat: (dump: string) => string | undefined;
   readonly host: string;
   readonly port: string;
   readonly db: string;
   readonly timeoutMs: number;
   readonly keys: readonly string[];
-  /** The keys stay here as well. */
+  /** True for the COPY option: the keys are not deleted from this server. */
   readonly copies: boolean;
   readonly replaces: boolean;
-  /** The command that lets this node in; undefined: none is needed. */
+  /** The AUTH command to send to the target, or undefined to send none. */
   readonly auth: readonly string[] | undefined;
 }
 
-/** Values of so many keys, or about so many bytes, are in memory at once. */
+/**
+ * Keys are moved in batches, which bounds the memory for their values. A batch ends at `KEYS_AT_ONCE` keys,
+ * or when its dumps reach `BYTES_AT_ONCE`.
+ */
 const KEYS_AT_ONCE = 100;
 const BYTES_AT_ONCE = 16 << 20;
-/** Deletes a key if it still holds what was copied. */
+/** Lua script that deletes a key only if its dump still equals the one that was copied. */
 const DELETE_COPIED =
   "if redis.call('DUMP', KEYS[1]) ~= ARGV[1] then return 0 end return redis.call('DEL', KEYS[1])";
 const CHANGED =
   'ERR a key was changed while it was copied, so it stays on the source and the target has an outdated copy: migrate it again with REPLACE';
 const NO_KEY = '+NOKEY';
 const UNKNOWN_FORMAT = /^-ERR (DUMP payload version|Bad data format)/;
-/** What PTTL says of keys that do not expire, and of those that are not there. */
+/** PTTL's replies for a key without an expiry and for a missing key. */
 const FOR_EVER = ':-1\r\n';
 const GONE = ':-2\r\n';
 
@@ -38,7 +44,10 @@ interface Copied {
   readonly ttl: string;
 }
 
-/** Copies keys to another server, and deletes those here that it has taken. The answer is one line. */
+/**
+ * Copies keys to another server and, unless `wanted.copies` is set, deletes the local keys that it accepted.
+ * Returns the reply as one RESP status or error line.
+ */
 export async function migrate(call: ServerCall, wanted: Migration): Promise<string> {
   const keys = await present(call, wanted.keys);
   if (keys.length === 0) return NO_KEY;
@@ -77,7 +86,10 @@ class Mover {
     return this.failure ?? '+OK';
   }
 
-  /** Returns how many of the keys it has dealt with. */
+  /**
+   * Migrates the first keys of the list, until their dumps reach `BYTES_AT_ONCE`. Returns how many keys it
+   * handled.
+   */
   private async moveSome(keys: readonly string[]): Promise<number> {
     const { copies } = this.wanted;
     const copied: Copied[] = [];
@@ -102,7 +114,9 @@ class Mover {
     return this.target.send(copied.map(({ key, ttl, dump }) => ['RESTORE', key, ttl, dump, ...options]));
   }
 
-  /** Undefined: it is gone, or cannot be copied. */
+  /**
+   * Reads a key's dump and TTL. Returns undefined if the key is gone or reading fails; a failure is recorded.
+   */
   private async read(key: string): Promise<Copied | undefined> {
     const ttl = await ask(this.call, ['PTTL', key]);
     const dump = await ask(this.call, ['DUMP', key]);
@@ -110,7 +124,7 @@ class Mover {
     if (failure !== undefined) this.failure ??= failure.trimEnd();
     if (failure !== undefined || ttl === GONE || !dump.startsWith('$') || dump.startsWith('$-'))
       return undefined;
-    // To RESTORE 0 means for ever, not that the key is in its last millisecond.
+    // For RESTORE a TTL of 0 means no expiry, so a key in its last millisecond gets 1.
     const ms = ttl === FOR_EVER ? 0 : Math.max(1, Number(ttl.slice(1)));
     return { key, ttl: String(ms), dump: dump.slice(dump.indexOf('\r\n') + 2, -2) };
   }
@@ -121,7 +135,7 @@ class Mover {
     else if (reply === ':0\r\n') this.failure ??= `-${CHANGED}`;
   }
 
-  /** Of several errors the first is told. */
+  /** Records an error reply of the target. Only the first error is reported to the client. */
   private note(reply: string): void {
     if (reply.startsWith('-')) this.failure ??= `-ERR Target instance replied with error: ${reply.slice(1)}`;
   }
@@ -133,7 +147,7 @@ async function present(call: ServerCall, keys: readonly string[]): Promise<reado
   return found;
 }
 
-/** Runs a command of the same client. */
+/** Runs a command on behalf of the client that sent MIGRATE, and returns the RESP reply. */
 function ask({ client, server }: ServerCall, argv: readonly string[]): Promise<string> {
   return new Promise((resolve) => {
     server.execute(client, argv, DEFAULT, (reply) =>

@@ -2,10 +2,13 @@ import { connect, type Socket } from 'node:net';
 
 const CONNECTING = 'IOERR error or timeout connecting to the client';
 const READING = 'IOERR error or timeout reading to target instance';
-/** No reply to what is sent is longer: they are OK or an error. */
+/**
+ * If an unfinished reply line grows beyond this, the connection is closed. Valid replies are just OK or an
+ * error.
+ */
 const MOST_LINE_BYTES = 64 * 1024;
 
-/** What became of the connection, as an error line. */
+/** A connection failure or timeout. The message is the error line for the client. */
 export class TargetError extends Error {}
 
 /** A connection to the server that keys are moved to. Only commands whose reply is one line are sent. */
@@ -21,7 +24,10 @@ export class Target {
     private readonly timeoutMs: number,
   ) {}
 
-  /** `timeoutMs`: so long it may take to connect, and for each answer. */
+  /**
+   * Connects. `timeoutMs` limits the time to connect, and later how long the socket may be idle while replies
+   * are due.
+   */
   static async open(host: string, port: number, timeoutMs: number): Promise<Target> {
     const socket = connect({ host, port, noDelay: true });
     let fail: (error: TargetError) => void = () => {};
@@ -45,14 +51,14 @@ export class Target {
     return target;
   }
 
-  /** The replies, without their line ends. */
+  /** Sends the commands as a pipeline, and returns their replies without line ends. */
   async send(commands: readonly (readonly string[])[]): Promise<readonly string[]> {
     if (commands.length === 0) return [];
     this.socket.setTimeout(this.timeoutMs);
     const replies = commands.map(() => new Promise<string>((resolve) => this.waiting.push(resolve)));
     for (const argv of commands) this.socket.write(encoded(argv), 'latin1');
     const all = await Promise.race([Promise.all(replies), this.lost]);
-    // Nothing is expected of it while the next keys are read.
+    // The target owes no reply while the next keys are read, so the timeout is switched off.
     this.socket.setTimeout(0);
     return all;
   }
