@@ -6,32 +6,40 @@ import { MarkMoved, type Marks, type Position, slotMark } from './marks.js';
 import { CannotApply, NewCopyNeeded } from './stops.js';
 import type { StreamWrite, Unit } from './stream-reader.js';
 
-/** One key of a step is the mark. */
+/**
+ * Most keys that one transaction writes to a cluster. One more key is needed for the mark that stores the
+ * position.
+ */
 const MOST_KEYS = SMALL_STEP_KEYS - 1;
-/** Transactions under way in a sharded target. A connection runs one at a time. */
+/** Most connections that write to a sharded target in parallel. Each runs one transaction at a time. */
 const CONNECTIONS = 32;
 
 export interface ApplierWorld {
-  /** The marks through the connection of this number. */
+  /**
+   * Returns access to the marks (the importer's progress keys in the target) over the connection with this
+   * number.
+   */
   connection(number: number): Promise<Marks>;
-  /** The name of the shard's position. */
+  /** Name of the mark (a progress key in the target) that stores this shard's position. */
   readonly mark: string;
-  /** Which shard of the source it is, and how many there are. */
+  /** Index of this shard in the source, and the number of the source's shards. */
   readonly shard: number;
   readonly shards: number;
 }
 
 /**
- * Applies one shard's stream, each write once.
+ * Applies the replication stream of one source shard to the target, each write exactly once. Progress is
+ * stored in marks, which are internal keys of the target.
  *
- * - On a single node and in an unsharded cluster, a batch and the move of the position are one transaction.
- * - In a sharded cluster each slot's part of a batch moves a mark in that slot, and the position follows when
- *   all have. After a restart, a slot's mark tells which writes behind the position it has already. A
- *   transaction of the source stays whole within each slot.
- * - Commands without keys, and transactions beyond `MOST_KEYS`, run while the position is marked as in doubt.
+ * - On a single node and in an unsharded cluster, one transaction writes a batch and advances the position.
+ * - In a sharded cluster, each slot's part of a batch advances a mark in that slot, and the position advances
+ *   when all parts are done. After a restart, a slot's mark shows which writes after the position the slot
+ *   already has. A transaction of the source stays atomic within each slot.
+ * - Commands without keys, and in a cluster transactions with more than `MOST_KEYS` keys, run while the
+ *   position is flagged as in doubt.
  */
 export class Applier {
-  /** What the slots' marks are believed to hold. */
+  /** Last known value of each slot's progress mark in the target, as `<offset> <replication id>`. */
   private readonly slotMarks = new Map<number, string>();
   private id: string;
 
@@ -43,14 +51,19 @@ export class Applier {
     this.id = position.id;
   }
 
-  /** Comes first. Resolves with the mode by which writes are to be cut. */
+  /**
+   * Must be called first. Resolves with the mode that decides how writes are split: `sharded` if the target
+   * is sharded or has been since the full copy, else the target's mode.
+   */
   async prepare(): Promise<Limits['mode']> {
     const { mode } = this.marks.target.limits;
     if (mode === 'sharded' && !this.position.bySlot) await this.moveTo({ bySlot: true });
     return this.position.bySlot ? 'sharded' : mode;
   }
 
-  /** `id`: the source's replication id, now that the units have come. */
+  /**
+   * Applies the units in order, then publishes their messages. `id` is the source's current replication id.
+   */
   async apply(units: readonly Unit[], id: string): Promise<void> {
     this.id = id;
     const most = this.marks.target.limits.mode === 'single' ? Number.POSITIVE_INFINITY : MOST_KEYS;
@@ -65,12 +78,12 @@ export class Applier {
       [first, keys] = isGuarded ? [i, count] : [i + 1, 0];
     }
     await this.guarded(units.slice(first));
-    // They need no mark: a fault may lose a message, as between a Redis and its subscribers.
+    // Pub/sub messages are not tracked by a mark. A fault may lose one, as between Redis and its subscribers.
     const messages = units.flatMap((unit) => unit.messages);
     if (messages.length > 0) await this.marks.target.send(0, messages);
   }
 
-  /** The next start takes a new copy. */
+  /** Flags the stored position as in doubt, so that the importer's next start takes a new full copy. */
   async giveUp(): Promise<void> {
     await this.moveTo({ doubt: 0 });
   }
@@ -100,8 +113,8 @@ export class Applier {
   private async alone({ db, argv }: StreamWrite): Promise<void> {
     const name = argv[0].toUpperCase();
     const isOneOfSeveral = this.world.shards > 1;
-    // No command deletes exactly one master's keys: a walk would miss those that have expired, and those that
-    // a replica lacks.
+    // No command deletes exactly one master's keys. A scan would miss expired keys, and keys that a replica
+    // lacks.
     if (isOneOfSeveral && name.startsWith('FLUSH'))
       throw new NewCopyNeeded('a master of the source was flushed');
     if (name.startsWith('FLUSH') && !(await this.marks.target.has(name)))
@@ -163,7 +176,10 @@ export class Applier {
   }
 }
 
-/** Each master of a cluster is given the same libraries, and the target has one set of them. */
+/**
+ * Makes FUNCTION RESTORE use REPLACE, unless it uses FLUSH. Every master of a source cluster sends the same
+ * libraries, and the target has only one set of them.
+ */
 function repeatable(argv: Argv): Argv {
   const appends = /^function restore$/i.test(`${argv[0]} ${argv[1]}`) && argv[3]?.toUpperCase() !== 'FLUSH';
   return appends ? ['FUNCTION', 'RESTORE', argv[2], 'REPLACE'] : argv;

@@ -23,7 +23,10 @@ import { asking } from './source-link.js';
 import { CannotApply, NewCopyNeeded } from './stops.js';
 import { StreamReader } from './stream-reader.js';
 
-/** How often the importer looks whether its import has ended, and whether slots move in the source. */
+/**
+ * Interval at which the importer checks whether its import has ended, and whether slots are moving in the
+ * source.
+ */
 const LOOK_EVERY_MS = 500;
 
 export interface AttemptWorld extends ReplicaWorld {
@@ -31,20 +34,23 @@ export interface AttemptWorld extends ReplicaWorld {
 }
 
 /**
- * One stretch of following all shards: from their positions or from a full copy, up to the first fault that
- * no new connection mends.
+ * One attempt to follow all shards of the source, starting from their stored positions or from a full copy.
+ * It ends at the first fault that reconnecting cannot fix.
  */
 export class Attempt {
   readonly replicas: readonly Replica[];
   phase: 'asking' | 'receiving' | 'loading' | 'following' = 'asking';
-  /** Of each shard's copy. */
+  /** Load counters of each shard's full copy. An entry is added when that copy starts loading. */
   readonly loaded: Loaded[] = [];
-  /** Rejects with the first fault of what runs in the background. */
+  /** Rejects with the first error that ends the background receiving of a shard's stream. */
   readonly failed: Promise<never>;
   private fail!: (error: unknown) => void;
   private readonly connections: Promise<Marks>[] = [];
   private run = 0;
-  /** What each shard's copy says of the stream behind it. */
+  /**
+   * For each shard, what its full copy says about the stream that follows: the selected database and known
+   * Lua scripts.
+   */
   private readonly contexts: { db: number; readonly scripts: string[] }[];
   private isClosed = false;
 
@@ -61,7 +67,8 @@ export class Attempt {
   }
 
   /**
-   * Asks for the streams behind the positions. Resolves with why full copies come instead; null: they do not.
+   * Asks each shard to continue its stream from the stored position. Resolves with null if all do, or else
+   * with the reason why a full copy is needed.
    */
   async resume(positions: readonly Position[]): Promise<string | null> {
     await Promise.all(this.replicas.map((replica, i) => replica.open(positions[i])));
@@ -72,8 +79,8 @@ export class Attempt {
   }
 
   /**
-   * Spools the full copies, and rejects if they hold anything that the target cannot take. Nothing is
-   * written.
+   * Receives the full copies into temporary files and checks them, without writing to the target. Rejects if
+   * they hold data that the target cannot take or has no room for.
    */
   async receiveCopies(target: Target): Promise<void> {
     await this.mustBeSettled();
@@ -102,13 +109,19 @@ export class Attempt {
       );
   }
 
-  /** From here on it writes, as this run. */
+  /**
+   * Opens the first connection for writing. All connections of this attempt join the import under the run
+   * number `run`.
+   */
   join(run: number): Promise<Marks> {
     this.run = run;
     return this.connection(0);
   }
 
-  /** Resolves with the positions behind the copies. `isReplacing`: the target is emptied first. */
+  /**
+   * Writes the full copies to the target, after emptying it if `isReplacing`. Stores and returns the
+   * positions at which the streams continue.
+   */
   async loadCopies(isReplacing: boolean): Promise<readonly Position[]> {
     const { run: copy, replicas, contexts } = this;
     const marks = await this.connection(0);
@@ -135,7 +148,7 @@ export class Attempt {
     return positions;
   }
 
-  /** Ends only by an error. */
+  /** Applies the shards' streams from these positions until an error occurs. */
   follow(positions: readonly Position[]): Promise<never> {
     this.phase = 'following';
     return Promise.race([this.watch(), ...positions.map((position, i) => this.followShard(i, position))]);
@@ -189,7 +202,8 @@ export class Attempt {
     };
     for (;;) {
       await wait(LOOK_EVERY_MS);
-      // A node closes the connections of an import that has ended, and says so when they are opened again.
+      // The target closes the connections of an import that has ended, and answers ENDED when they are
+      // reopened.
       await target.send(0, [['PING']]).catch(bear);
       if (!(await source.isSettled(this.shards).catch(bear)))
         throw new NewCopyNeeded('slots are moving in the source');
@@ -203,7 +217,7 @@ export class Attempt {
 
   private note(shard: number, name: string, value: string): void {
     if (name === 'lua') this.contexts[shard].scripts.push(value);
-    // A source that is a replica itself does not begin its stream with a SELECT.
+    // A source that is itself a replica does not begin its stream with a SELECT.
     if (name === 'repl-stream-db') this.contexts[shard].db = Math.max(0, Number(value));
   }
 
@@ -215,7 +229,7 @@ export class Attempt {
   }
 }
 
-/** Expired keys are loaded too: the stream may renew them. */
+/** Creates a loader that keeps expired keys, because the stream may still extend their expiry. */
 function loaderFor(writer: Writer): Loader {
   return new Loader(writer, { expiry: (expireAt) => expireAt });
 }

@@ -6,14 +6,19 @@ import type { Argv, Target } from '../import/index.js';
 import { sourceError } from './source-address.js';
 import type { SourceLink } from './source-link.js';
 
-/** Writers wait meanwhile, so of a large value only its size and so many elements or bytes are compared. */
+/**
+ * Elements or bytes of a large value that are compared, besides its size. The limits are low because the
+ * source's writers are paused meanwhile.
+ */
 const ELEMENTS = 100;
 const BYTES = 65_536;
-/** A key that expires within so many ms is left out: the two clocks may disagree about it. */
+/**
+ * A key that expires within this time is not compared, because the clocks of source and target may disagree.
+ */
 const EXPIRES_SOON_MS = 10_000;
 /**
- * A field may expire between two reads, and a replica may be asked for its count before it has the last
- * write.
+ * A difference is reported only after this many tries. A field may expire between two reads, and a replica of
+ * the target may count its keys before it has the last write.
  */
 const TRIES = 4;
 const TRY_AGAIN_AFTER_MS = 250;
@@ -26,8 +31,8 @@ export interface Compared {
 }
 
 /**
- * Compares the number of keys in each database, and about `sample` keys. Throws at the first difference. The
- * masters must take no writes.
+ * Compares source and target: the number of keys in each database, and about `sample` keys. Throws at the
+ * first difference. The masters must accept no writes meanwhile.
  */
 export async function compare(
   masters: readonly SourceLink[],
@@ -76,7 +81,7 @@ async function compareKeys(master: SourceLink, target: Target, db: number, count
     throw sourceError(master.address, commands[at][0], (answers[at] as Error).message);
   };
   const here: Ask = (...commands) => target.repeat(db, commands);
-  // Redis 6.2 lacks it, and sends no exact expiries either.
+  // Redis 6.2 has no PEXPIRETIME, and does not replicate exact expiry times either.
   const isExact = !((await master.link.pipeline([['PEXPIRETIME']]))[0] as Error).message.includes(
     'unknown command',
   );
@@ -96,7 +101,10 @@ async function compareKeys(master: SourceLink, target: Target, db: number, count
   return compared;
 }
 
-/** From a random place. RANDOMKEY would do, but it hangs a paused Redis whose keys have all expired. */
+/**
+ * Returns up to `count` keys, scanning from a random cursor. RANDOMKEY is avoided because it hangs a paused
+ * Redis whose keys have all expired.
+ */
 async function someKeys(there: Ask, count: number): Promise<readonly string[]> {
   const keys = new Set<string>();
   for (const first of [String(randomInt(1, 2 ** 31)), '0']) {
@@ -111,7 +119,10 @@ async function someKeys(there: Ask, count: number): Promise<readonly string[]> {
   return [...keys].slice(0, count);
 }
 
-/** Sets and hashes have no common order, so the source names the elements to look at. */
+/**
+ * Picks members of a set or fields of a hash from the source, to be looked up on both sides, which order them
+ * differently. Returns none for other types.
+ */
 async function someNames(there: Ask, key: string, type: string): Promise<readonly string[]> {
   if (type !== 'set' && type !== 'hash') return [];
   const scan = [type === 'set' ? 'SSCAN' : 'HSCAN', key, '0', 'COUNT', String(ELEMENTS)];
@@ -136,7 +147,8 @@ async function partOfValue(ask: Ask, key: string, type: string, names: readonly 
   switch (type) {
     case 'string': {
       const [length, start] = await ask(['STRLEN', key], ['GETRANGE', key, '0', String(BYTES - 1)]);
-      // The same HyperLogLog has several forms, and a paused Redis does not answer PFCOUNT.
+      // Contents are not compared: one HyperLogLog has several encodings, and a paused Redis does not answer
+      // PFCOUNT.
       return String(start).startsWith('HYLL') ? 'HYLL' : [length, start];
     }
     case 'list':
@@ -144,7 +156,7 @@ async function partOfValue(ask: Ask, key: string, type: string, names: readonly 
     case 'set':
       return ask(['SCARD', key], ...(names.length === 0 ? [] : [['SMISMEMBER', key, ...names]]));
     case 'hash':
-      // The HLEN of Redis counts expired fields.
+      // Sizes are not compared, because Redis's HLEN counts expired fields.
       return names.length === 0 ? null : ask(['HMGET', key, ...names]);
     case 'zset': {
       const [size, ranked] = await ask(['ZCARD', key], ['ZRANGE', key, '0', last, 'WITHSCORES']);
@@ -156,7 +168,7 @@ async function partOfValue(ask: Ask, key: string, type: string, names: readonly 
     case 'stream': {
       const newest = ['XREVRANGE', key, '+', '-', 'COUNT', String(ELEMENTS)];
       const [length, entries, groups] = await ask(['XLEN', key], newest, ['XINFO', 'GROUPS', key]);
-      // Pending entries are left out: only Redis 6.2 keeps those that are claimed after their deletion.
+      // Pending entries are not compared: only Redis 6.2 keeps those that are claimed after their deletion.
       const facts = (groups as Reply[]).map(fieldsOf);
       return [
         length,

@@ -22,34 +22,37 @@ const TRY_AGAIN_AFTER_MS = 1000;
 export interface FollowOptions {
   readonly source: SourceAddress;
   readonly target: NodeAddress;
-  /** The target's own data may be deleted. */
+  /** True if the import may delete the data that the target already holds (`--replace`). */
   readonly replace: boolean;
-  /** Tells the user what has happened, or of a fault that is being mended. */
+  /** Shows the user a line about progress, a warning, or a fault from which the importer is recovering. */
   say(line: string): void;
 }
 
 /**
- * `ringkv import redis://host --follow`: a full copy, and then the replication stream, until `ringkv switch`
- * ends the import.
+ * Implements `ringkv import redis://host --follow`: loads a full copy, then applies the replication stream
+ * until `ringkv switch` ends the import.
  *
- * Promise: whatever dies, the target holds each of the source's writes once, or it is copied anew. All state
- * is in the target (`marks.ts`), so any importer can take over. A new copy is always of all shards:
- * `FLUSHALL` is the one sure way to delete what the source has deleted meanwhile.
+ * Whichever process dies, the target applies each write of the source exactly once, or gets a new full copy.
+ * All state is in the target (`marks.ts`), so any importer can take over. A new copy always covers all
+ * shards, because `FLUSHALL` is the only sure way to delete the keys that the source has deleted meanwhile.
  */
 export class Follow {
   private readonly source: Source;
   private attempt: Attempt | undefined;
-  /** Its own run; 0: it has written nothing yet. */
+  /** The run number that KV.FOLLOW BEGIN last gave this importer, or 0 while it has no run. */
   private run = 0;
   private mustCopy = false;
-  /** Since the latest copy began, or else since this importer did. */
+  /**
+   * Counts the target's evictions since this importer's latest full copy began or, without one, since it
+   * resumed.
+   */
   private evictions: Evictions | undefined;
 
   constructor(private readonly options: FollowOptions) {
     this.source = new Source(options.source);
   }
 
-  /** What it does at this moment, in a line. */
+  /** One line for the progress display that describes what the importer is doing. */
   get state(): string {
     const { phase = 'asking', replicas = [], loaded = [] } = this.attempt ?? {};
     const sum = (numbers: readonly number[]): number => numbers.reduce((all, one) => all + one, 0);
@@ -64,10 +67,14 @@ export class Follow {
       : 'following: the connection to the source is lost, reconnecting';
   }
 
-  /** Resolves when the import was ended, unless the target has evicted keys. */
+  /**
+   * Follows the source until the import is ended. Rejects on a permanent fault, or at the end if the target
+   * has evicted keys.
+   */
   async untilEnded(): Promise<void> {
     const target = await Target.open(this.options.target);
-    // A wrong address is reported, not waited for.
+    // These first requests are outside the retry loop, so a wrong address is reported instead of retried
+    // forever.
     for (const warning of [
       ...(await sideEffectsOn(await this.source.shards())),
       ...(await missingAt(target)),
@@ -90,7 +97,7 @@ export class Follow {
       throw new Error(`the import has ended, but ${evicted}, so it may lack keys of the source`);
   }
 
-  /** Throws what another attempt does not mend. */
+  /** Reports an error that another attempt can fix, and throws any other. */
   private bear(error: Error): void {
     const { say } = this.options;
     if (error instanceof CannotApply)
@@ -129,7 +136,8 @@ export class Follow {
     }
     await this.mayReplace(status, target);
     await attempt.receiveCopies(target);
-    // The copy may have taken long, and somebody may have written meanwhile.
+    // Check again: receiving the copy may have taken long, and a client may have written to the target
+    // meanwhile.
     const isReplacing = await this.mayReplace(await importStatus(target), target);
     if (isReplacing && !(await target.has('FLUSHALL'))) await this.emptyByWalk(target);
     await attempt.join(await this.begin(target));
@@ -153,7 +161,10 @@ export class Follow {
     return positions.then((found) => (this.mustCopy ? undefined : found));
   }
 
-  /** False: the target is empty. Rejects if it holds data that this importer must not delete. */
+  /**
+   * Returns true if the target may be emptied before the copy is loaded, and false if it is empty already.
+   * Rejects if it holds data that this importer must not delete.
+   */
   private async mayReplace({ source }: ImportStatus, target: Target): Promise<boolean> {
     if (this.options.replace || this.run !== 0 || source === titleOf(this.options.source)) return true;
     if (source !== null)
@@ -164,7 +175,7 @@ export class Follow {
       throw new Error(
         'the import was refused because the target already holds keys. Use an empty target, or add --replace to delete ALL its keys and function libraries first',
       );
-    // The first copy would keep the libraries, but any later one deletes them.
+    // The first full copy would keep the libraries, but any later one would delete them.
     if ((await librariesIn(target)) > 0)
       throw new Error(
         'the target holds function libraries: --replace deletes ALL of them before the copy is written',
@@ -172,7 +183,10 @@ export class Follow {
     return false;
   }
 
-  /** A walk does not see expired keys, and the target deletes those only while no import is under way. */
+  /**
+   * Empties a target that has no FLUSHALL by scanning it. It first invalidates the stored positions and ends
+   * the import: a scan misses expired keys, and the target deletes those only while no import is under way.
+   */
   private async emptyByWalk(target: Target): Promise<void> {
     const joined = await joinImport(this.options.target, await this.begin(target));
     await new Marks(joined, this.options.say)
@@ -183,7 +197,10 @@ export class Follow {
     await empty(target);
   }
 
-  /** A new run disconnects all earlier importers, and this one's earlier attempts. */
+  /**
+   * Begins a new run of the import and returns its number. The target then disconnects all earlier importers,
+   * and this importer's earlier attempts.
+   */
   private async begin(target: Target): Promise<number> {
     await this.mustBeCurrent();
     this.run = Number(await target.ask(0, 'KV.FOLLOW', 'BEGIN', titleOf(this.options.source)));

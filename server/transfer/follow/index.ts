@@ -1,4 +1,4 @@
-// Moves in from a running Redis, as its replica: `ringkv import redis://host`, `--follow` and
+// Imports from a running Redis by acting as its replica: `ringkv import redis://host`, `--follow` and
 // `ringkv switch`. Start at `follow.ts`.
 
 export type { SwitchGiven } from './run.js';

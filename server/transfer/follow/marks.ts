@@ -6,30 +6,38 @@ import type { StreamPlace } from './psync.js';
 import type { Shard } from './source.js';
 
 const TRY_AGAIN_AFTER_MS = 100;
-/** Holds the number of the newest full copy. Marks of other copies do not count. */
+/**
+ * Name of the mark (a progress key in the target) that holds the number of the newest full copy. Positions
+ * that belong to another copy are ignored.
+ */
 export const COPY_MARK = 'follow copy';
 
-/** How far the target has applied a shard's stream. As JSON it is the value of a mark. */
+/** How far the target has applied a source shard's replication stream. It is stored in the target as JSON. */
 export interface Position extends StreamPlace {
   readonly copy: number;
-  /** The database that the stream has selected there. */
+  /** The database that the stream has selected at this position. */
   readonly db: number;
-  /** The target is or was sharded: slots may be further, and have marks of their own. */
+  /**
+   * Set if the target is or was sharded. Each slot then has its own progress mark, which may be ahead of this
+   * position.
+   */
   readonly bySlot?: true;
   /**
-   * Writes are under way that no mark guards. After a fault only a new copy can tell what the target should
-   * hold.
+   * Defined while writes run that cannot safely be resumed, and after a write could not be applied. An
+   * importer that finds it defined must take a new full copy.
    */
   readonly doubt?: number | undefined;
 }
 
 export const positionMark = ({ name }: Shard): string => `follow position ${name}`;
 
-/** It lies in that slot of the target. */
+/**
+ * Name of the mark that records one slot's progress in a shard's stream. Its hash tag places it in that slot.
+ */
 export const slotMark = (slot: number, copy: number, shard: number): string =>
   `${tagOf(slot)}follow ${copy} ${shard}`;
 
-/** The mark holds neither what was expected nor what was to be written. */
+/** Thrown when a mark (a progress key in the target) holds neither its expected old value nor the new one. */
 export class MarkMoved extends Error {
   constructor(readonly found: string) {
     super('the import position stored in the target is not the expected one');
@@ -37,7 +45,7 @@ export class MarkMoved extends Error {
 }
 
 export interface ImportStatus {
-  /** null: no import is under way. */
+  /** The source of the import under way, or null if there is none. */
   readonly source: string | null;
   readonly run: number;
 }
@@ -47,23 +55,26 @@ export async function importStatus(target: Target): Promise<ImportStatus> {
   return { source: fields.get('source') as string | null, run: Number(fields.get('run')) };
 }
 
-/** Connections for which no key expires, and which the target ends when another run begins. */
+/**
+ * Connects to the target as run `run` of the import. No key expires for these connections, and the target
+ * closes them when another run begins or the import ends.
+ */
 export function joinImport(address: NodeAddress, run: number): Promise<Target> {
   return Target.open(address, [['KV.FOLLOW', 'JOIN', String(run)]]);
 }
 
 /**
- * The importer's marks in the target (`commands/ringkv/follow.ts`). It waits for a target that is away for as
- * long as that takes.
+ * Reads and updates marks: internal keys of the target in which the importer stores its progress
+ * (`commands/ringkv/follow.ts`). While the target is unavailable, calls retry without a time limit.
  */
 export class Marks {
-  /** `target` has joined the import. `notice` is told of faults that are being mended. */
+  /** `target` must have joined the import. `notice` is called with a message before each retry. */
   constructor(
     readonly target: Target,
     private readonly notice: (text: string) => void,
   ) {}
 
-  /** Empty: there is no such mark. */
+  /** Returns the mark's value, or the empty string if the mark does not exist. */
   async read(name: string): Promise<string> {
     const outcome = await this.run([name], []);
     if (outcome instanceof Error) throw outcome;
@@ -71,7 +82,8 @@ export class Marks {
   }
 
   /**
-   * Applies the writes and moves the mark, both or neither, and only once however often it has to be sent.
+   * Atomically applies the writes and changes the mark from `from` to `to`. The writes take effect only once,
+   * however often the transaction has to be resent.
    */
   async move(name: string, from: string, to: string, writes: readonly Write[] = []): Promise<void> {
     const outcome = await this.run([name, from, to], writes);
@@ -84,7 +96,10 @@ export class Marks {
     await this.move(name, await this.read(name), to);
   }
 
-  /** Of the shards, if the stream of each can go on from there. */
+  /**
+   * Returns the stored position of each shard, or undefined if any is missing, in doubt, or from another full
+   * copy.
+   */
   async positions(shards: readonly Shard[]): Promise<readonly Position[] | undefined> {
     const copy = Number(await this.read(COPY_MARK));
     const positions: Position[] = [];

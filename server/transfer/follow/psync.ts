@@ -4,33 +4,41 @@ import { nameOf, sourceError } from './source-address.js';
 import { asking } from './source-link.js';
 
 /**
- * A source sends a newline every second while it makes the copy, and a PING every ten afterwards. This is
- * Redis's `repl-timeout`.
+ * The connection counts as lost after this much silence, like Redis's `repl-timeout`. A source sends a
+ * newline every second while it makes the copy, and a PING every ten seconds afterwards.
  */
 const SILENCE_MS = 60_000;
 const LONGEST_LINE = 64 << 10;
 const EOF_MARK = /^\$EOF:(.{40})$/s;
-/** The source cannot serve a replica now, and may soon. */
+/**
+ * Matches error replies of a source that cannot serve a replica at the moment, so that a retry may succeed.
+ */
 const PASSES = /^-(LOADING|BUSY|NOMASTERLINK|MASTERDOWN|TRYAGAIN|ERR max number of clients)/;
-/** Valkey sends hashes with expiring fields only to a replica that names a version which has them. */
+/**
+ * The version that the importer announces. Valkey sends hashes with expiring fields only to a replica whose
+ * version supports them.
+ */
 const VALKEY_VERSION = '9.0.0';
 
-/** A place in a source's stream: its replication id, and how many bytes come before it. */
+/**
+ * A position in a source's replication stream: the replication id, and the number of bytes before the
+ * position.
+ */
 export interface StreamPlace {
   readonly id: string;
   readonly offset: number;
 }
 
-/** The source's answer to PSYNC. After a failover the stream goes on under a new id. */
+/** The source's answer to PSYNC. After a failover the stream continues under a new id. */
 export interface Granted extends StreamPlace {
-  /** A full copy comes first, and the stream begins behind it. */
+  /** True if the source sends a full copy first, and then the stream from `offset`. */
   readonly isFull: boolean;
 }
 
 /**
- * One connection as a replica (https://redis.io/docs/latest/operate/oss_and_stack/management/replication/).
- * It announces no port, so no Sentinel can promote it. Whatever a new connection may mend is an
- * `Unreachable`.
+ * One connection to the source as a replica
+ * (https://redis.io/docs/latest/operate/oss_and_stack/management/replication/). It announces no port, so no
+ * Sentinel can promote it. Errors that reconnecting may fix are thrown as `Unreachable`.
  */
 export class PsyncLink {
   private readonly socket: Socket;
@@ -45,7 +53,10 @@ export class PsyncLink {
     this.chunks = this.socket[Symbol.asyncIterator]();
   }
 
-  /** `from` undefined asks for a full copy. `isCopyOnly`: the source need not keep a stream. */
+  /**
+   * Logs in and sends PSYNC, asking for the stream after `from`, or for a full copy if `from` is undefined.
+   * `isCopyOnly` tells the source that no stream is wanted after the copy.
+   */
   async handshake(from: StreamPlace | undefined, isCopyOnly: boolean): Promise<Granted> {
     const { address } = this;
     const { user, password } = address;
@@ -53,7 +64,7 @@ export class PsyncLink {
       const line = await this.ask('AUTH', ...(user === undefined ? [] : [user]), password);
       if (line !== '+OK') throw sourceError(address, 'AUTH', line.slice(1));
     }
-    // A server answers an option that it does not know with an error, and does without it.
+    // A server answers an unknown option with an error and carries on, so these replies are ignored.
     await this.ask('REPLCONF', 'capa', 'eof', 'capa', 'psync2');
     await this.ask('REPLCONF', 'version', VALKEY_VERSION);
     if (isCopyOnly) await this.ask('REPLCONF', 'rdb-only', '1');
@@ -70,8 +81,8 @@ export class PsyncLink {
   }
 
   /**
-   * The bytes of the RDB file. Its length comes first, or, if the source writes it straight to the socket, a
-   * mark that also ends it.
+   * Yields the bytes of the RDB file. The source first sends the file's length or, if it writes the file
+   * straight to the socket, a marker that it repeats at the end.
    */
   async *copy(): AsyncGenerator<Buffer, void> {
     const head = await this.line();
@@ -89,7 +100,7 @@ export class PsyncLink {
     }
   }
 
-  /** The next bytes of the stream. */
+  /** Returns the next bytes of the replication stream, waiting for them if necessary. */
   async next(): Promise<Buffer> {
     if (this.unread.length === 0) await this.receive();
     this.wasAsked ||= this.unread.includes('GETACK');
@@ -97,9 +108,9 @@ export class PsyncLink {
   }
 
   /**
-   * FAILOVER promotes the first replica that has acknowledged exactly the master's offset, so this stays a
-   * byte short of it. WAIT still counts the importer, because it sends a GETACK behind the write that it
-   * waits for.
+   * Acknowledges one byte less than `offset`, unless the source is shutting down, because FAILOVER promotes
+   * the first replica that has acknowledged exactly the master's offset. WAIT still counts the importer,
+   * because the source sends a GETACK after the write that it waits for.
    */
   acknowledge(offset: number): void {
     const told = this.isShuttingDown ? offset : Math.max(1, offset - 1);
@@ -107,7 +118,8 @@ export class PsyncLink {
   }
 
   /**
-   * To be called about once a second. A source that shuts down sends GETACK, and waits for its exact offset.
+   * After a GETACK, checks whether the source is shutting down: such a source waits until its exact offset is
+   * acknowledged. Call this about once a second.
    */
   async lookForShutdown(): Promise<void> {
     if (!this.wasAsked && !this.isShuttingDown) return;
@@ -122,7 +134,7 @@ export class PsyncLink {
 
   private async *upTo(mark: Buffer): AsyncGenerator<Buffer, void> {
     while (!this.unread.includes(mark)) {
-      // The rest may be the beginning of the mark.
+      // Keep the last bytes, which may be the beginning of the end marker.
       if (this.unread.length > mark.length) yield this.take(this.unread.length - mark.length);
       await this.receive();
     }
@@ -137,7 +149,7 @@ export class PsyncLink {
     return line;
   }
 
-  /** Empty lines only keep the connection alive. */
+  /** Reads the next non-empty line. The source sends empty lines only to keep the connection alive. */
   private async line(): Promise<string> {
     for (;;) {
       const end = this.unread.indexOf('\n');

@@ -8,27 +8,33 @@ import { NewCopyNeeded } from './stops.js';
 
 const ACKNOWLEDGE_EVERY_MS = 1000;
 const RECONNECT_AFTER_MS = 250;
-/** Bytes that arrive within so many ms share one note of their time. */
+/** Stream bytes that arrive within this time share one recorded arrival time. */
 const ARRIVAL_MS = 10;
 
 export interface ReplicaWorld {
   readonly source: Source;
-  /** Tells the user of a fault that is being mended. */
+  /** Shows the user a fault from which the importer is recovering. */
   notice(text: string): void;
 }
 
-/** Plays the replica of one shard: spools its copy and its stream, over as many connections as that takes. */
+/**
+ * Acts as a replica of one source shard. It buffers the full copy and the replication stream in temporary
+ * files, and reconnects if the stream is interrupted.
+ */
 export class Replica {
   readonly copy = new Spool();
   readonly stream = new Spool();
-  /** Known after `open`. */
+  /** The source's answer to PSYNC, which says where the stream begins. Set by `open`. */
   start!: Granted;
-  /** The source's newest id, which also names all earlier offsets of the stream. */
+  /** The source's newest replication id. It is also valid for all earlier offsets of the stream. */
   id = '';
   isConnected = false;
   private link: PsyncLink | undefined;
   private applied = 0;
-  /** Of bytes that are not applied yet: up to which offset they came at which Unix ms. */
+  /**
+   * Arrival times of stream bytes that are not applied yet: the bytes up to offset `end` arrived at `atMs`
+   * (Unix ms).
+   */
   private arrivals: { end: number; readonly atMs: number }[] = [];
   private isClosed = false;
 
@@ -37,7 +43,7 @@ export class Replica {
     private readonly world: ReplicaWorld,
   ) {}
 
-  /** The offset up to which the stream is spooled. */
+  /** The replication offset up to which the stream has been received and buffered. */
   private get received(): number {
     return this.start.offset + this.stream.length;
   }
@@ -46,19 +52,22 @@ export class Replica {
     return this.received - this.applied;
   }
 
-  /** How long the oldest write has waited that the target lacks. */
+  /** How long ago the oldest unapplied bytes of the stream arrived, or 0 if all are applied. */
   get lagMs(): number {
     return this.arrivals.length === 0 ? 0 : Date.now() - this.arrivals[0].atMs;
   }
 
-  /** When the byte before this offset came, Unix ms. */
+  /**
+   * Returns when the byte before this offset arrived, in Unix ms, or the current time if that is not
+   * recorded.
+   */
   arrivalOf(offset: number): number {
     return this.arrivals.find(({ end }) => end >= offset)?.atMs ?? Date.now();
   }
 
   /**
-   * Asks for the stream behind `from`, or for a full copy. It may be called again, until anything is
-   * received.
+   * Connects and asks for the stream after `from`, or for a full copy if `from` is undefined. It may be
+   * called again as long as no data has been received.
    */
   async open(from: StreamPlace | undefined, isCopyOnly = false): Promise<void> {
     this.start = await this.connect(this.shard).handshake(from, isCopyOnly);
@@ -71,19 +80,25 @@ export class Replica {
     this.copy.end();
   }
 
-  /** In the place of all else: nothing is followed. */
+  /**
+   * Connects, receives a full copy and disconnects. It replaces `open` and the other calls when no stream is
+   * followed.
+   */
   async receiveOnlyCopy(): Promise<void> {
     await this.open(undefined, true);
     await this.receiveCopy();
     this.link!.close();
   }
 
-  /** Ends only by an error. */
+  /**
+   * Receives the stream and acknowledges the applied offset, reconnecting as needed. It ends only by
+   * throwing.
+   */
   async receiveStream(): Promise<never> {
     for (;;) {
       const link = this.link!;
       this.isConnected = true;
-      // A source that has sent its copy straight to the socket waits for the first one.
+      // A source that has sent its copy straight to the socket starts the stream only after the first ACK.
       link.acknowledge(this.applied);
       const timer = setInterval(
         () => link.lookForShutdown().then(() => link.acknowledge(this.applied)),
@@ -102,8 +117,8 @@ export class Replica {
   }
 
   /**
-   * The target has everything before this offset. The source is told at once, which also answers a GETACK, so
-   * WAIT counts the target.
+   * Records that the target has applied the stream up to this offset. It acknowledges at once, which also
+   * answers a GETACK, so WAIT on the source counts the target.
    */
   noteApplied(offset: number): void {
     this.applied = offset;
@@ -126,7 +141,7 @@ export class Replica {
     else this.arrivals.push({ end: this.received, atMs });
   }
 
-  /** Goes on behind the last spooled byte, at whichever server is the shard's master by then. */
+  /** Resumes the stream after the last received byte, from whichever server is the shard's master by then. */
   private async reconnect(): Promise<void> {
     for (;;) {
       try {
@@ -150,7 +165,10 @@ export class Replica {
     return this.link;
   }
 
-  /** Throws what no new connection mends. */
+  /**
+   * Reports a connection error, which the caller then retries. Throws any other error, and every error after
+   * `close`.
+   */
   private bear(error: Error): void {
     if (this.isClosed || !(error instanceof Unreachable)) throw error;
     this.world.notice(`${error.message}; trying again`);

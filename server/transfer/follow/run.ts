@@ -6,7 +6,7 @@ import { type SourceGiven, sourceAddress } from './source-address.js';
 import { switchOver } from './switch.js';
 
 const SHOW_EVERY_MS = 100;
-/** A line that would repeat the last one is shown only after so many ms. */
+/** A message that equals the previous one is shown again only after this time. */
 const REPEAT_AFTER_MS = 10_000;
 const STOPPED =
   'stopped. Run this command again to resume, or send KV.FOLLOW END to the target to abandon the import. Until the import ends, the target does not delete expired keys';

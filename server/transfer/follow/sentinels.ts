@@ -12,7 +12,10 @@ import { asking, type SourceLink } from './source-link.js';
 /** Sentinels find each other by messages on this channel of every server that they watch. */
 export const HELLO_CHANNEL = '__sentinel__:hello';
 
-/** Whether Sentinels watch the server; undefined: its user may not find out. */
+/**
+ * Whether Sentinels watch the server. Returns undefined if the server refuses the commands that would reveal
+ * it.
+ */
 export async function isWatched({ link }: SourceLink): Promise<boolean | undefined> {
   const [counted] = await link.pipeline([['PUBSUB', 'NUMSUB', HELLO_CHANNEL]]);
   if (Array.isArray(counted) && counted[1] > 0) return true;
@@ -21,12 +24,12 @@ export async function isWatched({ link }: SourceLink): Promise<boolean | undefin
   return Array.isArray(counted) ? false : undefined;
 }
 
-/** A message on that channel: the Sentinel's host, port, id and epoch, and the master's name. */
+/** Matches a Sentinel's hello message, and captures the Sentinel's host and port and the master's name. */
 const HELLO = /^([^,\s]+),(\d+),\w{40},\d+,([^,]+),/m;
-/** Each Sentinel sends one every two seconds. */
+/** How long to wait for a hello message. Each Sentinel sends one every two seconds. */
 const HELLO_WITHIN_MS = 10_000;
 
-/** The Sentinels that watch a server, known by their next message there. */
+/** Finds the Sentinels that watch a server, by waiting for the next hello message on that server. */
 export async function sentinelsOf(server: NodeAddress): Promise<Sentinels> {
   const { user = 'default', password } = server;
   const socket = call(server, true, () => {});
@@ -47,7 +50,10 @@ export async function sentinelsOf(server: NodeAddress): Promise<Sentinels> {
   }
 }
 
-/** Finds a master through its Sentinels. Those that the first one names stand in for it. */
+/**
+ * Finds a master and its replicas through Sentinels. If one is unreachable, it tries the others that were
+ * given or that a Sentinel has named.
+ */
 export class Sentinels {
   private others: readonly NodeAddress[] = [];
   private name: string | undefined;
@@ -60,7 +66,10 @@ export class Sentinels {
     return this.askAny((sentinel) => this.ask(sentinel));
   }
 
-  /** Also those that are not connected to the master at present. An importer has the port 0. */
+  /**
+   * Returns the replicas that the Sentinels know, including disconnected ones. Importers, whose port is 0,
+   * are omitted.
+   */
   replicas(): Promise<NodeAddress[]> {
     return this.askAny(async (sentinel) => {
       await this.ask(sentinel);
@@ -104,7 +113,10 @@ export class Sentinels {
     );
   }
 
-  /** Most Sentinels have no password, or that of their servers. */
+  /**
+   * Logs in if the Sentinel requires it. Without a separate Sentinel password it tries that of the servers,
+   * which most such Sentinels share.
+   */
   private async logIn({ link, address }: SourceLink): Promise<void> {
     const [pong] = await link.pipeline([['PING']]);
     if (!(pong instanceof Error && pong.message.startsWith('NOAUTH'))) return;

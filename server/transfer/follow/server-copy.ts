@@ -7,7 +7,10 @@ import { nameOf, type SourceGiven, sourceAddress } from './source-address.js';
 
 const SHOW_EVERY_MS = 100;
 
-/** Spools the full copy of a server, or of each master of a cluster. It is then read like a file. */
+/**
+ * Receives a full copy of a server, or of each master of a cluster, into temporary files. The result is read
+ * like a saved RDB file.
+ */
 export async function copyOfServer(url: string, given: SourceGiven, progress: Progress): Promise<SavedData> {
   const address = sourceAddress(url, given);
   const source = new Source(address);

@@ -6,25 +6,31 @@ const FORM = 'redis://[user@]host[:port], or rediss:// for TLS';
 const SENTINEL_PORT = 26379;
 export const SENTINEL_PASSWORD_VARIABLE = 'RINGKV_SENTINEL_PASSWORD';
 export const SENTINEL_FORM = 'redis+sentinel://[user@]host[:port][,host[:port]...]/name';
-/** The scheme without its `+sentinel`, the login, the hosts, and the master's name. */
+/**
+ * Matches a Sentinel URL, and captures the scheme without `+sentinel`, the login, the hosts and the master's
+ * name.
+ */
 const SENTINEL_URL = /^(rediss?)[+-]sentinel:\/\/(.*@)?([^/#?@]+)(?:(?:\/0?#|[/#])([^/#?]*)(?:\/0?)?)?$/s;
 
-/** A server, or a Sentinel. The login and TLS are those of the servers. */
+/**
+ * Address of a source server or of a Sentinel. Even for a Sentinel, the login and TLS settings are those of
+ * the servers.
+ */
 export interface SourceAddress extends NodeAddress {
-  /** Set if the address is known to be a Sentinel's. */
+  /** The other Sentinels in the URL, possibly none. It is defined only if the URL has a Sentinel scheme. */
   readonly moreSentinels?: readonly NodeAddress[];
   readonly masterName?: string | undefined;
   readonly sentinelPassword?: string | undefined;
 }
 
-/** The files for TLS with the source. */
+/** Paths of the certificate and key files for TLS connections to the source. */
 export interface SourceGiven {
   readonly sourceCacert?: string | undefined;
   readonly sourceCert?: string | undefined;
   readonly sourceKey?: string | undefined;
 }
 
-/** No error repeats the URL, which may hold a password. */
+/** Parses the source's URL. Error messages never repeat the URL, which may hold a password. */
 export function sourceAddress(
   text: string,
   given: SourceGiven,
@@ -71,14 +77,17 @@ export function nameOf({ host, port }: NodeAddress): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/** What the target remembers as the source. One Sentinel may watch several masters. */
+/**
+ * Returns the name under which the target remembers the source. It includes the master's name, if given,
+ * because one Sentinel may watch several masters.
+ */
 export function titleOf(source: SourceAddress): string {
   return source.masterName === undefined ? nameOf(source) : `${nameOf(source)}/${source.masterName}`;
 }
 
 /**
- * An error reply of the source, for the user. One to AUTH may repeat the password, so of that only the code
- * is shown.
+ * Turns an error reply of the source into an error for the user. For login errors it shows only the code,
+ * because a reply to AUTH may repeat the password.
  */
 export function sourceError(address: NodeAddress, command: string, line: string): Error {
   const name = nameOf(address);

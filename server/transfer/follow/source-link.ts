@@ -1,7 +1,7 @@
 import { isPassing, type NodeAddress, NodeLink, type Reply, Unreachable } from '../../cli/operator/index.js';
 import { nameOf, sourceError } from './source-address.js';
 
-/** What INFO says of a server's stream. */
+/** A server's reply to INFO replication, with its role, replication id and offset parsed. */
 export interface Replication {
   readonly text: string;
   readonly isMaster: boolean;
@@ -9,7 +9,7 @@ export interface Replication {
   readonly offset: number;
 }
 
-/** An ordinary connection to a server of the source. */
+/** An ordinary client connection to a server of the source. */
 export class SourceLink {
   private constructor(
     readonly address: NodeAddress,

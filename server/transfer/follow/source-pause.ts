@@ -7,32 +7,39 @@ import { asking, SourceLink } from './source-link.js';
 
 const LOOK_EVERY_MS = 10;
 /**
- * Replicas get so many looks to take their master's last writes before they pause: the importer may follow
- * one.
+ * Most times that a replica is polled for its master's last writes before it is paused anyway. It gets this
+ * time to catch up because the importer may be following that replica.
  */
 const MOST_LOOKS = 30;
 const WITHOUT_SENTINELS =
   'Stop the Sentinels, or send each SENTINEL REMOVE with the name of the master. Then give the master as the source';
 
 interface Standby {
-  /** undefined: it is not connected to one. */
+  /** The replica's master, or undefined if no master lists the replica as connected. */
   readonly master: SourceLink | undefined;
   readonly replica: SourceLink;
 }
 
 /**
- * Holds the writers of the source. Sentinels take a paused master for dead, and a Redis Cluster replaces a
- * master that is shut down. So in both, the replicas pause too: a pause outlasts a promotion.
+ * Pauses writes on the source. Where a failover is possible, the replicas are paused too, since a pause
+ * outlasts a promotion: Sentinels take a paused master for dead, and a Redis Cluster replaces a master that
+ * is shut down.
  */
 export class SourcePause {
   private constructor(
     private readonly masters: readonly SourceLink[],
     private readonly standbys: readonly Standby[],
-    /** The replicas that the cluster or the Sentinels know of, and that seem to be down. */
+    /**
+     * Addresses of servers that the cluster or the Sentinels know, but that are unreachable and so are not
+     * paused.
+     */
     readonly unreached: readonly string[],
   ) {}
 
-  /** Pauses nothing yet. Rejects if a replica that may be promoted cannot be paused. */
+  /**
+   * Finds and connects to the replicas to pause, without pausing anything yet. Rejects if a replica that may
+   * be promoted cannot be paused.
+   */
   static async of(source: Source, masters: readonly SourceLink[], isCluster: boolean): Promise<SourcePause> {
     const mayFailOver = isCluster || (await isWatched(masters[0]));
     if (mayFailOver === false) return new SourcePause(masters, [], []);
@@ -72,7 +79,10 @@ export class SourcePause {
     return this.standbys.map(({ replica }) => nameOf(replica.address));
   }
 
-  /** Rejects if a failover has come first. */
+  /**
+   * Pauses writes for `ms` on the masters, then on the replicas. Rejects if a replica has already become a
+   * master.
+   */
   async hold(ms: number): Promise<void> {
     const pause = (server: SourceLink): Promise<unknown> =>
       server.ask('CLIENT', 'PAUSE', String(ms), 'WRITE');
@@ -89,10 +99,13 @@ export class SourcePause {
     );
   }
 
-  /** Lifts the pause over new connections, since the others may be what has failed. Says how that went. */
+  /**
+   * Lifts the pause over new connections, since the old ones may have failed. Returns a sentence for the user
+   * that says whether the source accepts writes again.
+   */
   async lift(): Promise<string> {
     const left: string[] = [];
-    // Masters first, so that no Sentinel finds a live replica beside a dead master.
+    // Unpause the masters first, so that no Sentinel sees a live replica beside a dead master.
     for (const servers of [this.masters, this.standbys.map(({ replica }) => replica)])
       await Promise.all(
         servers.map(({ address }) =>
@@ -107,7 +120,7 @@ export class SourcePause {
   }
 }
 
-/** An importer has the port 0. */
+/** Returns the replicas that are connected to the master. Importers, whose port is 0, are omitted. */
 async function replicasOf(master: SourceLink): Promise<NodeAddress[]> {
   const lines = (await master.replication()).text.matchAll(/^slave\d+:ip=([^,]+),port=([1-9]\d*)/gm);
   return Array.from(lines, ([, host, port]) => ({ ...master.address, host, port: Number(port) }));

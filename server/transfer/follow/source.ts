@@ -4,17 +4,23 @@ import { Sentinels, sentinelsOf } from './sentinels.js';
 import { nameOf, type SourceAddress } from './source-address.js';
 import { asking, told } from './source-link.js';
 
-/** The one shard of a server that is not in a cluster. */
+/** The shard name for a source that is not a Redis Cluster, and so has a single shard. */
 export const WHOLE = 'all';
 
-/** A master with its stream. */
+/** One master of the source. Each has its own replication stream. */
 export interface Shard {
-  /** Its slots, as in `0-5460,7000`. So the name outlives a failover, and changes with a resharding. */
+  /**
+   * The shard's slots, as in `0-5460,7000`, or `WHOLE` outside a cluster. So the name survives a failover,
+   * and changes with a resharding.
+   */
   readonly name: string;
   readonly address: NodeAddress;
 }
 
-/** One flag for each slot; undefined: the shard has all. */
+/**
+ * Returns an array with 1 for each slot of the shard and 0 for the others, or undefined if the source is not
+ * a cluster.
+ */
 export function slotsOf({ name }: Shard): Uint8Array | undefined {
   if (name === WHOLE) return undefined;
   const slots = new Uint8Array(SLOTS);
@@ -29,7 +35,10 @@ export function areSameShards(some: readonly Shard[], others: readonly Shard[]):
   return some.length === others.length && some.every(({ name }, i) => name === others[i].name);
 }
 
-/** A single Redis, the master that Sentinels name, or a Redis Cluster, which any of its nodes describes. */
+/**
+ * The Redis to import from: a single server, a master found through Sentinels, or a Redis Cluster found
+ * through any of its nodes.
+ */
 export class Source {
   private others: readonly NodeAddress[] = [];
   private isCluster: boolean | undefined;
@@ -41,10 +50,10 @@ export class Source {
     this.isCluster = false;
   }
 
-  /** The masters at this moment, by name. */
+  /** Returns the source's current masters, ordered by their first slot. */
   async shards(): Promise<readonly Shard[]> {
     this.isCluster ??= await asking(this.address, async (server) => {
-      // Every user may send HELLO.
+      // HELLO is tried before INFO because every user may send it.
       const [hello] = await server.link.pipeline([['HELLO']]);
       if (hello instanceof Unreachable) throw told(this.address, 'HELLO', hello);
       if (hello instanceof Error)
@@ -67,16 +76,16 @@ export class Source {
   }
 
   /**
-   * After `shards`. The servers that the cluster or the Sentinels know of, even if no master has them as
-   * replicas.
+   * Returns the nodes of the cluster, or else the replicas that the Sentinels know, including disconnected
+   * ones. `shards` must have been called first.
    */
   async members(): Promise<readonly NodeAddress[]> {
     return this.isCluster ? this.others : (this.sentinels ?? (await sentinelsOf(this.address))).replicas();
   }
 
   /**
-   * Whether these are still the shards, and no slot moves between them. Only its two masters know of a slot
-   * that moves.
+   * Whether the source still has these shards, and no slot is moving. It asks every master, because only the
+   * two that are involved know of a moving slot.
    */
   async isSettled(shards: readonly Shard[]): Promise<boolean> {
     if (!this.isCluster) return true;
@@ -89,7 +98,7 @@ export class Source {
   }
 
   private noted(asked: NodeAddress, nodes: readonly ClusterNode[]): readonly Shard[] {
-    // A node that has never met another does not know its host.
+    // A node that has never met another does not know its own host.
     const addressOf = ({ endpoint }: ClusterNode): NodeAddress =>
       endpoint.startsWith(':') ? asked : addressOfMember(asked, endpoint);
     this.others = nodes.filter(({ endpoint }) => !endpoint.startsWith(':')).map(addressOf);

@@ -1,4 +1,6 @@
-/** The stream cannot go on from where the target is. A new full copy mends that. The message says why. */
+/**
+ * The stream cannot continue from the target's position, so a new full copy is needed. The message says why.
+ */
 export class NewCopyNeeded extends Error {}
 
 /**

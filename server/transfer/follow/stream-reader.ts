@@ -4,29 +4,32 @@ import type { LoggedCommand } from '../rdb/index.js';
 import { HELLO_CHANNEL } from './sentinels.js';
 import { CannotApply, NewCopyNeeded } from './stops.js';
 
-/** They change nothing that RingKV keeps. */
+/** Commands of the replication stream that are dropped, because they change nothing that RingKV stores. */
 const WITHOUT_EFFECT: ReadonlySet<string> = new Set(['ping', 'replconf', 'pfdebug']);
 const MESSAGES: ReadonlySet<string> = new Set(['publish', 'spublish']);
-/** They move or drop whole slots. */
+/** Commands that move or drop whole slots. After one of them a new full copy is needed. */
 const OF_RESHARDING: ReadonlySet<string> = new Set(['cluster', 'trimslots', 'sflush']);
 const RESHARDING = 'slots are moving in the source';
 
 export interface StreamWrite extends Write {
-  /** The offset behind it. The parts of a command that was cut have fractions just below that. */
+  /**
+   * The stream offset just after the source's command. If the command was split into several writes, all but
+   * the last get increasing fractional offsets just below that.
+   */
   readonly end: number;
 }
 
-/** A command or a transaction of the source. The stream can be taken up behind each. */
+/** One command or one whole transaction of the source. The stream can be resumed after any unit. */
 export interface Unit {
   readonly writes: StreamWrite[];
-  /** What it has published. */
+  /** The unit's PUBLISH and SPUBLISH commands. */
   readonly messages: Argv[];
   readonly end: number;
-  /** The database that is selected behind it. */
+  /** The database that is selected after this unit. */
   readonly db: number;
 }
 
-/** Turns the commands of a replication stream into what the target is sent. */
+/** Translates the commands of a replication stream into writes and messages for the target. */
 export class StreamReader {
   private writes: StreamWrite[] = [];
   private messages: Argv[] = [];
@@ -34,13 +37,16 @@ export class StreamReader {
 
   constructor(
     private readonly log: LogWrites,
-    /** Those of the shard, if the source is a cluster. */
+    /** Has 1 for each slot of this shard. It is undefined if the source is not a cluster. */
     private readonly slots: Uint8Array | undefined,
-    /** When the byte before this offset came, Unix ms. */
+    /** Returns when the byte before this stream offset arrived, in Unix ms. */
     private readonly arrivalOf: (offset: number) => number,
   ) {}
 
-  /** The units that end among these commands. */
+  /**
+   * Returns the units (commands or whole transactions) that these commands complete. An unfinished
+   * transaction is kept for the next call.
+   */
   unitsOf(commands: readonly LoggedCommand[]): readonly Unit[] {
     const units: Unit[] = [];
     for (const { argv, end } of commands) {
@@ -59,12 +65,13 @@ export class StreamReader {
   private add(name: string, argv: Argv, end: number): void {
     const { slots } = this;
     if (OF_RESHARDING.has(name)) throw new NewCopyNeeded(RESHARDING);
-    // Redis 6.2 sends expiries as its clients have written them. They count from their arrival, as on its
-    // replicas.
+    // Redis 6.2 replicates relative expiries as its clients wrote them. They count from their arrival here,
+    // as on its own replicas.
     const arrival = (): number => this.arrivalOf(end);
     const found = this.log.translate(withMappedExpiry(name, argv, (time) => time, arrival));
     if (typeof found === 'string') throw new CannotApply(`${name.slice(0, 64).toUpperCase()}: ${found}`);
-    // MIGRATE is a RESTORE in one stream and a DEL in another, and nothing tells their order.
+    // A key of another shard's slot means that the slot is moving. MIGRATE is a RESTORE in one stream and a
+    // DEL in another, and their order is unknown.
     if (slots !== undefined && found.keys.some(({ key }) => slots[redisSlotOf(key)] === 0))
       throw new NewCopyNeeded(RESHARDING);
     const { length } = found.writes;

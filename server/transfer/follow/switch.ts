@@ -9,26 +9,34 @@ import { SourceLink } from './source-link.js';
 import { SourcePause } from './source-pause.js';
 
 const LOOK_EVERY_MS = 20;
-/** If this program is killed, the source goes on by itself so long after the timeout. */
+/**
+ * The first pause of the source is this much longer than the timeout. If this program is killed, the source
+ * then resumes by itself.
+ */
 const SPARE_MS = 5000;
 
 export interface SwitchOptions {
   readonly source: SourceAddress;
   readonly target: NodeAddress;
-  /** For catching up before the pause, and again for everything within it. */
+  /**
+   * Time limit for each stage: catching up before the pause, finding the replicas, and the checks during the
+   * pause.
+   */
   readonly timeoutMs: number;
-  /** How long the source stays paused after a success. */
+  /** How long the source stays paused after a successful switch. */
   readonly pauseMs: number;
-  /** Keys to compare; 0: not even their number is compared. */
+  /**
+   * About how many keys to compare between source and target. With 0, not even the key counts are compared.
+   */
   readonly sample: number;
-  /** Rejects when the user gives up. */
+  /** Rejects when the user interrupts the command. */
   readonly interrupted: Promise<never>;
   say(line: string): void;
 }
 
 /**
- * `ringkv switch`. Promise: it either ends the import while the target has every write of a paused source, or
- * lifts the pause and rejects.
+ * Implements `ringkv switch`. It either ends the import while the source is paused and the target has all its
+ * writes, or lifts the pause and rejects.
  */
 export async function switchOver(options: SwitchOptions): Promise<void> {
   const { timeoutMs, pauseMs, say } = options;
@@ -44,7 +52,8 @@ export async function switchOver(options: SwitchOptions): Promise<void> {
   const masters = await Promise.all(shards.map(({ address }) => SourceLink.open(address)));
   const inTime = <T>(work: Promise<T>): Promise<T> =>
     Promise.race([work, options.interrupted, late(timeoutMs)]);
-  // An importer that is down or far behind costs the writers no pause.
+  // Catch up before pausing, so that the source's writers are not paused if the importer is down or far
+  // behind.
   await inTime(caughtUp(shards, masters, marks));
   const pause = await inTime(SourcePause.of(source, masters, shards[0].name !== WHOLE));
   try {
@@ -89,7 +98,7 @@ async function late(ms: number): Promise<never> {
   );
 }
 
-/** Resolves when the target has all that the masters have written so far. */
+/** Resolves when the target has applied everything that the masters had written at the time of the call. */
 async function caughtUp(
   shards: readonly Shard[],
   masters: readonly SourceLink[],

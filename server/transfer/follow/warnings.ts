@@ -4,7 +4,7 @@ import type { Shard } from './source.js';
 import { nameOf } from './source-address.js';
 import { asking } from './source-link.js';
 
-/** Warnings about what the importer changes for the source by being its replica. */
+/** Returns warnings about how the importer affects the source by acting as its replica. */
 export async function sideEffectsOn(shards: readonly Shard[]): Promise<string[]> {
   const warnings = [
     'the source counts this importer as a replica: WAIT includes it, so WAIT may succeed with one real replica fewer than it asks for',
@@ -25,12 +25,17 @@ export async function sideEffectsOn(shards: readonly Shard[]): Promise<string[]>
   return warnings.map((warning) => `warning: ${warning}`);
 }
 
-/** Redis sends these in place of other commands, such as SREM for SPOP, whatever `rename-command` says. */
+/**
+ * Commands that Redis replicates in place of others, such as SREM for SPOP, regardless of `rename-command`.
+ */
 const SUBSTITUTES =
   `SET UNLINK PEXPIREAT PERSIST SREM HSET HSETEX HDEL HPEXPIREAT HPERSIST LPOP RPOP LMOVE RPOPLPUSH
   ZPOPMIN ZPOPMAX XCLAIM XGROUP`.split(/\s+/);
 
-/** Warnings about commands that would stop the import if the source sent them. */
+/**
+ * Returns a warning for each of the `SUBSTITUTES` that the target lacks. The import stops if the source sends
+ * one.
+ */
 export async function missingAt(target: Target): Promise<string[]> {
   const known = await Promise.all(SUBSTITUTES.map((name) => target.has(name)));
   return SUBSTITUTES.filter((_, i) => !known[i]).map(
