@@ -2,10 +2,13 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { type Argv, pages, type Target } from './target.js';
 
 const LOOK_EVERY_MS = 100;
-/** The target gets so many walks in a row that leave no fewer keys: it deletes expired ones by itself. */
+/**
+ * Emptying a database fails after this many scans in a row that do not lower its key count. The wait gives
+ * the target time to delete expired keys, which a scan misses.
+ */
 const MOST_IDLE_WALKS = 300;
 
-/** Samples of the commands that `empty` sends. */
+/** Returns a sample of each kind of command that `empty` deletes with, to check that the target allows it. */
 export async function emptyingCommands(target: Target): Promise<readonly Argv[]> {
   const forKeys = (await target.has('FLUSHALL'))
     ? [['FLUSHALL']]
@@ -17,7 +20,8 @@ export async function emptyingCommands(target: Target): Promise<readonly Argv[]>
 }
 
 /**
- * Deletes all keys and function libraries. Many config files take FLUSHALL away, and then it takes a walk.
+ * Deletes all keys and function libraries of the target. Many config files disable FLUSHALL; then it scans
+ * for the keys and deletes them.
  */
 export async function empty(target: Target): Promise<void> {
   if (await target.has('FLUSHALL')) await target.ask(0, 'FLUSHALL');

@@ -1,11 +1,11 @@
 import type { Target } from './target.js';
 
-/** Of each member that answers KV.IMPORT EVICTIONS. */
+/** One member's entry in the reply to KV.IMPORT EVICTIONS. */
 type Member = readonly [runId: string, evicted: number, isEvicting: number];
 
 /**
- * Tells whether `maxmemory` has cost the target keys. An evicting node acknowledges each write, so no reply
- * shows that.
+ * Detects whether the target has evicted keys because of `maxmemory`. The replies to writes do not show this,
+ * since an evicting node still acknowledges them.
  */
 export class Evictions {
   private constructor(
@@ -18,18 +18,21 @@ export class Evictions {
     return new Evictions(target, new Map(members.map(([runId, evicted]) => [runId, evicted])));
   }
 
-  /** Since the start of each node. */
+  /** Counts all evictions since each node started or its statistics were reset. */
   static ever(target: Target): Evictions {
     return new Evictions(target, new Map());
   }
 
-  /** A sentence for the user; undefined: no key was evicted, and none is about to be. */
+  /**
+   * Returns a sentence for the user about evictions, or undefined if no key was evicted and no node is
+   * evicting.
+   */
   async news(): Promise<string | undefined> {
     const members = await membersOf(this.target);
     let count = 0;
     for (const [runId, evicted] of members) {
       const before = this.before.get(runId) ?? 0;
-      // CONFIG RESETSTAT sets it back.
+      // A lower count means that CONFIG RESETSTAT has reset the counter.
       count += evicted < before ? evicted : evicted - before;
     }
     if (count > 0) return `the target has evicted ${count} of its keys to stay within maxmemory`;
@@ -37,7 +40,10 @@ export class Evictions {
     return isEvicting ? 'the target is evicting keys to stay within maxmemory' : undefined;
   }
 
-  /** Rejects with the error, and with evictions as its likely cause if there were any. */
+  /**
+   * Always rejects with the error. If there were evictions, they are added to its message as the likely
+   * cause.
+   */
   async blame(error: Error): Promise<never> {
     const news = await this.news().catch(() => undefined);
     throw news === undefined ? error : new Error(`${error.message} (${news})`);
@@ -48,7 +54,7 @@ async function membersOf(target: Target): Promise<readonly Member[]> {
   try {
     return (await target.ask(0, 'KV.IMPORT', 'EVICTIONS')) as readonly Member[];
   } catch (error) {
-    // RingKV 0.11 does not tell.
+    // RingKV 0.11 does not report evictions.
     if ((error as Error).message.includes('wrong number of arguments')) return [];
     throw error;
   }

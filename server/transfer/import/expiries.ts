@@ -1,41 +1,49 @@
-// A log of commands is replayed later than it was written. A key must not expire meanwhile, since a later
-// command may renew or change it. So each expiry is held: moved far into the future, in the same order, and
-// moved back when the log has ended.
+// A log of commands is replayed later than it was written. A key must not expire during the replay, since a
+// later command may renew or change it. So each expiry is "held": shifted far into the future by a fixed
+// amount. When the log has ended, it is "released": shifted back.
 
 import { commandTable, parseExpireOptions } from '../../commands/index.js';
 import type { CommandTable } from '../../execution/table/index.js';
 import type { DumpedCollection } from '../rdb/index.js';
 import { type Argv, pages, type Target } from './target.js';
 
-/** Maps an expiry, Unix ms, to the one that is written. It is not asked about keys that never expire. */
+/**
+ * Maps an expiry (Unix ms) to the one to write to the target. It is not called for keys without an expiry.
+ */
 export type ExpiryMap = (expireAt: number) => number;
 
-/** Later expiries (from the year 2248 on) need no holding. */
+/** Only expiries below this time (Unix ms, in the year 2248) are shifted into the future during a replay. */
 const HELD_BELOW = 2 ** 43;
-/** Held ones lie in the years 3921 to 4199, just below the latest that a field of a hash may have. */
+/**
+ * Milliseconds added to an expiry to postpone it during a replay. The results lie in the years 3921 to 4199,
+ * just below the latest expiry that a hash field may have.
+ */
 const HELD_BY = 2 ** 46 - HELD_BELOW;
 
 export function heldExpiry(expireAt: number): number {
   if (expireAt < HELD_BELOW) return Math.max(1, expireAt) + HELD_BY;
-  // A true time among the held ones would be released, perhaps into the past. It becomes the last one before
-  // them.
+  // A real expiry in the range of the shifted ones would later be shifted back, perhaps into the past. So it
+  // is replaced by the last time before that range.
   return releasedExpiry(expireAt) === expireAt ? expireAt : HELD_BY - 1;
 }
 
 /**
- * False: this expiry is later than held ones, and is written as an earlier one. GT and LT would then compare
- * wrongly.
+ * Whether `heldExpiry` keeps this expiry in order with the others. If false, it is later than the shifted
+ * expiries but is written as an earlier time, so GT and LT would compare wrongly.
  */
 export function isHeldInOrder(expireAt: number): boolean {
   return expireAt < HELD_BELOW || expireAt >= HELD_BY + HELD_BELOW;
 }
 
-/** The true time of an expiry that may be held. */
+/** Undoes the shift of `heldExpiry`. An expiry outside the shifted range is returned unchanged. */
 function releasedExpiry(expireAt: number): number {
   return expireAt >= HELD_BY && expireAt < HELD_BY + HELD_BELOW ? expireAt - HELD_BY : expireAt;
 }
 
-/** Its arguments: the time to write, GT or LT, XX or nothing, and the fields if it is about fields. */
+/**
+ * Lua script that sets an expiry under a GT or LT condition, comparing the unshifted times. Its arguments are
+ * the time to write, GT or LT, XX or an empty string, and for a hash's field expiries the fields.
+ */
 const EXPIRE_IF = `local function released(time)
   if time >= ${HELD_BY} and time < ${HELD_BY + HELD_BELOW} then return time - ${HELD_BY} end
   return time
@@ -54,8 +62,9 @@ for i = 4, #ARGV do
 end`;
 
 /**
- * A result of `withMappedExpiry` in a form that needs no order of the written times. The condition cannot
- * just be dropped: Valkey also logs the fields for which it was false.
+ * Rewrites a PEXPIREAT or HPEXPIREAT with GT or LT as a script that compares unshifted expiries. Other
+ * commands are returned unchanged. The condition cannot just be dropped: Valkey also logs the fields for
+ * which it was false.
  */
 export function comparingTrueTimes(argv: Argv): Argv {
   const [name, key, time] = argv;
@@ -67,13 +76,19 @@ export function comparingTrueTimes(argv: Argv): Argv {
   return ['EVAL', EXPIRE_IF, '1', key, time, ...words, ...(name === 'HPEXPIREAT' ? fields : [])];
 }
 
-/** Valkey's HPEXPIREAT takes XX together with GT or LT, which Redis refuses. */
+/**
+ * Rewrites an HPEXPIREAT that combines XX with GT or LT as a script. Valkey accepts that combination, but
+ * Redis refuses it.
+ */
 export function withOneCondition(argv: Argv): Argv {
   const options = argv[0] === 'HPEXPIREAT' ? parseExpireOptions(argv) : '';
   return typeof options !== 'string' && options.condition.xx ? comparingTrueTimes(argv) : argv;
 }
 
-/** The same object if no element expires. */
+/**
+ * Returns the collection with its elements' expiries passed through `map`, or the same object if none has an
+ * expiry.
+ */
 export function withMappedFields(value: DumpedCollection, map: ExpiryMap): DumpedCollection {
   const { type, elements } = value;
   if (!elements.some(([, , expireAt]) => expireAt)) return value;
@@ -90,12 +105,12 @@ const UNITS: Readonly<Record<string, { readonly ms: number; readonly isRelative:
   PXAT: { ms: 1, isRelative: false },
 };
 
-/** Made on first use. */
+/** The command table, built on first use. */
 let table: CommandTable | undefined;
 
 /**
- * The command with its expiry, if it has one, as an absolute time that went through `map`. `name` is in lower
- * case.
+ * Returns the command with its expiry, if it has one, made absolute and passed through `map`. `name` is the
+ * command's name in lower case.
  */
 export function withMappedExpiry(
   name: string,
@@ -131,8 +146,9 @@ export function withMappedExpiry(
 }
 
 /**
- * Gives the held expiries in the target their true time, by a walk over all keys; keys whose time has passed
- * are deleted. It may run again after a failure. `ofFields`: fields of hashes may have held expiries too.
+ * Scans all keys of the target, and restores the real time of each expiry that was postponed for the replay.
+ * Keys whose time has passed are deleted. It is safe to repeat after a failure. With `ofFields` it does the
+ * same for hash fields.
  */
 export async function releaseEverywhere(target: Target, ofFields: boolean): Promise<void> {
   for (let db = 0; db < target.limits.databases; db++) {
@@ -143,7 +159,7 @@ export async function releaseEverywhere(target: Target, ofFields: boolean): Prom
   }
 }
 
-/** The same for these keys, which need not exist. */
+/** Like `releaseEverywhere`, but restores the real expiries only of these keys, which need not exist. */
 export async function releaseNamed(
   target: Target,
   db: number,
@@ -190,7 +206,7 @@ async function releaseFields(target: Target, db: number, keys: readonly string[]
   );
 }
 
-/** The names whose expiry is held, with the true one. */
+/** Returns the names whose expiry in `times` is a postponed one, each with its real expiry. */
 function heldOf(names: readonly string[], times: readonly number[]): (readonly [string, string])[] {
   return names.flatMap((name, i) => {
     const time = releasedExpiry(times[i]);

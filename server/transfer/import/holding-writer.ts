@@ -14,22 +14,30 @@ import { Spool } from './spool.js';
 import type { Argv, Limits, Skip, Target } from './target.js';
 import { TargetWriter, type Writer } from './writer.js';
 
-/** Names of so many bytes are kept in memory, each once. Then they go to the disk. */
+/**
+ * Key names are collected in memory, without duplicates, until they total this many bytes. Then they move to
+ * disk.
+ */
 const NAME_BYTES = 4 << 20;
 const KEYS_AT_ONCE = 1000;
 
 /**
- * Writes an AOF with held expiries (`expiries.ts`), and releases them at its end.
+ * Writes an AOF to the target with its expiries postponed (`expiries.ts`), and restores the real ones at the
+ * end.
  *
- * A walk finds the held keys. In a sharded cluster it asks one replica of each slot, which may lack
- * acknowledged writes. So there the keys that may be held are also noted, and read by name, at a quorum.
+ * A scan finds the keys to restore. In a sharded cluster a scan asks one replica of each slot, which may lack
+ * acknowledged writes. So there the writer also records the keys that may be affected, and reads them by name
+ * at a quorum.
  */
 export class HoldingWriter implements Writer {
   private readonly writer: Writer;
   private readonly table = commandTable();
   private isHolding = false;
   private isInOrder = true;
-  /** By database. */
+  /**
+   * Keys that may have a postponed expiry and are not yet on disk, by database. Only used for a sharded
+   * target.
+   */
   private readonly names = new Map<number, Set<string>>();
   private nameBytes = 0;
   private readonly spool = new Spool();
@@ -46,7 +54,10 @@ export class HoldingWriter implements Writer {
     return this.writer.limits;
   }
 
-  /** For the `Loader`, which maps an expiry before it hands over the write. */
+  /**
+   * The expiry map for the `Loader`, which calls it before it hands over the write. It returns the postponed
+   * expiry.
+   */
   readonly expiry = (expireAt: number): number => {
     this.isHolding = true;
     this.isInOrder &&= isHeldInOrder(expireAt);
@@ -64,7 +75,7 @@ export class HoldingWriter implements Writer {
   }
 
   log(writes: readonly Write[]): Promise<void> {
-    // RENAME and its kin pass an expiry on.
+    // Record every key of every write, because commands like RENAME pass an expiry on to another key.
     if (this.isNoting)
       for (const { argv, db } of writes)
         for (const one of this.table.find(argv)!.keysOf(argv, db)) this.note(one.db, one.key);
@@ -77,7 +88,9 @@ export class HoldingWriter implements Writer {
     return this.writer.flush();
   }
 
-  /** Follows the last `flush`. `ofFields`: fields of hashes may have held expiries too. */
+  /**
+   * Restores the real expiries, with `ofFields` also those of hash fields. Call it after the last `flush`.
+   */
   async release(ofFields: boolean): Promise<void> {
     if (!this.isHolding) return;
     const { target, spool } = this;

@@ -12,29 +12,38 @@ import { type Input, spooled } from './spooled.js';
 import { answerAsStandalone, keysIn, librariesIn } from './standalone.js';
 import { type Argv, passes, Target } from './target.js';
 
-/** So many things that cannot be taken are named, unless they are left out. */
+/** Most unloadable items that are listed for the user. With `--partial` all of them are listed. */
 const MOST_NAMED = 20;
 
 export interface ImportOptions {
-  /** `restore` also brings users, and by default refuses any target that holds data. */
+  /**
+   * The command being run. Unlike `import`, `restore` can load users, and by default refuses any target that
+   * holds data.
+   */
   readonly command: 'import' | 'restore';
-  /** A file, a folder, or `-`; or what fetches the data, and shows how far it is. */
+  /**
+   * The path of a file or folder, `-` for standard input, or a function that fetches the data and shows its
+   * progress.
+   */
   readonly source: string | ((progress: Progress) => Promise<SavedData>);
   readonly address: NodeAddress;
-  /** What becomes of the target's data; undefined: the user has not said. */
+  /**
+   * Whether the target's existing data is deleted first or merged with. Undefined if the user gave neither
+   * flag.
+   */
   readonly existing: 'replace' | 'merge' | undefined;
-  /** What cannot be taken is left out, and keys may be evicted. */
+  /** If true, data that the target cannot take is skipped, and evictions do not fail the import. */
   readonly partial: boolean;
   readonly withUsers: boolean;
-  /** Starts a node in a temporary folder. */
+  /** Starts a temporary node, on which an AOF is replayed to measure how much of `maxmemory` it needs. */
   readonly startTrialNode: (
     settings: Record<string, number | string>,
   ) => Promise<{ port: number; close(): Promise<void> }>;
 }
 
 /**
- * `ringkv import` and `ringkv restore` of a file or folder. It ends the process: with 0 only if all is
- * acknowledged, and nothing evicted.
+ * Runs `ringkv import` or `ringkv restore`, and exits the process. The exit code is 0 only if all writes were
+ * acknowledged and, without `--partial`, no key was evicted.
  */
 export async function importSaved(options: ImportOptions): Promise<never> {
   const run = new SavedImport(options);
@@ -47,7 +56,7 @@ export async function importSaved(options: ImportOptions): Promise<never> {
 class SavedImport {
   private readonly progress = new Progress(process.stderr);
   private input: Input | undefined;
-  /** What the target holds if the import ends here. */
+  /** Tells the user what state the target is left in if the import fails at this point. */
   private state = 'nothing was written';
 
   constructor(private readonly options: ImportOptions) {}
@@ -123,7 +132,10 @@ class SavedImport {
     );
   }
 
-  /** A backup is to bring back one state, and the commands of an AOF build on an empty server. */
+  /**
+   * Rejects if the target holds data, when restoring a backup or importing an AOF with commands. A backup
+   * should bring back exactly one state, and an AOF's commands assume an empty server.
+   */
   private async refuseData(target: Target, { commands }: Checked): Promise<void> {
     const isRestore = this.options.command === 'restore';
     if (!isRestore && commands === 0) return;
@@ -155,7 +167,10 @@ class SavedImport {
       );
   }
 
-  /** The most bytes that the data counts for while an AOF is replayed. Only running its commands can tell. */
+  /**
+   * Replays the AOF on a temporary node, and returns the peak size of its data in bytes. The size cannot be
+   * known without running the commands.
+   */
   private async measure(data: SavedData, { limits }: Target): Promise<number> {
     const password = randomUUID();
     const node = await this.options.startTrialNode({ databases: limits.databases, requirepass: password });
@@ -190,7 +205,10 @@ class SavedImport {
   }
 }
 
-/** The connection's own user may lose the right to change the others. */
+/**
+ * Moves the ACL SETUSER of the connection's own user to the end, since it may remove the right to change
+ * other users.
+ */
 function ownLast(users: readonly Argv[], own: string): readonly Argv[] {
   const name = Buffer.from(own).latin1Slice();
   return users.toSorted((a, b) => Number(a[2] === name) - Number(b[2] === name));

@@ -12,31 +12,38 @@ import type { Replacement } from './key-writes.js';
 import type { Argv } from './target.js';
 
 /**
- * A collection with no more is written by one RESTORE, and a larger one in pieces of this size: each takes a
- * node a few milliseconds.
+ * A collection within both limits is written by one RESTORE. A larger one is written in pieces of at most
+ * this size, each of which takes a node a few milliseconds.
  */
 const PIECE_ELEMENTS = 1000;
 const PIECE_BYTES = 256 * 1024;
-/** Each entry of a stream takes a command. */
+/**
+ * Most stream entries in one piece. It is lower than for other types because each entry needs its own XADD.
+ */
 const PIECE_ENTRIES = 200;
 
-/** A key with all of its value, and with the expiries that are to be written. */
+/** A key to write to the target, with its value (or one `part` of it) and the expiries to set. */
 export interface WholeKey {
   readonly db: number;
   readonly key: string;
   readonly value: Dumped;
-  /** Unix ms; 0: never. */
+  /** The expiry in Unix ms, or 0 for none. */
   readonly expireAt: number;
-  /** IDLETIME or FREQ with its number, or nothing. */
+  /** RESTORE's IDLETIME or FREQ option with its number, or an empty array. */
   readonly usage: Argv;
-  /** Of a very large collection `value` is only a part. Only the last part has the key's expiry. */
+  /**
+   * Set if `value` is only one part of a very large collection. Only the last part carries the key's expiry.
+   */
   readonly part?: Part | undefined;
 }
 
 export interface Part {
-  /** The elements in the parts before it. */
+  /** Number of elements in the earlier parts of the collection. */
   readonly before: number;
-  /** One of those expires, so the collection's size tells nothing. */
+  /**
+   * True if an element of an earlier part has an expiry, so the collection's size in the target cannot be
+   * verified.
+   */
   readonly mayHaveShrunk: boolean;
 }
 
@@ -46,7 +53,9 @@ export function isInPieces({ elements }: DumpedCollection, part?: Part): boolean
   return part !== undefined || endOfPiece(elements, 0, PIECE_ELEMENTS) < elements.length;
 }
 
-/** Of a string, or of a collection that does not go `inPieces`. */
+/**
+ * Returns the single SET or RESTORE that writes a string, or a collection for which `isInPieces` is false.
+ */
 export function replacementOf({ key, value, expireAt, usage }: WholeKey): Replacement {
   if ('payload' in value && usage.length === 0)
     return [
@@ -56,19 +65,28 @@ export function replacementOf({ key, value, expireAt, usage }: WholeKey): Replac
   return [['RESTORE', key, timeText(expireAt), dump, 'REPLACE', 'ABSTTL', ...usage]];
 }
 
-/** The latest expiry that Redis takes is rounded up as a double. */
+/** Formats an expiry in decimal. Redis's latest expiry, 2^63 - 1, rounds up as a double, so it is capped. */
 function timeText(ms: number): string {
   return ms >= 2 ** 63 ? String(2n ** 63n - 1n) : String(ms > Number.MAX_SAFE_INTEGER ? BigInt(ms) : ms);
 }
 
-/** Commands that may run twice, once all installments before them are done. */
+/**
+ * One batch of the commands that write a large collection. It is sent after all earlier batches, and is safe
+ * to repeat.
+ */
 export interface Installment {
   readonly commands: readonly Argv[];
-  /** The reply to the last command is this count, unless something was lost. */
+  /**
+   * If set, the element count that the last command must return. Any other reply means that elements were
+   * lost.
+   */
   readonly count?: number;
 }
 
-/** Writes a large collection in installments. Expiries come last, so that nothing expires while it grows. */
+/**
+ * Yields the batches of commands that write a large collection, or one part of it. Expiries come last, so
+ * that nothing expires while the elements are added.
+ */
 export function* inPieces(
   key: string,
   value: DumpedCollection,
@@ -82,7 +100,7 @@ export function* inPieces(
   if (before === 0)
     yield { commands: [stream ? ['RESTORE', key, '0', dumpOf(stream.rest), 'REPLACE'] : ['DEL', key]] };
   for (const [start, piece] of piecesOf(elements, stream ? PIECE_ENTRIES : PIECE_ELEMENTS)) {
-    // XADD refuses an id that it has had, and the transaction leaves no gap.
+    // This is safe to repeat: XADD refuses an id that it has seen, and the transaction leaves no gaps.
     if (stream)
       yield { commands: [['MULTI'], ...piece.map((one) => [add, key, ...argumentsOf(one)]), ['EXEC']] };
     else
@@ -97,7 +115,10 @@ export function* inPieces(
   if (expireAt !== 0) yield { commands: [['PEXPIREAT', key, timeText(expireAt)]] };
 }
 
-/** Then each piece changes a few pages of the target. In another order each element would rewrite one. */
+/**
+ * Sorts elements in the order of the target's storage pages, so that each piece changes only a few pages. In
+ * another order each element would rewrite a page. Lists keep their order.
+ */
 function inPageOrder({ type, elements }: DumpedCollection): Elements {
   if (type === LIST) return elements;
   return Array.from(
@@ -106,7 +127,10 @@ function inPageOrder({ type, elements }: DumpedCollection): Elements {
   );
 }
 
-/** Takes back what an earlier try of the piece has pushed. */
+/**
+ * For a list, returns a command that removes the elements that an earlier try of this piece pushed, from
+ * index `start` on.
+ */
 function undoing(key: string, { type }: DumpedCollection, start: number): readonly Argv[] {
   if (type !== LIST) return [];
   return [start === 0 ? ['DEL', key] : ['LTRIM', key, '0', String(start - 1)]];

@@ -2,16 +2,16 @@ import { patiently } from '../../cli/operator/index.js';
 import { type Argv, explained, isOfItem, passes, type Skip, type Target } from './target.js';
 
 /**
- * A batch is sent when it has so many keys or bytes, and so many batches are under way at most. A longer MSET
- * would run in pieces.
+ * A batch is full at `BATCH_KEYS` keys or `BATCH_BYTES` bytes; a longer MSET would be split by the node. At
+ * most `BATCHES_AT_ONCE` batches are in flight.
  */
 const BATCH_KEYS = 1000;
 const BATCH_BYTES = 512 * 1024;
 const BATCHES_AT_ONCE = 3;
 
 /**
- * Commands that replace a key, whatever it holds: they may run twice, and before or after those of other
- * keys.
+ * Commands that replace one key, whatever it holds. They are safe to repeat, and to reorder with those of
+ * other keys.
  */
 export type Replacement = readonly Argv[];
 
@@ -21,12 +21,12 @@ export function bytesOf(commands: readonly Argv[]): number {
   return bytes;
 }
 
-/** Writes whole keys in pipelined batches, and repeats those that fail for a reason that passes. */
+/** Writes whole keys in pipelined batches, and retries the keys that fail with a temporary error. */
 export class KeyWrites {
   private db = 0;
   private batch: Replacement[] = [];
   private bytes = 0;
-  /** The oldest first. */
+  /** The batches in flight, oldest first. */
   private readonly underWay: Promise<void>[] = [];
 
   constructor(
@@ -34,7 +34,7 @@ export class KeyWrites {
     private readonly skip?: Skip,
   ) {}
 
-  /** Whether `add` may be called without `send` before it. */
+  /** Whether a key of this database fits into the current batch. If not, call `send` before `add`. */
   hasRoom(db: number): boolean {
     return (
       this.batch.length === 0 ||
@@ -48,7 +48,10 @@ export class KeyWrites {
     this.bytes += bytesOf(commands);
   }
 
-  /** Lets the commands follow those of the last key, if that is this one and has yet to be sent. */
+  /**
+   * Appends the commands to those of `key` if that is the last key of the unsent batch. Returns whether it
+   * did.
+   */
   extend(db: number, key: string, commands: readonly Argv[]): boolean {
     const last = this.batch.at(-1);
     if (db !== this.db || last?.[0][1] !== key) return false;
@@ -57,20 +60,23 @@ export class KeyWrites {
     return true;
   }
 
-  /** Resolves when there is room for another batch. Rejects if an earlier one has failed. */
+  /**
+   * Sends the current batch. Resolves when there is room for another, and rejects if a batch that it waits
+   * for fails.
+   */
   async send(): Promise<void> {
     const { db, batch, bytes } = this;
     if (batch.length === 0) return;
     [this.batch, this.bytes] = [[], 0];
     const writing = this.write(db, withMsets(batch));
-    // Its failure is seen when its turn comes.
+    // A failure is thrown later, when this batch is awaited.
     writing.catch(() => {});
     this.underWay.push(writing);
     const most = bytes > BATCHES_AT_ONCE * BATCH_BYTES ? 0 : BATCHES_AT_ONCE - 1;
     while (this.underWay.length > most) await this.underWay.shift();
   }
 
-  /** Resolves when everything is acknowledged. */
+  /** Sends the current batch, and resolves when all batches are acknowledged. */
   async flush(): Promise<void> {
     await this.send();
     while (this.underWay.length > 0) await this.underWay.shift();
@@ -103,7 +109,7 @@ export class KeyWrites {
   }
 }
 
-/** Plain strings go together: one MSET costs a node half as much as their SETs. */
+/** Combines the batch's SETs without options into one MSET, which costs a node half as much. */
 function withMsets(batch: readonly Replacement[]): readonly Replacement[] {
   const joined: Replacement[] = [];
   let mset: string[] | undefined;

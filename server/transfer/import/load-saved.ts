@@ -8,25 +8,39 @@ import type { Argv, Skip, Target } from './target.js';
 import { TargetWriter } from './writer.js';
 
 export interface SavedOptions extends Pick<LoaderOptions, 'leftOut' | 'partBytes'> {
-  /** Told of an AOF whose last command or transaction is unfinished. Without it, that is an error. */
+  /**
+   * Called if the last command or transaction of an AOF is incomplete. Without this callback, the load fails.
+   */
   readonly cutTail?: ((error: ReadError) => void) | undefined;
-  /** Told of a command or value that the target refuses. Without it, that is an error. */
+  /**
+   * Called for each command or value that the target refuses, which is then skipped. Without this callback,
+   * the load fails.
+   */
   readonly refused?: ((problem: string) => void) | undefined;
-  /** Awaited after each batch of items, when all of it is acknowledged. */
+  /**
+   * If set, the load waits after each batch of items until the target has acknowledged it, and then awaits
+   * this callback.
+   */
   readonly written?: () => Promise<void>;
   /** Called after each batch of items. */
   readonly progress?: ((loaded: Loaded) => void) | undefined;
 }
 
-/** What the data holds. Keys whose time has passed count as keys. */
+/** The result of reading the data without writing it. Expired keys are included in the count of keys. */
 export interface Checked extends Loaded {
-  /** See `Loader.users`. */
+  /** The ACL SETUSER commands for the users in a backup (`Loader.users`). */
   readonly users: readonly Argv[];
-  /** It has keys or commands, and is of a Redis without cluster support for all that is known. */
+  /**
+   * True if the data has keys or commands, and nothing shows that it comes from a server with cluster
+   * support.
+   */
   readonly isStandalone: boolean;
-  /** What its keys count for against `maxmemory`, before any command. */
+  /**
+   * Estimated bytes that the keys will count against `maxmemory`, not including the effect of any logged
+   * commands.
+   */
   readonly bytes: number;
-  /** Knows the commands that a load will send. */
+  /** Holds a sample of each command that the real load will send. */
   readonly rehearsal: Rehearsal;
 }
 
@@ -52,7 +66,8 @@ export async function checkSaved(
 }
 
 /**
- * Writes the data, except for users. `hasCommands`: it may be an AOF, whose expiries are held until its end.
+ * Writes the data to the target, except for users. Set `hasCommands` if it may be an AOF: expiries are then
+ * postponed until the end of the load.
  */
 export async function loadSaved(
   data: SavedData,

@@ -25,71 +25,92 @@ import { POSITION_BYTES } from './room.js';
 import type { Argv } from './target.js';
 import type { Writer } from './writer.js';
 
-/** A collection of so many bytes is taken whatever the limit is. */
+/** A collection of up to this many bytes is accepted even if it exceeds the memory limit for collections. */
 const ALWAYS_BYTES = 1 << 20;
-/** A collection that takes more memory is written in parts. */
+/**
+ * A collection that takes more memory than this is written in parts, unless it is a stream or the target
+ * limits the size of collections.
+ */
 const PART_BYTES = 2 << 20;
 /**
- * A part may be as large as all before it, up to this: the target rewrites most pages of the collection for
- * each.
+ * Upper limit on the memory for one part of a collection. Up to this limit a part may be as large as all
+ * earlier parts together, because the target rewrites most pages of the collection for each part.
  */
 const MOST_PART_BYTES = Math.min(96 << 20, getHeapStatistics().heap_size_limit / 8);
-/** A stream cannot be: its groups are written first, and come last. */
+/**
+ * Memory limit for one stream. A stream cannot be written in parts: its groups must be written first, but
+ * come last in the file.
+ */
 const MOST_STREAM_BYTES = getHeapStatistics().heap_size_limit / 2;
-/** Of so many keys that are left out, later commands are left out too. Commands on further ones may fail. */
+/**
+ * Most skipped keys that are remembered, so that later commands on them are skipped too. Commands on further
+ * skipped keys are sent, and may fail.
+ */
 const MOST_MISSING_KEYS = 1_000_000;
 
 export interface LoaderOptions {
-  /** Without it, keys whose time has passed are dropped. */
+  /** Maps each expiry to the one to write. If it is not given, expired keys are dropped. */
   readonly expiry?: ExpiryMap | undefined;
-  /** Told of what the target cannot take, in a sentence. Without it, the first such thing fails the load. */
+  /**
+   * Called with a sentence about each item that the target cannot take, which is then skipped. Without this
+   * callback, the first such item fails the load.
+   */
   readonly leftOut?: ((problem: string) => void) | undefined;
   /**
-   * The memory for a part of a collection, where it is scarce. The process takes about three times as much.
+   * Lowers the memory limit for one part of a large collection, but not below `PART_BYTES`. The process takes
+   * about three times as much.
    */
   readonly partBytes?: number;
 }
 
-/** What was handed to the writer so far. */
+/** Counts and facts about the items that the loader has processed so far. */
 export interface Loaded {
   keys: number;
   expired: number;
   commands: number;
   libraries: number;
   leftOut: number;
-  /** Whether an expiry went through the map: of a key or a field, and of a field. */
+  /**
+   * `hasExpiries` is true once any expiry was passed through `options.expiry`. `hasFieldExpiries` is true if
+   * that may have included the expiry of a hash field.
+   */
   hasExpiries: boolean;
   hasFieldExpiries: boolean;
   /**
-   * Whether the data says that its server answered CLUSTER commands. The files of Redis before 7.4 never do.
+   * Whether the data shows that its server answered CLUSTER commands. Files of Redis before 7.4 never show
+   * it.
    */
   isOfCluster: boolean;
 }
 
 /**
- * Takes the items of RDB files and the commands of logs, and hands a writer what the target can take. A key
- * replaces the one of its name. It holds one stream, or a part of another collection, at a time.
+ * Takes the items of RDB files and the commands of logs, and passes those that the target can take to a
+ * writer. A loaded key replaces an existing key of the same name. The loader keeps one whole stream, or one
+ * part of another collection, in memory at a time.
  */
 export class Loader {
   readonly loaded: Loaded = {
     ...{ keys: 0, expired: 0, commands: 0, libraries: 0, leftOut: 0 },
     ...{ hasExpiries: false, hasFieldExpiries: false, isOfCluster: false },
   };
-  /**
-   * The ACL SETUSER commands of a backup. They are left to the caller, since they may lock out its
-   * connection.
-   */
+  /** The ACL SETUSER commands of a backup. The caller runs them, since they may lock out its connection. */
   readonly users: Argv[] = [];
   private readonly expiry: ExpiryMap | undefined;
   private log: LogWrites | undefined;
   private transaction: Write[] | undefined;
-  /** Of the collection whose pieces are coming. */
+  /** Elements of the collection being read that have not yet been passed to the writer. */
   private elements: DumpedCollection['elements'][number][] = [];
   private bytes = 0;
   private count = 0;
-  /** What was written of it, and the memory that this took; undefined: nothing. */
+  /**
+   * Describes the parts of the current collection that are already written, with the memory that they took.
+   * Undefined if no part is.
+   */
   private written: (Part & { readonly memory: number }) | undefined;
-  /** Database and name of the keys that are left out, and of the last that was dropped as expired. */
+  /**
+   * `missing` holds the skipped keys, and `lastExpired` the last key that was dropped as expired, as
+   * `<db> <key>`.
+   */
   private readonly missing = new Set<string>();
   private lastExpired = '';
 
@@ -107,8 +128,8 @@ export class Loader {
   }
 
   /**
-   * Resolves when there is room for more, and must not be called before. Rejects if a write has failed, of
-   * these items or of earlier ones.
+   * Loads the items. Resolves when there is room for more, and must not be called again until then. Rejects
+   * if a write has failed, of these items or of earlier ones.
    */
   async take(items: readonly AofItem[]): Promise<void> {
     for (const item of items) {
@@ -117,7 +138,10 @@ export class Loader {
     }
   }
 
-  /** Resolves when all that was taken is acknowledged, except for a transaction that lacks its EXEC. */
+  /**
+   * Resolves when the target has acknowledged all items so far, except for a transaction that still lacks its
+   * EXEC.
+   */
   flush(): Promise<void> {
     return this.writer.flush();
   }
@@ -185,7 +209,7 @@ export class Loader {
     return written === undefined ? leaveOut() : this.takeBack(item.db, item.key).then(leaveOut);
   }
 
-  /** A part must not pass for the whole. */
+  /** Deletes a partly written collection, so that it is not mistaken for the whole value. */
   private takeBack(db: number, key: string): Promise<void> {
     this.written = undefined;
     return this.writer.addToKey(db, key, [['DEL', key]]);
@@ -276,7 +300,10 @@ export class Loader {
     return name === 'EXEC' && transaction !== undefined ? this.writer.log(transaction) : undefined;
   }
 
-  /** `origin`: its offset, or what it is in words. */
+  /**
+   * Translates and writes one command, or adds it to the open transaction. `origin` is its offset in the log,
+   * or a description if it does not come from a log.
+   */
   private run(argv: Argv, origin: number | string): Promise<void> | undefined {
     const { loaded, missing } = this;
     const found = this.logWrites().translate(argv);
@@ -296,7 +323,7 @@ export class Loader {
     return undefined;
   }
 
-  /** Made when it is needed: an RDB file mostly has no commands. */
+  /** Returns the command translator, which is created on first use because most RDB files need none. */
   private logWrites(): LogWrites {
     this.log ??= new LogWrites(this.writer.limits, this.expiry);
     return this.log;

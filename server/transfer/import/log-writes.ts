@@ -8,24 +8,27 @@ import { type ExpiryMap, withMappedExpiry, withMappedFields, withOneCondition } 
 import type { Write } from './replay.js';
 import type { Argv, Limits } from './target.js';
 
-/** They change something, though Redis does not count them as writes. */
+/** Commands that are replayed because they change state, though Redis does not flag them as writes. */
 const ALSO_WRITES = /^(script\|load|acl\|(setuser|deluser))$/;
-/** Beside the commands whose row says that they overwrite. */
+/** Commands that are safe to repeat, besides those that the command table marks as overwriting. */
 const IDEMPOTENT = /^(pexpireat|persist|flushall|flushdb|function\|flush|script\|load)$/;
-/** Of a DEL or MSET that is cut, where it has no slots to be cut by. */
+/**
+ * For a cluster, a DEL, MSET or the like with more keys is split into commands of this many keys. One that
+ * spans slots of a sharded cluster is split into single keys instead.
+ */
 const KEYS_AT_ONCE = 500;
 
-/** Why the target has no such database; undefined: it has. */
+/** Returns a message if the target has no such database, or else undefined. */
 export function databaseObjection(db: number, { databases }: Limits): string | undefined {
   return db >= 0 && db < databases ? undefined : `the target has only the databases 0 to ${databases - 1}`;
 }
 
 export const TOO_LONG = "it is longer than the target's proto-max-bulk-len";
 
-/** A command of a log, and what becomes of it. */
+/** A logged command, translated into writes for the target. */
 export interface Translated {
   readonly keys: readonly KeyRef[];
-  /** It replaces its keys, whatever they hold. */
+  /** True if the command replaces its keys, whatever they hold. */
   readonly overwrites: boolean;
   readonly writes: readonly Write[];
 }
@@ -33,15 +36,21 @@ export interface Translated {
 const NOTHING: Translated = { keys: [], overwrites: false, writes: [] };
 
 /**
- * Makes writes for the target of the commands of an AOF or a replication stream. MULTI and EXEC are the
- * caller's.
+ * Translates the commands of an AOF or a replication stream into writes for the target. The caller handles
+ * MULTI and EXEC.
  */
 export class LogWrites {
   db = 0;
-  /** The target takes an XADD with both an id and a producer, as it does after KV.FOLLOW JOIN. */
+  /**
+   * True if the target accepts an XADD with both an explicit id and an IDMP producer, as it does after
+   * KV.FOLLOW JOIN. If false, the producer is removed.
+   */
   keepsProducers = false;
   private readonly table = commandTable();
-  /** By SHA-1, as the source knew them. Another node of the target may not. */
+  /**
+   * Texts of the source's scripts, by SHA-1. EVALSHA is sent as EVAL, since a node of the target may not know
+   * the script.
+   */
   private readonly scripts = new Map<string, string>();
 
   constructor(
@@ -51,12 +60,15 @@ export class LogWrites {
     if (limits.mode === 'sharded') setSlotPrefixes(limits.slotPrefixes);
   }
 
-  /** Notes a script that later commands may name. */
+  /** Remembers a script that a later EVALSHA may refer to. */
   learn(script: string): void {
     this.scripts.set(createHash('sha1').update(script, 'latin1').digest('hex'), script);
   }
 
-  /** Or why the target cannot take it. Reads and messages give no writes. */
+  /**
+   * Returns the writes for a logged command, or a string that says why the target cannot take it. Reads and
+   * pub/sub messages yield no writes.
+   */
   translate(logged: Argv): Translated | string {
     const found = this.table.resolve(logged);
     if (typeof found === 'string')
@@ -85,8 +97,8 @@ export class LogWrites {
   }
 
   /**
-   * The command in a form that depends on nothing but the data, empty if it has changed nothing; or an
-   * objection.
+   * Rewrites a logged command so that it depends on nothing but the data. Returns an empty array if it
+   * changed nothing, or a string that says why the target cannot take it.
    */
   private plain(name: string, argv: Argv): Argv | string {
     switch (name) {
@@ -102,7 +114,7 @@ export class LogWrites {
       }
       case 'function|load':
         return ['FUNCTION', 'LOAD', 'REPLACE', argv.at(-1)!];
-      // A log holds it only if it has succeeded.
+      // MSETNX is logged only if it succeeded, so MSET has the same effect, and can be split by slot.
       case 'msetnx':
         return this.limits.mode === 'sharded' ? ['MSET', ...argv.slice(1)] : argv;
       case 'xadd':
@@ -120,7 +132,10 @@ export class LogWrites {
     }
   }
 
-  /** Redis logs an idempotent XADD with the id that it has made, and a duplicate with its `*`. */
+  /**
+   * Adapts an XADD with an IDMP option. Redis logs it with the id that it generated, or with `*` if it was a
+   * duplicate, which is dropped here.
+   */
   private adding(argv: Argv): Argv {
     const options = parseTrimOptions(argv, true, true);
     if (typeof options === 'string' || options.origin === undefined) return argv;
@@ -168,7 +183,10 @@ export class LogWrites {
   }
 }
 
-/** Redis logs a trim by `~` as an exact one, and leaves its LIMIT there, which it refuses from clients. */
+/**
+ * Removes LIMIT from an exact trim. Redis logs a `~` trim as an exact one but keeps its LIMIT, a combination
+ * that it refuses from clients.
+ */
 function withoutIdleLimit(argv: Argv, isAdd: boolean): Argv {
   const options = parseTrimOptions(argv, isAdd, true);
   if (typeof options === 'string' || options.limitAt === undefined || options.trim?.isRough) return argv;

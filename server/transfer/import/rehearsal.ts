@@ -6,22 +6,28 @@ import { type Argv, explained, type Limits, passes, type Target } from './target
 import type { Writer } from './writer.js';
 
 /**
- * Of a longer argument a sample keeps so much: the target only has to know the command, and let the user run
- * it.
+ * The arguments of a sample command are truncated to this length. The sample only tests that the target knows
+ * the command and lets the user run it.
  */
 const SAMPLE_BYTES = 256;
 const MOST_ARGUMENTS = 16;
-/** The commands whose rights depend on their first argument. */
+/** Commands whose ACL permissions depend on the subcommand. */
 const CONTAINERS = /^(acl|function|script|xgroup)$/i;
 
-/** Writes nothing, and keeps one command of each name that would have been sent. */
+/**
+ * A writer for a dry run. It writes nothing, estimates the size of the keys, and keeps one sample of each
+ * command that would be sent.
+ */
 export class Rehearsal implements Writer {
-  /** What the keys count for against `maxmemory`, and the expired ones among them. Commands do not count. */
+  /**
+   * Estimated bytes that all keys count against `maxmemory`, and that the expired ones among them do. Logged
+   * commands are not counted.
+   */
   bytes = 0;
   expiredBytes = 0;
   readonly sample = new KeySample();
   private readonly samples = new Map<string, Argv>();
-  /** Of the keys that have a sample: written by RESTORE, MSET or SET. */
+  /** Which of the commands that write a whole key (RESTORE, MSET, SET) have been sampled. */
   private readonly shapes = new Set<string>();
   private hasTransactions = false;
 
@@ -67,8 +73,8 @@ export class Rehearsal implements Writer {
   }
 
   /**
-   * Rejects if the target lacks one of the commands, or forbids it. The target checks a command when it
-   * queues it, and the transaction ends with its connection, without EXEC.
+   * Rejects if the target lacks or forbids one of the sampled commands. They are queued after MULTI, where
+   * the target checks them, and the connection is closed without EXEC.
    */
   async tryOn(target: Target): Promise<void> {
     const samples = [...this.samples.values()];

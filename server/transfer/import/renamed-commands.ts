@@ -3,12 +3,13 @@ import { commandTable } from '../../commands/index.js';
 import type { AofItem } from '../rdb/index.js';
 import type { Argv, Target } from './target.js';
 
-/** So many unknown names are asked for. A server has a few hundred commands. */
+/** Most distinct unknown command names that are looked up. A server has only a few hundred commands. */
 const MOST_NAMES = 1000;
 
 /**
- * An AOF or a replication stream has commands by the names that `rename-command` gave them. COMMAND INFO
- * tells the own name behind such a name, at the source or at a target with the same config file.
+ * Maps renamed commands back to their original names. An AOF or a replication stream uses the names from
+ * `rename-command`. COMMAND INFO reveals the original name, at the source or at a target with the same config
+ * file.
  */
 export class RenamedCommands {
   private readonly table = commandTable();
@@ -19,7 +20,7 @@ export class RenamedCommands {
     private readonly askSource?: (argv: Argv) => Promise<Answer>,
   ) {}
 
-  /** Puts the own names into the commands. */
+  /** Replaces renamed command names with the original ones, in place. */
   async restore(items: readonly AofItem[]): Promise<void> {
     for (const item of items) {
       if (item.kind !== 'command' || this.table.lookup(item.argv[0]) !== undefined) continue;

@@ -3,34 +3,43 @@ import { isRefusal } from '../../connections/resp/index.js';
 import { bytesOf } from './key-writes.js';
 import { type Argv, explained, isOfItem, passes, type Skip, type Target } from './target.js';
 
-/** A batch is sent when it has so many commands or bytes. A node serves nobody else while it runs one. */
+/**
+ * A batch is full at this many commands or bytes. Batches are small because a node serves no other client
+ * while it runs one.
+ */
 const BATCH_COMMANDS = 200;
 const BATCH_BYTES = 512 * 1024;
-/** Keys that a transaction of a cluster may name. */
+/** Most keys in one transaction that is sent to a cluster. */
 const MOST_KEYS = 20_000;
-/** The write took effect, and only its reply is missing. */
+/** Matches the error for a write that took effect, and whose reply alone is missing. */
 const WAS_RUN = /^ERR the command was run/;
-/** Errors of a script that the source cannot have had. */
+/** Matches script errors that the target caused, and that the script cannot have had on the source. */
 const OF_THE_TARGET =
   /^(OOM|NOPERM|MISCONF|CROSSSLOT|SIBLINGS) |slot|non local|ACL failure|Unknown Redis command/i;
 
-/** A write of a log, with what its order and its repetition depend on. */
+/** A write from an AOF or replication stream, with the facts needed to order and retry it. */
 export interface Write {
   readonly db: number;
   readonly argv: Argv;
   readonly keys: number;
-  /** Writes of one lane keep their order. It is the slot in a sharded cluster, and 0 elsewhere. */
+  /**
+   * Writes with the same lane must keep their order. The lane is the slot in a sharded cluster, and 0
+   * otherwise.
+   */
   readonly lane: number;
-  /** Running it again, with all writes behind it, changes nothing. */
+  /** True if repeating this write, followed by all later writes, gives the same result. */
   readonly isIdempotent: boolean;
-  /** An error of its own may follow writes, as it did in the source. */
+  /**
+   * True for a script. It may raise an error after writing, as it did on the source, and that does not fail
+   * the load.
+   */
   readonly isScript: boolean;
 }
 
 /**
- * Runs writes in their order, each once. A pipeline would go on behind a write that was turned down, so they
- * go as transactions, one at a time. What was certainly not applied is sent again; what may have been applied
- * only if it is idempotent.
+ * Runs writes in order, each exactly once. They are sent as transactions, one at a time, because a pipeline
+ * would continue after a refused write. A write that was certainly not applied is resent. One that may have
+ * been applied is resent only if it is idempotent.
  */
 export class Replay {
   private batch: Write[] = [];
@@ -43,7 +52,10 @@ export class Replay {
     private readonly skip?: Skip,
   ) {}
 
-  /** The writes stay in one transaction, as far as the target has such transactions. */
+  /**
+   * Queues one command or one transaction of the source. The writes stay in one transaction if the target can
+   * run them as one.
+   */
   async add(writes: readonly Write[]): Promise<void> {
     if (this.batch.length + writes.length > BATCH_COMMANDS || this.bytes >= BATCH_BYTES) await this.send();
     for (const write of writes) {
@@ -54,13 +66,16 @@ export class Replay {
     }
   }
 
-  /** Resolves when everything is acknowledged. */
+  /** Sends the queued writes, and resolves when all are acknowledged. */
   async flush(): Promise<void> {
     await this.send();
     await this.underWay;
   }
 
-  /** A cluster runs commands without keys last in a transaction. A sharded one cuts it at each SELECT. */
+  /**
+   * Whether the write can join the current batch's transaction. A cluster runs commands without keys last in
+   * a transaction, so they go alone. A sharded cluster also splits a transaction at each SELECT.
+   */
   private mayJoin({ db, keys }: Write): boolean {
     const last = this.batch.at(-1);
     const { mode } = this.target.limits;
@@ -75,7 +90,7 @@ export class Replay {
     [this.batch, this.bytes, this.keys] = [[], 0, 0];
     await this.underWay;
     this.underWay = this.run(batch);
-    // Its failure is seen by the next batch.
+    // A failure is thrown by the next `send` or `flush`.
     this.underWay.catch(() => {});
   }
 
@@ -114,7 +129,7 @@ export class Replay {
     return false;
   }
 
-  /** An answer for each write. */
+  /** Sends the writes, as a transaction if there are several, and returns one answer for each. */
   private async outcomes(writes: readonly Write[]): Promise<readonly Answer[]> {
     const [{ db, argv }] = writes;
     if (writes.length === 1) return this.target.send(db, [argv]);
@@ -127,13 +142,14 @@ export class Replay {
     const [begun, ...queued] = await this.target.send(db, [['MULTI'], ...commands, ['EXEC']]);
     const ended = queued.pop()!;
     if (begun instanceof Error && !passes(begun)) throw explained(begun, ['MULTI']);
-    // Without MULTI each command has run by itself.
+    // If MULTI failed, each command has run on its own.
     const answers = begun instanceof Error ? queued : ended;
     if (Array.isArray(answers)) return places.map((place) => answers[place]);
     const refused = queued.findIndex((one) => one instanceof Error && !(one instanceof Unreachable));
     const error = (queued[refused] ?? ended) as Error;
     if (passes(error) || WAS_RUN.test(error.message)) return writes.map(() => error);
-    // One refusal has undone the whole transaction. Sent one by one, only the refused write is left out.
+    // One refused write has undone the whole transaction. Resend the writes singly, so that only that one is
+    // skipped.
     if (this.skip !== undefined && isRefusal(error.message)) {
       for (const write of writes) await this.run([write]);
       return writes.map(() => null);

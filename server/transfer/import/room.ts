@@ -1,4 +1,5 @@
-// Whether a load fits the target's `maxmemory`, which counts other bytes than that of Redis (docs/cache.md).
+// Estimates whether a load fits the target's `maxmemory`, which counts bytes differently from Redis
+// (docs/cache.md).
 import { boundFor } from '../../../cluster/eviction/index.js';
 import { KEY_OVERHEAD } from '../../../storage/indexes/index.js';
 import { elementBytes, LIST, type Version } from '../../../storage/values/index.js';
@@ -6,18 +7,21 @@ import { size } from '../../formats/index.js';
 import type { WholeKey } from './key-commands.js';
 import type { Target } from './target.js';
 
-/** The name that a node gives an element of a list. */
+/** Estimated size of the internal name (its position) that a node gives each element of a list. */
 export const POSITION_BYTES = 16;
-/** What stands before the elements of a collection. */
+/** Estimated size of a stored collection's header. */
 const HEADER_BYTES = 48;
-/** The bound that is named leaves so much for errors of the estimate. */
+/** Safety factor on the `maxmemory` that is recommended to the user, to allow for errors of the estimate. */
 const SPARE = 1.05;
 const MOST_SAMPLES = 4000;
 
-/** A member's `maxmemory`, its live bytes, and its slots out of `slots`. */
+/**
+ * One member's `maxmemory`, the bytes of its live data, the number of slots that it holds, and the total
+ * number of slots.
+ */
 export type Room = readonly [bound: number, used: number, held: number, slots: number];
 
-/** About what the key, or this part of it, will count for. */
+/** Estimates the bytes that the key, or this part of it, will count against `maxmemory`. */
 export function countedBytes({ key, value, part }: WholeKey): number {
   if ('payload' in value) return KEY_OVERHEAD + key.length + value.payload.length;
   let bytes = part?.before ? 0 : KEY_OVERHEAD + key.length + HEADER_BYTES;
@@ -27,13 +31,19 @@ export function countedBytes({ key, value, part }: WholeKey): number {
   return bytes;
 }
 
-/** Of the members that have a bound. RingKV 0.14 does not tell. */
+/**
+ * Returns the limit and usage of each member that has a `maxmemory`. It is empty for RingKV 0.14, which does
+ * not report them.
+ */
 export async function roomsOf(target: Target): Promise<readonly Room[]> {
   const [answer] = await target.send(0, [['KV.IMPORT', 'ROOM']]);
   return Array.isArray(answer) ? (answer as readonly Room[]).filter(([bound]) => bound > 0) : [];
 }
 
-/** Why so many more bytes do not fit; undefined: they do. `freed`: bytes of the target that they replace. */
+/**
+ * Returns a message if `bytes` more do not fit some member's `maxmemory`, or undefined if they fit. `freed`
+ * is the size of the existing data that they replace.
+ */
 export function shortageOf(rooms: readonly Room[], bytes: number, freed: number): string | undefined {
   const short = rooms
     .map(([bound, used, held, slots]) => ({
@@ -46,7 +56,10 @@ export function shortageOf(rooms: readonly Room[], bytes: number, freed: number)
   return `the data does not fit the target's maxmemory of ${size(short[0].bound)}, since RingKV counts its size on disk, not in memory: it needs maxmemory ${megabytes}mb or more`;
 }
 
-/** An even sample of a load's keys, which tells how much of it replaces keys that the target has. */
+/**
+ * An evenly spaced sample of a load's keys, used to estimate how much of the load replaces existing keys of
+ * the target.
+ */
 export class KeySample {
   private keys: { readonly db: number; readonly key: string; readonly bytes: number }[] = [];
   private seen = 0;
@@ -58,7 +71,7 @@ export class KeySample {
     this.stride *= 2;
   }
 
-  /** From 0 to 1, by bytes. */
+  /** Returns the share of the sampled keys that exist in the target, from 0 to 1, weighted by their size. */
   async shareIn(target: Target): Promise<number> {
     const answers = await Promise.all(this.keys.map(({ db, key }) => target.send(db, [['EXISTS', key]])));
     const sum = (keys: KeySample['keys']): number => keys.reduce((all, { bytes }) => all + bytes, 0);

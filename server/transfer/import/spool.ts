@@ -3,9 +3,9 @@ import { closeSync, openSync, readSync, unlinkSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-/** A file takes so many bytes before the next one is begun. */
+/** Once a spool file has reached this size, the next write begins a new file. */
 const FILE_BYTES = 64 << 20;
-/** A reader that has caught up frees the last file once it is so long. */
+/** A reader that has caught up frees the last file if it has at least this size. */
 const WORTH_FREEING_BYTES = 1 << 20;
 const CHUNK_BYTES = 256 << 10;
 
@@ -15,12 +15,12 @@ interface SpoolFile {
 }
 
 /**
- * A queue of bytes on the disk, for one reader at a time. A source drops a replica that reads slowly, so
- * everything is taken as fast as it comes. The files have no names: they hold the user's data, and vanish
- * with the process, however it ends.
+ * A queue of bytes in temporary files, for one reader at a time. It lets the importer accept data as fast as
+ * it arrives, since a source drops a replica that reads slowly. The files hold the user's data, so they are
+ * unlinked at once, and vanish however the process ends.
  */
 export class Spool {
-  /** Bytes that were written so far. */
+  /** Total bytes written so far, including those already read and freed. */
   length = 0;
   private readonly files: SpoolFile[] = [];
   private isEnded = false;
@@ -54,13 +54,15 @@ export class Spool {
     this.wake();
   }
 
-  /** Nothing more is written. */
+  /** Declares that nothing more will be written, so that `drain` can finish. */
   end(): void {
     this.isEnded = true;
     this.wake();
   }
 
-  /** Yields the bytes, waiting for more until the end, and frees them. */
+  /**
+   * Yields the bytes, and frees the files that it has read. It waits for more bytes until `end` is called.
+   */
   async *drain(): AsyncGenerator<Buffer, void> {
     for (let at = 0; ; ) {
       this.assertOpen();
@@ -77,7 +79,7 @@ export class Spool {
     }
   }
 
-  /** Yields all that was written, and keeps it. Other work has its turn between chunks. */
+  /** Yields the bytes in the spool without freeing them. The event loop gets a turn between chunks. */
   async *peek(): AsyncGenerator<Buffer, void> {
     for (const file of [...this.files])
       for (let at = 0; at < file.length; at += CHUNK_BYTES) {
@@ -87,7 +89,7 @@ export class Spool {
       }
   }
 
-  /** Frees everything. The reader gets an error. */
+  /** Frees all files. A current or later reader gets an error. */
   close(): void {
     this.isClosed = true;
     for (const { fd } of this.files.splice(0)) closeSync(fd);

@@ -3,14 +3,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 
-/** A path that can be read twice, and what the user calls it. */
+/** An input's `path`, which can be read more than once, and the `name` by which the user knows it. */
 export interface Input {
   readonly path: string;
   readonly name: string;
 }
 
 /**
- * Standard input (`-`) and pipes are copied to a temporary folder, which is removed when the process exits.
+ * Makes the input readable more than once. Standard input (`-`) and pipes are copied to a temporary folder,
+ * which is removed when the process exits.
  */
 export async function spooled(source: string): Promise<Input> {
   const isStandardInput = source === '-';

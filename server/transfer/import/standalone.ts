@@ -11,16 +11,16 @@ export async function keysIn(target: Target): Promise<number> {
   return keys;
 }
 
-/** The number of the target's function libraries, or 0 if `rename-command` has taken FUNCTION away. */
+/** Returns the number of the target's function libraries, or 0 if `rename-command` has disabled FUNCTION. */
 export async function librariesIn(target: Target): Promise<number> {
   if (!(await target.has('FUNCTION'))) return 0;
   return ((await target.ask(0, 'FUNCTION', 'LIST')) as unknown[]).length;
 }
 
 /**
- * Before the data of a Redis without cluster support is written: an empty target will answer as that did. One
- * with keys may have cluster clients, and stays as it is. Resolves with a line for the user, if there is
- * news.
+ * Makes an empty target answer as a Redis without cluster support. Call it before loading the data of such a
+ * Redis. Resolves with a message for the user, or with undefined if the target has keys: it may then have
+ * cluster clients, and is left unchanged.
  */
 export async function answerAsStandalone(target: Target): Promise<string | undefined> {
   try {

@@ -13,33 +13,38 @@ import {
 } from '../../cli/operator/index.js';
 
 const KEYS_AT_ONCE = '1000';
-/** For each target: the names by which it knows renamed commands, by their own names in lower case. */
+/**
+ * For each target address, maps a renamed command's original name, in lower case, to the name that the target
+ * uses.
+ */
 const NAMES = new WeakMap<TargetAddress, Map<string, string>>();
 
 /** A command; its arguments are latin1 strings. */
 export type Argv = readonly string[];
 
-/** A node's port, or what makes a new connection to a node that asks for no password. */
+/** A node's network address, or a function that opens a connection to a node that needs no password. */
 export type TargetAddress = NodeAddress | (() => Duplex);
 
-/** What a node takes: the reply of KV.IMPORT. */
+/** The target's mode and limits, from its reply to KV.IMPORT. */
 export interface Limits {
   readonly mode: 'single' | 'unsharded' | 'sharded';
   readonly databases: number;
   readonly valueBytes: number;
   readonly collectionBytes: number;
   readonly siblings: number;
-  /** It evicts keys by their use. */
+  /** True if the target's `maxmemory-policy` is an LRU or LFU policy. */
   readonly evicts: boolean;
   readonly slotPrefixes: string;
 }
 
-/** Whether the same command may succeed a little later, perhaps through another node. */
+/**
+ * Whether the error is temporary: the same command may succeed a little later, perhaps through another node.
+ */
 export function passes(error: Error): boolean {
   return error instanceof Unreachable || isPassing(error);
 }
 
-/** Is told of a write that is left out. */
+/** Called for a write that the target refused and that the load skips. */
 export type Skip = (argv: Argv, error: Error) => void;
 
 /** Whether the error is about this one command or value, and not about the state of the target. */
@@ -47,7 +52,10 @@ export function isOfItem({ message }: Error): boolean {
   return /^(ERR|WRONGTYPE|NOGROUP|BUSYGROUP|BUSYKEY|INVALIDOBJ|NOSCRIPT) /.test(message);
 }
 
-/** An error reply to `argv`, with its cause if that is a renamed command. */
+/**
+ * Turns the error that a command got into one for the user, which names the lost connection, the renamed or
+ * missing command, or the command that failed.
+ */
 export function explained(error: Error, [name]: Argv): Error {
   if (error instanceof Unreachable)
     return new Unreachable(`the connection to the target node was lost: ${error.message}`);
@@ -55,8 +63,8 @@ export function explained(error: Error, [name]: Argv): Error {
 }
 
 /**
- * The cluster that is written to, through one of its nodes, and through another if that one is lost. Each
- * database has its own connection, so that no write follows a SELECT that failed.
+ * A client for the RingKV cluster that is imported into. It uses one node, and another if that one is lost.
+ * Each database has its own connection, so that no write follows a failed SELECT.
  */
 export class Target {
   limits!: Limits;
@@ -70,34 +78,40 @@ export class Target {
   ) {}
 
   /**
-   * Rejects if the node cannot be reached, refuses the login, or is no RingKV that can import. Each
-   * connection begins with `greeting`.
+   * Connects. Rejects if the node is unreachable, refuses the login, or is not a RingKV that supports
+   * imports. The `greeting` commands are sent on every new connection.
    */
   static async open(address: TargetAddress, greeting: readonly Argv[] = []): Promise<Target> {
     const target = new Target(address, greeting);
     await patiently(() => target.linkTo(0));
     if (typeof address !== 'function')
       for (const [own, name] of address.renames ?? []) target.rename(own.toLowerCase(), name);
-    // Redis logs expired and evicted keys as DEL, even if its config file takes that name away.
+    // Redis logs expired and evicted keys as DEL, even if its config file disables that name.
     if (greeting.length === 0 && !(await target.has('DEL'))) target.rename('del', 'UNLINK');
     return target;
   }
 
-  /** False: `rename-command` has taken the name away. */
+  /**
+   * Whether the target has the command. False means that it is unknown there, as when `rename-command` has
+   * disabled it.
+   */
   async has(name: string): Promise<boolean> {
-    // The loader inside a node calls commands by their own names.
+    // The loader inside a node calls commands by their original names.
     if (typeof this.address === 'function') return true;
     const [answer] = await this.send(0, [['COMMAND', 'INFO', ...this.named([[name]])[0]]]);
     return !(Array.isArray(answer) && answer[0] === null);
   }
 
-  /** All connections to this target send the command by this name. */
+  /**
+   * Makes all connections to this target's address send the command `own` (its original name, in lower case)
+   * as `name`.
+   */
   rename(own: string, name: string): void {
     const { address } = this;
     if (typeof address !== 'function') NAMES.set(address, (NAMES.get(address) ?? new Map()).set(own, name));
   }
 
-  /** The commands as they are sent. */
+  /** Returns the commands with the names that the target uses for renamed ones. */
   named(commands: readonly Argv[]): readonly Argv[] {
     const names = NAMES.get(this.address);
     return names
@@ -106,16 +120,16 @@ export class Target {
   }
 
   /**
-   * Sends the commands once. It rejects only if nothing was sent. A SELECT among them must be undone among
-   * them.
+   * Sends the commands once, and returns a reply or an error for each. It rejects only if nothing was sent.
+   * If the commands include a SELECT, they must also switch back to `db`.
    */
   async send(db: number, commands: readonly Argv[]): Promise<readonly Answer[]> {
     return (await patiently(() => this.linkTo(db), passes)).pipeline(this.named(commands));
   }
 
   /**
-   * The replies to commands that may run twice. They are all sent again while one fails for a reason that
-   * passes.
+   * Sends commands that are safe to repeat, and returns their replies. All are resent while any of them fails
+   * with a temporary error; other errors reject.
    */
   repeat(db: number, commands: readonly Argv[]): Promise<readonly Reply[]> {
     return patiently(async () => {
@@ -126,12 +140,12 @@ export class Target {
     }, passes);
   }
 
-  /** The same for one command. */
+  /** Sends one command that is safe to repeat, retrying after temporary errors, and returns its reply. */
   async ask(db: number, ...argv: string[]): Promise<Reply> {
     return (await this.repeat(db, [argv]))[0];
   }
 
-  /** Lends a connection in database 0, which is closed afterwards. */
+  /** Runs `work` on a new connection to database 0, and closes it afterwards. */
   async onOwnLink<T>(work: (link: NodeLink) => Promise<T>): Promise<T> {
     const link = await this.connect(0);
     return work(link).finally(() => link.close());
@@ -207,7 +221,7 @@ export class Target {
   }
 }
 
-/** The names that SCAN or one of its kin finds. */
+/** Runs SCAN, HSCAN or the like to its end, and yields each non-empty page of names. */
 export async function* pages(
   target: Target,
   db: number,

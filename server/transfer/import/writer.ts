@@ -6,21 +6,22 @@ import { Replay, type Write } from './replay.js';
 import { type Argv, type Limits, passes, type Skip, type Target } from './target.js';
 
 /**
- * Where a `Loader` puts what can be taken. No call begins before the promise of the one before has resolved.
+ * Receives the keys and commands that a `Loader` has accepted. Each call must wait for the promise of the
+ * previous one.
  */
 export interface Writer {
   readonly limits: Limits;
-  /** undefined: there is nothing to wait for, as with most keys. */
+  /** Writes a key. Returns undefined if the caller need not wait, as for most keys. */
   key(key: WholeKey): Promise<void> | undefined;
-  /** Commands that may run twice, behind those that write this key. */
+  /** Runs commands on a key after those that wrote it. The commands must be safe to repeat. */
   addToKey(db: number, key: string, commands: readonly Argv[]): Promise<void>;
-  /** One command, or one transaction, behind everything before it. */
+  /** Writes one logged command or transaction, after everything that was passed before it. */
   log(writes: readonly Write[]): Promise<void>;
-  /** Resolves when everything is acknowledged. */
+  /** Resolves when the target has acknowledged all writes. */
   flush(): Promise<void>;
 }
 
-/** Writes to a node: keys side by side, and commands in their order. */
+/** Writes to the target: whole keys in concurrent batches, and logged commands in order. */
 export class TargetWriter implements Writer {
   private readonly keys: KeyWrites;
   private readonly replay: Replay;
@@ -69,7 +70,10 @@ export class TargetWriter implements Writer {
     return this.isInLog ? this.flush() : this.keys.send();
   }
 
-  /** A part must not pass for the whole, so it is deleted if the rest fails. */
+  /**
+   * Writes a large collection in pieces. After a permanent error it tries to delete the key, so that a part
+   * is not mistaken for the whole value.
+   */
   private async largeKey({ db, key, expireAt, part }: WholeKey, value: DumpedCollection): Promise<void> {
     const { target } = this;
     await this.makeRoom();
