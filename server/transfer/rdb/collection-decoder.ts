@@ -17,14 +17,14 @@ import { STREAM_TYPES, streamElements } from './stream-decoder.js';
 
 type Parts = 'names' | 'values' | 'both' | 'scores' | 'binary scores' | 'expiry and both' | 'both and expiry';
 
-/** Of each element by itself. */
+/** RDB types that store their elements one by one, with the collection type and the parts of each element. */
 const ONE_BY_ONE: Readonly<Record<number, { readonly type: CollectionType; readonly parts: Parts }>> = {
   1: { type: LIST, parts: 'values' },
   2: { type: SET, parts: 'names' },
   3: { type: SORTED_SET, parts: 'scores' },
   4: { type: HASH, parts: 'both' },
   5: { type: SORTED_SET, parts: 'binary scores' },
-  // Valkey 9's.
+  // Type 22 is Valkey 9's.
   22: { type: HASH, parts: 'both and expiry' },
   24: { type: HASH, parts: 'expiry and both' },
 };
@@ -41,22 +41,25 @@ const PACKED: Readonly<Record<number, { readonly type: CollectionType; readonly 
   25: { type: HASH, unpack: listpack },
 };
 
-/** Hashes with fields that expire, which Redis has had since 7.4: the first expiry comes before all else. */
+/** RDB types of hashes with field expiries, since Redis 7.4. The value begins with the earliest expiry. */
 const EXPIRING = 24;
 const EXPIRING_PACKED = 25;
-/** The same in Valkey 9: each field's expiry follows its value. */
+/** Valkey 9's RDB type of hashes with field expiries. Each field's expiry follows its value. */
 export const VALKEY_EXPIRING = 22;
 
-/** Lists of packed parts. */
+/** RDB types of lists that are stored as a sequence of packed nodes. */
 const QUICKLIST = 14;
 const QUICKLIST_2 = 18;
-/** A part of the newer kind is one large element, or a listpack. */
+/** Kinds of node in a `QUICKLIST_2`: one large element, or a listpack. */
 const PLAIN = 1;
 const LISTPACK = 2;
-/** That a name, or a value, takes in a collection beside itself, at least. */
+/** Minimum overhead, in bytes, of each name and each value in a stored collection. */
 const LEAST_TEXT_BYTES = 6;
 
-/** The value of an RDB file that is no string; 'other': of a type there is not here, or damaged. */
+/**
+ * Decodes a collection in RDB format, starting with its type byte. Returns 'other' if it is damaged or its
+ * type is unsupported.
+ */
 export function collectionOf(value: Buffer, mostBytes?: number): DumpedCollection | 'other' {
   return readValue(value, readWhole, mostBytes);
 }
@@ -67,7 +70,7 @@ function readWhole(reader: Reader): DumpedCollection {
   if (type === undefined) throw new Damage();
   const overhead = (type === LIST || type === SET ? 1 : 2) * LEAST_TEXT_BYTES;
   const elements: DumpedElement[] = [];
-  // Whatever lengths the dump tells, and however much it has packed into little.
+  // Limit the decoded size, whatever lengths the dump declares and however well it is compressed.
   let left = type === STREAM ? Number.POSITIVE_INFINITY : reader.mostBytes;
   readAll(elementsOf(reader, rdbType), (element) => {
     left -= overhead + element[0].length + element[1].length;
@@ -78,20 +81,22 @@ function readWhole(reader: Reader): DumpedCollection {
   return { type, elements };
 }
 
-/** Whether a value that begins with this byte is a hash with fields that expire. */
+/** Whether this RDB type is a hash with field expiries. */
 export function hasFieldExpiry(rdbType: number): boolean {
   return rdbType === EXPIRING || rdbType === EXPIRING_PACKED || rdbType === VALKEY_EXPIRING;
 }
 
-/** undefined: this is no type of a collection that RingKV has. */
+/**
+ * Returns the collection type for an RDB type, or undefined if it is not a collection that RingKV supports.
+ */
 export function collectionTypeOf(rdbType: number): CollectionType | undefined {
   if (rdbType === QUICKLIST || rdbType === QUICKLIST_2) return LIST;
   return STREAM_TYPES.has(rdbType) ? STREAM : (PACKED[rdbType] ?? ONE_BY_ONE[rdbType])?.type;
 }
 
 /**
- * Yields the elements of a value that has a `collectionTypeOf`. Once `reader.isTooLarge` is set, they are of
- * no use.
+ * Yields the elements of a value whose RDB type `collectionTypeOf` knows. Once `reader.isTooLarge` is set,
+ * the elements must be discarded.
  */
 export function elementsOf(reader: Reader, rdbType: number): Reading<void, DumpedElement> {
   if (STREAM_TYPES.has(rdbType)) return streamElements(reader, rdbType);
@@ -112,7 +117,7 @@ function* oneByOne(reader: Reader, parts: Parts): Reading<void, DumpedElement> {
     else if (parts === 'both') yield [text, reader.shortString() ?? (yield* reader.string())];
     else {
       const value = yield* reader.string();
-      // Valkey writes -1 for never.
+      // Valkey writes -1 for no expiry.
       const expireAt =
         parts === 'both and expiry'
           ? Math.max(0, yield* reader.time())
@@ -173,7 +178,10 @@ function fieldExpiry(reader: Reader, expireAt: number): number {
   return Math.min(expireAt, Number.MAX_SAFE_INTEGER);
 }
 
-/** Redis `rdbLoadDoubleValue`: its length and its digits, or a number above them. */
+/**
+ * Reads a score as text, like Redis's `rdbLoadDoubleValue`: a length byte and the digits. The lengths 253 to
+ * 255 stand for NaN, inf and -inf.
+ */
 function* scoreText(reader: Reader): Reading<string> {
   const length = yield* reader.byte();
   return length < 253 ? yield* reader.raw(length) : ['nan', 'inf', '-inf'][length - 253];

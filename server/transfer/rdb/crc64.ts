@@ -1,10 +1,10 @@
-/** CRC-64 as Redis has it in its dumps ("Jones"), the polynomial reflected; low and high halves. */
+/** Low and high halves of the reflected "Jones" polynomial, which Redis uses for the CRC-64 of its dumps. */
 const POLYNOMIAL_LOW = 0xac4bc9b5;
 const POLYNOMIAL_HIGH = 0x95ac9329;
 
 /**
- * "Slicing by 8": what a byte does to the sum when so many others follow it, so that eight are taken at
- * once.
+ * Bytes processed at once ("slicing by 8"). Table k gives a byte's effect on the checksum when k bytes follow
+ * it.
  */
 const STRIDE = 8;
 const LOW = new Int32Array(STRIDE * 256);
@@ -26,7 +26,10 @@ for (let at = 256; at < STRIDE * 256; at++) {
   HIGH[at] = (high >>> 8) ^ HIGH[low & 0xff];
 }
 
-/** 8 bytes, little endian. `before`: the sum of the bytes that these follow. */
+/**
+ * Returns the checksum as 8 little-endian bytes. To continue a checksum, pass that of the preceding bytes as
+ * `before`.
+ */
 export function crc64(bytes: Uint8Array, before?: Buffer): Buffer {
   let low = before?.readInt32LE(0) ?? 0;
   let high = before?.readInt32LE(4) ?? 0;

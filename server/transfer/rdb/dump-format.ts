@@ -19,9 +19,9 @@ import {
   writeValkeyHash,
 } from './value-encoders.js';
 
-/** Type, length and footer, at most. */
+/** Most bytes that a dump adds to a string: the type, the length and the footer. */
 const MAX_FRAME_BYTES = 1 + 5 + FOOTER_BYTES;
-/** Whether a value of this length leaves room for the rest of a dump in V8's longest string. */
+/** Whether the dump of a string of this length fits into V8's longest string. */
 export function canDump(length: number): boolean {
   return length <= constants.MAX_STRING_LENGTH - MAX_FRAME_BYTES;
 }
@@ -32,7 +32,7 @@ export function encodeDump(payload: string): string {
   return framed([...out.take()], FIRST_VERSION);
 }
 
-/** The same in parts, as `collectionDumpParts` gives them. */
+/** Encodes a string's dump in parts: yields the total length as a number, and then the bytes as strings. */
 export function* stringDumpParts(text: Text): Iterable<string | number> {
   const out = new Output();
   out.head(RDB_STRING, undefined);
@@ -54,8 +54,9 @@ export function encodeCollectionDump(type: CollectionType, elements: Elements): 
 }
 
 /**
- * The same in parts, none of which takes long: first its length, which takes a pass of its own, then its
- * bytes. '': a pause.
+ * Encodes a collection's dump in parts that each take little time. It yields empty strings, as chances to
+ * pause, while a first pass measures the dump. Then it yields the total length as a number, and then the
+ * bytes.
  */
 export function* collectionDumpParts(type: CollectionType, elements: Elements): Iterable<string | number> {
   let length = CHECKSUM_BYTES;
@@ -72,23 +73,23 @@ export function* collectionDumpParts(type: CollectionType, elements: Elements): 
   yield sum!.latin1Slice();
 }
 
-/** The value and the version of its format. */
+/** Yields a collection's dump without the checksum: the value, then the RDB version. */
 function* unframed(type: CollectionType, elements: Elements): Iterable<Buffer> {
   const out = new Output();
   const encoding = writeCollection(out, undefined, type, elements, 'oldest');
   for (;;) {
     const step = encoding.next();
     yield* out.take();
-    // Low byte first.
+    // The version is little-endian.
     yield Buffer.from(step.done ? [step.value, step.value >> 8] : []);
     if (step.done) return;
   }
 }
 
 /**
- * One of our dumps for a server that refuses it; undefined: there is no other way to write it. Valkey has a
- * format of its own for hashes with fields that expire. Valkey, and Redis before 8.6, know no producers of
- * streams.
+ * Re-encodes one of our dumps for a server that refused it, or returns undefined if there is no other
+ * encoding. Valkey has its own format for hashes with field expiries. Valkey, and Redis before 8.6, do not
+ * know the IDMP producers of streams.
  */
 export function otherDump(dump: string): string | undefined {
   const value = Buffer.from(dump.slice(0, -FOOTER_BYTES), 'latin1');
@@ -102,12 +103,13 @@ export function otherDump(dump: string): string | undefined {
   return hash === 'other' ? undefined : framed(...packed((out) => writeValkeyHash(out, hash)));
 }
 
-/** What a dump holds. */
+/** The decoded value of a dump: a string or a collection. */
 export type Dumped = { readonly payload: string } | DumpedCollection;
 
 /**
- * Our dump or Redis's; 'damaged': the checksum is wrong, 'other': of a type there is not here, 'too long': a
- * string would be longer than `maxBytes`, which a compressed one can be however short it is.
+ * Decodes a dump from RingKV or Redis. Returns 'damaged' if the checksum is wrong, 'other' if the value is
+ * malformed or of an unsupported type, and 'too long' for a string value longer than `maxBytes`, which even a
+ * short compressed dump can hold.
  */
 export function decodeDump(dump: string, maxBytes: number): Dumped | 'damaged' | 'other' | 'too long' {
   const bytes = Buffer.from(dump, 'latin1');
@@ -122,8 +124,8 @@ export function decodeDump(dump: string, maxBytes: number): Dumped | 'damaged' |
 }
 
 /**
- * Until it spoke Redis's format RingKV gave out a byte 1, the value, and CRC-32 over both. Such dumps may be
- * kept for years.
+ * Decodes the dump format of early RingKV versions: a byte 1, the value, and a CRC-32 over both. Users may
+ * keep such dumps for years.
  */
 function formerly(bytes: Buffer): Dumped | 'damaged' {
   const end = bytes.length - 4;

@@ -4,8 +4,8 @@ export const CHECKSUM_BYTES = 8;
 export const FOOTER_BYTES = 2 + CHECKSUM_BYTES;
 
 /**
- * A value as DUMP gives it out, for our RESTORE or Redis's: that of an RDB file, the format's version, CRC-64
- * over both.
+ * Builds a payload as DUMP returns it, for RingKV's or Redis's RESTORE: the value in RDB format, the RDB
+ * version, and a CRC-64 over both.
  */
 export function framed(parts: readonly Buffer[], formatVersion: number): string {
   const version = Buffer.alloc(2);

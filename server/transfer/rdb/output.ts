@@ -1,27 +1,33 @@
-/** Encoders pause when so many bytes wait: a few milliseconds' work at most. */
+/**
+ * The output counts as full, and encoders pause, at this many buffered bytes: a few milliseconds of work at
+ * most.
+ */
 const CHUNK_BYTES = 64 * 1024;
-/** Most dumps are short. */
+/** Initial size of the buffer. It is small because most dumps are short. */
 const FIRST_BYTES = 512;
-/** Of a long string so much is copied at once. */
+/** A long string is copied to the output in slices of this size. */
 const SLICE_BYTES = 1024 * 1024;
-/** A loop copies a shorter string sooner than a call into Node.js does. */
+/** Strings up to this length are copied by a loop, which is faster for them than a call into Node.js. */
 const SHORT_BYTES = 24;
 
 /**
- * Who reads it. `oldest`: as old a Redis as the value allows. `redis-8`: any since 7.4, and 8.6 for producers
- * of streams. `redis-7`: Redis 7.0 and Valkey, so field expiries and producers are left out.
+ * Which servers must be able to read the output.
+ *
+ * - `oldest`: as old a Redis as the value allows.
+ * - `redis-8`: Redis since 7.4, or since 8.6 if a stream has IDMP producers.
+ * - `redis-7`: Redis 7.0 and Valkey, so field expiries and producers are left out.
  */
 export type Audience = 'oldest' | 'redis-8' | 'redis-7';
 
 /**
- * Writes a value, and pauses whenever the output is full. Returns the first version of the RDB format that
- * has all it wrote.
+ * A running encoder of one value, which yields whenever the output is full. It returns the lowest RDB version
+ * to declare for what it wrote.
  */
 export type Encoding = Generator<void, number>;
 
-/** The bytes of an RDB file or of a dump, until somebody takes them. */
+/** Buffers the bytes of an RDB file or a dump until `take` is called. */
 export class Output {
-  /** Long strings wait as they are. */
+  /** Output that precedes the contents of `buffer`. Long strings are queued here without being copied. */
   private readonly waiting: (Buffer | string)[] = [];
   private buffer = Buffer.allocUnsafe(FIRST_BYTES);
   private at = 0;
@@ -35,7 +41,7 @@ export class Output {
     this.buffer[this.at++] = byte;
   }
 
-  /** What begins a value: its type, and in a file its key. */
+  /** Writes the start of a value: its type byte, and then its key if one is given, as in an RDB file. */
   head(rdbType: number, key: string | undefined): void {
     this.byte(rdbType);
     if (key !== undefined) this.string(key);
@@ -54,14 +60,14 @@ export class Output {
     }
   }
 
-  /** A length with all its 64 bits. */
+  /** Writes a number in RDB's 64-bit length encoding. */
   unsigned(n: bigint): void {
     this.reserve(9);
     this.buffer[this.at] = 0x81;
     this.at = this.buffer.writeBigUInt64BE(n, this.at + 1);
   }
 
-  /** Unix ms. The latest expiry that Redis takes is rounded up as a double. */
+  /** Writes a time in Unix ms. Redis's latest expiry, 2^63 - 1, rounds up as a double, so it is capped. */
   time(ms: number): void {
     this.reserve(8);
     this.at = this.buffer.writeBigInt64LE(ms >= 2 ** 63 ? 2n ** 63n - 1n : BigInt(ms), this.at);
@@ -86,7 +92,7 @@ export class Output {
     this.at += length;
   }
 
-  /** All that was written since the last call. */
+  /** Yields and removes everything that was written since the last call. */
   *take(): Generator<Buffer> {
     this.cut();
     for (const part of this.waiting.splice(0)) {
@@ -111,7 +117,7 @@ export class Output {
   }
 }
 
-/** A value of an RDB file, with its type in front, and the version of the format that it needs. */
+/** A value in RDB format, starting with its type byte, and the RDB version that it needs. */
 export type Packed = readonly [parts: readonly Buffer[], version: number];
 
 /** Runs an encoder to its end. */

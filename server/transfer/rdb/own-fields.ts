@@ -1,15 +1,15 @@
 import { packStrings, unpackStrings } from '../../../storage/values/index.js';
 
-// What a backup holds that Redis has no place for. It goes into AUX fields, which Redis and Valkey skip with
+// Backup data that the RDB format has no place for. It goes into AUX fields, which Redis and Valkey skip with
 // a line at the log level `debug` (only names that begin with `%` are logged by default). A field about a key
-// follows that key. Names and layouts are in users' backups: frozen. Each value is a list of strings
-// (`packStrings`).
+// follows that key. Names and layouts must never change, because users' backups contain them. Each value is a
+// list of strings (`packStrings`).
 
 /** One of a key's concurrent versions. */
 export interface Sibling {
-  /** null: a delete. */
+  /** The version's value, or null if the version is a deletion. */
   readonly value: string | null;
-  /** Unix ms; 0: never. */
+  /** The expiry in Unix ms, or 0 for none. */
   readonly expireAt: number;
 }
 
@@ -19,20 +19,32 @@ interface OfKey {
 }
 
 export type OwnField =
-  /** RingKV of this version wrote the file. */
+  /** The RingKV version that wrote the file. */
   | { readonly kind: 'version'; readonly version: string }
-  /** Behind the version: the cluster answered as a Redis without cluster support by default. */
+  /** Follows the version field if the cluster answered by default as a Redis without cluster support. */
   | { readonly kind: 'standalone' }
-  /** `rules` as in ACL LIST, with hashed passwords. Users come behind all keys, and `default` last. */
+  /**
+   * An ACL user, with `rules` as in ACL LIST and hashed passwords. Users come after all keys, and `default`
+   * last.
+   */
   | { readonly kind: 'user'; readonly name: string; readonly rules: readonly string[] }
-  /** The oldest first. The file has the key itself only if a plain client sees it. */
+  /**
+   * A key's concurrent versions, oldest first. The file also has the key itself only if an ordinary client
+   * can see it.
+   */
   | (OfKey & { readonly kind: 'siblings'; readonly versions: readonly Sibling[] })
-  /** In the older format. A hash may have several of these. */
+  /**
+   * Expiries of hash fields, written only in the `redis-7` format. A hash may have several of these AUX
+   * fields.
+   */
   | (OfKey & {
       readonly kind: 'field-expiries';
       readonly fields: readonly (readonly [field: string, expireAt: number])[];
     })
-  /** In the older format: what XCFGSET and XIDMPRECORD take. A stream may have several of these. */
+  /**
+   * A stream's IDMP state, as arguments for XCFGSET and XIDMPRECORD, written only in the `redis-7` format. A
+   * stream may have several of these AUX fields.
+   */
   | (OfKey & {
       readonly kind: 'producers';
       readonly seconds: number;
@@ -41,10 +53,12 @@ export type OwnField =
     });
 
 const PREFIX = 'ringkv-';
-/** In the place of a sibling's expiry. */
+/** Stored in place of the expiry of a sibling that is a deletion. */
 const DELETED = 'deleted';
 
-/** The name and value of its AUX field. Throws if no string can be so long. */
+/**
+ * Returns the name and value of the AUX field. Throws if the value would exceed the longest possible string.
+ */
 export function encodeOwnField(field: OwnField): readonly [name: string, value: string] {
   const value = packStrings(textsOf(field));
   if (value === undefined) throw new RangeError(`the ${field.kind} of a key are too long for a backup`);
@@ -72,8 +86,8 @@ function textsOf(field: OwnField): readonly string[] {
 }
 
 /**
- * undefined: it is Redis's or somebody else's. 'unreadable': it is RingKV's, and damaged or of a later
- * version; skipping it would lose data.
+ * Decodes an AUX field. Returns undefined if it is not RingKV's. Returns 'unreadable' if it is RingKV's but
+ * damaged or from a later version; skipping such a field would lose data.
  */
 export function decodeOwnField(name: string, value: string): OwnField | 'unreadable' | undefined {
   if (!name.startsWith(PREFIX)) return undefined;
@@ -118,8 +132,8 @@ function inGroups<Group extends string[]>(texts: readonly string[], size: number
 }
 
 /**
- * The commands that bring it back. Those about a key run in its database, in this order, after the key was
- * written.
+ * Returns the commands that restore the field's data. Those about a key must run in its database, in this
+ * order, after the key was written.
  */
 export function commandsOfOwnField(field: OwnField): readonly (readonly string[])[] {
   switch (field.kind) {
@@ -141,8 +155,8 @@ export function commandsOfOwnField(field: OwnField): readonly (readonly string[]
 }
 
 /**
- * SET takes the place of all that is there, and KV.PUT without a context of nothing. A version that has
- * expired counts as a delete.
+ * Returns commands that recreate a key's siblings. SET replaces all existing versions, and each KV.PUT with
+ * an empty context adds one. A deletion is written as a version that has already expired.
  */
 function siblingCommands(
   key: string,

@@ -1,14 +1,17 @@
 import { Damage } from './reader.js';
 
 /**
- * How Redis writes small collections in an RDB file: as one string, in which the elements follow each other.
- * They are unpacked one by one, since two bytes can stand for an element that takes fifty in memory.
+ * Decodes one of Redis's compact encodings, which store a small collection as one string. Elements are
+ * yielded one by one, since two bytes can encode an element that takes fifty in memory.
  */
 export type Unpack = (bytes: Buffer) => Generator<string, void>;
 
 const malformed = (what: string): Damage => new Damage(`${what} is malformed`);
 
-/** Redis `intset.h`: u32 bytes of each, u32 count, integers; all little-endian. */
+/**
+ * Decodes an intset (Redis's `intset.h`): u32 size of each integer, u32 count, and the integers, all
+ * little-endian.
+ */
 export function* intset(bytes: Buffer): Generator<string, void> {
   if (bytes.length < 8) throw malformed('an intset');
   const size = bytes.readUInt32LE(0);
@@ -21,12 +24,13 @@ function integerAt(bytes: Buffer, at: number, size: number): string {
   return String(size === 8 ? bytes.readBigInt64LE(at) : bytes.readIntLE(at, size));
 }
 
-/** Bytes of a listpack's integers, by their first byte from 0xf1 on. */
+/** Sizes in bytes of the listpack integers whose encoding bytes are 0xf1 to 0xf4. */
 const LISTPACK_INTEGERS = [2, 3, 4, 8];
 const END = 0xff;
 
 /**
- * Redis `listpack.c`: u32 bytes, u16 count, per entry its kind, what it holds and its length once more, 0xff.
+ * Decodes a listpack (Redis's `listpack.c`): u32 total size, u16 count, the entries, and 0xff. Each entry has
+ * its encoding, its data and a trailing length.
  */
 export function* listpack(bytes: Buffer): Generator<string, void> {
   let at = 6;
@@ -56,13 +60,13 @@ export function* listpack(bytes: Buffer): Generator<string, void> {
     at += head + length;
     if (at > bytes.length) throw malformed('a listpack');
     yield text ?? bytes.latin1Slice(start + head, at);
-    // Redis before 8.8 puts a zero in front of some lengths: see `isDisputed`.
+    // Redis before 8.8 puts a zero byte in front of some trailing lengths: see `isDisputed`.
     at += lengthBytes(at - start) + (isDisputed(at - start) && bytes[at] === 0 ? 1 : 0);
   }
   if (at !== bytes.length - 1) throw malformed('a listpack');
 }
 
-/** An entry's length once more takes so many bytes, 7 bits in each. */
+/** Returns the size of a listpack entry's trailing length, which has 7 bits in each byte. */
 function lengthBytes(length: number): number {
   let bytes = 1;
   for (let left = length >> 7; left > 0; left >>= 7) bytes++;
@@ -70,19 +74,19 @@ function lengthBytes(length: number): number {
 }
 
 /**
- * Whether this length of an entry, told once more behind it, takes a byte more in Redis up to 8.6 than in
- * Redis 8.8 and Valkey 9.
+ * Whether servers disagree on the size of the trailing length of a listpack entry that is this long. Redis up
+ * to 8.6 uses one byte more than Redis 8.8 and Valkey 9.
  */
 export function isDisputed(length: number): boolean {
   return length === 2 ** 14 - 1 || length === 2 ** 21 - 1 || length === 2 ** 28 - 1;
 }
 
-/** Bytes of a ziplist's integers, by their kind. */
+/** Sizes in bytes of a ziplist's integers, by their encoding byte. */
 const ZIPLIST_INTEGERS: Readonly<Record<number, number>> = { 192: 2, 208: 4, 224: 8, 240: 3, 254: 1 };
 
 /**
- * Redis `ziplist.c`, until 7.0: u32 bytes, u32 place of the last entry, u16 count, entries behind the length
- * of the one before, 0xff.
+ * Decodes a ziplist (Redis's `ziplist.c`, used until 7.0): u32 total size, u32 offset of the last entry, u16
+ * count, the entries, and 0xff. Each entry begins with the length of the previous one.
  */
 export function* ziplist(bytes: Buffer): Generator<string, void> {
   let at = 10;
@@ -94,7 +98,7 @@ export function* ziplist(bytes: Buffer): Generator<string, void> {
       const size = ZIPLIST_INTEGERS[kind] ?? 0;
       if (at + 1 + size > bytes.length || (size === 0 && (kind < 0xf1 || kind > 0xfd)))
         throw malformed('a ziplist');
-      // The smallest stand in their kind: 0xf1 is 0.
+      // The integers 0 to 12 are stored in the encoding byte itself: 0xf1 is 0.
       yield size === 0 ? String((kind & 0x0f) - 1) : integerAt(bytes, at + 1, size);
       at += 1 + size;
       continue;
@@ -110,12 +114,12 @@ export function* ziplist(bytes: Buffer): Generator<string, void> {
   if (at !== bytes.length - 1) throw malformed('a ziplist');
 }
 
-/** In a zipmap: a length in 32 bits follows. */
+/** In a zipmap, this byte announces a 32-bit length. */
 const LONG = 0xfe;
 
 /**
- * Redis `zipmap.c`, until 2.4: a count, per field its length and name, the value's length, a count of unused
- * bytes, the value and those, 0xff.
+ * Decodes a zipmap (Redis's `zipmap.c`, used until 2.4): a count, the fields, and 0xff. Each field has its
+ * name's length, its name, the value's length, a count of unused bytes, the value, and the unused bytes.
  */
 export function* zipmap(bytes: Buffer): Generator<string, void> {
   let at = 1;

@@ -15,12 +15,12 @@ import {
   writeUnexpiredHash,
 } from './value-encoders.js';
 
-/** See `Audience`. */
+/** The format of a backup file. `Audience` says which servers read each. */
 export type RdbFormat = 'redis-8' | 'redis-7';
 
 /**
- * The header is written before any key is known. Redis goes by the type of a value, not by this number: so a
- * file loads in Redis 7.4 and 8.0 too, unless a stream has producers.
+ * The RDB version in each format's header, which is written before any key is known. Redis decodes a value by
+ * its type and not by this number, so a file also loads in Redis 7.4 and 8.0, unless a stream has producers.
  */
 const VERSIONS = { 'redis-8': VERSION_WITH_FIELD_EXPIRY, 'redis-7': VERSION_WITH_STREAMS } as const;
 
@@ -30,12 +30,15 @@ const EXPIRY_MS = 0xfc;
 const SELECT = 0xfe;
 const END = 0xff;
 
-/** Elements looked at for one of RingKV's own fields. */
+/** Hash fields examined for each `field-expiries` AUX field, which so holds at most this many expiries. */
 const ELEMENTS_IN_FIELD = 1000;
 
-/** Writes an RDB file from its beginning to its end. Databases may come in any order, and again. */
+/** Writes an RDB file from beginning to end. Databases may come in any order, and more than once. */
 export class RdbWriter {
-  /** Keys of which the older format holds less than all, by what it lacks. */
+  /**
+   * Counts keys that Redis cannot fully load: hashes whose field expiries, and streams whose producers, the
+   * `redis-7` format leaves to AUX fields, and streams with an entry that crashes Redis before 8.8.
+   */
   readonly lacking = { fieldExpiries: 0, producers: 0, readableEntries: 0 };
   private readonly out = new Output();
   private checksum: Buffer | undefined;
@@ -45,7 +48,7 @@ export class RdbWriter {
     this.out.raw(`REDIS${String(VERSIONS[format]).padStart(4, '0')}`);
   }
 
-  /** Time to `take`. */
+  /** True when enough output is buffered that the caller should call `take`. */
   get isFull(): boolean {
     return this.out.isFull;
   }
@@ -68,13 +71,13 @@ export class RdbWriter {
     writeString(this.out, key, value);
   }
 
-  /** Pauses after each slice. */
+  /** Writes a long string, and yields after each slice. */
   *longString(db: number, key: string, expireAt: number, text: Text): Generator<void> {
     this.beforeKey(db, expireAt);
     yield* writeLongString(this.out, key, text);
   }
 
-  /** Pauses every few milliseconds. */
+  /** Writes a collection, and yields every few milliseconds. */
   *collection(
     db: number,
     key: string,
@@ -90,7 +93,9 @@ export class RdbWriter {
     if (type === STREAM) yield* this.producers(db, key, new Stream(elements));
   }
 
-  /** The same for a large hash of which some fields have expired. At least one must be left. */
+  /**
+   * Writes the unexpired fields of a large hash, yielding as it goes. There must be at least one such field.
+   */
   *unexpiredHash(db: number, key: string, expireAt: number, all: UnexpiredFields): Generator<void> {
     this.beforeKey(db, expireAt);
     yield* writeUnexpiredHash(this.out, key, all, this.format);
@@ -103,7 +108,7 @@ export class RdbWriter {
     }
   }
 
-  /** The bytes so far. */
+  /** Yields the bytes written since the last call, and adds them to the checksum. */
   *take(): Generator<Buffer> {
     for (const bytes of this.out.take()) {
       this.checksum = crc64(bytes, this.checksum);
@@ -111,7 +116,7 @@ export class RdbWriter {
     }
   }
 
-  /** The last bytes. */
+  /** Yields the remaining bytes, the end marker and the checksum. */
   *end(): Generator<Buffer> {
     this.out.byte(END);
     yield* this.take();
@@ -149,7 +154,7 @@ export class RdbWriter {
     const head = { kind: 'producers', db, key, seconds: state.seconds, most: state.most } as const;
     this.ownField({ ...head, entries: [] });
     for (const [producer, own] of state.entries) {
-      // XIDMPRECORD takes no others.
+      // XIDMPRECORD accepts only ids of entries that are still in the stream.
       const kept = own.filter(([, id]) => stream.entry(id) !== undefined);
       this.ownField({ ...head, entries: kept.map(([name, id]) => [producer, name, idText(id)]) });
       yield;

@@ -2,64 +2,79 @@ import type { CollectionType } from '../../../storage/values/index.js';
 import { Refusal } from '../../connections/resp/index.js';
 import { MAX_LZF_GROWTH, unpackLzf } from './string.js';
 
-/** First bytes of lengths in 32 and 64 bits, and of strings that are no plain bytes. */
+/**
+ * First bytes that announce a 32-bit or 64-bit length, or a string stored as an integer or compressed with
+ * LZF.
+ */
 const LENGTH_32 = 0x80;
 const LENGTH_64 = 0x81;
 const INTEGER_8 = 0xc0;
 const INTEGER_32 = 0xc2;
 const LZF = 0xc3;
-/** The most that a dump may hold once it is unpacked, because it is read in one go. */
+/** Default limit on the decoded size of a dump, which is needed because a dump is decoded without pausing. */
 const MOST_DUMPED_BYTES = 16 << 20;
 export const DUMP_TOO_LARGE =
   'ERR the value is too large: a dump of a hash, list or set may be 16 MB at most';
 
 const NOTHING = Buffer.alloc(0);
 
-/** Of a set the value says nothing, of a list the name. Those of a stream are as in `stream-layout.ts`. */
+/**
+ * An element of a decoded collection. A set leaves the value empty, and a list the name. A stream's elements
+ * follow `stream-layout.ts`.
+ */
 export type DumpedElement = readonly [name: string, value: string, expireAt?: number];
 
-/** A collection out of a dump. */
+/** A collection decoded from a dump or an RDB file. */
 export interface DumpedCollection {
   readonly type: CollectionType;
   readonly elements: readonly DumpedElement[];
 }
 
 /**
- * A decoder at work. It yields what it finds on the way, and `undefined` when it waits for the reader to be
- * fed. So one decoder serves a dump, which is there whole, and a file, which comes in chunks.
+ * A running decoder. It yields the things that it decodes, and `undefined` when the reader needs more input.
+ * So one decoder serves both a dump, which is complete in memory, and a file, which arrives in chunks.
  */
 export type Reading<Result, Found = never> = Generator<Found | undefined, Result, void>;
 
-/** The bytes are not what their format says. */
+/** Thrown when the bytes violate their format. */
 export class Damage extends Error {}
 
-/** Reads one thing after the other. Nothing is allocated for bytes that were only announced. */
+/**
+ * Reads the basic RDB encodings in sequence. It allocates no memory for a declared length before the bytes
+ * arrive.
+ */
 export class Reader {
-  /** Set when a string of more than `mostBytes` was passed over, and given as empty. */
+  /**
+   * Set when something exceeded a size limit and was skipped. A string longer than `mostBytes` is returned as
+   * empty.
+   */
   isTooLarge = false;
-  /** Damage inside the value that is being read. The value's end can still be found, so a file can go on. */
+  /**
+   * Describes damage inside the current value, if any. The value's end can still be found, so the rest of a
+   * file stays readable.
+   */
   flaw: string | undefined;
-  /** Bytes that were read and let go, before `bytes`. */
+  /** Number of consumed bytes that were discarded from the front of `bytes`. */
   private dropped = 0;
-  /** The decoder goes on when so many bytes are unread. */
+  /** Number of unread bytes that the waiting decoder needs to continue. */
   private wanted = 0;
   private waiting: Buffer[] = [];
   private waitingBytes = 0;
 
   constructor(
     public bytes: Buffer = NOTHING,
-    /** That a string may come to when it is unpacked. */
+    /** Maximum length of a string after decompression. */
     readonly mostBytes = MOST_DUMPED_BYTES,
-    /** By default behind the type that a dump begins with. */
+    /** Read position in `bytes`. The default skips the type byte that a dump begins with. */
     private at = 1,
   ) {}
 
-  /** How many bytes it has read. */
+  /** Total number of bytes consumed. */
   get position(): number {
     return this.dropped + this.at;
   }
 
-  /** How many bytes it was given. */
+  /** Total number of bytes received, whether consumed or not. */
   get received(): number {
     return this.dropped + this.bytes.length + this.waitingBytes;
   }
@@ -68,7 +83,10 @@ export class Reader {
     return this.at === this.bytes.length;
   }
 
-  /** Whether the decoder can go on. If so, `bytes` up to the position are let go. */
+  /**
+   * Adds a chunk of input, and returns whether the decoder has enough to continue. If so, the consumed bytes
+   * are discarded.
+   */
   feed(chunk: Buffer): boolean {
     this.waiting.push(chunk);
     this.waitingBytes += chunk.length;
@@ -81,7 +99,7 @@ export class Reader {
     return true;
   }
 
-  /** What the next `feed` may let go. */
+  /** Returns the consumed bytes that are still buffered, which the next `feed` may discard. */
   alreadyRead(): Buffer {
     return this.bytes.subarray(0, this.at);
   }
@@ -91,7 +109,7 @@ export class Reader {
     return Buffer.concat([this.bytes.subarray(this.at), ...this.waiting]);
   }
 
-  /** The next byte, which stays unread. */
+  /** Returns the next byte without consuming it. */
   *peek(): Reading<number> {
     if (this.lacks(1)) yield;
     return this.bytes[this.at];
@@ -123,7 +141,7 @@ export class Reader {
     }
   }
 
-  /** The bytes before the next line feed, which is read too. */
+  /** Consumes a line, and returns it without the line feed. Throws if it is longer than `mostBytes`. */
   *line(mostBytes: number): Reading<string> {
     for (let length = 0; length <= mostBytes; length++) {
       if (this.lacks(length + 1)) yield;
@@ -134,7 +152,7 @@ export class Reader {
     throw new Damage('a line does not end');
   }
 
-  /** Redis `rdbLoadLen`: in 6, 14, 32 or 64 bits. */
+  /** Reads a length of 6, 14, 32 or 64 bits, like Redis's `rdbLoadLen`. */
   *length(): Reading<number> {
     if (this.lacks(1)) yield;
     const first = this.bytes[this.at++];
@@ -148,15 +166,15 @@ export class Reader {
     throw new Damage(`no length begins with the byte ${first}`);
   }
 
-  /** A length with all its 64 bits. */
+  /** Reads a length without losing precision: one in the 64-bit encoding is returned as a bigint. */
   *unsigned(): Reading<number | bigint> {
     if ((yield* this.peek()) !== LENGTH_64) return yield* this.length();
     return (yield* this.take(9)).readBigUInt64BE(1);
   }
 
   /**
-   * As `string`, without the cost of a generator; undefined: it is not short, plain and at hand, and stays
-   * unread.
+   * A fast path for `string` that avoids a generator. Returns undefined, and consumes nothing, unless the
+   * string is short, stored as plain bytes and fully buffered.
    */
   shortString(): string | undefined {
     const { bytes, at } = this;
@@ -168,7 +186,10 @@ export class Reader {
     return bytes.latin1Slice(start, this.at);
   }
 
-  /** Redis `rdbGenericLoadStringObject`: bytes, an integer in 1, 2 or 4, or LZF. */
+  /**
+   * Reads a string, like Redis's `rdbGenericLoadStringObject`: plain bytes, an integer of 1, 2 or 4 bytes, or
+   * LZF data.
+   */
   *string(): Reading<string> {
     if (this.lacks(1)) yield;
     const first = this.bytes[this.at];
@@ -179,7 +200,7 @@ export class Reader {
     if (first === LZF) this.at++;
     const stored = yield* this.length();
     const length = first === LZF ? yield* this.length() : stored;
-    // LZF adds one byte to 32 at worst.
+    // At worst, LZF adds one byte for every 32.
     if (length > stored * MAX_LZF_GROWTH || stored > 2 * length)
       throw new Damage('a compressed string declares an impossible length');
     if (length > this.mostBytes) {
@@ -193,20 +214,25 @@ export class Reader {
     return text;
   }
 
-  /** Unix ms. */
+  /** Reads a time in Unix ms, stored as a signed 64-bit little-endian integer. */
   *time(): Reading<number> {
     const bytes = yield* this.take(8);
     return bytes.readInt32LE(4) * 2 ** 32 + bytes.readUInt32LE(0);
   }
 
-  /** If so, the decoder has to yield. */
+  /**
+   * Whether fewer than `length` unread bytes are in `bytes`. If so, the decoder must yield until it is fed.
+   */
   private lacks(length: number): boolean {
     this.wanted = length;
     return this.at + length > this.bytes.length;
   }
 }
 
-/** Runs a decoder over bytes that are all there, and hands over what it finds. */
+/**
+ * Runs a decoder whose input is complete, passes each thing that it yields to `onFound`, and returns its
+ * result.
+ */
 export function readAll<Result, Found>(
   reading: Reading<Result, Found>,
   onFound?: (found: Found) => void,
@@ -219,7 +245,10 @@ export function readAll<Result, Found>(
   }
 }
 
-/** What `read` makes of a value with its type in front; 'other': of a type there is not here, or damaged. */
+/**
+ * Decodes a value that starts with its type byte, using `read`. Returns 'other' if the value is damaged or
+ * its type is unsupported, and throws a `Refusal` if it is too large.
+ */
 export function readValue<T>(value: Buffer, read: (reader: Reader) => T, mostBytes?: number): T | 'other' {
   const reader = new Reader(value, mostBytes);
   let found: T | 'other' = 'other';
@@ -229,11 +258,14 @@ export function readValue<T>(value: Buffer, read: (reader: Reader) => T, mostByt
     if (!(error instanceof Damage)) throw error;
   }
   if (reader.isTooLarge) throw new Refusal(DUMP_TOO_LARGE);
-  // Bytes behind all that we know of a value would be lost without a word.
+  // Reject a value with trailing bytes, whose data would otherwise be lost silently.
   return reader.isUsedUp && reader.flaw === undefined ? found : 'other';
 }
 
-/** A string of an RDB file, and where it ends; undefined: it is no string. */
+/**
+ * Decodes the RDB string at `start`, and returns it with its end offset. Returns 'too long' if it exceeds
+ * `maxBytes`, and undefined if it is malformed.
+ */
 export function stringAt(
   bytes: Buffer,
   start: number,
@@ -249,7 +281,10 @@ export function stringAt(
   }
 }
 
-/** For an error from unpacking a string that was read whole: see `Reader.flaw`. */
+/**
+ * Records a `Damage` error in `reader.flaw`, and rethrows any other error. Use it for errors inside a string
+ * that was read completely, after which reading can continue.
+ */
 export function noteFlaw(reader: Reader, error: unknown): void {
   if (!(error instanceof Damage)) throw error;
   reader.flaw ??= error.message;

@@ -37,18 +37,18 @@ export const STREAM_TYPES: ReadonlySet<number> = new Set([
 ]);
 
 /**
- * A group is held whole, since its consumers follow its pending entries; so are the producers, and one entry.
- * With more bytes than this in memory, the stream is too large.
+ * Memory limit for a part of a stream that must be held whole: one entry, the producers, or one consumer
+ * group (whose consumers follow its pending entries). Beyond it, the stream counts as too large.
  */
 const MOST_HELD_BYTES = 512 << 20;
-/** About what each thing that is held takes beside its text. */
+/** Estimated memory that each buffered item takes besides its text. */
 const HELD_OVERHEAD_BYTES = 128;
 
 type Part = readonly [name: string, value: string];
 
 /**
- * Yields the entries in the order of their ids, the facts, each group with its consumers and pending entries,
- * and the producers.
+ * Decodes a stream into collection elements: the entries in id order, the stream's metadata, each consumer
+ * group with its consumers and pending entries, and the IDMP producers.
  */
 export function* streamElements(reader: Reader, rdbType: number): Reading<void, Part> {
   const { length, lastId, maxDeleted, added } = yield* entriesAndFacts(reader, rdbType);
@@ -61,7 +61,7 @@ export function* streamElements(reader: Reader, rdbType: number): Reading<void, 
   if (producers !== undefined) yield* producerElements(producers);
 }
 
-/** Whether a value that begins with this byte is a stream that tells of its producers. */
+/** Whether this RDB type is a stream format that includes IDMP producers. */
 export function tellsOfProducers(rdbType: number): boolean {
   return rdbType === SINCE_8_6 || rdbType === SINCE_8_8;
 }
@@ -70,7 +70,10 @@ function* idAt(reader: Reader): Reading<string> {
   return idOf(yield* reader.unsigned(), yield* reader.unsigned());
 }
 
-/** Counts what is held, and says whether there is room for one more thing with this text. */
+/**
+ * Returns a function that charges one buffered text against `MOST_HELD_BYTES`, and returns whether it fits.
+ * If not, `reader.isTooLarge` is set.
+ */
 function holder(reader: Reader): (text: string) => boolean {
   let left = MOST_HELD_BYTES;
   return ({ length }) => {
@@ -102,14 +105,14 @@ export function* entriesAndFacts(reader: Reader, rdbType: number): Reading<Facts
     reader.flaw ??= `a stream declares ${length} entries, but has ${found}`;
   const lastId = yield* idAt(reader);
   if (rdbType === SINCE_5) return { length, lastId, maxDeleted: FIRST_ID, added: length };
-  // That of the first entry.
+  // Skip the id of the first entry.
   yield* idAt(reader);
   return { length, lastId, maxDeleted: yield* idAt(reader), added: yield* reader.length() };
 }
 
 /**
- * One node of Redis's tree: entries whose ids are told from the first, which may share its fields. Returns
- * their number.
+ * Yields the live entries of one node of Redis's radix tree, and returns their number. Their ids are stored
+ * relative to the node's key, and they may share the field names at the node's start.
  */
 function* entriesIn(reader: Reader, key: string, packed: string): Generator<Part, number> {
   if (key.length !== FIRST_ID.length) throw new Damage('a node of a stream has no id');
@@ -126,7 +129,7 @@ function* entriesIn(reader: Reader, key: string, packed: string): Generator<Part
     while (some.length < count && holds(some.at(-1) ?? '')) some.push(next());
     return some;
   };
-  // How many entries it has, and how many deleted ones.
+  // Skip the counts of live and deleted entries.
   many(2);
   const shared = many(Number(next()));
   next();
@@ -186,7 +189,10 @@ function* groupIn(reader: Reader, rdbType: number): Reading<DumpedGroup> {
   };
 }
 
-/** Reads which of a group's pending entries belong to this consumer. */
+/**
+ * Reads the ids of a consumer's pending entries, and assigns those entries to it, or to no consumer if it is
+ * undefined.
+ */
 function* deliver(
   reader: Reader,
   pending: Map<string, Pending>,
@@ -205,7 +211,7 @@ function* groupElements({ name, lastId, read, consumers, pending }: DumpedGroup)
   for (const one of pending) yield [ofGroup(PENDING, name) + one.id, encodeDelivery(one)];
 }
 
-/** What follows the groups; undefined: nothing does in this type. */
+/** Reads the IDMP producers that follow the consumer groups. Returns undefined if this RDB type has none. */
 export function* producersIn(reader: Reader, rdbType: number): Reading<ProducerState | undefined> {
   if (!tellsOfProducers(rdbType)) return undefined;
   const [seconds, most] = [yield* reader.length(), yield* reader.length()];
@@ -218,7 +224,7 @@ export function* producersIn(reader: Reader, rdbType: number): Reading<ProducerS
     if (holds(producer)) entries.set(producer, own);
     for (let left = yield* reader.length(); left > 0; left--) {
       const one: Part = [yield* reader.string(), yield* idAt(reader)];
-      // Its elements repeat the producer's name.
+      // Count the producer's name each time, because each of its stored elements repeats it.
       if (holds(producer + one[0])) own.push(one);
     }
   }

@@ -22,25 +22,30 @@ import {
   UNKNOWN,
 } from './stream-format.js';
 
-/** The first RDB version with `SINCE_7_0`. */
+/** The first RDB version that has the stream type `SINCE_7_0`. */
 export const VERSION_WITH_STREAMS = 10;
-/** Redis 7.0 refuses it; Redis 8 and Valkey 9 take it. */
+/** An RDB version that Redis 7.0 refuses, and that Redis 8 and Valkey 9 accept. */
 const VERSION_AFTER_7_0 = 11;
-/** The first with `SINCE_8_6`. */
+/** The first RDB version that has the stream type `SINCE_8_6`, with IDMP producers. */
 const VERSION_WITH_PRODUCERS = 13;
-/** That of Redis 8.8, the first that reads a disputed length as it is written here (`isDisputed`). */
+/**
+ * The RDB version of Redis 8.8, the first Redis that reads all listpack entry lengths as they are written
+ * here (see `isDisputed`).
+ */
 export const VERSION_WITH_SHORT_LENGTHS = 14;
-/** Of a text of 4,096 bytes or more in a listpack. */
+/** Size of the listpack header of a string of 4,096 bytes or more. */
 const LONG_HEAD_BYTES = 5;
 
-/** Redis keeps so many entries together, */
+/** Most entries in one node (listpack) of an encoded stream, as in Redis. */
 const NODE_ENTRIES = 100;
-/** or fewer if they take more than this. */
+/** A node of an encoded stream ends early once its entries reach this many bytes. */
 const NODE_BYTES = 256 * 1024;
 
-/** Entries take long for their bytes, so the encoder also pauses after so many nodes. */
+/**
+ * The encoder also pauses after this many nodes, because stream entries are slow to encode for their size.
+ */
 const NODES_AT_ONCE = 5;
-/** A pass that writes nothing pauses after so many entries. */
+/** A pass that only reads entries, and so never fills the output, pauses after this many. */
 const LOOKS_AT_ONCE = 2000;
 
 type Group = Omit<DumpedGroup, 'pending'> & { readonly pending: Iterable<Pending> };
@@ -81,7 +86,7 @@ export function* writeStream(
   return Math.max(version, VERSION_WITH_PRODUCERS);
 }
 
-/** The index behind the last entry of each node. */
+/** Divides the stream into nodes, and returns for each the index just after its last entry. */
 function* nodeEnds(stream: Stream): Generator<void, number[]> {
   const ends: number[] = [];
   for (let start = 0; start < stream.length; start += NODE_ENTRIES) {
@@ -99,7 +104,8 @@ function* nodeEnds(stream: Stream): Generator<void, number[]> {
 }
 
 export function versionFor(entries: readonly Entry[]): number {
-  // An older Redis would take it unchecked, and crash when it reads the entry.
+  // The higher version makes an older Redis refuse the dump. Otherwise it would accept it unchecked, and
+  // crash when it reads the entry.
   return entries.some(hasDisputedText) ? VERSION_WITH_SHORT_LENGTHS : VERSION_WITH_STREAMS;
 }
 
@@ -161,7 +167,10 @@ function writeId(out: Output, id: string): void {
   for (const half of halvesOf(id)) out.unsigned(BigInt(half));
 }
 
-/** A listpack with the fields of the first entry in front, which those that have the same do not repeat. */
+/**
+ * Encodes entries as the listpack of one stream node. It begins with the first entry's field names, which
+ * entries with the same fields omit.
+ */
 function packedEntries(entries: readonly Entry[]): Buffer {
   const all = entries.map(([id, payload]) => ({
     halves: halvesOf(id).map(BigInt),
@@ -192,8 +201,8 @@ function difference(a: bigint, b: bigint): bigint {
 
 function packedItem(item: string | bigint): Buffer {
   const body = typeof item === 'string' ? packedText(item) : packedInteger(item);
-  // Its length once more, to be read from behind: 7 bits in each byte, of which all but the first have the
-  // highest bit.
+  // The trailing length, which is read backwards. Each byte holds 7 bits, and all but the first have the high
+  // bit set.
   const back: number[] = [];
   let left = body.length;
   for (; left > 0x7f; left >>>= 7) back.unshift((left & 0x7f) | 0x80);

@@ -1,4 +1,4 @@
-// The dump of a stream, made over for a server that cannot take it as it is.
+// Converts the dump of a stream for a server that cannot restore it as it is.
 
 import { ENTRY } from '../../../storage/values/index.js';
 import { type Entry, entryTexts, idText, type Memory, producerElements } from '../../streams/index.js';
@@ -9,15 +9,18 @@ import { versionFor, writeGroups } from './stream-encoder.js';
 import { type DumpedGroup, SINCE_5, SINCE_7_0 } from './stream-format.js';
 import { packedLength } from './string.js';
 
-/** A stream in the words of commands. */
+/** A stream split into the arguments of the commands that rebuild it. */
 export interface SplitStream {
-  /** The value of one that has only its groups and producers, and takes any id. */
+  /**
+   * RDB value of a stream with only the consumer groups and producers. Its last id is 0-0, so the entries can
+   * be added.
+   */
   readonly groups: readonly Buffer[];
-  /** What XADD takes for each. */
+  /** XADD's arguments for each entry: the id, then the fields and values. */
   readonly entries: readonly (readonly string[])[];
-  /** What XSETID takes. */
+  /** XSETID's arguments after the key. */
   readonly facts: readonly string[];
-  /** What XCFGSET takes; undefined: the stream never had a producer. */
+  /** The IDMP settings for XCFGSET, or undefined if the stream never had a producer. */
   readonly memory: Memory | undefined;
 }
 
@@ -27,7 +30,7 @@ export function splitStream(reader: Reader): SplitStream {
   const { lastId, maxDeleted, added } = readAll(entriesAndFacts(reader, type), ([name, payload]) => {
     entries.push([idText(name.slice(ENTRY.length)), ...entryTexts(payload)]);
   });
-  // No nodes, no entries, and 0-0 for each id.
+  // An empty stream: no nodes, no entries, and 0-0 for each id.
   const empty = type === SINCE_5 ? [Buffer.alloc(4)] : [Buffer.alloc(8), packedLength(added)];
   const rest = reader.bytes.subarray(reader.position);
   readAll(groupsIn(reader, type));
@@ -40,7 +43,7 @@ export function splitStream(reader: Reader): SplitStream {
   };
 }
 
-/** The same stream for a server that knows no producers. */
+/** Re-encodes a stream in Redis 7.0's format, for a server that does not know IDMP producers. */
 export function withoutProducers(reader: Reader): Packed {
   const [type] = reader.bytes;
   const entries: Entry[] = [];

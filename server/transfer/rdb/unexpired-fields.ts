@@ -1,16 +1,16 @@
 import { type LargeElements, textOf } from '../../../storage/values/index.js';
 import { CollectionView, portionOf } from '../../execution/table/index.js';
 
-/** `expireAt`: Unix ms, or 0 for never. */
+/** A hash field. `expireAt` is in Unix ms, or 0 for no expiry. */
 export type Field = readonly [name: string, value: string, expireAt: number];
 
 /**
- * The fields of a large hash that are alive at one moment. Only one portion of the hash is in memory at a
- * time.
+ * The fields of a large hash that have not expired at a given time. Only one portion of the hash is in memory
+ * at once.
  */
 export class UnexpiredFields {
   size = 0;
-  /** When the first of them expires; 0: none does. */
+  /** The earliest expiry among the unexpired fields, in Unix ms, or 0 if none has an expiry. */
   firstExpiry = 0;
 
   private constructor(
@@ -18,7 +18,7 @@ export class UnexpiredFields {
     private readonly now: number,
   ) {}
 
-  /** Counts them, and pauses after each portion. `now`: Unix ms. */
+  /** Counts the fields that are unexpired at `now` (Unix ms), and yields after each portion of the hash. */
   static *of(all: LargeElements, now: number): Generator<void, UnexpiredFields> {
     const fields = new UnexpiredFields(all, now);
     for (const portion of fields.portions()) {
@@ -30,7 +30,7 @@ export class UnexpiredFields {
     return fields;
   }
 
-  /** A portion may be empty. */
+  /** Yields the unexpired fields in portions. A portion is empty if all its fields have expired. */
   *portions(): Iterable<readonly Field[]> {
     const { all, now } = this;
     const most = portionOf(new CollectionView(all));

@@ -1,4 +1,4 @@
-// A decoded collection in the words of commands, for `ringkv export` and `ringkv import`.
+// Turns a decoded collection into commands, for `ringkv export` and `ringkv import`.
 
 import {
   type CollectionType,
@@ -24,8 +24,8 @@ import { writeCollection } from './value-encoders.js';
 type Element = DumpedCollection['elements'][number];
 
 /**
- * The commands of a type: `add` takes `argumentsOf` each element, and `count` counts them. XADD takes one
- * entry only.
+ * The commands for one collection type. `add` adds elements, each given by `argumentsOf`, and `count` returns
+ * their number. XADD takes only one entry at a time.
  */
 export interface TypeCommands {
   readonly add: string;
@@ -52,15 +52,15 @@ export function fieldExpiryCommands(key: string, elements: readonly Element[]): 
   );
 }
 
-/** A dump for RingKV's RESTORE. */
+/** Encodes a decoded collection as a dump for RingKV's RESTORE. */
 export function dumpOf({ type, elements }: DumpedCollection): string {
   const listed = new ListedElements(type === STREAM ? elements.toSorted(byName) : elements);
   return framed(...packed((out) => writeCollection(out, undefined, type, listed, 'redis-8')));
 }
 
 /**
- * A stream as its entries, a stream that has all else and takes any id, and what XSETID takes once the
- * entries are in it.
+ * Splits a stream into its `entries`, the `rest` (a stream with everything else, whose last id is 0-0), and
+ * the `facts` to pass to XSETID once the entries are added.
  */
 export function streamParts({ elements }: DumpedCollection): {
   readonly entries: readonly Element[];
@@ -81,7 +81,7 @@ export function streamParts({ elements }: DumpedCollection): {
 
 const byName = ([a]: Element, [b]: Element): number => (a < b ? -1 : Number(a > b));
 
-/** Decoded elements as the encoders look at them. */
+/** Presents a list of decoded elements through the `Elements` interface that the encoders use. */
 class ListedElements implements Elements {
   readonly large = undefined;
   private index: ReadonlyMap<string, Element> | undefined;

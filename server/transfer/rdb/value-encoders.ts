@@ -5,24 +5,24 @@ import type { DumpedCollection } from './reader.js';
 import { writeStream } from './stream-encoder.js';
 import type { UnexpiredFields } from './unexpired-fields.js';
 
-/** The plainest encoding of each type: every Redis reads it. */
+/** The RDB type numbers of the simplest encoding of each data type, which every Redis reads. */
 export const RDB_STRING = 0;
 const RDB_TYPES = { [LIST]: 1, [SET]: 2, [SORTED_SET]: 3, [HASH]: 4 } as const;
-/** Hashes with fields that expire: of Redis since 7.4, and of Valkey 9. */
+/** RDB types of hashes with field expiries: in Redis since 7.4, and in Valkey 9. */
 const EXPIRING = 24;
 const VALKEY_EXPIRING = 22;
 
-/** Of the RDB format: every Redis since 2.6 takes it. */
+/** The lowest RDB version that our dumps declare. Every Redis since 2.6 accepts it. */
 export const FIRST_VERSION = 6;
-/** The first that has fields of hashes that expire. */
+/** The first RDB version with expiries of hash fields. */
 export const VERSION_WITH_FIELD_EXPIRY = 12;
-/** Valkey's first that has them. */
+/** Valkey's first RDB version with expiries of hash fields. */
 export const VALKEY_VERSION = 80;
 
-/** Lengths of a score's text from here on mean NaN and the infinities. */
+/** In the length byte of a score's text, this and higher values stand for NaN and the infinities. */
 const NOT_A_LENGTH = 253;
 
-/** `key` undefined: in a dump. */
+/** Writes a string value. `key` is undefined for a dump, which has no key. */
 export function writeString(out: Output, key: string | undefined, text: string): void {
   out.head(RDB_STRING, key);
   out.string(text);
@@ -54,7 +54,10 @@ export function* writeCollection(
   return first === 0 ? FIRST_VERSION : VERSION_WITH_FIELD_EXPIRY;
 }
 
-/** Pauses after each portion, because many may have no field left. */
+/**
+ * Writes the unexpired fields of a large hash. It yields after each portion, not only when the output is
+ * full, because many portions may have no field left.
+ */
 export function* writeUnexpiredHash(
   out: Output,
   key: string,
@@ -85,7 +88,7 @@ function writeHead(
   out.length(size);
 }
 
-/** When the first field of a hash expires; 0: none does. */
+/** Returns the earliest expiry of a hash's fields in Unix ms, or 0 if none has an expiry. */
 export function firstExpiryOf(elements: Elements): number {
   if (elements.large !== undefined) return elements.large.firstExpiry;
   let first = 0;
@@ -96,7 +99,7 @@ export function firstExpiryOf(elements: Elements): number {
   return first;
 }
 
-/** A hash with fields that expire: each field's expiry follows its value. */
+/** Writes a hash with field expiries in Valkey's format, where each field's expiry follows its value. */
 export function* writeValkeyHash(out: Output, { elements }: DumpedCollection): Encoding {
   out.byte(VALKEY_EXPIRING);
   out.length(elements.length);

@@ -2,14 +2,14 @@ import { splitArguments } from '../../../connections/resp/index.js';
 import { ReadError } from '../file/read-error.js';
 
 /**
- * Redis's own lines are far shorter, and it drops those of its history after each rewrite. A longer file is
- * no manifest.
+ * A longer file is rejected as a manifest. Real ones are far shorter, since Redis drops their history lines
+ * after each rewrite.
  */
 export const MOST_MANIFEST_BYTES = 1 << 20;
 
 /**
- * Redis `aofLoadManifestFromFile`. The files of a multi-part AOF in the order of loading: the base, then the
- * increments, and none of the history.
+ * Parses the manifest of a multi-part AOF, like Redis's `aofLoadManifestFromFile`. Returns the file names in
+ * loading order: the base, then the increments. History files are omitted.
  */
 export function filesOfManifest(bytes: Buffer): string[] {
   let base: string | undefined;

@@ -5,17 +5,18 @@ import { HEADER, HEADER_BYTES, RdbParser } from '../file/read-rdb.js';
 import { type LoggedCommand, MOST_HELD_BYTES, readCommands, sizeOfCommand } from './read-commands.js';
 
 /**
- * Hex digits with which a server ends a file that it sends without a length. `redis-cli --rdb -` passes them
- * on.
+ * Length of the hex marker that ends an RDB file which a server sends without a length. `redis-cli --rdb -`
+ * leaves the marker in its output.
  */
 const END_MARK_BYTES = 40;
 
 export type AofItem = RdbItem | LoggedCommand;
 
 /**
- * Yields one file of an AOF in batches: the items of its RDB preamble, if it has one, and then its commands.
- * So it reads a plain RDB file too. The first command is a SELECT, and a transaction comes whole, in one
- * batch, or not at all. An unfinished end throws a `ReadError` of the kind `cut tail`.
+ * Yields one file of an AOF in batches: the items of its RDB preamble, if any, and then its commands. So it
+ * also reads a plain RDB file. The first command is always a SELECT, and a transaction comes whole in one
+ * batch, or not at all. An incomplete last command or transaction throws a `ReadError` with the fault
+ * `cut tail`.
  */
 export async function* readAof(
   source: AsyncIterable<Buffer>,
@@ -38,7 +39,7 @@ const isNamed = ({ argv: [name] }: LoggedCommand, expected: string): boolean =>
 async function* wholeTransactions(
   batches: AsyncIterable<LoggedCommand[]>,
 ): AsyncGenerator<LoggedCommand[], void> {
-  /** From MULTI on. */
+  /** The commands of the unfinished transaction, starting with its MULTI. */
   let open: LoggedCommand[] = [];
   let openBytes = 0;
   let isFirst = true;
@@ -51,7 +52,7 @@ async function* wholeTransactions(
         ready.push({ ...batch[0], end: batch[0].offset, argv: ['SELECT', '0'] });
       isFirst = false;
       for (const command of batch) {
-        // Redis answers a second MULTI, and an EXEC without one, with an error and goes on.
+        // Skip a nested MULTI, and an EXEC without MULTI. Redis answers them with an error and continues.
         if (isNamed(command, open.length === 0 ? 'exec' : 'multi')) continue;
         if (open.length === 0 && !isNamed(command, 'multi')) ready.push(command);
         else {

@@ -5,30 +5,34 @@ import { Damage, Reader, type Reading } from '../reader.js';
 /** A command of an AOF, or of a replication stream. */
 export interface LoggedCommand {
   readonly kind: 'command';
-  /** Of its first byte, and of the one behind its last. */
+  /** `offset` is the position of the command's first byte, and `end` the position just after its last. */
   readonly offset: number;
   readonly end: number;
-  /** Bytes (latin1); never empty. */
+  /** The command's name and arguments as latin1 strings. The array is never empty. */
   readonly argv: string[];
 }
 
 /**
- * A command or transaction that takes more in memory is an error. Redis lets a client send no more either.
+ * A command or transaction that takes more memory than this is an error. Redis allows a client no more
+ * either.
  */
 export const MOST_HELD_BYTES = 1 << 30;
-/** About what an argument takes in memory beside its bytes. */
+/** Estimated memory that an argument takes besides its bytes. */
 const OVERHEAD_BYTES = 32;
-/** Of a line that tells a length, and of an annotation such as `#TS:1700000000`. */
+/** Maximum lengths of a RESP length line, and of an annotation line such as `#TS:1700000000`. */
 const LENGTH_LINE_BYTES = 16;
 const ANNOTATION_BYTES = 1024;
-/** So much of an unfinished argument is searched for whole commands. */
+/**
+ * When the input ends inside an argument, this much of the argument is searched for further commands, which
+ * would show that its length is damaged.
+ */
 const SEARCHED_BYTES = 1 << 20;
 const NEXT_COMMAND = /\r\n\*\d+\r\n\$\d+\r\n[A-Za-z]+\r\n/;
 
 /**
- * Yields commands in RESP in batches, each as soon as it is whole, or throws a `ReadError`. Offsets count
- * from `offset`. Annotations are passed over. The source is left open. Unlike `RequestDecoder`, which
- * forgives what Redis forgives a client, this takes nothing but well-formed arrays.
+ * Parses RESP commands, and yields them in batches as soon as they are complete, or throws a `ReadError`.
+ * Offsets start at `options.offset`. Annotations are skipped, and the source is left open. Unlike
+ * `RequestDecoder`, which is as lenient as Redis is with clients, this accepts only well-formed arrays.
  */
 export async function* readCommands(
   source: AsyncIterable<Buffer>,
@@ -44,7 +48,7 @@ export function sizeOfCommand({ offset, end, argv }: LoggedCommand): number {
 class CommandParser implements Parser<LoggedCommand> {
   readonly reader: Reader;
   readonly sizeOf = sizeOfCommand;
-  /** Of the command being read. */
+  /** Offset at which the command being read begins. */
   private offset: number;
 
   constructor(
@@ -61,7 +65,7 @@ class CommandParser implements Parser<LoggedCommand> {
 
   cut(): ReadError | undefined {
     if (this.start + this.reader.received === this.offset) return undefined;
-    // Taken for a cut, a wrong length would cost all the commands behind it.
+    // If a damaged length were mistaken for a truncated file, all the commands after it would be lost.
     if (NEXT_COMMAND.test(this.reader.unread().subarray(0, SEARCHED_BYTES).latin1Slice()))
       return this.damaged('an argument of the command there reaches past the end, over other commands');
     return new ReadError('cut', this.offset, 'the command there is incomplete');
@@ -104,7 +108,7 @@ class CommandParser implements Parser<LoggedCommand> {
   }
 }
 
-/** Digits and a carriage return. */
+/** Parses a RESP length, which must be digits followed by a carriage return. */
 function lengthIn(line: string): number {
   if (!/^\d+\r$/.test(line)) throw new Damage('a length in the command there is not a number');
   return Number.parseInt(line, 10);

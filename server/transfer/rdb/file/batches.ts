@@ -2,39 +2,42 @@ import { constants } from 'node:buffer';
 import { Damage, type Reader, type Reading } from '../reader.js';
 import type { ReadError } from './read-error.js';
 
-/** A batch ends when its items take about so many bytes in memory, or when the source has no more at hand. */
+/** A batch ends when its items take about this many bytes in memory, or when the parser needs more input. */
 const BATCH_BYTES = 256 << 10;
 
 export interface ReadOptions {
   /**
-   * A key with a longer string is passed over and reported; a longer argument of a command is an error. By
-   * default V8's longest string.
+   * Longest string to accept; by default V8's limit. A key with a longer string is skipped and reported, and
+   * a longer command argument is an error.
    */
   readonly maxStringBytes?: number;
-  /** Tells the user where `maxStringBytes` comes from, and how to load a longer string. */
+  /** Text for error messages that says where `maxStringBytes` comes from, and how to load a longer string. */
   readonly limitAdvice?: string;
 }
 
 export const maxStringBytesOf = ({ maxStringBytes = Number.POSITIVE_INFINITY }: ReadOptions): number =>
   Math.min(maxStringBytes, constants.MAX_STRING_LENGTH);
 
-/** Makes items of a format's bytes. */
+/** An incremental parser that turns the bytes of a file format into items. */
 export interface Parser<Item> {
   readonly reader: Reader;
   items(): Reading<void, Item>;
-  /** As `Reader.feed`. */
+  /** Adds input, and returns whether parsing can continue, like `Reader.feed`. */
   feed(chunk: Buffer): boolean;
-  /** About what the item takes in memory. */
+  /** Estimates the item's size in memory, in bytes. */
   sizeOf(item: Item): number;
-  /** The source has ended while the parser waits; undefined: it may end here. */
+  /**
+   * Called when the input ends while the parser waits for more. Returns the error, or undefined if the input
+   * may end here.
+   */
   cut(): ReadError | undefined;
   damaged(reason: string): ReadError;
 }
 
 /**
- * Feeds a parser, and yields its items without an `await` for each. All items before a fault come before it
- * is thrown. Returns the bytes that were taken from the source and not read. The source is never closed, so
- * that its owner can read on.
+ * Feeds a parser from the source, and yields its items in batches, to avoid an `await` for each. All items
+ * before a fault are yielded before the error is thrown. Returns the bytes that were taken from the source
+ * but not parsed. The source is never closed, so its owner can continue reading.
  */
 export async function* batchesOf<Item>(
   parser: Parser<Item>,
@@ -75,7 +78,7 @@ function fill<Item>(
   return 'full';
 }
 
-/** false: the source has ended. */
+/** Feeds chunks to the parser until it can continue. Returns false if the source ends first. */
 async function feed<Item>(parser: Parser<Item>, chunks: AsyncIterator<Buffer>): Promise<boolean> {
   for (let chunk = await chunks.next(); !chunk.done; chunk = await chunks.next())
     if (chunk.value.length > 0 && parser.feed(chunk.value)) return true;
@@ -88,7 +91,10 @@ export async function* prepended(bytes: Buffer, chunks: AsyncIterator<Buffer>): 
   for (let chunk = await chunks.next(); !chunk.done; chunk = await chunks.next()) yield chunk.value;
 }
 
-/** At least so many of a source's first bytes, if it has them, and the source from its beginning. */
+/**
+ * Returns at least the first `length` bytes of a source (all, if it is shorter), and a generator of the whole
+ * source from its beginning.
+ */
 export async function peeked(
   source: AsyncIterable<Buffer>,
   length: number,

@@ -1,6 +1,6 @@
 import type { Dumped } from '../dump-format.js';
 
-/** What an RDB file holds. `offset` is where the item begins in the file; texts are bytes (latin1). */
+/** An item of an RDB file. `offset` is where the item begins in the file, and strings hold bytes (latin1). */
 export type RdbItem = RdbHeader | RdbAux | RdbLibrary | RdbKey | Unsupported;
 
 interface RdbHeader {
@@ -11,8 +11,8 @@ interface RdbHeader {
 }
 
 /**
- * Such as `redis-ver`, `repl-offset`, or `lua` with a script. Redis's facts on a slot come as Valkey writes
- * them: `slot-info`.
+ * An AUX field, such as `redis-ver`, `repl-offset`, or `lua` with a script. Redis's slot-info opcode is
+ * reported as the field `slot-info`, which is how Valkey writes it.
  */
 interface RdbAux {
   readonly kind: 'aux';
@@ -28,15 +28,15 @@ interface RdbLibrary {
 }
 
 /**
- * A key, or a piece of a large collection. The pieces follow each other, none is empty, and each repeats the
- * key's facts.
+ * A key, or a piece of a large collection. The pieces are consecutive, none is empty, and each repeats the
+ * key's name and metadata.
  */
 export interface RdbKey {
   readonly kind: 'key';
   readonly offset: number;
   readonly db: number;
   readonly key: string;
-  /** Unix ms, maybe long past; 0: never. */
+  /** The expiry in Unix ms, which may be in the past, or 0 for none. */
   readonly expireAt: number;
   readonly idleMs: number | undefined;
   readonly frequency: number | undefined;
@@ -45,17 +45,15 @@ export interface RdbKey {
   readonly isLast: boolean;
 }
 
-/**
- * Something that was passed over. If pieces of the key came before it, this stands in place of the last one.
- */
+/** An item that the parser skipped. If pieces of the same key came before it, it replaces the last piece. */
 export interface Unsupported {
   readonly kind: 'unsupported';
   readonly offset: number;
   readonly db: number;
-  /** undefined: no key is lost, but something beside the keys, such as a module's own data. */
+  /** The skipped key, or undefined if the item is not a key, such as a module's own data. */
   readonly key: string | undefined;
-  /** As TYPE would say, for example `ReJSON-RL`. */
+  /** The item's type, such as `ReJSON-RL`. For a key it is what TYPE would return. */
   readonly type: string;
-  /** Ends a sentence that begins with the key or the type and a colon. */
+  /** Why the item was skipped, worded to follow `<key or type>: ` in a message. */
   readonly reason: string;
 }

@@ -1,9 +1,11 @@
 /**
- * - `cut`: the bytes end too early.
- * - `cut tail`: so does an AOF, in its last command or transaction. All before `offset` was read and is
- *   whole, as after a crash of Redis.
- * - `damaged`: the bytes are not what the format says.
- * - `foreign`: it is no such file at all, or holds something unknown that cannot be passed over.
+ * Why reading failed.
+ *
+ * - `cut`: the input ends too early.
+ * - `cut tail`: an AOF ends inside its last command or transaction, as after a crash of Redis. Everything
+ *   before `offset` is complete and was read.
+ * - `damaged`: the bytes violate the format.
+ * - `foreign`: the input is not an RDB file or AOF, or holds something unknown that cannot be skipped.
  */
 export type Fault = 'cut' | 'cut tail' | 'damaged' | 'foreign';
 
@@ -11,7 +13,10 @@ export type Fault = 'cut' | 'cut tail' | 'damaged' | 'foreign';
 export class ReadError extends Error {
   constructor(
     readonly fault: Fault,
-    /** In the unpacked bytes, if the file is gzipped; undefined: the fault is of the whole. */
+    /**
+     * Offset of the fault, counted in decompressed bytes if the file is gzipped. Undefined if it concerns the
+     * whole file.
+     */
     readonly offset: number | undefined,
     readonly reason: string,
     file = 'the input',
@@ -25,7 +30,7 @@ export class ReadError extends Error {
     super(`${file} ${verb[fault]}${offset === undefined ? '' : ` at offset ${offset}`}: ${reason}`);
   }
 
-  /** The same, with the file's name in the message. */
+  /** Returns a copy of this error whose message names the file. */
   in(file: string): ReadError {
     return new ReadError(this.fault, this.offset, this.reason, file);
   }

@@ -23,9 +23,9 @@ import {
   skipSlotImport,
 } from './skipped.js';
 
-/** Redis `rdb.h`: what may stand in place of a value's type. */
+/** Opcodes that may appear in place of a value's type byte (Redis's `rdb.h`). */
 const OPCODE = {
-  /** In Valkey's files: slots that were being imported. */
+  /** In Valkey's files this opcode instead lists slots that were being imported. */
   keyMetadata: 243,
   slotInfo: 244,
   library: 245,
@@ -51,22 +51,22 @@ const TYPE_NAMES: Readonly<Record<number, string>> = {
 
 export const HEADER_BYTES = 9;
 export const HEADER = /^(?:REDIS\d{4}|VALKEY\d{3})/;
-/** Those of Redis 8.8 and Valkey 9. A later file is read until something unknown comes. */
+/** The RDB versions of Redis 8.8 and Valkey 9. A newer file is read until something unknown appears. */
 const NEWEST_VERSION = { REDIS: 14, VALKEY: 80 };
 const FIRST_VERSION_WITH_CHECKSUM = 5;
 
-/** A piece of a collection ends with so many elements, or so many bytes of them. */
+/** A collection is yielded in pieces. A piece ends when it reaches this many elements or bytes. */
 const PIECE_ELEMENTS = 1024;
 const PIECE_BYTES = 256 << 10;
-/** About what an item or an element takes in memory beside its texts. */
+/** Estimated memory that an item or an element takes besides its strings. */
 const OVERHEAD_BYTES = 64;
-/** An error shows so much of a key. */
+/** An error message shows at most this many bytes of a key. */
 const NAMED_BYTES = 128;
 
 /**
- * Yields the items of an RDB file in batches, or throws a `ReadError`. The checksum comes last, so the items
- * before it may be damaged. It asks for no chunk behind the file's end, leaves the source open, and returns
- * what the last chunk held behind the end.
+ * Yields the items of an RDB file in batches, or throws a `ReadError`. The checksum is verified only at the
+ * end, so items yielded earlier may be damaged. It reads no chunk after the file's end, leaves the source
+ * open, and returns the bytes that followed the end in the last chunk.
  */
 export function readRdb(
   source: AsyncIterable<Buffer>,
@@ -79,13 +79,13 @@ export class RdbParser implements Parser<RdbItem> {
   readonly reader: Reader;
   private magic: 'REDIS' | 'VALKEY' = 'REDIS';
   private version = 0;
-  /** Of the bytes that the reader has let go. */
+  /** Running CRC-64 of the bytes that the reader has consumed and discarded. */
   private checksum: Buffer | undefined;
   private db = 0;
-  /** Of the item being read. */
+  /** Offset at which the item being read begins. */
   private offset = 0;
   private key: string | undefined;
-  /** What has been said of the next key. */
+  /** Expiry, idle time and access frequency of the next key, from the opcodes that precede it. */
   private expireAt = 0;
   private idleMs: number | undefined;
   private frequency: number | undefined;
@@ -158,7 +158,7 @@ export class RdbParser implements Parser<RdbItem> {
     if (this.version < FIRST_VERSION_WITH_CHECKSUM) return;
     const expected = crc64(this.reader.alreadyRead(), this.checksum);
     const found = yield* this.reader.take(CHECKSUM_BYTES);
-    // Zero: written with `rdbchecksum no`.
+    // A checksum of zero means that the file was written with `rdbchecksum no`.
     if (found.equals(expected) || found.every((byte) => byte === 0)) return;
     throw new ReadError('damaged', this.offset + 1, 'the checksum there does not match the bytes before it');
   }
@@ -221,7 +221,7 @@ export class RdbParser implements Parser<RdbItem> {
 
   private *otherKey(rdbType: number): Reading<void, RdbItem> {
     const { reader } = this;
-    // From this number on, Redis and Valkey give their types different meanings.
+    // From type 22 (`VALKEY_EXPIRING`) on, Redis and Valkey give type numbers different meanings.
     const isKnown = this.magic === 'VALKEY' ? rdbType <= VALKEY_EXPIRING : rdbType !== VALKEY_EXPIRING;
     const type = collectionTypeOf(rdbType);
     const isSkipped = rdbType === TYPE.module || rdbType === TYPE.earlyModule || rdbType === TYPE.array;
@@ -243,7 +243,7 @@ export class RdbParser implements Parser<RdbItem> {
     else throw this.unknown(`a value that only its module, ${yield* moduleName(reader)}, can read`);
   }
 
-  /** As Redis does, it passes over a collection without elements. */
+  /** Yields a collection in pieces. Like Redis, it skips a collection without elements. */
   private *collection(type: CollectionType, rdbType: number): Reading<void, RdbItem> {
     const { reader } = this;
     let elements: DumpedElement[] = [];
@@ -292,7 +292,10 @@ export class RdbParser implements Parser<RdbItem> {
   }
 }
 
-/** Redis takes -1 for never, and any other time before 1970 for past. */
+/**
+ * Converts an RDB expiry to ours, where 0 means none. Redis treats -1 as no expiry, and any other time before
+ * 1970 as expired.
+ */
 function expiryOf(ms: number): number {
   return ms === -1 ? 0 : Math.min(Math.max(ms, 1), Number.MAX_SAFE_INTEGER);
 }

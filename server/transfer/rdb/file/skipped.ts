@@ -1,13 +1,14 @@
-// What RingKV has no place for, read only to find its end and its name.
+// Skips the parts of an RDB file that RingKV does not support. They are parsed only to find their end and
+// name.
 
 import { Damage, type Reader, type Reading } from '../reader.js';
 
-/** A module's names take six bits for each of these. */
+/** The alphabet of module type names. Each letter is stored as a six-bit index into it. */
 const NAME_LETTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_';
 
-/** What a module writes before each thing that it saves. */
+/** The tags that precede each value in a module's data. */
 const MODULE = { end: 0, signed: 1, unsigned: 2, float: 3, double: 4, string: 5 };
-/** What stands before each element of an array. */
+/** The tags that give the kind of each element of a Redis 8.8 array. */
 const ARRAY = { string: 0, integer: 1, double: 2, shortString: 3 };
 
 function nameIn(bits: bigint, letters: number): string {
@@ -15,25 +16,30 @@ function nameIn(bits: bigint, letters: number): string {
   return Array.from({ length: letters }, (_, i) => letter(i)).join('');
 }
 
-/** The name of a module's type, from an id of nine letters and ten bits of version. */
+/** Reads a module type's id, which holds nine letters and a ten-bit version, and returns the name. */
 export function* moduleName(reader: Reader): Reading<string> {
   return nameIn(BigInt(yield* reader.unsigned()) >> 10n, 9);
 }
 
-/** A module's own data. Returns its name; undefined: it is only numbers, as an unused module writes them. */
+/**
+ * Skips a module's auxiliary data. Returns the module type's name, or undefined if the data has no text, as
+ * when the module is unused.
+ */
 export function* skipModuleAux(reader: Reader): Reading<string | undefined> {
   const name = yield* moduleName(reader);
   return (yield* skipModuleData(reader)) ? name : undefined;
 }
 
-/** A module's value. Returns the name of its type. */
+/** Skips a value of a module's type, and returns the type's name. */
 export function* skipModule(reader: Reader): Reading<string> {
   const name = yield* moduleName(reader);
   yield* skipModuleData(reader);
   return name;
 }
 
-/** Redis `rdbLoadCheckModuleValue`. Returns whether the data has any text. */
+/**
+ * Skips a module's data, like Redis's `rdbLoadCheckModuleValue`. Returns whether it has a non-empty string.
+ */
 function* skipModuleData(reader: Reader): Reading<boolean> {
   let hasText = false;
   for (let kind = yield* reader.length(); kind !== MODULE.end; kind = yield* reader.length()) {
@@ -47,8 +53,8 @@ function* skipModuleData(reader: Reader): Reading<boolean> {
 }
 
 /**
- * What modules attach to the next key, since Redis 8.6. Returns the name of the last class: four letters
- * above a byte of version and flags.
+ * Skips the metadata that modules attach to the next key, since Redis 8.6. Returns `META-` and the name of
+ * the last metadata class, whose id is four letters above a byte of version and flags.
  */
 export function* skipKeyMetadata(reader: Reader): Reading<string> {
   let name = '';
@@ -59,7 +65,10 @@ export function* skipKeyMetadata(reader: Reader): Reading<string> {
   return `META-${name}`;
 }
 
-/** Of Redis 8.8: a count, maybe the place of the next insert, and each element behind its index. */
+/**
+ * Skips a Redis 8.8 array: a count, an optional index for the next insert, and each element preceded by its
+ * index.
+ */
 export function* skipArray(reader: Reader): Reading<string> {
   const count = yield* reader.length();
   if ((yield* reader.length()) === 1) yield* reader.length();
@@ -73,7 +82,7 @@ export function* skipArray(reader: Reader): Reading<string> {
   return 'array';
 }
 
-/** Of Valkey 9: the name of a migration into the node, and its ranges of slots. */
+/** Skips Valkey 9's record of an incoming slot migration: its name and its slot ranges. */
 export function* skipSlotImport(reader: Reader): Reading<void> {
   yield* reader.string();
   for (let left = 2 * (yield* reader.length()); left > 0; left--) yield* reader.length();

@@ -5,7 +5,9 @@ import { peeked } from '../file/batches.js';
 import { ReadError } from '../file/read-error.js';
 import { HEADER } from '../file/read-rdb.js';
 
-/** So many bytes tell what a file is: a tar archive has its mark at 257. */
+/**
+ * Number of leading bytes used to recognise a file's format. It covers a tar archive's magic at offset 257.
+ */
 const HEAD_BYTES = 512;
 const GZIP = '\x1f\x8b';
 const UNPACKED_CHUNK_BYTES = 64 << 10;
@@ -13,7 +15,10 @@ const UNPACKED_CHUNK_BYTES = 64 << 10;
 const AOF = /^(#[^\n]*\n)*\*\d+\r\n\$\d|^#TS:\d|^\*\d*\r?\n?\$?$/;
 const MANIFEST = /^(#[^\n]*\n)*file \S.* seq \d/;
 
-/** What people mistake for an RDB file, by how it begins. */
+/**
+ * Formats that users mistake for an RDB file: a pattern for the first bytes, and a description for the error
+ * message.
+ */
 const OTHERS: readonly (readonly [RegExp, string])[] = [
   [/^PK\x03\x04/, 'a zip archive; unpack it first'],
   [/^.{257}ustar/s, 'a tar archive; unpack it first'],
@@ -37,11 +42,14 @@ export interface Content {
   /** An AOF with an RDB preamble counts as `rdb`. */
   readonly format: 'rdb' | 'aof' | 'manifest' | 'empty';
   readonly isGzipped: boolean;
-  /** From the beginning, and unpacked. */
+  /** The whole content from its beginning, decompressed if it is gzipped. */
   readonly chunks: AsyncIterable<Buffer>;
 }
 
-/** Tells by its first bytes what a source is, or throws a `ReadError` that says what it seems to be. */
+/**
+ * Recognises a source's format by its first bytes. For an unsupported format it throws a `ReadError` that
+ * says what the source seems to be.
+ */
 export async function contentOf(source: AsyncIterable<Buffer>): Promise<Content> {
   const [first, whole] = await peeked(source, HEAD_BYTES);
   const isGzipped = first.subarray(0, GZIP.length).latin1Slice() === GZIP;

@@ -15,7 +15,7 @@ export interface FileNames {
 
 export interface Choice {
   readonly path: string;
-  /** undefined: there was no other. */
+  /** Why this file was chosen, for the user. Undefined if it was the only candidate. */
   readonly why?: string;
 }
 
@@ -23,14 +23,20 @@ const USUAL: FileNames = { rdb: 'dump.rdb', aofFolder: 'appendonlydir', aof: 'ap
 const FIRST_FIELDS_BYTES = 1024;
 const AOF_PART = /\.\d+\.(base|incr)\.(aof|rdb)$/;
 /**
- * Redis writes its RDB file a moment after the last write to its AOF when it stops, and then both hold the
- * same.
+ * File times that differ by no more than this count as equal. When Redis stops, it writes its RDB file just
+ * after the last write to its AOF, and both hold the same data.
  */
 const SAME_MOMENT_MS = 2000;
-/** A slow save. The time inside an RDB file is that of its beginning. */
+/**
+ * Assumed speed of a slow save, used to estimate when it ended. The time inside an RDB file is that of the
+ * save's start.
+ */
 const SAVED_BYTES_PER_MS = 10_000;
 
-/** Paths of what Redis would find in its `dir`. The AOF is a manifest, or a single file. */
+/**
+ * Returns the paths of the RDB file and the AOF that Redis would find in this `dir`, each undefined if it is
+ * missing. The AOF is a manifest or a single file.
+ */
 export async function savedIn(
   folder: string,
   names: FileNames,
@@ -40,7 +46,10 @@ export async function savedIn(
   return { rdb: await ifFile(join(folder, names.rdb)), aof };
 }
 
-/** To be called where no AOF was found: its writes must not be left behind without a word. */
+/**
+ * Rejects if the folder holds parts of an AOF. Call it when no manifest was found, so that their writes are
+ * not silently ignored.
+ */
 export async function refuseOrphans(aofFolder: string): Promise<void> {
   if ((await namesIn(aofFolder)).some((name) => AOF_PART.test(name)))
     throw new ReadError('foreign', undefined, 'it holds parts of an AOF, but not its manifest', aofFolder);
@@ -62,7 +71,7 @@ async function ifFile(path: string): Promise<string | undefined> {
   }
 }
 
-/** Paths in the order of loading. */
+/** Returns the paths of the files that an AOF manifest names, in loading order. Rejects if one is missing. */
 export async function filesOf(manifest: string): Promise<string[]> {
   try {
     if ((await stat(manifest)).size > MOST_MANIFEST_BYTES)
@@ -78,9 +87,9 @@ export async function filesOf(manifest: string): Promise<string[]> {
 }
 
 /**
- * The file to read in a `dir` or an `appendonlydir` whose settings are unknown, and why if there was a
- * choice. An AOF has the writes since the last save, unless it was switched off: then the RDB file is
- * younger.
+ * Chooses the file to load from a `dir` or an `appendonlydir` whose settings are unknown. An AOF is
+ * preferred, since it has the writes after the last save, unless the RDB file is newer, as when the AOF was
+ * switched off.
  */
 export async function chooseIn(folder: string): Promise<Choice> {
   const usual = await savedIn(folder, USUAL);
@@ -108,11 +117,14 @@ export async function chooseIn(folder: string): Promise<Choice> {
   );
 }
 
-/** Of an RDB file and an AOF. Rejects, with `wayOut`, if that cannot be told. */
+/**
+ * Chooses the newer of an RDB file and an AOF, and the AOF in a tie. If their times do not settle that, it
+ * rejects with the advice `wayOut` in the message.
+ */
 export async function younger(rdb: string, aof: string, wayOut: string): Promise<Choice> {
   const parts = aof.endsWith('.manifest') ? await filesOf(aof) : [aof];
   const saved = await savedAt(rdb);
-  // A copy can only make an AOF look younger than it is.
+  // This comparison is safe, because copying can only make an AOF look newer than it is.
   if (saved > (await stat(parts.at(-1)!)).mtimeMs + SAME_MOMENT_MS)
     return { path: rdb, why: `it was saved after the last write to ${aof}` };
   const isRewrittenSince = (await timeInside(parts[0])) >= saved - SAME_MOMENT_MS;
@@ -122,17 +134,20 @@ export async function younger(rdb: string, aof: string, wayOut: string): Promise
   throw new ReadError('foreign', undefined, reason, dirname(rdb));
 }
 
-/** False: the files may have been copied since the RDB file was `saved`, and have the time of that. */
+/**
+ * Whether the files' modification times can be trusted. False means that they may come from copying the files
+ * after the RDB file was saved at `saved` (Unix ms).
+ */
 async function haveOwnTimes(rdb: string, aof: string, saved: number): Promise<boolean> {
-  // Only a rewrite changes it.
+  // Redis modifies the manifest only when it rewrites the AOF.
   if (aof.endsWith('.manifest')) return (await stat(aof)).mtimeMs < saved;
   const { mtimeMs, size } = await stat(rdb);
   return mtimeMs <= saved + SAME_MOMENT_MS + size / SAVED_BYTES_PER_MS;
 }
 
 /**
- * The path of the one file with this ending. Parts of an AOF, and the files that Redis is still writing, do
- * not count.
+ * Returns the path of the folder's only file with this ending, or undefined if there are none or several.
+ * Parts of an AOF and Redis's temporary files do not count.
  */
 async function onlyIn(folder: string, ending: string): Promise<string | undefined> {
   const isWhole = (name: string): boolean => !AOF_PART.test(name) && !name.startsWith('temp-');
@@ -141,13 +156,17 @@ async function onlyIn(folder: string, ending: string): Promise<string | undefine
 }
 
 /**
- * Unix ms. A copy of the file has a later time on the disk, so the time inside it counts, where it has one.
+ * Returns when the RDB file was saved, in Unix ms. It prefers the time stored inside the file, since copying
+ * changes the modification time.
  */
 async function savedAt(rdb: string): Promise<number> {
   return (await timeInside(rdb)) || (await stat(rdb)).mtimeMs;
 }
 
-/** Unix ms, in whole seconds; 0: the file does not begin as an RDB file with a time. */
+/**
+ * Returns the `ctime` field of an RDB file in Unix ms (whole seconds), or 0 if the file does not begin with
+ * one.
+ */
 async function timeInside(path: string): Promise<number> {
   return 1000 * (Number((await firstFields(path)).get('ctime')) || 0);
 }
@@ -157,7 +176,7 @@ export async function isOwnBackup(path: string): Promise<boolean> {
   return [...(await firstFields(path))].some((field) => typeof decodeOwnField(...field) === 'object');
 }
 
-/** The AUX fields that an RDB file begins with; none of any other file. */
+/** Returns the AUX fields at the beginning of an RDB file. For any other file the map is empty. */
 async function firstFields(path: string): Promise<ReadonlyMap<string, string>> {
   const fields = new Map<string, string>();
   const file = createReadStream(path, { end: FIRST_FIELDS_BYTES });

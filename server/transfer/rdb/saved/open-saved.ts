@@ -12,21 +12,21 @@ const STREAM_NAME = 'the input';
 
 export type SavedItem = AofItem;
 
-/** What a Redis has saved: an RDB file, an AOF, or the files of a multi-part AOF. */
+/** Data that Redis has saved: an RDB file, an AOF, or the files of a multi-part AOF. */
 export interface SavedData {
-  /** For the user: what is read, and why if there was a choice. */
+  /** Tells the user which data is read and, if there were several candidates, why this one was chosen. */
   readonly description: string;
-  /** As they lie on the disk; undefined: it is a stream, which can be read only once. */
+  /** Size of the files on disk. Undefined for a stream, which can be read only once. */
   readonly totalBytes: number | undefined;
-  /** Of `totalBytes`, by the latest `read`. */
+  /** How many bytes of the input the latest `read` has consumed, before decompression. */
   readonly bytesRead: number;
-  /** A `nodes.conf` lies in the folder, as in that of a node of a Redis Cluster. */
+  /** True if the data is known to come from a Redis Cluster, as when a `nodes.conf` lies in its folder. */
   readonly hasClusterConfig: boolean;
   /** The file that the offsets of the latest batch belong to. */
   readonly file: string;
   /**
-   * Yields all of it from the beginning, as `readAof` does. A `ReadError` names its file, and only the last
-   * file can have a `cut tail`.
+   * Yields all items from the beginning, as `readAof` does. A `ReadError` names its file, and only the last
+   * file can have the fault `cut tail`.
    */
   read(options?: ReadOptions): AsyncGenerator<SavedItem[], void>;
 }
@@ -45,7 +45,7 @@ export async function openSaved(from: string | AsyncIterable<Buffer>): Promise<S
       from,
     );
   });
-  // Such as the shell's <(...).
+  // A pipe, such as the shell's <(...), can be read only once.
   if (!found.isFile() && !found.isDirectory()) return openOnce(createReadStream(from), from);
   const { path, why } = found.isDirectory() ? await chooseIn(from) : { path: from, why: undefined };
   const file = createReadStream(path);
