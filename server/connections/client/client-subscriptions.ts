@@ -2,7 +2,7 @@ import { type ChannelKind, Kind, type Listeners } from '../../../cluster/pubsub/
 
 export { type ChannelKind, Kind, type Listeners };
 
-/** What a connection has subscribed to. */
+/** The channels, patterns and shard channels that a connection has subscribed to. */
 export class ClientSubscriptions {
   private readonly names = {
     [Kind.Channel]: new Set(),
@@ -15,8 +15,8 @@ export class ClientSubscriptions {
   }
 
   /**
-   * As replies to SUBSCRIBE and the like count: channels and patterns together, and shard channels by
-   * themselves.
+   * Returns the subscription count for a reply to SUBSCRIBE and related commands. Channels and patterns are
+   * counted together, and shard channels separately.
    */
   countWith(kind: ChannelKind): number {
     if (kind === Kind.ShardChannel) return this.of(kind).size;

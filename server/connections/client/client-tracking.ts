@@ -1,26 +1,34 @@
-/** What CLIENT TRACKING ON is given. */
+/** The options of CLIENT TRACKING ON. */
 export interface TrackingOptions {
   readonly bcast: boolean;
   readonly optin: boolean;
   readonly optout: boolean;
   readonly noloop: boolean;
-  /** Of the connection that gets the messages; 0: the caller's own. */
+  /**
+   * The ID of the connection that gets the invalidation messages, or 0 if the tracking connection gets them
+   * itself.
+   */
   readonly redirect: number;
   readonly prefixes: readonly string[];
 }
 
-/** What a connection has turned on with CLIENT TRACKING. */
+/** A connection's state for client-side caching (CLIENT TRACKING). */
 export class ClientTracking {
-  /** CLIENT CACHING was given for the next command, or for the transaction it begins. */
+  /**
+   * True if CLIENT CACHING was sent. It applies to the next command, or to the transaction that this command
+   * begins.
+   */
   caching = false;
-  /** The connection that was to get the messages was gone when there was one. */
+  /** True if an invalidation message could not be delivered, because the REDIRECT connection had closed. */
   brokenRedirect = false;
-  /** Of a broadcasting one: keys that begin so. */
+  /** In BCAST mode, the client is notified of changes to keys with these prefixes. */
   readonly prefixes = new Set<string>();
 
   constructor(public options: TrackingOptions) {}
 
-  /** Whether the keys that the next command reads are remembered. */
+  /**
+   * Whether the server remembers the keys that the next command reads, to notify the client when they change.
+   */
   get remembers(): boolean {
     const { bcast, optin, optout } = this.options;
     if (bcast) return false;

@@ -7,79 +7,102 @@ export interface QueuedCommand {
   readonly argv: readonly string[];
   readonly row: CommandRow;
   readonly db: number;
-  /** A script calls it, or it repeats what a long script has done. */
+  /** Set if a script calls the command, or if the command applies an effect of a long script. */
   readonly isOfScript?: true;
 }
 
 export interface WatchedKey extends KeyRef {
-  /** `fingerprint` when it was watched. */
+  /**
+   * The key's `fingerprint` at the time of the WATCH. A different fingerprint later means that the key has
+   * changed.
+   */
   readonly state: string;
 }
 
-/** A failure, null when a watched key had changed, or a reply per command. */
+/** The result of a transaction: a failure, null if a watched key had changed, or one reply per command. */
 export type ExecOutcome = Failure | null | readonly ReplyBytes[];
-/** `reports`: one for each script, if it has run for a caller who needs them. */
+/**
+ * Receives the result of a transaction. `reports` has one entry per script that ran, if the caller needs
+ * them.
+ */
 export type ExecDone = (outcome: ExecOutcome, reports?: readonly ScriptReport[]) => void;
 
-/** What the client's node learns of a script beside its reply. */
+/** The information about a script's run that the client's node needs in addition to the reply. */
 export interface ScriptReport {
-  /** Its calls, for MONITOR. */
+  /** The script's calls, formatted as lines for MONITOR. */
   readonly shown: readonly string[];
-  /** The keys that it has read, for CLIENT TRACKING. */
+  /** The keys that the script has read, for CLIENT TRACKING. */
   readonly reads: readonly string[];
-  /** The calls that its user had no right to, for ACL LOG. */
+  /** The script's calls that ACL rules denied, for ACL LOG. */
   readonly denials: readonly Denial[];
 }
 
 /** The memory that a command or transaction needs. A `row` is undefined for an unknown command. */
 export interface RequestSize {
   readonly needed: number;
-  /** The error line for a request that does not fit. */
+  /** The error line to reply with if the request does not fit into memory. */
   readonly refusal: string;
-  /** Its figures with one more command, of `count` arguments with `bytes` in all. */
+  /**
+   * Returns the size of the request with one more command, which has `count` arguments of `bytes` bytes in
+   * total.
+   */
   with(row: CommandRow | undefined, count: number, bytes: number): RequestSize;
-  /** The bytes that one more command of `count` arguments may have; below 0: the arguments are too many. */
+  /**
+   * Returns the most argument bytes that one more command of `count` arguments may have. It is negative if
+   * even empty arguments would not fit.
+   */
   bytesLeft(row: CommandRow | undefined, count: number): number;
 }
 
 /**
- * MULTI and WATCH of one client. The executor carries them out, and takes only calls that it has made itself.
+ * The MULTI and WATCH state of one client. The executor implements it, and its methods accept only `Call`
+ * objects that the executor has created.
  */
 export interface ClientTransaction {
   readonly active: boolean;
-  /** Those that are queued. */
+  /** The commands queued since MULTI. */
   readonly commands: readonly QueuedCommand[];
-  /** Whether a queued command is a write. */
+  /** True if at least one queued command is a write. */
   readonly writes: boolean;
-  /** About what the queued commands take in memory. */
+  /** The approximate memory of the queued commands, in bytes. */
   readonly bytes: number;
-  /** Of the request that the client's next command belongs to: the transaction, or an empty one. */
+  /**
+   * The memory needed so far by the request that the client's next command belongs to. That is the open
+   * transaction, or else an empty request.
+   */
   readonly memory: RequestSize;
   readonly watched: readonly KeyRef[];
-  /** Of all queued commands. */
+  /** The keys of all queued commands. */
   readonly keys: readonly KeyRef[];
-  /** False inside a transaction already begun. */
+  /** Begins a transaction. Returns false if one is already open. */
   begin(): boolean;
   /** Whether the command is to be queued instead of run. */
   takes(row: CommandRow): boolean;
-  /** Returns an error line if the transaction no longer fits into `memory-limit`. */
+  /**
+   * Queues a command. Returns an error line if the transaction no longer fits into `memory-limit`, and
+   * otherwise null.
+   */
   queue(argv: readonly string[], row: CommandRow): string | null;
   /**
-   * Drops what is queued, since it does not fit into memory. EXEC will give this reason, which is returned.
+   * Drops the queued commands, because the transaction does not fit into memory. Returns `reason`. EXEC will
+   * fail with the first such reason.
    */
   refuse(reason: string): string;
-  /** An error while queueing: EXEC will refuse. */
+  /** Records that a command was rejected while being queued, so that EXEC will fail. */
   spoil(): void;
-  /** An EXEC that is not even run ends the transaction; the error it is answered with. */
+  /** Discards the transaction because its EXEC was rejected, and returns the error line for that EXEC. */
   abort(objection: string): string;
   /** Forgets queued commands and watched keys. */
   discard(): void;
-  /** `call` is the WATCH and is answered now or later. */
+  /** Watches the keys of the WATCH command `call`, and replies to it at once or later. */
   watch(call: Call): void;
   unwatch(): void;
   readsWatchedKey(row: CommandRow, argv: readonly string[]): boolean;
-  /** Runs what was queued; `call` is the EXEC and is answered now or later. */
+  /** Runs the queued commands, and replies to the EXEC command `call` at once or later. */
   exec(call: Call): void;
-  /** Runs other commands than the queued ones as a transaction. */
+  /**
+   * Runs the given commands and watches as a transaction, and passes the result to `done`. They need not be
+   * the ones that the client has queued.
+   */
   place(call: Call, queued: readonly QueuedCommand[], watches: readonly WatchedKey[], done: ExecDone): void;
 }

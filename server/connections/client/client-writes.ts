@@ -1,24 +1,30 @@
 import type { Level } from '../../../cluster/ring/index.js';
 
 /**
- * What WAITAOF has to know of a connection's writes. They are kept until a WAITAOF has reported on them and
- * another write follows.
+ * Summarizes a connection's writes for WAITAOF. The summary starts afresh with the first write after a
+ * WAITAOF has reported on it.
  */
 export class ClientWrites {
-  /** The fewest copies that any synced write has. A register's voters sync before they answer. */
+  /**
+   * The smallest number of copies among the writes known to be synced, or infinity if there are none. Writes
+   * through a cluster's register count here, because voters sync before they answer.
+   */
   synced = Number.POSITIVE_INFINITY;
-  /** The fewest copies that any other write has. They may be unsynced. */
+  /** The smallest number of copies among the writes that may be unsynced, or infinity if there are none. */
   logged = Number.POSITIVE_INFINITY;
-  /** When the first of those began, by `preciseNow`. */
+  /** When the first write that may be unsynced began, in ms of `preciseNow`. */
   sinceMs = 0;
-  /** The epoch of the ring at the first write. */
+  /** The ring's epoch at the first write of the summary. */
   epoch = 0;
-  /** Rises with each first write. */
+  /**
+   * Numbers the summaries: it rises each time that one starts afresh. It is 0 before the connection's first
+   * write.
+   */
   period = 0;
   private lastLevel: Level | null = null;
   private isReported = true;
 
-  /** Whether another write at this level would change nothing here. */
+  /** Whether the last write since the last WAITAOF had this level, so that another need not be recorded. */
   knows(level: Level): boolean {
     return level === this.lastLevel;
   }
@@ -39,7 +45,10 @@ export class ClientWrites {
     this.logged = Math.min(this.logged, copies);
   }
 
-  /** Every member has synced the writes of that period. */
+  /**
+   * Records that every member has synced the writes of summary number `period`. Does nothing if a newer
+   * summary has begun.
+   */
   confirmed(period: number): void {
     if (period !== this.period) return;
     this.synced = Math.min(this.synced, this.logged);

@@ -14,28 +14,33 @@ import { RoutingDetector } from './routing-detector.js';
 export type ReplyMode = 'on' | 'off' | 'skip-next' | 'skip';
 
 interface SyncOptions {
-  /** It wants a file, and no writes after it. */
+  /** True if the client wants only the RDB file, and no stream of writes after it. */
   rdbOnly: boolean;
-  /** It takes a file whose length is not told beforehand. */
+  /**
+   * True if the client accepts an RDB file that ends with an EOF mark instead of beginning with its length.
+   */
   takesEndMark: boolean;
-  /** `rdb-filter-only`; null: everything. */
+  /** The parts of the RDB file that `rdb-filter-only` selects, or null for the whole file. */
   only: readonly 'functions'[] | null;
 }
 
 /**
- * What a connection carries between commands: everything CLIENT, HELLO, AUTH, SELECT and KV.CONSISTENCY can
- * see or change. The queue of replies and the parser are the session's own
+ * The state that a connection keeps between commands: everything that CLIENT, HELLO, AUTH, SELECT and
+ * KV.CONSISTENCY can see or change. The reply queue and the parser belong to the session
  * (`server/connections/net/session.ts`).
  */
 export class ClientState {
-  /** The setting that names the place where it has connected, or `process` for HTTP and loaders. */
+  /**
+   * The listener that the client connected to, named by its setting. It is `process` for internal clients,
+   * such as those of HTTP requests and loaders.
+   */
   via: 'port' | 'tls-port' | 'unixsocket' | 'process' = 'port';
   name = '';
   libName = '';
   libVersion = '';
-  /** As it is at this moment: it is replaced when the user is changed. */
+  /** The client's ACL user. The object is replaced when the user's rules change. */
   user: User = OPEN_DEFAULT;
-  /** Its own changes of users that are not answered yet. */
+  /** The number of this client's commands that change ACL users and have not finished yet. */
   userChanges = 0;
   authenticated: boolean;
   db = 0;
@@ -44,20 +49,20 @@ export class ClientState {
   noEvict = false;
   noTouch = false;
   readonlyMode = false;
-  /** KV.IMPORT: it is never redirected, and its transactions may span slots. */
+  /** True after KV.IMPORT. The client is then never redirected, and its transactions may span slots. */
   isImporting = false;
   /**
-   * The node's own connection that loads the files of a Redis at its start. No check for clients applies to
-   * it.
+   * True for the node's internal connection that loads Redis files at start-up. It skips the checks that
+   * apply to clients' commands.
    */
   isLoader = false;
-  /** KV.FOLLOW JOIN; 0: it is no importer. */
+  /** The ID of the import run that the client joined with KV.FOLLOW JOIN, or 0 if it has joined none. */
   followRun = 0;
-  /** Whether it sends its keys to the nodes that coordinate them: then it can follow a MOVED. */
+  /** Detects whether the client sends each key to the key's coordinator. Such a client can follow a MOVED. */
   routing = new RoutingDetector();
   readLevel: Level = DEFAULT;
   writeLevel: Level = DEFAULT;
-  /** Unix ms. */
+  /** The time of the client's last command, or of connecting if it has sent none, in Unix ms. */
   lastCommandMs: number;
   lastCommand = 'NULL';
   bytesIn = 0;
@@ -68,38 +73,47 @@ export class ClientState {
   queued = -1;
   watching = 0;
   closeAfterReply = false;
-  /** Its connection has ended, or it has closed its own half. */
+  /** True once the connection has ended, or the client has closed its sending side. */
   hasLeft = false;
-  /** CLIENT TRACKING; null: off. */
+  /** The state of CLIENT TRACKING, or null if tracking is off. */
   tracking: ClientTracking | null = null;
   /**
-   * CLIENT MAINT_NOTIFICATIONS: before the node stops it is told an `endpoint`, or to connect to its `own`
-   * address again; null: nothing.
+   * The notice that the client gets before the node stops (CLIENT MAINT_NOTIFICATIONS). `endpoint` names an
+   * address to move to, `own` tells it to reconnect to the address that it already uses, and null means no
+   * notice.
    */
   movesTo: 'endpoint' | 'own' | null = null;
-  /** SUBSCRIBE and the like; null: never. */
+  /**
+   * The client's pub/sub subscriptions. It is null before the first one, and after they have been cleared.
+   */
   subscriptions: ClientSubscriptions | null = null;
-  /** The command under way that may wait. */
+  /** The state of the client's running blocking command, such as BLPOP, or null if there is none. */
   blocked: BlockedClient | null = null;
-  /** Whether CLIENT PAUSE holds up its next command. */
+  /** Whether CLIENT PAUSE is holding back the client's next command. */
   isPaused: () => boolean = () => false;
-  /** They keep its writes in their order: those that this node coordinates, and those that it forwards. */
+  /**
+   * These keep the client's writes in order: `order` for writes that this node coordinates, and `lanes` for
+   * writes that it forwards.
+   */
   readonly order = new WriteOrder();
   readonly lanes = new Lanes();
-  /** MULTI and WATCH; set once, when the session is made. */
+  /** The client's MULTI and WATCH state. It is set once, when the session is created. */
   transaction!: ClientTransaction;
-  /** REPLCONF: what SYNC is to send. */
+  /** The options for SYNC that the client has set with REPLCONF, or null if it has set none. */
   syncOptions: SyncOptions | null = null;
   /**
-   * Writes a part of an answer that is too long for memory, for a command that runs alone. `done` when the
-   * kernel has it, or never will.
+   * Writes one part of a reply that is too long to hold in memory. Only a command that runs alone may call
+   * this. `done` is called when the kernel has taken the bytes, or the write has failed.
    */
   transfer: (bytes: Buffer, done: (error?: Error | null) => void) => void = () => {};
-  /** Sends bytes that are no reply, `whenAnswered`. */
+  /**
+   * Sends a message that is not a reply, such as a pub/sub message. It follows the replies to running
+   * commands on `slots`: see `whenAnswered`.
+   */
   push: (bytes: ReplyBytes, slots?: ReadonlySet<number> | null) => void = () => {};
   /**
-   * Runs once all commands under way are answered that are about these slots (null: all commands): at once if
-   * there are none. Not at all once the connection has ended.
+   * Calls `run` once the client's running commands on these slots have been answered, or at once if there are
+   * none. Null stands for all slots. `run` is not called if the connection has ended.
    */
   whenAnswered: (run: () => void, slots: ReadonlySet<number> | null) => void = () => {};
 
@@ -107,19 +121,25 @@ export class ClientState {
     readonly id: number,
     readonly address: string,
     readonly localAddress: string,
-    /** Unix ms. */
+    /** When the client connected, in Unix ms. */
     readonly createdMs: number,
     needsPassword: boolean,
-    /** Ends the connection at once, or after the replies under way when it is the caller's own. */
+    /**
+     * Closes the connection at once, without sending pending replies. To send them first, set
+     * `closeAfterReply` instead.
+     */
     readonly kill: () => void,
-    /** Bytes waiting to be read by the client, and bytes of a command not yet complete. */
+    /**
+     * Returns the bytes of replies that wait to be sent (`output`), and the received bytes that wait to be
+     * parsed into a command (`input`).
+     */
     readonly buffers: () => { output: number; input: number },
   ) {
     this.authenticated = !needsPassword;
     this.lastCommandMs = createdMs;
   }
 
-  /** Makes it a connection of this user, at the user's levels. */
+  /** Switches the connection to this user, and to the user's consistency levels. */
   become(user: User, authenticated: boolean = user.isOpen): void {
     this.user = user;
     this.authenticated = authenticated;
@@ -127,12 +147,15 @@ export class ClientState {
     this.writeLevel = user.login.write;
   }
 
-  /** As INFO and CLIENT LIST count it. */
+  /**
+   * Whether INFO and CLIENT LIST show the client as blocked: it waits in a blocking command, or CLIENT PAUSE
+   * holds it back.
+   */
   get countsAsBlocked(): boolean {
     return this.blocked?.isBlocked === true || this.isPaused();
   }
 
-  /** It reads messages: in RESP2 these are all it may get, besides the answers to a few commands. */
+  /** Whether the client has at least one subscription. In RESP2 such a client may run only a few commands. */
   get subscribed(): boolean {
     return this.subscriptions !== null && this.subscriptions.size > 0;
   }

@@ -1,4 +1,4 @@
-// What a connection carries between commands: its settings, transaction, subscriptions and tracking.
+// The state that a connection keeps between commands: its settings, transaction, subscriptions and tracking.
 
 export { ClientState, type ReplyMode } from './client.js';
 export { type ChannelKind, ClientSubscriptions, Kind, type Listeners } from './client-subscriptions.js';

@@ -1,31 +1,45 @@
-/** Whom chance would let look like one that routes by slot: one in 2^64. */
+/**
+ * The evidence needed to decide that a client routes by slot, in bits. Random keys give that much with a
+ * chance of 1 in 2^64.
+ */
 const ENOUGH_BITS = 64;
-/** Keys of other nodes after which a connection is taken for one that knows nothing of slots, for good. */
+/**
+ * Once this many of a connection's keys have belonged to other nodes, it permanently counts as not routing by
+ * slot.
+ */
 const MAX_MISSES = 8;
-/** Slots remembered of a connection. A node with so many slots that more would be needed judges nobody. */
+/**
+ * The most slots remembered per connection. If a node owns so large a share that this many slots are too
+ * little evidence, it never decides that a client routes by slot.
+ */
 const MAX_SLOTS = 512;
 
 /**
- * Whether a connection sends every key to the node that coordinates it, judged by its keys.
+ * Decides from a connection's keys whether the client sends every key to the key's coordinator.
  *
- * Cluster clients ask for the slots over one connection and send their commands over others, which nothing
- * sets apart from those of plain clients: ioredis, node-redis and redis-py do so. But the keys of a client
- * that knows nothing of slots are this node's only by chance: if it has the share p of the slots, the chance
- * that n different slots in a row are its own is p^n. Below 2^-64 (41 slots in a cluster of three) the client
- * knows the slots.
+ * Cluster clients such as ioredis, node-redis and redis-py ask for the slots over one connection, and send
+ * their commands over others that look like those of plain clients. But a plain client's keys belong to this
+ * node only by chance. If the node has the share p of the slots, the chance that n different slots in a row
+ * are its own is p^n. Below 2^-64 (41 slots in a cluster of three), the client counts as routing by slot.
  */
 export class RoutingDetector {
-  /** Nothing is found out any more. */
+  /** True once the decision in `bySlot` is final, and further keys are ignored. */
   judged = false;
-  /** It knows the slots. */
+  /** True if the client has been found to route its commands by slot. */
   bySlot = false;
   private bits = 0;
   private misses = 0;
   private readonly slots = new Set<number>();
-  /** The slot for which it was sent elsewhere last; null: none. */
+  /**
+   * The slot of the client's last redirect. It is null if there was none, or if the client has come back with
+   * that slot.
+   */
   private sentFor: number | null = null;
 
-  /** One of its keys is in `slot`. `bits`: minus the binary logarithm of this node's share of the slots. */
+  /**
+   * Records that the client used a key in `slot`. `isOwn` is true if this node is the right one for the key.
+   * `bits` is minus the binary logarithm of this node's share of the slots.
+   */
   sees(slot: number, isOwn: boolean, bits: number): void {
     if (this.judged) return;
     if (!isOwn) return this.miss();
@@ -36,8 +50,9 @@ export class RoutingDetector {
   }
 
   /**
-   * It is about to be sent elsewhere for this slot: whether it was already, and could not follow. phpredis
-   * never connects again to a node that has once refused, and would come back for ever.
+   * Call this before redirecting the client. Returns true if its last redirect was for the same slot, which
+   * suggests that it could not follow. phpredis never reconnects to a node that has once refused a
+   * connection, and would come back for ever.
    */
   comesBack(slot: number): boolean {
     const isBack = this.sentFor === slot;

@@ -1,11 +1,11 @@
 const NOTHING_APPLIED = '; nothing was applied';
 
-/** Ends a command with this error line, before it has changed anything. */
+/** Thrown to end a command with this error line, before the command has changed anything. */
 export class CommandError extends Error {}
 
 /**
- * An error that Redis would not give, such as one of a size. Programs are not written for it, so it ends the
- * whole script or transaction, which leaves nothing. `redis.pcall` does not catch it.
+ * An error that Redis would not give, such as for exceeding a size limit. Programs do not expect it, so it
+ * aborts the whole script or transaction, and nothing is applied. `redis.pcall` does not catch it.
  */
 export class Refusal extends CommandError {
   constructor(reason: string) {
@@ -13,7 +13,7 @@ export class Refusal extends CommandError {
   }
 }
 
-/** The line of a `Refusal` without its outcome. */
+/** Returns the error line of a `Refusal` without the ending "; nothing was applied". */
 export function reasonOf(refusal: string): string {
   return refusal.slice(0, -NOTHING_APPLIED.length);
 }

@@ -15,54 +15,57 @@ const ZERO = 48;
 const STAR = 42;
 const DOLLAR = 36;
 
-/** Up to so many arguments the argv is allocated at once; beyond, it grows with what has really arrived. */
+/**
+ * For up to this many announced arguments, the array is allocated at once. For more, it grows as the
+ * arguments arrive.
+ */
 const TRUSTED_ARGUMENTS = 32;
 
-/** Digits that can be added up without leaving the safe integers; longer numbers take the slow path. */
+/** The most digits of a length that the fast path parses. This keeps the number a safe integer. */
 const FAST_DIGITS = 9;
 
 const INT64_MIN = -(2n ** 63n);
 const INT64_MAX = 2n ** 63n - 1n;
 
-/** `readHeader`: the line has not ended yet, or it was refused (`failure` is set). */
+/** The result of `readHeader` if the line is incomplete, or invalid (then `failure` is set). */
 const NO_HEADER = -1;
-/** `announced` while the next thing is an argument's `$` line. */
+/** The value of `announced` while the `$` line of the next argument has not been read. */
 const NOT_ANNOUNCED = -1;
 
-/** A command that holds more bytes than this has to keep within `maxCommandBytes`. */
+/** A command is checked against `maxCommandBytes` only once it holds more than this many bytes. */
 const LONG_COMMAND_BYTES = 64 * 1024;
 
 const NOTHING = Buffer.alloc(0);
 
 /**
- * Why the connection must end. `message` is the error reply without its `-`; empty when Redis closes without
- * a word.
+ * The reason why the connection must be closed. `message` is the error reply without its `-`. It is empty if
+ * Redis closes without a reply.
  */
 export class ProtocolError {
   constructor(readonly message: string) {}
 }
 
 /**
- * A command beyond `maxCommandBytes`. Its arguments were counted and dropped, and the next command follows as
- * usual.
+ * A command that exceeded `maxCommandBytes`. Its arguments were counted and dropped, and parsing continues
+ * with the next command.
  */
 export class SkippedCommand {
   constructor(
     readonly name: string,
     readonly count: number,
-    /** Of all its arguments. */
+    /** The total length of the command's arguments. */
     public bytes: number,
   ) {}
 }
 
 /**
- * Takes commands out of a client's byte stream exactly as Redis 7.0 does (`processInlineBuffer` and
- * `processMultibulkBuffer` of `src/networking.c`), oddities included: a NUL hides the line end behind it, the
- * byte after a CR and the two bytes after an argument may be anything.
+ * Parses commands from a client's byte stream exactly as Redis 7.0 does (`processInlineBuffer` and
+ * `processMultibulkBuffer` of `src/networking.c`), including its oddities: a NUL hides the line end after it,
+ * and the byte after a CR and the two bytes after an argument may be anything.
  *
- * Parsing goes on where it stopped, so bytes are looked at once however they are cut, and nothing is
- * allocated for what was only announced. A command that lies whole in its chunk is not copied, save into the
- * strings it becomes.
+ * Parsing resumes where it stopped, so the work does not depend on how the stream is split into chunks. No
+ * memory is allocated for bytes that were only announced. A command that lies within one chunk is copied only
+ * into its argument strings.
  */
 export class RequestDecoder {
   /** The bytes being parsed are `bytes[at, end)`. */
@@ -72,32 +75,41 @@ export class RequestDecoder {
   /** Chunks that arrived before `bytes` was used up. */
   private readonly waiting: Buffer[] = [];
   private waitingBytes = 0;
-  /** The beginning of a line or an argument whose chunk ended too early. */
+  /** Collects a line or an argument that continues in the next chunk. */
   private readonly partial = new PartialToken();
-  /** The command under way, the arguments it has and those it lacks. */
+  /**
+   * The arguments of the command being parsed, or null between commands. `filled` counts those that were
+   * read, and `missing` those still to come.
+   */
   private argv: string[] | null = null;
   private filled = 0;
   private missing = 0;
   private argvBytes = 0;
-  /** Length of the argument to come, once its `$` line was read. */
+  /** The length of the next argument once its `$` line has been read, and NOT_ANNOUNCED before that. */
   private announced = NOT_ANNOUNCED;
-  /** What `maxCommandBytes` has said of the command under way. */
+  /**
+   * The cached result of `maxCommandBytes` for the command being parsed. It is undefined if that was not
+   * called, or there is no such limit.
+   */
   private mostBytes: number | undefined;
-  /** The command under way if it is being dropped, and the bytes still to drop of its present argument. */
+  /**
+   * The command being dropped because it is too long, or null. `bytesToSkip` is the rest of its current
+   * argument.
+   */
   private skipped: SkippedCommand | null = null;
   private bytesToSkip = 0;
   private failure: ProtocolError | null = null;
 
   constructor(private readonly limits: DecoderLimits) {}
 
-  /** Bytes held for commands that are not complete, and for those not yet asked for. */
+  /** The bytes held for the incomplete command, plus the received bytes that are not parsed yet. */
   get buffered(): number {
     return this.argvBytes + this.partial.length + this.end - this.at + this.waitingBytes;
   }
 
   /**
-   * Gives a chunk to parse. Its memory must stay as it is until `next` has returned null, or `keep` was
-   * called.
+   * Adds a chunk to parse. The caller must not change its bytes until `next` has returned null, or `keep` has
+   * been called.
    */
   push(chunk: Buffer): void {
     if (this.failure !== null) return;
@@ -112,10 +124,7 @@ export class RequestDecoder {
     }
   }
 
-  /**
-   * Copies what is not yet parsed, for a caller that stops before `next` returned null and reuses the chunk's
-   * memory.
-   */
+  /** Copies the unparsed bytes. Call this to reuse a chunk's memory before `next` has returned null. */
   keep(): void {
     const rest = Buffer.concat([this.bytes.subarray(this.at, this.end), ...this.waiting]);
     this.waiting.splice(0, this.waiting.length, rest);
@@ -124,8 +133,8 @@ export class RequestDecoder {
   }
 
   /**
-   * The next command's arguments, one char per byte; null when it takes more bytes. After a ProtocolError the
-   * stream cannot be followed any more: it comes back at every call, and the connection has to be closed.
+   * Returns the next command's arguments, with one character per byte, or null if more bytes are needed.
+   * After a ProtocolError, every call returns that error, and the connection must be closed.
    */
   next(): string[] | SkippedCommand | ProtocolError | null {
     while (this.failure === null && (this.at < this.end || this.refill())) {
@@ -144,12 +153,15 @@ export class RequestDecoder {
     return this.failure;
   }
 
-  /** The client is gone. Frees what was read of its last command. */
+  /** Stops parsing and frees all buffered input. Call this when the client has disconnected. */
   close(): void {
     this.stop('');
   }
 
-  /** Starts a command of `count` arguments; false when there is none to start. */
+  /**
+   * Begins a command of `count` arguments. Returns false if `count` is 0, or exceeds a limit (then `failure`
+   * is set).
+   */
   private begin(count: number): boolean {
     if (count > this.limits.maxMultibulk) return this.fail('invalid multibulk length');
     if (count > UNAUTHENTICATED_MAX_ARGUMENTS && !this.limits.authenticated()) {
@@ -161,7 +173,10 @@ export class RequestDecoder {
     return true;
   }
 
-  /** Reads arguments until the command is complete (returned) or the bytes are used up or refused (null). */
+  /**
+   * Reads arguments, and returns the command once it is complete. Returns null if the bytes run out or are
+   * invalid.
+   */
   private readArguments(): string[] | SkippedCommand | null {
     const argv = this.argv!;
     while (this.missing > 0) {
@@ -174,7 +189,7 @@ export class RequestDecoder {
         this.announced = length;
       }
       const start = this.at;
-      // The line end after the argument is waited for, but never looked at.
+      // Wait for the two bytes of the line end after the argument, but do not check them.
       if (this.end - start < length + 2) {
         this.suspend(length + 2);
         return null;
@@ -201,7 +216,7 @@ export class RequestDecoder {
     this.skipped = null;
   }
 
-  /** The bytes of the arguments so far, with one more of this length. */
+  /** Returns the total length of the arguments read so far, plus `length`. */
   private bytesWith(length: number): number {
     return this.argvBytes - this.filled * ARGUMENT_OVERHEAD_BYTES + length;
   }
@@ -211,7 +226,10 @@ export class RequestDecoder {
     return this.mostBytes === undefined || this.bytesWith(length) <= this.mostBytes;
   }
 
-  /** Drops the command under way, whose next argument has this length. */
+  /**
+   * Begins to drop the current command, whose next argument has this length. Returns null if more of the
+   * command is still to come.
+   */
   private skip(length: number): SkippedCommand | null {
     const count = this.filled + this.missing;
     this.skipped = new SkippedCommand(this.argv![0] ?? '', count, this.bytesWith(length));
@@ -221,7 +239,7 @@ export class RequestDecoder {
     return this.skipArguments(this.skipped);
   }
 
-  /** `readArguments` for a command that is dropped. */
+  /** Like `readArguments`, but counts and drops the arguments. */
   private skipArguments(skipped: SkippedCommand): SkippedCommand | null {
     while (this.missing > 0) {
       if (this.at === this.end) return null;
@@ -240,7 +258,7 @@ export class RequestDecoder {
     return skipped;
   }
 
-  /** Whether an argument of so many bytes may come; sets `failure` if not. */
+  /** Whether an argument of this length is allowed. If not, this sets `failure`. */
   private admits(length: number): boolean {
     if (length > this.limits.maxBulkBytes() || length > constants.MAX_STRING_LENGTH) {
       return this.fail('invalid bulk length');
@@ -251,7 +269,10 @@ export class RequestDecoder {
     return true;
   }
 
-  /** The number of the `*` or `$` line at `at`, at least 0, and steps over the line; or NO_HEADER. */
+  /**
+   * Consumes the `*` or `$` line at `at`, and returns its number, which is at least 0. Returns NO_HEADER if
+   * the line is incomplete or invalid.
+   */
   private readHeader(type: number): number {
     const { bytes, end } = this;
     const first = this.at + 1;
@@ -269,7 +290,7 @@ export class RequestDecoder {
     return n;
   }
 
-  /** `readHeader` for lines that are cut, negative, very long or wrong. */
+  /** The slow path of `readHeader`, for lines that are incomplete, negative, very long or invalid. */
   private readOddHeader(type: number): number {
     const start = this.at;
     const lineEnd = this.findLineEnd(CR);
@@ -292,7 +313,10 @@ export class RequestDecoder {
     return n < 0n ? 0 : Number(n);
   }
 
-  /** The arguments of the inline command at `at` (none for a blank line); null when it is cut or refused. */
+  /**
+   * Returns the arguments of the inline command at `at`, or none for a blank line. Returns null if the line
+   * is incomplete or invalid.
+   */
   private readInline(): string[] | null {
     const start = this.at;
     const lineEnd = this.findLineEnd(LF);
@@ -308,8 +332,8 @@ export class RequestDecoder {
   }
 
   /**
-   * Index of the byte that ends the line at `at`, -1 when it has not come or a NUL hides it. Refuses endless
-   * lines.
+   * Returns the index of the byte that ends the line at `at`, or -1 if it has not arrived or a NUL hides it.
+   * Sets `failure` if the line exceeds `maxInlineBytes`.
    */
   private findLineEnd(terminator: number): number {
     const stop = Math.min(this.end, this.at + this.limits.maxInlineBytes + 1);
@@ -327,14 +351,16 @@ export class RequestDecoder {
     else this.fail(this.terminator() === CR ? 'too big mbulk count string' : 'too big inline request');
   }
 
-  /** The byte that ends the line under way. */
+  /** Returns the byte that ends the current line: CR for a `*` or `$` line, and LF for an inline command. */
   private terminator(): number {
     if (this.argv !== null) return CR;
     const first = this.partial.length > 0 ? this.partial.first : this.bytes[this.at];
     return first === STAR ? CR : LF;
   }
 
-  /** Sets the rest of the chunk aside: the beginning of an argument of `size` bytes, or of a line. */
+  /**
+   * Saves the rest of the chunk as the beginning of an argument of `size` bytes, or of a line if `size` is 0.
+   */
   private suspend(size = 0): void {
     this.partial.begin(this.bytes, this.at, this.end, size);
     this.clear();
@@ -342,8 +368,8 @@ export class RequestDecoder {
   }
 
   /**
-   * Brings bytes to parse: the waiting chunk, or before it what completes the partial token. False when there
-   * are none.
+   * Loads the next bytes to parse: the partial token once waiting chunks complete it, or else the next
+   * waiting chunk. Returns false if there is nothing to parse.
    */
   private refill(): boolean {
     this.clear();
@@ -377,14 +403,20 @@ export class RequestDecoder {
     return false;
   }
 
-  /** Lets go of the chunk: it is the caller's again, and must not live on because of an idle connection. */
+  /**
+   * Drops the reference to the chunk, so that the caller can reuse it and an idle connection does not keep it
+   * in memory.
+   */
   private clear(): void {
     this.bytes = NOTHING;
     this.at = 0;
     this.end = 0;
   }
 
-  /** Redis closes such a connection without a reply. */
+  /**
+   * Stops parsing if the buffered input exceeds `client-query-buffer-limit`. Redis closes such a connection
+   * without a reply.
+   */
   private checkQueryBuffer(): void {
     if (this.buffered > this.limits.maxQueryBuffer()) this.stop('');
   }
@@ -406,8 +438,8 @@ export class RequestDecoder {
 }
 
 /**
- * Redis's `string2ll`: digits without leading zeros or plus sign, a minus allowed, in 64 bits; otherwise
- * null.
+ * Parses an integer as Redis's `string2ll` does: an optional minus, and digits without leading zeros. Returns
+ * null for other text, or if the number needs more than 64 bits.
  */
 function parseInt64(text: string): bigint | null {
   if (!/^(?:0|-?[1-9][0-9]{0,18})$/.test(text)) return null;

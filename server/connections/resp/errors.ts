@@ -1,6 +1,9 @@
 import { CommandError } from './command-error.js';
 
-/** What is left of an argument in Redis's error texts: C ends its strings there. */
+/**
+ * Returns the text before the first NUL. Redis's error messages cut arguments there, because a NUL ends a C
+ * string.
+ */
 export function beforeNul(text: string): string {
   const end = text.indexOf('\0');
   return end < 0 ? text : text.slice(0, end);
@@ -28,7 +31,7 @@ export const Errors = {
   arity: (command: string) => `ERR wrong number of arguments for '${command}' command`,
 } as const;
 
-/** Ends a command whose key holds another type than it asks for. */
+/** Throws WRONGTYPE, for a command whose key holds a value of another type. */
 export function wrongType(): never {
   throw new CommandError(Errors.wrongType);
 }

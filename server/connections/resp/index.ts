@@ -1,4 +1,4 @@
-// The Redis protocol: requests from bytes, replies to bytes, and the error lines that many commands share.
+// The Redis protocol: decoding requests, encoding replies, and the error lines that many commands share.
 
 export { CommandError, isRefusal, Refusal, reasonOf } from './command-error.js';
 export { ProtocolError, RequestDecoder, SkippedCommand } from './decoder.js';

@@ -3,10 +3,10 @@ const HEX_ESCAPE = /^\\x[0-9a-fA-F]{2}/;
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', b: '\b', a: '\x07' };
 
 /**
- * Splits a line into arguments as Redis does for inline commands and its configuration file (`sdssplitargs`):
- * blanks separate, "double quotes" know \n \r \t \b \a \xHH and \anything, 'single quotes' know \' only, and
- * a closing quote must be followed by a blank or the end. `line` holds one char per byte and no NUL. Null
- * when the quotes do not balance.
+ * Splits a line into arguments as Redis does for inline commands and its configuration file (`sdssplitargs`).
+ * Whitespace separates arguments. "Double quotes" allow the escapes \n \r \t \b \a \xHH and \anything, and
+ * 'single quotes' only \'. `line` has one character per byte and no NUL. Returns null if a quote is not
+ * closed, or a closing quote is followed by anything but whitespace or the end.
  */
 export function splitArguments(line: string): string[] | null {
   const args: string[] = [];
@@ -35,7 +35,7 @@ export function splitArguments(line: string): string[] | null {
 
 interface Quoted {
   text: string;
-  /** Index after the closing quote. */
+  /** The index after the closing quote. */
   end: number;
 }
 

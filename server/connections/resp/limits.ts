@@ -1,20 +1,28 @@
 /**
- * What a client may make the decoder hold; the numbers are Redis 7.0's (`src/server.h`, `src/networking.c`).
+ * Limits on the input that the decoder holds for one client. They follow Redis 7.0 (`src/server.h`,
+ * `src/networking.c`).
  */
 export interface DecoderLimits {
-  /** Longest argument in bytes (`proto-max-bulk-len`), asked for each argument: CONFIG SET can change it. */
+  /**
+   * Returns the longest allowed argument in bytes (`proto-max-bulk-len`). It is called for each argument,
+   * because CONFIG SET can change it.
+   */
   maxBulkBytes(): number;
-  /** Longest inline command, and longest line that announces a length, in bytes without its line end. */
+  /** The longest allowed inline command or `*` or `$` line, in bytes without the line end. */
   maxInlineBytes: number;
-  /** Most arguments in one command. */
+  /** The most arguments in one command. */
   maxMultibulk: number;
-  /** False while a password is still owed: then the `UNAUTHENTICATED_` limits hold as well. */
+  /**
+   * Returns false while the client still has to authenticate. The `UNAUTHENTICATED_` limits then apply too.
+   */
   authenticated(): boolean;
-  /** Most bytes held for one connection before a command is complete (`client-query-buffer-limit`). */
+  /**
+   * Returns the most bytes of input that may be buffered for one connection (`client-query-buffer-limit`).
+   */
   maxQueryBuffer(): number;
   /**
-   * Most bytes in all arguments of a command. Asked once for each long command; `name` is empty if the name
-   * itself is long.
+   * Returns the most bytes that a command's arguments may have in total. It is called once for each command
+   * over 64 KB. `name` is empty if the name itself is that long.
    */
   maxCommandBytes?(name: string, count: number): number;
 }
@@ -22,14 +30,14 @@ export interface DecoderLimits {
 export const UNAUTHENTICATED_MAX_ARGUMENTS = 10;
 export const UNAUTHENTICATED_MAX_BULK_BYTES = 16384;
 
-/** What an argument costs the process beside its bytes: its string's header and its place in the array. */
+/** The memory of an argument in addition to its bytes: the string's header and its entry in the array. */
 export const ARGUMENT_OVERHEAD_BYTES = 32;
 
-/** Redis's values where it has a setting, and the settings' defaults. */
+/** The default limits. They are Redis's, except for `maxMultibulk`. */
 export const DEFAULT_DECODER_LIMITS = {
   maxBulkBytes: 512 * 1024 * 1024,
   maxInlineBytes: 64 * 1024,
-  /** Redis 7.0 takes up to 2^31 - 1; a million bounds what one unfinished command can pile up on the heap. */
+  /** Redis 7.0 allows 2^31 - 1 arguments. A million limits the heap that one incomplete command can use. */
   maxMultibulk: 1024 * 1024,
   maxQueryBuffer: 1024 * 1024 * 1024,
 } as const;

@@ -5,8 +5,8 @@ const Resizable = ArrayBuffer as unknown as new (
 ) => ArrayBuffer & { resize(bytes: number): void };
 
 /**
- * The memory of one long argument. It grows in place, and the operating system gets it back at `free`.
- * Ordinary buffers would be copied as they grow, and would stay in memory until a garbage collection.
+ * The buffer of one long argument. It grows in place, and `free` returns it to the operating system. An
+ * ordinary buffer would be copied as it grows, and would stay in memory until a garbage collection.
  */
 export class LongTokenMemory {
   private readonly memory: InstanceType<typeof Resizable>;
@@ -15,7 +15,7 @@ export class LongTokenMemory {
     this.memory = new Resizable(0, { maxByteLength: mostBytes });
   }
 
-  /** A view of all its bytes. Those written so far are kept. */
+  /** Grows the buffer to `bytes`, keeping its contents, and returns a view of all of it. */
   growTo(bytes: number): Buffer {
     this.memory.resize(bytes);
     return Buffer.from(this.memory, 0, bytes);

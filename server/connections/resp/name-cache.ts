@@ -3,10 +3,9 @@ const LONGEST_NAME = 24;
 const names: string[] = Array.from({ length: SLOTS }, () => '');
 
 /**
- * The string of `bytes[start, end)`, one char per byte, for bytes that repeat: a command's name. A name met
- * before comes back as the same string without a call into C++ (29 instead of 104 ns), already hashed for the
- * command table's Map. At most 256 names of 24 bytes are kept; a wrong guess costs a lookup, never a wrong
- * answer.
+ * Returns `bytes[start, end)` as a latin1 string, using a cache meant for command names. A cached name needs
+ * no call into C++ (29 instead of 104 ns), and is already hashed for the command table's Map. The cache holds
+ * at most 256 names of up to 24 bytes. A collision only costs time, and never gives a wrong string.
  */
 export function cachedName(bytes: Buffer, start: number, end: number): string {
   const length = end - start;

@@ -4,25 +4,24 @@ const CR = 13;
 const SMALLEST_ALLOCATION = 256;
 /** A buffer up to this size is kept for the connection's next partial token. */
 const KEPT_ALLOCATION = 1024;
-/** A longer argument moves into `LongTokenMemory`. */
+/** An argument's bytes move into `LongTokenMemory` once its buffer must grow beyond this size. */
 const LONG_ALLOCATION = 1024 * 1024;
 
 const NOTHING = Buffer.alloc(0);
 
 /**
- * The beginning of a line or of an argument whose chunk ended too early, gathered until it is whole. The
- * memory doubles with what really arrives (never more than twice of it, whatever length was announced), so a
- * token costs a copy or two of its bytes however finely it is cut.
+ * Collects a token (a line or an argument) that spans several chunks. The buffer doubles as bytes arrive,
+ * whatever length was announced. So the token is copied only about twice, however small the chunks are.
  */
 export class PartialToken {
-  /** Bytes gathered; 0 when there is no partial token. */
+  /** The number of bytes collected. It is 0 if there is no partial token. */
   length = 0;
   complete = false;
   private bytes: Buffer = NOTHING;
   private long: LongTokenMemory | null = null;
-  /** Bytes of the whole token, 0 for a line. */
+  /** The length that the token will have when complete, or 0 for a line, whose length is unknown. */
   private size = 0;
-  /** A NUL was seen in the line: its end is not recognised any more. */
+  /** True if the line contains a NUL. As in Redis, its line end is then never recognised. */
   private endless = false;
 
   /** The token's first byte. */
@@ -30,12 +29,15 @@ export class PartialToken {
     return this.bytes[0];
   }
 
-  /** Bytes of a line, without the CR if that is the terminator and has come. */
+  /** Returns the length of the line so far. If CR is the terminator and has arrived, it is not counted. */
   lineLength(terminator: number): number {
     return terminator === CR && this.endsWithCr() ? this.length - 1 : this.length;
   }
 
-  /** Takes over `source[start, end)` as the beginning of an argument of `size` bytes, or of a line (0). */
+  /**
+   * Begins a token with a copy of `source[start, end)`. `size` is the token's full length for an argument,
+   * and 0 for a line.
+   */
   begin(source: Buffer, start: number, end: number, size: number): void {
     this.size = size;
     this.complete = false;
@@ -45,8 +47,8 @@ export class PartialToken {
   }
 
   /**
-   * Takes what it needs from the start of `chunk`, a line ending with `terminator` (and, if that is CR, any
-   * byte more).
+   * Appends the bytes from the start of `chunk` that belong to the token, and returns their number. A line
+   * ends with `terminator`, plus one more byte if that is CR.
    */
   append(chunk: Buffer, terminator: number): number {
     const wanted = this.size > 0 ? this.size - this.length : this.restOfLine(chunk, terminator);
@@ -56,7 +58,7 @@ export class PartialToken {
     return taken;
   }
 
-  /** Hands over the token's bytes, valid until the next `begin` or `free`. */
+  /** Returns the token's bytes and ends the token. They stay valid until the next `begin` or `free`. */
   release(): Buffer {
     const { bytes, length } = this;
     this.length = 0;
@@ -64,13 +66,16 @@ export class PartialToken {
     return bytes.subarray(0, length);
   }
 
-  /** Gives the memory of a long argument back, after `release`. */
+  /** Frees the memory of a long argument. Call this after `release`. */
   free(): void {
     this.long?.free();
     this.long = null;
   }
 
-  /** Bytes up to the line's end, or more than `chunk` has. */
+  /**
+   * Returns the number of bytes that the line still needs. The result exceeds the chunk's length if the line
+   * does not end in `chunk`.
+   */
   private restOfLine(chunk: Buffer, terminator: number): number {
     if (this.endless) return Number.POSITIVE_INFINITY;
     if (terminator === CR && this.endsWithCr()) return 1;

@@ -11,8 +11,8 @@ const START_ATTEMPTS = 400;
 const SOON_MS = 25;
 
 /**
- * A real redis-server of its own, in memory, that says what is right. Each raw connection sees exactly the
- * bytes given.
+ * A private redis-server without persistence, which tests use as the reference. Its raw connections send
+ * exactly the given bytes.
  */
 export class RedisOracle {
   private constructor(
@@ -49,8 +49,8 @@ export class RedisOracle {
   }
 
   /**
-   * Waits until the server has read what was sent before and its replies are here: two round trips on another
-   * connection, since one server loop reads all connections and answers before the next.
+   * Waits until the server has read all bytes sent so far, and its replies have arrived. Two round trips on
+   * another connection suffice, because each turn of the server's loop reads and answers all connections.
    */
   async settle(): Promise<void> {
     for (let round = 0; round < 2; round++) await this.control.roundTrip();
@@ -66,7 +66,7 @@ export class RedisOracle {
   }
 }
 
-/** A socket whose received bytes are gathered as latin1. */
+/** A socket that collects the bytes it receives in a latin1 string. */
 export class RawConnection {
   received = '';
   closed = false;
@@ -82,7 +82,7 @@ export class RawConnection {
       this.closed = true;
       this.wake();
     });
-    // A server that closes on bytes it has not read resets the connection.
+    // A server that closes a connection with unread bytes resets it. Ignore that error.
     socket.on('error', () => {});
   }
 
@@ -98,7 +98,7 @@ export class RawConnection {
     });
   }
 
-  /** Waits for so many received bytes, or the close. */
+  /** Waits until `length` bytes have been received in total, or the connection has closed. */
   async receive(length: number): Promise<void> {
     while (this.received.length < length && !this.closed)
       await new Promise<void>((resolve) => {

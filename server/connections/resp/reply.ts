@@ -11,11 +11,14 @@ export type RespVersion = 2 | 3;
 /** A finished reply: one chunk of bytes, or several to be written in order. */
 export type ReplyBytes = string | string[];
 
-/** A chunk is closed once it is longer than this many bytes. */
+/** A reply is split into chunks of about this many bytes. A longer string becomes a chunk of its own. */
 const CHUNK_BYTES = 64 * 1024;
-/** What is longer is not copied to where it may not be needed. */
+/**
+ * The longest output that `ReplyWriter.short` returns, in bytes. This avoids needless copies of longer
+ * replies.
+ */
 const SHORT = 1024;
-/** So much is written before more is gathered. */
+/** Once a writer's chunks exceed about this many bytes, they should be sent before more replies are added. */
 const FULL_BYTES = 1024 * 1024;
 
 const MINUS = 0x2d;
@@ -33,8 +36,8 @@ export class ReplyWriter {
   private chunkBytes = 0;
   private closedBytes = 0;
   /**
-   * False: it is no error for certain. To look at the first byte of a text that was joined makes V8 copy all
-   * of it.
+   * False if the output is certainly not an error. This avoids reading its first byte, which makes V8 copy
+   * the whole of a concatenated string.
    */
   private mayBeError = false;
 
@@ -45,27 +48,30 @@ export class ReplyWriter {
     return this.out === '' && this.chunks === undefined;
   }
 
-  /** The bytes written since the last `take`. */
+  /** The number of bytes written since the last `take`. */
   get length(): number {
     return this.closedBytes + this.out.length;
   }
 
-  /** Its line, if it is an error. */
+  /** The output if it is an error reply in one chunk, and otherwise undefined. */
   get errorLine(): string | undefined {
     return this.mayBeError && this.chunks === undefined && isError(this.out) ? this.out : undefined;
   }
 
-  /** What was written, where it is short: it stays. */
+  /**
+   * The output so far, or null if it is longer than `SHORT` bytes. Unlike `take`, this leaves it in the
+   * writer.
+   */
   get short(): string | null {
     return this.chunks === undefined && this.out.length <= SHORT ? this.out : null;
   }
 
-  /** So much was written that it should be taken before more is. */
+  /** True if the output is so long that it should be taken before more is written. */
   get full(): boolean {
     return this.chunkBytes > FULL_BYTES;
   }
 
-  /** Hands over what was written and starts afresh. */
+  /** Returns the output and empties the writer. */
   take(): ReplyBytes {
     const last = this.out;
     this.out = '';
@@ -79,7 +85,7 @@ export class ReplyWriter {
     return chunks;
   }
 
-  /** Already encoded reply bytes, passed through. */
+  /** Appends reply bytes that are already encoded. */
   raw(bytes: ReplyBytes): void {
     this.mayBeError = true;
     if (typeof bytes === 'string') this.append(bytes);
@@ -95,8 +101,8 @@ export class ReplyWriter {
   }
 
   /**
-   * `text` starts with its code: `ERR syntax error`. Line breaks would end the reply early: inside they
-   * become spaces, at the end they go.
+   * Writes an error. `text` begins with its code, as in `ERR syntax error`. Line breaks would end the reply
+   * early, so trailing ones are removed and the others become spaces.
    */
   error(text: string): void {
     this.mayBeError = true;
@@ -109,7 +115,7 @@ export class ReplyWriter {
     this.out += typeof n === 'number' && n >= 0 && n < 1024 ? SMALL_INTEGERS[n] : `:${n}\r\n`;
   }
 
-  /** A bulk string, or the null of this RESP version. */
+  /** Writes a bulk string, or a null reply if `bytes` is null or undefined. */
   bulk(bytes: string | null | undefined): void {
     if (bytes === null || bytes === undefined) {
       this.null();
@@ -137,7 +143,7 @@ export class ReplyWriter {
     this.append(`*${length}\r\n`);
   }
 
-  /** A map of `pairs` key-value pairs; a flat array in RESP2. */
+  /** Writes the header of a map with `pairs` key-value pairs. In RESP2 the map is a flat array. */
   map(pairs: number): void {
     this.append(this.resp === 3 ? `%${pairs}\r\n` : `*${pairs * 2}\r\n`);
   }
@@ -154,13 +160,13 @@ export class ReplyWriter {
     this.out += this.resp === 3 ? (value ? '#t\r\n' : '#f\r\n') : value ? ':1\r\n' : ':0\r\n';
   }
 
-  /** `text` is the number as Redis would print it; a bulk string in RESP2. */
+  /** Writes a double, or a bulk string in RESP2. `text` is the number as Redis would print it. */
   double(text: string): void {
     if (this.resp === 3) this.append(`,${text}\r\n`);
     else this.bulk(text);
   }
 
-  /** Text with a three-letter format (`txt`, `mkd`); a plain bulk string in RESP2. */
+  /** Writes a verbatim string with a three-letter format (`txt`, `mkd`), or a bulk string in RESP2. */
   verbatim(format: string, text: string): void {
     if (this.resp === 3) this.append(`=${text.length + 4}\r\n${format}:${text}\r\n`);
     else this.bulk(text);
@@ -182,8 +188,8 @@ export class ReplyWriter {
 }
 
 /**
- * A text that was joined of short ones takes ten times its length, until a look at one of its bytes makes V8
- * copy it.
+ * Returns the same text, after making V8 flatten it by reading one character. Until then, a string
+ * concatenated from short ones takes ten times its length in memory.
  */
 function flat(text: string): string {
   return Number.isNaN(text.charCodeAt(text.length >> 1)) ? '' : text;

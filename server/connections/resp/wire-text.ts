@@ -1,9 +1,9 @@
-/** Text as commands carry it: one character for each byte of its UTF-8. */
+/** Converts text to the form that commands use: one character for each byte of its UTF-8 encoding. */
 export function toWire(text: string): string {
   return Buffer.from(text, 'utf8').toString('latin1');
 }
 
-/** The text whose bytes a command has brought; undefined when they are not UTF-8. */
+/** Decodes a command's bytes (one per character) as UTF-8. Returns undefined if they are not valid UTF-8. */
 export function fromWire(bytes: string): string | undefined {
   const text = Buffer.from(bytes, 'latin1').toString('utf8');
   return toWire(text) === bytes ? text : undefined;

@@ -8,18 +8,19 @@ import type { Monitor } from './monitor.js';
 import { seenBy, type View } from './view.js';
 
 /**
- * The longest command, and the most bytes of subscriptions. No command of a Sentinel's client comes near it.
+ * The Sentinel port's limit in bytes for one argument, one inline command, and a client's channel names or
+ * patterns together. Real Sentinel clients stay far below it.
  */
 export const MAX_INPUT_BYTES = 16 * 1024;
-/** A client that leaves more events unread is disconnected. */
+/** A client is disconnected if more than this many bytes wait to be sent to it after an event. */
 const MAX_UNREAD_BYTES = 1024 * 1024;
 
 export interface SentinelContext {
   readonly server: ServerContext;
   readonly monitor: Monitor;
-  /** 40 hex digits. */
+  /** This Sentinel's ID, 40 hex digits. */
   readonly id: string;
-  /** `sentinel-name`. */
+  /** The names under which clients may ask for the primary (`sentinel-name`). */
   readonly names: readonly string[];
   readonly clients: ReadonlySet<SentinelClient>;
 }
@@ -54,7 +55,7 @@ export class SentinelClient {
       maxInlineBytes: MAX_INPUT_BYTES,
       maxMultibulk: MAX_INPUT_BYTES,
       authenticated: () => this.isAuthenticated,
-      // One chunk of a pipeline has up to 64 KB.
+      // Leave room for one socket read of a pipeline, which has up to 64 KB.
       maxQueryBuffer: () => 8 * MAX_INPUT_BYTES,
     });
     socket.on('drain', () => this.serve());
@@ -68,7 +69,10 @@ export class SentinelClient {
     return this.channels.size + this.patterns.size;
   }
 
-  /** The current view, with the addresses that this client can use. */
+  /**
+   * The current view of the cluster, with the addresses that this client can use. It is undefined while the
+   * node is in no cluster.
+   */
   get view(): View | undefined {
     const view = this.sentinel.monitor.refresh();
     return view && this.see(view);
@@ -78,7 +82,7 @@ export class SentinelClient {
     return seenBy(view, this.socket instanceof TLSSocket, plainHost(this.socket.localAddress));
   }
 
-  /** The next commands wait until the returned function is called. */
+  /** Holds back the client's next commands until the returned function is called. */
   later(): () => void {
     this.isWaiting = true;
     return () =>

@@ -1,4 +1,4 @@
-// The commands of the Sentinel port. None of them reaches a key, a user or a channel of the port for data.
+// The commands of the Sentinel port. They have no access to the keys, users or channels of the data port.
 import { timingSafeEqual } from 'node:crypto';
 import {
   BAD_NAME,
@@ -33,7 +33,7 @@ export function runCommand(client: SentinelClient, argv: Args): void {
   else run(client, argv.slice(name.includes('|') ? 2 : 1));
 }
 
-/** The command and its full name, or an error. */
+/** Returns the full name and the table entry of the command that `argv` calls, or an error line. */
 function resolve(argv: Args): readonly [name: string, command: SentinelCommand] | string {
   const [name, sub] = argv.slice(0, 2).map((word) => word.toLowerCase());
   if (Object.hasOwn(COMMANDS, name)) return [name, COMMANDS[name]];

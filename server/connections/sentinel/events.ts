@@ -3,7 +3,10 @@ import { addressOf, type Instance, otherSentinelsIn, replicasIn, type View } fro
 
 type SentinelEvent = readonly [channel: string, message: string];
 
-/** What a Sentinel publishes about the primary called `name` when its view changes. */
+/**
+ * Returns the events that a Sentinel publishes when its view changes from `before` to `after`. `name` is the
+ * primary's name.
+ */
 export function eventsBetween(before: View, after: View, name: string): SentinelEvent[] {
   const [from, to] = [before.primary, after.primary].map(({ host, port }) => `${host} ${port}`);
   const master = `master ${name} ${from}`;
@@ -20,7 +23,8 @@ export function eventsBetween(before: View, after: View, name: string): Sentinel
     `sentinel ${one.id} ${one.host} ${one.sentinelPort} @ ${name} ${to}`;
   return [
     ...events,
-    // After a switch a Sentinel announces all replicas again. node-redis notices the switch only by that.
+    // After a switch of primary, a Sentinel announces all replicas again. node-redis notices the switch only
+    // through these events.
     ...changes('+slave', from === to ? replicasIn(before) : [], replicasIn(after), slave),
     ...changes('+sentinel', otherSentinelsIn(before), otherSentinelsIn(after), sentinel),
   ];

@@ -1,13 +1,13 @@
-// The fields with which a Sentinel describes an instance, in its order. Its own timers and offsets are 0
-// here.
+// The fields with which Redis Sentinel describes an instance, in Sentinel's order. RingKV reports Sentinel's
+// internal timers and offsets as 0.
 import { majority } from '../../../cluster/ring/index.js';
 import { addressOf, type Instance, otherSentinelsIn, replicasIn, type View } from './view.js';
 
 export type Fields = Readonly<Record<string, string | number>>;
 
-/** About how long a silent member counts as up, ms. */
+/** The approximate time after which a silent member counts as down, in ms. It is only reported to clients. */
 const DOWN_AFTER_MS = 1000;
-/** The default of Redis. */
+/** Redis Sentinel's default for `failover-timeout`. It is only reported to clients. */
 const FAILOVER_TIMEOUT_MS = 180_000;
 
 function common(name: string, kind: string, { host, port, id, isUp }: Instance): Fields {

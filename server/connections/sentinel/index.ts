@@ -1,3 +1,4 @@
-// A port that answers as a Redis Sentinel. It shows the membership, and has no election of its own.
+// A port that answers like a Redis Sentinel. It reports the cluster's membership, and holds no elections of
+// its own.
 
 export { SentinelPort } from './port.js';

@@ -7,19 +7,22 @@ import type { ServerContext } from '../../execution/call/index.js';
 import { Question } from '../../execution/node/index.js';
 import { instancesOf, otherSentinelsIn, primaryOf, type View } from './view.js';
 
-// What Sentinel ports ask each other.
+// The words of the queries and answers between members' Sentinel ports.
 const STEP_DOWN = 'step-down';
 const EXPECT = 'expect';
 const YES = 'yes';
 
-/** Keeps the view that the Sentinel port shows. */
+/** Maintains the view of the cluster that the Sentinel port reports. */
 export class Monitor implements NodePart {
   port = 0;
-  /** The number of switches that this process has seen. */
+  /** The number of changes of primary that this process has seen. */
   epoch = 0;
   onChange: (before: View, after: View) => void = () => {};
   private view: View | undefined;
-  /** See `SentinelFacts`; 0 while this node does not serve. */
+  /**
+   * Since when this node has served without interruption, in Unix ms, or 0 while it does not serve. Stepping
+   * down resets it. See `SentinelFacts`.
+   */
   private since = 0;
   private isRetired = false;
 
@@ -36,13 +39,16 @@ export class Monitor implements NodePart {
     this.refresh();
   }
 
-  /** The node is about to stop. */
+  /** Marks this node as down in its own view, because it is about to stop. */
   retire(): void {
     this.isRetired = true;
     this.refresh();
   }
 
-  /** The current view; undefined while the node is in no cluster. */
+  /**
+   * Recomputes and returns the view, and calls `onChange` if it has changed. Returns undefined while the node
+   * is in no cluster.
+   */
   refresh(): View | undefined {
     const { node, gossip, availability } = this.cluster;
     if (!node.ready) return undefined;
@@ -62,12 +68,18 @@ export class Monitor implements NodePart {
     return view;
   }
 
-  /** From here on writers follow the lead, so the lead must not follow the writers. */
+  /**
+   * Records that clients use a Sentinel port. Such clients follow the leader, so leadership must no longer
+   * move to the node with the most writers.
+   */
   markUsed(): void {
     this.cluster.followTraffic.doClientsFollow = true;
   }
 
-  /** Tells all members that a client on this host is about to connect to a replica: see `Roles`. */
+  /**
+   * Tells this node, and the live members with a Sentinel port, that a client on `host` is about to connect
+   * to a replica. See `Roles`.
+   */
   expectReplicaClient(view: View, host: string): void {
     const question = [EXPECT, host, ...(isLoopback(host) ? [view.self.host] : [])].join(' ');
     this.answer(question);
@@ -75,7 +87,7 @@ export class Monitor implements NodePart {
       if (isUp) this.cluster.node.query(member, Question.Sentinel, question, () => {});
   }
 
-  /** Asks the primary to give its place to another member. */
+  /** Asks the primary to step down in favour of another member. `isMoved` is true if it did. */
   failOver({ self, primary }: View, done: (isMoved: boolean) => void): void {
     if (primary.member === self.member) done(this.stepDown());
     else if (primary.sentinelPort === undefined) done(false);
@@ -98,7 +110,9 @@ export class Monitor implements NodePart {
     return this.refresh()?.primary.member !== node.topology.self;
   }
 
-  /** A time behind those of all other members, even if their clocks are ahead. */
+  /**
+   * Returns a time later than the current time and every member's `since`, even if their clocks are ahead.
+   */
   private latestSince(): number {
     const told = this.cluster.gossip.views().map(({ facts }) => facts?.sentinel?.since ?? 0);
     return Math.max(this.server.nowMs(), ...told) + 1;

@@ -12,7 +12,7 @@ import { eventsBetween } from './events.js';
 import { Monitor } from './monitor.js';
 import { addressOf, type View } from './view.js';
 
-/** Accepts the clients of `sentinel-port`, and sends them its events. */
+/** Accepts connections on `sentinel-port`, and publishes Sentinel events to them. */
 export class SentinelPort implements SentinelContext {
   readonly monitor: Monitor;
   readonly id: string;
@@ -73,7 +73,8 @@ export class SentinelPort implements SentinelContext {
       for (const name of this.names)
         for (const event of eventsBetween(client.see(before), client.see(after), name))
           client.publish(...event);
-      // This node will not hear of the next switch, so its subscribers should listen elsewhere.
+      // A node that is cut off will miss the next change of primary, so make its subscribers connect to
+      // another Sentinel.
       if (after.isDown && !before.isDown) client.end();
     }
   }

@@ -19,7 +19,10 @@ function writeAll(reply: ReplyWriter, all: readonly Fields[]): void {
   for (const fields of all) writeFields(reply, fields);
 }
 
-/** A subcommand whose only argument is the primary's name. */
+/**
+ * Builds a subcommand whose only argument is the primary's name. It replies with an error if the name is
+ * unknown, or the node is in no cluster.
+ */
 function named(run: (client: SentinelClient, view: View, name: string) => void): SentinelCommand {
   return [
     3,
@@ -40,7 +43,10 @@ function instead(advice: string): SentinelCommand {
   ];
 }
 
-/** Libraries go on to the next Sentinel after a null. */
+/**
+ * SENTINEL GET-MASTER-ADDR-BY-NAME. It replies with null if the primary is unknown, which makes client
+ * libraries try the next Sentinel.
+ */
 const address: SentinelCommand = [
   3,
   ({ reply, view, sentinel }, [name]) => {
@@ -53,8 +59,8 @@ const address: SentinelCommand = [
 ];
 
 /**
- * node-redis goes on to the next Sentinel after an error. After the flag `s_down` it would ask this one for
- * ever.
+ * SENTINEL MASTER. A node that is cut off replies with an error, which makes node-redis try the next
+ * Sentinel. After the flag `s_down`, node-redis would ask this one for ever.
  */
 const primary = named(({ reply, sentinel: { monitor } }, view, name) => {
   if (view.isDown) return reply.error(CUT_OFF);
@@ -62,7 +68,10 @@ const primary = named(({ reply, sentinel: { monitor } }, view, name) => {
   writeFields(reply, primaryFields(view, name, monitor.epoch));
 });
 
-/** redis-py goes on to the next Sentinel after the flag `s_down`, and gives up after an error. */
+/**
+ * SENTINEL MASTERS. A node that is cut off replies with the flag `s_down`, which makes redis-py try the next
+ * Sentinel. After an error, redis-py would give up.
+ */
 const primaries: SentinelCommand = [
   2,
   ({ reply, view, sentinel: { names, monitor } }) => {

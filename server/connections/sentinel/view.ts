@@ -2,13 +2,15 @@ import type { MemberView } from '../../../cluster/membership/index.js';
 import { leaderOf, membersToBe, NOBODY, ONLY_GROUP, type Topology } from '../../../cluster/ring/index.js';
 import { clusterNode } from '../../execution/call/index.js';
 
-/** A member as a Sentinel shows it: a server, and a Sentinel if it has that port. */
+/**
+ * A member as the Sentinel port reports it: a Redis server, and also a Sentinel if it has a Sentinel port.
+ */
 export interface Instance {
   readonly member: number;
   readonly id: string;
   readonly host: string;
   readonly port: number;
-  /** The port for clients that have asked by TLS. */
+  /** The data port that is reported to clients that reach the Sentinel port over TLS. */
   readonly tlsPort: number;
   readonly sentinelPort: number | undefined;
   readonly isUp: boolean;
@@ -17,9 +19,9 @@ export interface Instance {
 export interface View {
   readonly self: Instance;
   readonly instances: readonly Instance[];
-  /** The node that clients should use. While `isDown`, it is the last such node. */
+  /** The node that clients should use. While `isDown` is true, it is the last known primary. */
   readonly primary: Instance;
-  /** This node cannot serve, so it does not know where clients should go. */
+  /** True if this node is cut off from the cluster, and so does not know which node clients should use. */
   readonly isDown: boolean;
 }
 
@@ -41,7 +43,9 @@ export function instancesOf(topology: Topology, views: readonly MemberView[], is
 }
 
 /**
- * The leader. In a sharded cluster it is the live member that has served longest, unless that one is leaving.
+ * Chooses the member to report as primary. In an unsharded cluster it is the leader, or the first live
+ * replica while there is no leader. In a sharded cluster it is the live member that has served longest,
+ * preferring members that are not leaving.
  */
 export function primaryOf(
   topology: Topology,
@@ -61,7 +65,10 @@ export function primaryOf(
   return live.sort((a, b) => since(a) - since(b) || (a.id < b.id ? -1 : 1))[0] ?? self;
 }
 
-/** The view with the addresses that one client can use. `localHost` stands in for a host such as 0.0.0.0. */
+/**
+ * Returns the view with the addresses that one client can use. `localHost` replaces a wildcard host such as
+ * 0.0.0.0.
+ */
 export function seenBy(view: View, isTls: boolean, localHost: string): View {
   const seen = (one: Instance): Instance => ({
     ...one,

@@ -3,33 +3,39 @@ import type { ListenerTls, TlsFiles } from '../../../cluster/transport/index.js'
 import { SettingError, type Settings } from '../../settings/config/index.js';
 import { identityOf, type Loaded, readFiles } from './identity.js';
 
-/** How often `look` is to be called, ms. */
+/** The interval at which `reloadIfChanged` should be called, in ms. */
 export const LOOK_EVERY_MS = 5000;
 const DAY_MS = 86_400_000;
-/** From so many days before the end on it is told every day. */
+/** A warning is logged daily once a certificate expires in less than this many days. */
 const WARN_DAYS = 14;
 
 /**
- * What the node shows by TLS and whom it believes, on all ports. The files are read at the start, again when
- * CONFIG SET names them, as in Redis, and when they were renewed in their places. Who connects from then on
- * meets the new ones; connections that stand are left alone.
+ * The node's TLS certificate, key and trusted CAs, for all ports. The files are read at start-up, when CONFIG
+ * SET names them (as in Redis), and when they change on disk. New connections use the new files, and existing
+ * connections are not affected.
  */
 class Certificates {
-  /** How the ports speak; undefined: without TLS. */
+  /** The TLS options of each listener. They are undefined for a listener without TLS. */
   readonly clients: ListenerTls | undefined;
   readonly tlsPort: ListenerTls | undefined;
   readonly sentinel: ListenerTls | undefined;
   readonly nodes: ListenerTls | undefined;
-  /** The HTTP port does not ask for each connection: it is told. */
+  /**
+   * Called whenever new files are put to use. The HTTP port needs this, because it does not look up the
+   * certificate for each connection.
+   */
   renewed: (identity: TlsFiles) => void = () => {};
   private current!: Loaded;
-  /** The files as the last look found them. */
+  /** The contents of the files at the last check, or the error from reading them. */
   private seen = '';
-  /** The files as they were when they were last taken or refused. */
+  /**
+   * The contents of the files when they were last accepted or rejected, so that the same contents are not
+   * tried again.
+   */
   private judged = '';
   private warnedAt = WARN_DAYS;
 
-  /** Throws SettingError: a setting or a file is missing, or they do not fit each other. */
+  /** Throws SettingError if a setting or a file is missing, or the files do not match each other. */
   constructor(
     private readonly settings: Settings,
     private readonly log: Log,
@@ -58,9 +64,9 @@ class Certificates {
   }
 
   /**
-   * Takes files that were renewed. Not before two looks have found the same: certificate, key and authorities
-   * are seldom written in one step, and half of a chain may pass for a whole one. An old certificate put back
-   * by mistake does not take the place of one that is good.
+   * Reloads changed files once two checks in a row have found the same contents. The certificate, key and CAs
+   * are rarely written at once, and half a chain can look valid. Expired certificates do not replace valid
+   * ones, in case old files were restored by mistake.
    */
   reloadIfChanged(): void {
     const found = this.glance();
@@ -87,7 +93,7 @@ class Certificates {
     return this.current.identity;
   }
 
-  /** For INFO, by the names Valkey has for them. */
+  /** Returns the INFO fields for the seconds until the certificates expire, under Valkey's names. */
   figures(): Record<string, number> {
     const { certificate, authority } = this.current.expiry;
     const left = (end: number): number => Math.floor((end - this.now()) / 1000);
@@ -150,7 +156,10 @@ class Certificates {
   }
 }
 
-/** undefined: no port speaks TLS. Throws SettingError as the constructor does. */
+/**
+ * Loads the TLS files, or returns undefined if no port uses TLS. Throws SettingError if the files are missing
+ * or unusable.
+ */
 export function openCertificates(settings: Settings, log: Log, now: () => number): Certificates | undefined {
   const { tls, tlsPort, tlsCluster, httpPort, httpTls } = settings.values;
   const isUsed = tls !== 'no' || tlsPort !== 0 || tlsCluster !== 'no' || (httpPort >= 0 && httpTls);

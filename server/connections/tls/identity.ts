@@ -7,10 +7,16 @@ import { SettingError, type SettingValues } from '../../settings/config/index.js
 
 const BEGIN = '-----BEGIN ';
 const CERTIFICATE = /^(X509 |TRUSTED )?CERTIFICATE-----/;
-/** The extended key usages of servers and of clients (RFC 5280); a certificate that names none is for all. */
+/**
+ * The extended key usages for server and client authentication (RFC 5280). A certificate that lists no usages
+ * allows all.
+ */
 const BOTH_ENDS = ['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2'];
 
-/** What is in the files, not looked at. Throws SettingError: one is missing. */
+/**
+ * Reads the TLS files without parsing them. Throws SettingError if a required file is not set, or a file
+ * cannot be read.
+ */
 export function readFiles({ tlsCertFile, tlsKeyFile, tlsCaCertFile, tlsCaCertDir }: SettingValues): TlsFiles {
   const authorities = [
     ...(tlsCaCertFile === '' ? [] : [contentOf('tls-ca-cert-file', tlsCaCertFile)]),
@@ -23,7 +29,10 @@ export function readFiles({ tlsCertFile, tlsKeyFile, tlsCaCertFile, tlsCaCertDir
   };
 }
 
-/** As OpenSSL does, this trusts only the files that are named by a hash, and passes over dead links. */
+/**
+ * Reads the CA certificates in a folder. Like OpenSSL, it takes only files that are named by a hash, and
+ * skips broken symbolic links.
+ */
 function authoritiesIn(folder: string): Buffer[] {
   let names: string[];
   try {
@@ -45,22 +54,25 @@ function contentOf(name: string, path: string): Buffer {
   }
 }
 
-/** Until when others believe an identity, ms since 1970. */
+/** The expiry times of a certificate and its CAs, in Unix ms. */
 export interface Expiry {
-  /** The certificate, or what follows in its file. */
+  /** The earliest expiry among the certificates in `tls-cert-file`. */
   readonly certificate: number;
-  /** The authorities above it, as far as the node knows them; infinite: it knows none. */
+  /**
+   * The earliest expiry among the configured CAs in the certificate's chain, or infinity if none of them is
+   * in the chain.
+   */
   readonly authority: number;
 }
 
 export interface Loaded {
   readonly identity: Identity;
   readonly expiry: Expiry;
-  /** Both ends of a connection may show this certificate. */
+  /** True if the certificate allows both server and client authentication. */
   readonly isForBothEnds: boolean;
 }
 
-/** Throws SettingError: what was read does not fit together, or is not whole. */
+/** Parses and checks the TLS files. Throws SettingError if they are damaged, or do not match each other. */
 export function identityOf({ cert, key, ca }: TlsFiles): Loaded {
   let context: SecureContext;
   try {
@@ -83,8 +95,8 @@ export function identityOf({ cert, key, ca }: TlsFiles): Loaded {
 }
 
 /**
- * OpenSSL takes a file of authorities in which there is none, or half of them, for a short list: nobody would
- * be believed.
+ * Parses the certificates in a PEM file, and throws SettingError if there are none or one is damaged. OpenSSL
+ * would silently accept an empty or truncated CA file, and then reject valid peers.
  */
 function certificatesIn(name: string, file: Buffer): X509Certificate[] {
   const parts = file.toString('latin1').split(BEGIN).slice(1);
@@ -103,7 +115,10 @@ function endOf({ validTo }: X509Certificate): number {
   return Date.parse(validTo);
 }
 
-/** Of an authority that was renewed with its old key the newest certificate counts. */
+/**
+ * Returns the earliest expiry in the chain of CAs above `signed`, or infinity if none of `authorities` issued
+ * it. If a CA was renewed with the same key, its certificate that expires last counts.
+ */
 function endOfAuthorities(signed: X509Certificate, authorities: readonly X509Certificate[]): number {
   const above = authorities.filter((one) => signed.checkIssued(one) && signed.verify(one.publicKey));
   if (above.length === 0) return Number.POSITIVE_INFINITY;
