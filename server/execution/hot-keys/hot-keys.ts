@@ -1,32 +1,40 @@
 import type { Random } from '../../../cluster/environment.js';
 import { ReadCounts, type ReadRate } from './read-counts.js';
 
-/** Read far above the rest: at least so many times a second, and so large a part of all reads. */
+/**
+ * A key is hot if it has at least this many reads per second, and at least the fraction `HOT_SHARE` of all
+ * reads.
+ */
 const HOT_PER_SECOND = 50;
 const HOT_SHARE = 0.01;
-/** Keys that a node tells the others of. */
+/** The most keys that a node reports to its peers, or treats as hot. */
 const MAX_TOLD = 100;
-/** Longer keys are not told of, bytes. */
+/** Keys longer than this many bytes are left out of reports. */
 const MAX_TOLD_LENGTH = 4096;
 
-/** What KV.HOTKEYS shows. */
+/** The result of KV.HOTKEYS. */
 export interface HotReport {
-  /** Members that were counted in, and all there are. */
+  /**
+   * The number of members whose counts are included. `members` also counts those that gave no valid answer.
+   */
   readonly nodes: number;
   readonly members: number;
-  /** Reads a second of all keys. */
+  /** The reads per second of all keys together. */
   readonly perSecond: number;
   readonly keys: readonly ReadRate[];
 }
 
-/** Other nodes, and what they answer. */
+/** Asks other members for their read counts. */
 export interface HotPeers {
-  /** Reachable ones are asked; `done` gets an answer, or null, for every one of `peers`. */
+  /**
+   * Returns the members to ask. For each of them, `ask` calls `done` with the answer, or with null if the
+   * member is unreachable.
+   */
   readonly peers: () => readonly number[];
   ask(peer: number, done: (answer: string | null) => void): void;
 }
 
-/** The keys that the clients of this node read most, and, asking the others, those of all nodes. */
+/** Tracks the keys that this node's clients read most, and combines the counts of all members on request. */
 export class HotKeys {
   readonly counts: ReadCounts;
   private readonly hot: Set<string>[] = [];
@@ -39,7 +47,7 @@ export class HotKeys {
     this.counts = new ReadCounts(random);
   }
 
-  /** Keys that are hot just now, on this node. */
+  /** The number of keys that were hot on this node at the last tick. */
   get size(): number {
     return this.hotCount;
   }
@@ -48,7 +56,7 @@ export class HotKeys {
     return this.hotCount > 0 && this.hot[db]?.has(key) === true;
   }
 
-  /** Several times a second. */
+  /** Ages the counts and recomputes which keys are hot. Call this several times a second. */
   tick(elapsedMs: number): void {
     this.counts.tick(elapsedMs);
     for (const keys of this.hot) keys?.clear();
@@ -60,7 +68,7 @@ export class HotKeys {
     }
   }
 
-  /** What this node tells another: `report` of there understands it. */
+  /** Returns this node's read rates as JSON, for `report` on any member. */
   tell(): string {
     const told = this.counts.top(MAX_TOLD).filter(({ key }) => key.length <= MAX_TOLD_LENGTH);
     return JSON.stringify([
@@ -69,7 +77,7 @@ export class HotKeys {
     ]);
   }
 
-  /** Of all nodes that answer, together. */
+  /** Adds up the read rates of all members that answer, and reports up to `count` hot keys. */
   report(count: number, done: (report: HotReport) => void): void {
     const peers = this.peers.peers();
     const answers = [this.tell()];
@@ -106,7 +114,7 @@ function outstanding(rates: readonly ReadRate[], ofAll: number): ReadRate[] {
   return rates.filter(({ perSecond }) => perSecond >= HOT_PER_SECOND && perSecond >= HOT_SHARE * ofAll);
 }
 
-/** null: garbled. */
+/** Parses the JSON from `HotKeys.tell`. Returns null if it is malformed. */
 function parse(answer: string): { perSecond: number; keys: ReadRate[] } | null {
   try {
     const [perSecond, ...rows] = JSON.parse(answer) as [number, ...[number, string, number][]];

@@ -1,40 +1,43 @@
 import type { RequestKeys, StoredKey } from '../../../cluster/replication/index.js';
 import { type KeyRecord, payloadBytes } from '../../../storage/values/index.js';
 
-/** What an entry costs beyond its key and its values, bytes: roughly. */
+/** The approximate memory of an entry in addition to its key and values, in bytes. */
 const ENTRY_OVERHEAD = 400;
-/** Own writes are told apart by this much of their slot. */
+/** The number of write counters. Slots that are equal modulo this number share a counter. */
 const STAMPS = 1024;
 
-/** A record as a replica gave it to this node. */
+/** A cached record that was read from a replica. */
 interface HotRead {
   readonly record: KeyRecord | null;
-  /** By `Clock.elapsed`. */
+  /** When the entry expires, in ms of `Clock.elapsed`. */
   readonly untilMs: number;
   readonly bytes: number;
 }
 
 export interface HotReadOptions {
-  /** How long an answer serves, ms; 0: not at all. */
+  /** Returns how long a record stays cached, in ms. 0 turns the cache off. */
   readonly cacheMs: () => number;
   readonly maxBytes: () => number;
   readonly elapsedMs: () => number;
 }
 
 /**
- * Answers of other nodes to reads of hot keys at ONE, kept for some ms, so that not every read of a viral key
- * crosses the network.
+ * Briefly caches the records of hot keys that were read from other nodes at level ONE, so that not every read
+ * of such a key crosses the network.
  *
- * Promise: an answer is at most `hot-key-cache-ms` older than what a read at ONE would have found, and not
- * from before a write that came through this node. Records are kept whole, so expiry is judged at each read.
- * Reads of a client that caches itself are not served from here: what it is told of a change would come
- * first.
+ * A cached record is at most `hot-key-cache-ms` older than what a read at ONE would find, and never predates
+ * a write made through this node. Whole records are cached, so a key's expiry is checked at each read.
+ * Clients that use client-side caching bypass this cache, because they could get the old value after its
+ * invalidation message.
  */
 export class HotReads {
   hits = 0;
   bytes = 0;
   private readonly dbs: Map<string, HotRead>[] = [];
-  /** Goes up with each write of this node: what a read that began before it brings is not kept. */
+  /**
+   * Counters, chosen by slot, that rise with each write through this node. A read's result is not cached if
+   * its counter rose during the read.
+   */
   private readonly stamps = new Uint32Array(STAMPS);
 
   constructor(private readonly options: HotReadOptions) {}
@@ -43,7 +46,10 @@ export class HotReads {
     return this.options.cacheMs() > 0;
   }
 
-  /** undefined: it has to be asked for. */
+  /**
+   * Returns the cached record, null if the key is cached as absent, or undefined if nothing current is
+   * cached.
+   */
   find(db: number, key: string): KeyRecord | null | undefined {
     const found = this.dbs[db]?.get(key);
     if (found === undefined) return undefined;
@@ -59,12 +65,15 @@ export class HotReads {
     return this.options.elapsedMs();
   }
 
-  /** For `keep`, when the read begins. */
+  /** Returns the slot's write counter. Call this when a read begins, and pass the result to `keep`. */
   stampOf(slot: number): number {
     return this.stamps[slot % STAMPS];
   }
 
-  /** What a read has brought that began at `stamp` and `atMs`. */
+  /**
+   * Caches the result of a read that began at `atMs`, unless the slot's write counter has changed from
+   * `stamp` or the record is too large.
+   */
   keep({ db, slot, key }: StoredKey, record: KeyRecord | null, stamp: number, atMs: number): void {
     if (stamp !== this.stampOf(slot)) return;
     const bytes = ENTRY_OVERHEAD + key.length + (record === null ? 0 : payloadBytes(record));
@@ -77,7 +86,10 @@ export class HotReads {
     if (this.bytes > most) this.dropOldest(most);
   }
 
-  /** Before a write of this node begins, and when it is over: nothing from before it is answered any more. */
+  /**
+   * Drops these keys from the cache, and keeps running reads from caching them. Call this before and after
+   * each write through this node.
+   */
   written(keys: RequestKeys): void {
     for (let i = 0; i < keys.count; i++) {
       const { db, slot, key } = keys.at(i);
@@ -92,7 +104,7 @@ export class HotReads {
     this.bytes = 0;
   }
 
-  /** Now and then: what serves no more goes. */
+  /** Drops expired entries. Call this periodically. */
   tick(): void {
     if (this.bytes === 0) return;
     const now = this.options.elapsedMs();

@@ -1,6 +1,6 @@
 import type { Random } from '../../../cluster/environment.js';
 
-/** Reads a second of one key. */
+/** The reads per second of one key. */
 export interface ReadRate {
   readonly db: number;
   readonly key: string;
@@ -8,48 +8,55 @@ export interface ReadRate {
 }
 
 /**
- * One read in so many is looked at, by chance: what comes in rows, pipelines say, must not fall in step with
- * it.
+ * On average, one in this many reads is sampled. The gaps are random, so that a repeating pattern such as a
+ * pipeline cannot bias the sample.
  */
 export const SAMPLE_EVERY = 16;
-/** Keys counted at once. */
+/** The most keys that are counted at a time. */
 export const COUNTERS = 512;
 /**
- * A newcomer takes the place of the least of so many, in turn: looking for the least of all would cost each
- * read 0.2 µs.
+ * When all counters are in use, a new key replaces the lowest of about this many, which are examined in
+ * rotation. Finding the lowest of all would cost 0.2 µs per read.
  */
 const LOOKED_AT = 8;
-/** Reads count for about so long, ms. */
+/** The time in which a sample's weight decays by a factor of e, in ms. */
 const WINDOW_MS = 5000;
-/** Of a key that has just been met it is not known yet how often it is read. */
+/**
+ * Rates are computed over at least this many ms, because a few samples of a new key say little about its
+ * rate.
+ */
 const MIN_AGE_MS = 1000;
 
 class Counter {
-  /** Samples of it, those of before with less weight. */
+  /** The number of samples counted for the key, with older ones weighted less. It includes `error`. */
   weight = 0;
-  /** So many of these may have been other keys': those of whom it took the place. */
+  /**
+   * The part of `weight` that was inherited from the counter that this one replaced, and may belong to other
+   * keys.
+   */
   error = 0;
 
   constructor(
     readonly db: number,
     readonly key: string,
-    /** By the clock of `tick`. */
+    /** When the counter was created, in ms of the clock passed to `tick`. */
     readonly sinceMs: number,
   ) {}
 }
 
 /**
- * How often keys are read: Space-Saving (Metwally, Agrawal, El Abbadi 2005) on a sample of the reads, with
- * weights that fade. Memory is `COUNTERS` keys, and a read costs 0.01 to 0.05 µs (`bench/micro/hot-keys.ts`).
- * A rate told is what is certain of it, so a key among many equals does not look hot.
+ * Estimates how often keys are read, using Space-Saving (Metwally, Agrawal, El Abbadi 2005) on a sample of
+ * the reads, with decaying weights. It holds at most `COUNTERS` keys, and a read costs 0.01 to 0.05 µs
+ * (`bench/micro/hot-keys.ts`). Reported rates leave out inherited weight, so one of many equally read keys
+ * does not look hot.
  */
 export class ReadCounts {
-  /** Samples of all keys, fading as the others. */
+  /** The number of samples of all keys. It decays like the counters' weights. */
   private total = 0;
   private readonly counters: Map<string, Counter>[] = [];
   private readonly all: Counter[] = [];
   private hand = 0;
-  /** Reads until the next sample. */
+  /** The number of reads until the next sample. */
   private gap: number;
   private nowMs = 0;
   private startedMs = -1;
@@ -64,7 +71,7 @@ export class ReadCounts {
     this.sample(db, key);
   }
 
-  /** Several times a second. */
+  /** Decays the weights, and drops counters whose weight is negligible. Call this several times a second. */
   tick(elapsedMs: number): void {
     if (this.startedMs < 0) this.startedMs = elapsedMs;
     const fading = Math.exp((this.nowMs - elapsedMs) / WINDOW_MS);
@@ -78,18 +85,18 @@ export class ReadCounts {
     }
   }
 
-  /** Reads a second of all keys. */
+  /** The estimated reads per second of all keys together. */
   get perSecond(): number {
     return this.rateOf(this.total, this.startedMs);
   }
 
-  /** At least so many reads a second; 0 when it is not counted. */
+  /** Returns a low estimate of the key's reads per second, or 0 if the key has no counter. */
   of(db: number, key: string): number {
     const counter = this.counters[db]?.get(key);
     return counter === undefined ? 0 : this.rateOf(counter.weight - counter.error, counter.sinceMs);
   }
 
-  /** The most read ones, most first. */
+  /** Returns up to `count` of the most read keys, highest rate first. */
   top(count: number): ReadRate[] {
     const rates: ReadRate[] = [];
     for (const { db, key, weight, error, sinceMs } of this.all)
@@ -130,7 +137,7 @@ export class ReadCounts {
     if (place < this.all.length) this.all[place] = last;
   }
 
-  /** A steady rate has this weight after that time. */
+  /** Returns the steady rate, in reads per second, that would have built up this weight since `sinceMs`. */
   private rateOf(weight: number, sinceMs: number): number {
     const age = Math.max(MIN_AGE_MS, this.nowMs - sinceMs);
     const seconds = (WINDOW_MS / 1000) * (1 - Math.exp(-age / WINDOW_MS));
@@ -142,5 +149,5 @@ export class ReadCounts {
   }
 }
 
-/** A weight that is as good as none. */
+/** A counter is dropped when its weight decays below this. */
 const FORGOTTEN = 0.05;

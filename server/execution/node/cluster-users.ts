@@ -13,7 +13,10 @@ import {
 import { KnownConfig, type SavedConfig } from './known-config.js';
 import { editedUser, StoredUsers } from './stored-users.js';
 
-/** Edits of the config that the cluster could not take are offered again after this time, ms. */
+/**
+ * If the cluster could not store this node's config edits, the next attempt begins at least this many ms
+ * after the last one began.
+ */
 const OFFER_AGAIN_MS = 1000;
 
 export interface UsersWorld {
@@ -22,19 +25,22 @@ export interface UsersWorld {
   readonly nodeId: () => string;
   readonly log: Log;
   readonly saved: SavedConfig | undefined;
-  /** The clients that have waited for the users may go on. */
+  /** Resumes the clients that were waiting for this node to learn the cluster's users. */
   readonly resume: () => void;
-  /** These users' connections were let in by passwords that the cluster had replaced. */
+  /**
+   * Logs out these users' connections, which may have logged in with credentials that the cluster had already
+   * replaced.
+   */
   readonly outdated: (names: ReadonlySet<string>) => void;
 }
 
 /**
- * Keeps a node's users current: those of its own config, hidden by the users that commands have changed
- * anywhere in the cluster. An edit of the config counts here at once, and on the other nodes as soon as a
- * majority can be asked. docs/security.md has the rules.
+ * Keeps a node's ACL users up to date. They come from its own config, but users that commands have changed
+ * anywhere in the cluster take precedence. An edit of the config applies on this node at once, and on the
+ * other nodes once a majority is reachable. See docs/security.md for the rules.
  */
 export class ClusterUsers implements UserStore {
-  /** Those of the config, as CONFIG SET has left them. */
+  /** The users of this node's config, including changes by CONFIG SET. */
   private readonly configured: Map<string, User>;
   private readonly known: KnownConfig;
   private stored = new StoredUsers('');
@@ -57,8 +63,8 @@ export class ClusterUsers implements UserStore {
   }
 
   /**
-   * Other nodes may read the same file. They must not take what was saved for an edit, which would undo later
-   * changes.
+   * Records, here and in the cluster, that the users were saved to this node's file. Other nodes may read the
+   * same file, and must not mistake its contents for a manual edit, which would undo later changes.
    */
   saved(): void {
     const { fact, log } = this.world;
@@ -81,7 +87,10 @@ export class ClusterUsers implements UserStore {
     );
   }
 
-  /** A part of the node. */
+  /**
+   * Submits this node's pending config edits to the cluster, if they concern users that commands have
+   * changed. The node calls this periodically.
+   */
   tick(_: number, elapsedMs: number): void {
     const { fact, log } = this.world;
     if (this.known.edits.size === 0 || elapsedMs < this.nextOfferMs || !fact.isCompared) return;
@@ -107,7 +116,10 @@ export class ClusterUsers implements UserStore {
     );
   }
 
-  /** A user that no command has changed is each node's own, and needs no quorum. */
+  /**
+   * Applies a change made by CONFIG SET. It stays local and needs no quorum, unless it concerns a user that
+   * the cluster stores.
+   */
   private configure(edit: UserEdit, done: ChangeDone): void {
     const changes = edit(this.users.all);
     if (typeof changes === 'string') return done(changes, []);
@@ -140,7 +152,8 @@ export class ClusterUsers implements UserStore {
     fact.change(change, (outcome) => {
       if (outcome.failure !== null) return done(outcome.failure, []);
       const { result, unconfirmed } = outcome;
-      // The run that counted may not have been the last one.
+      // The edit may have run several times, and the chosen run need not be the last. So repeat it on the
+      // users that the chosen run saw.
       const changes = edit(result);
       if (edited.length > 0) this.known.settle(edited);
       if (typeof changes === 'string') return done(changes, []);
@@ -154,7 +167,10 @@ export class ClusterUsers implements UserStore {
     });
   }
 
-  /** Puts the edits of this node's config in. Returns the names of the users that this has changed. */
+  /**
+   * Applies this node's pending config edits to `stored`, and returns the names of the users that were
+   * changed.
+   */
   private takeEdits(stored: StoredUsers): string[] {
     return [...this.known.edits].flatMap(([name, edit]) => {
       const before = stored.byName.get(name);
@@ -194,7 +210,10 @@ export class ClusterUsers implements UserStore {
   }
 }
 
-/** Whether everybody who could log in as `before` could log in as `user`. */
+/**
+ * Whether every login that `before` accepts is also accepted by `user`. It is true too if `user` is undefined
+ * (deleted).
+ */
 function admitsAllOf(user: User | undefined, { login: before }: User): boolean {
   if (user === undefined || user.isOpen || !before.isOn) return true;
   const { isOn, passwords } = user.login;

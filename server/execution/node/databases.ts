@@ -4,21 +4,29 @@ import type { Keyspace, ScanItem } from '../call/index.js';
 
 type Failure = string | null;
 
-/** By the numbers of the stored databases. */
+/** A `Keyspace` that takes the numbers of stored databases, instead of the numbers that clients use. */
 export type StoredKeyspace = Omit<Keyspace, 'swap' | 'joinObjection'>;
 
-/** Where the mapping is kept on disk. */
+/** The parts of the node that `Databases` needs, such as saving the mapping of database numbers to disk. */
 export interface DatabasesStore {
   save(mapping: readonly number[], done: (error: Failure) => void): void;
-  /** Only a node alone can swap: several could not do it in one moment. */
+  /**
+   * Whether SWAPDB is allowed. It is only on a single node, because several nodes could not swap at the same
+   * moment.
+   */
   maySwap(): boolean;
-  /** Why there is no cluster yet whose databases could be looked at; null: there is one. */
+  /**
+   * Returns the error line for keyspace commands while the cluster is forming, or null once it has formed.
+   */
   missing(): string | null;
-  /** Runs once this node's rows have the steps that it has accepted so far; mostly at once. */
+  /**
+   * Calls `run` once the register proposals that this node has accepted are decided, or the wait times out,
+   * so that a scan sees acknowledged writes. A sharded cluster does not wait.
+   */
   whenCurrent(run: () => void): void;
 }
 
-/** What is answered for that reason. */
+/** Returns a keyspace whose operations all fail, with the error line `why`. */
 function refusing(why: string): StoredKeyspace {
   return {
     scan: (_db, _cursor, _count, done) => done(why, 0, []),
@@ -32,11 +40,14 @@ function refusing(why: string): StoredKeyspace {
 }
 
 /**
- * Which of the stored databases a client's number means: SWAPDB exchanges two numbers, not their data
- * (https://redis.io/docs/latest/commands/swapdb/).
+ * Maps clients' database numbers to stored databases. SWAPDB exchanges two entries of the mapping, and moves
+ * no data (https://redis.io/docs/latest/commands/swapdb/).
  */
 export class Databases implements Keyspace {
-  /** By the client's number. Never changed in place: a command keeps the mapping it began with. */
+  /**
+   * The stored database for each number that clients use. The array is never changed in place, so a command
+   * keeps the mapping that it began with.
+   */
   physical: readonly number[];
 
   constructor(
@@ -54,7 +65,8 @@ export class Databases implements Keyspace {
   }
 
   /**
-   * Why no other node can join this one: it would take each number for what it was at first. null: one can.
+   * Explains that no node can join while databases are swapped, and how to swap them back. A new node would
+   * use the original mapping. It is null if nothing is swapped.
    */
   get joinObjection(): string | null {
     const unswapped = storedDatabases(this.physical.length);

@@ -1,5 +1,5 @@
-// What a node knows beside its keys: the numbers of its databases, its users, its saved rows, its answers to
-// peers' questions, and which clients it sends elsewhere.
+// A node's state apart from its keys: database numbers, users, saved rows, answers to peers' queries, and
+// redirects of clients.
 
 export { ClusterUsers } from './cluster-users.js';
 export { Databases } from './databases.js';

@@ -7,17 +7,27 @@ export const KNOWN_CONFIG_ROW = metaKey('configured users');
 type Definitions = readonly (readonly [name: string, rules: string])[];
 
 export interface SavedConfig {
-  /** The users of the config at the last start, but for edits that the cluster has yet to hear of. */
+  /**
+   * The users in the config at the last start. A user whose edit the cluster has not received yet keeps its
+   * earlier rules here.
+   */
   readonly started: Definitions;
-  /** The users when this node last wrote or loaded its file, if it has since then. */
+  /**
+   * The users in this node's file when it was last written or loaded. It is missing if neither has happened
+   * since the start.
+   */
   readonly written?: Definitions;
 }
 
 /**
- * What this node's config said of users, on its disk. By it a start tells which users an operator has edited.
+ * Remembers on disk which users this node's config defined, so that the next start can tell which ones an
+ * operator has edited.
  */
 export class KnownConfig {
-  /** By name. A new data folder has none. */
+  /**
+   * The edits found at start-up that the cluster has not processed yet, by user name. A new data folder has
+   * none.
+   */
   readonly edits = new Map<string, FileEdit>();
   private readonly started: ReadonlyMap<string, string>;
   private written: ReadonlyMap<string, string> | undefined;
@@ -39,18 +49,23 @@ export class KnownConfig {
     if (JSON.stringify(saved) !== JSON.stringify(this.row)) this.save();
   }
 
-  /** What the file says of a user, as far as this node knows. */
+  /**
+   * Returns the user's rules in this node's file as last seen, or null if the file does not define the user.
+   */
   rulesOf(name: string): string | null {
     return (this.written ?? this.started).get(name) ?? null;
   }
 
-  /** The file has these users, and not by an edit that is still to take effect. */
+  /**
+   * Records that the file contains these users because it was just written or loaded, so that the next start
+   * does not take them for edits.
+   */
   holds(users: Iterable<User>): void {
     this.written = textsOf(users);
     this.save();
   }
 
-  /** The cluster has these edits, or has no need of them. */
+  /** Forgets the edits of these users, because the cluster has applied them or does not need them. */
   settle(names: Iterable<string>): void {
     for (const name of names) this.edits.delete(name);
     this.save();

@@ -3,8 +3,8 @@ import { REPORT } from '../../monitoring/observe/index.js';
 import { ORIGIN, type ServerContext, SYNC_LOG, TELL_EVENTS, TELL_IMPORT } from '../call/index.js';
 
 /**
- * Questions between nodes that the server answers, with their numbers on the wire: frozen. Those of the
- * keyspace are below them.
+ * The numbers of the queries between nodes that the server answers. They are part of the wire format, and
+ * must not change. Keyspace queries use lower numbers.
  */
 export const Question = {
   HotKeys: 64,
@@ -14,11 +14,11 @@ export const Question = {
   Origin: ORIGIN,
   Import: TELL_IMPORT,
   Events: TELL_EVENTS,
-  /** `server/connections/sentinel` answers it. */
+  /** This query is answered in `server/connections/sentinel`. */
   Sentinel: 87,
 } as const;
 
-/** False: it is not for the server. */
+/** Answers a peer's query through `reply`. Returns false if the query is not one of those handled here. */
 export function answered(
   server: ServerContext,
   question: number,

@@ -4,37 +4,43 @@ import { Errors } from '../../connections/resp/index.js';
 import { clusterNode, type ServerContext } from '../call/index.js';
 import type { CommandRow } from '../table/index.js';
 
-/** After so long every node has heard who is slow, ms. */
+/**
+ * The time allowed for all nodes to learn that the set of slow members has changed, in ms. No client is
+ * redirected meanwhile.
+ */
 const NEWS_MS = 1000;
 
 /**
- * Whether a command is for another node. With `cluster-redirects yes` each key has its node for every client,
- * as in a Redis Cluster (`getNodeByQuery`,
- * https://redis.io/docs/latest/operate/oss_and_stack/reference/cluster-spec/#moved-redirection). With `auto`
- * only clients whose keys show that they route by slot are told of it: what a connection has asked does not
- * say what it can follow. Plain clients ask for `CLUSTER NODES` too, and cluster libraries ask on other
- * connections than they use for commands. Forwarding alone is not enough, since ioredis and node-redis
- * refresh their slots only after a MOVED or a broken connection.
+ * Decides whether a client is redirected to another node. With `cluster-redirects yes`, every client must
+ * send each key to its node, as in Redis Cluster (`getNodeByQuery`,
+ * https://redis.io/docs/latest/operate/oss_and_stack/reference/cluster-spec/#moved-redirection). With `auto`,
+ * only clients whose keys show that they route by slot are redirected. A connection's commands do not show
+ * this: plain clients send `CLUSTER NODES` too, and cluster libraries send it on separate connections.
+ * Forwarding alone is not enough, because ioredis and node-redis refresh their slots only after a MOVED or a
+ * broken connection.
  *
- * A MOVED leads to a live node that is nearer to the head of the slot's preference list than this one, as
- * this one sees it. Each node takes itself for alive, so following MOVED goes up the list and ends, also
- * while nodes differ about who lives. Only from a slow node it leads down the list: so nobody is sent
- * anywhere until all have heard who is slow.
+ * A MOVED names a live node that, in this node's view, comes earlier in the slot's preference list. Each node
+ * counts itself as alive, so a chain of redirects moves up the list and ends, even while nodes disagree about
+ * which are alive. Only a slow node redirects down the list, so redirects pause until all nodes have learned
+ * which members are slow.
  */
 export class Redirects {
   private shares: Shares = { commands: 0, replicaReads: 0 };
-  /** The epoch of the topology that they are of. */
+  /** The topology's `membershipVersion` for which `shares` was computed. */
   private sharesAt = 0;
 
-  /** The last change of who is slow that this node knows of, and when it was seen here. */
+  /**
+   * The `membershipVersion` at which the set of slow members last changed. `slowSeenMs` is when this class
+   * noticed the change.
+   */
   private slowSince = 0;
   private slowSeenMs = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly server: ServerContext) {}
 
   /**
-   * The error line that sends the client elsewhere; null: this node sees to the command. `isLone`: the client
-   * sent nothing else with it, and waits for nothing else.
+   * Returns a MOVED, CROSSSLOT or CLUSTERDOWN error line, or null if this node handles the command. `isLone`
+   * is true if the client sent no other command with this one, and awaits no other reply.
    */
   objection(client: ClientState, row: CommandRow, argv: readonly string[], isLone: boolean): string | null {
     const { clusterRedirects } = this.server.settings.values;
@@ -43,7 +49,8 @@ export class Redirects {
     if (!isForAll && client.routing.judged && !client.routing.bySlot) return null;
     const topology = this.server.topology();
     if (topology === null) return null;
-    // Where every slot is here, routing cannot be observed, and no node is nearer to a key than another.
+    // If this node has every slot, a client's routing cannot be observed, and no other node is closer to a
+    // key.
     if (!isForAll && (topology.alone || topology.unsharded)) return null;
     const slot = slotsOf(client, row, argv);
     if (slot === null) return null;
@@ -58,12 +65,15 @@ export class Redirects {
       if (!isLone || !canFollow(client) || topology.masters[slot] === NOBODY) return null;
     }
     if (isHere || this.isNews(topology)) return null;
-    // Who comes back could not follow.
+    // A client that returns with the same slot could not follow the redirect, so serve it here.
     if (!isForAll && client.routing.comesBack(slot)) return null;
     return this.moved(topology, slot, client);
   }
 
-  /** Who is slow may be news to other nodes, which would send the client back. */
+  /**
+   * Whether the set of slow members changed so recently that other nodes may not know yet, and would redirect
+   * the client back.
+   */
   private isNews({ slowSince }: Topology): boolean {
     const now = this.server.nowMs();
     if (slowSince !== this.slowSince) {
@@ -90,18 +100,18 @@ export class Redirects {
 }
 
 /**
- * Whether a client that has not asked for redirects can be given one at no cost to its application, which
- * could do without. A single command every cluster client sends again by itself; a transaction or a pipeline
- * not all do (ioredis gives the errors of a pipeline on several slots to its caller).
+ * Whether a client can be redirected in `auto` mode without its application noticing. Every cluster client
+ * resends a single command by itself, but not all resend a transaction or pipeline. For example, ioredis
+ * passes the errors of a pipeline over several slots to its caller.
  */
 function canFollow({ routing, transaction, watching }: ClientState): boolean {
   return routing.bySlot && !transaction.active && watching === 0;
 }
 
-/** Minus the binary logarithms of the parts of all slots that belong here. */
+/** This node's share of all slots, given as minus its binary logarithm. See `RoutingDetector`. */
 interface Shares {
   readonly commands: number;
-  /** Of reads after READONLY. */
+  /** The figure for reads after READONLY, which also counts the slots that this node only replicates. */
   readonly replicaReads: number;
 }
 
@@ -115,7 +125,10 @@ function sharesIn(topology: Topology): Shares {
   return { commands: -Math.log2(own / SLOTS), replicaReads: -Math.log2(held / SLOTS) };
 }
 
-/** The slot of a command's keys, an EXEC's being those of what was queued; null: it has none. */
+/**
+ * Returns the slot of a command's keys, `several` if they are in different slots, or null if it has no keys.
+ * For EXEC, the keys are those of the queued commands.
+ */
 function slotsOf(client: ClientState, row: CommandRow, argv: readonly string[]): number | 'several' | null {
   if (row.oneKey) return slotOf(argv[1]);
   let slot: number | null = null;

@@ -4,8 +4,8 @@ import { quorumObjection, type Topology } from '../../../cluster/ring/index.js';
 import { quorumsOf, type Settings } from '../../settings/config/index.js';
 
 /**
- * Keeps the setting `replicas` at the N of the ring, so that CONFIG GET, the checks of CONFIG SET, and CONFIG
- * REWRITE go by it.
+ * Keeps the setting `replicas` equal to the ring's number of replicas, so that CONFIG GET, CONFIG REWRITE and
+ * the checks of CONFIG SET use the real number.
  */
 export function followReplicas(settings: Settings, topology: () => Topology, log: Log): NodePart {
   const follow = (level: 'info' | 'warn'): void => {
@@ -16,7 +16,8 @@ export function followReplicas(settings: Settings, topology: () => Topology, log
       { setting, replicas },
       'the setting "replicas" is ignored, because it applies only to a new cluster: this node uses the number of replicas that its cluster has. Run ringkv replicas only if you want to change that number',
     );
-    // The change has checked the quorums that the nodes had then, not those of their config files.
+    // Check the quorums again. The ring change checked those that the nodes were running with, and not those
+    // in their config files.
     const objection = quorumObjection(quorumsOf(values), setting, replicas);
     if (objection !== null)
       log.warn(

@@ -15,7 +15,7 @@ import {
 } from '../call/index.js';
 import { KNOWN_CONFIG_ROW, type SavedConfig } from './known-config.js';
 
-/** The mapping of SWAPDB. */
+/** The key of the row that stores the mapping of database numbers, which SWAPDB changes. */
 export const DATABASES_ROW = metaKey('databases');
 
 export interface SavedRows {
@@ -24,15 +24,21 @@ export interface SavedRows {
   readonly libraries: readonly StoredLibrary[];
   readonly origin: OriginFacts | undefined;
   readonly followed: ImportState;
-  /** Missing too if the row is damaged: the other members tell it again. */
+  /**
+   * The shared value of `notify-keyspace-events`. It is undefined if the row is missing or damaged; other
+   * members then send it again.
+   */
   readonly events?: EventsSetting | undefined;
-  /** undefined too if the row is damaged: the config then counts as unchanged. */
+  /**
+   * The users that this node's config last defined. It is undefined if the row is missing or damaged; the
+   * config then counts as unedited.
+   */
   readonly config: SavedConfig | undefined;
 }
 
 /**
- * What this node kept about itself: what its cluster part needs, and the server's own. `latestMark`: see
- * `readFacts`.
+ * Reads the node's saved state at start-up, for both the cluster code and the server. See `readFacts` for
+ * `latestMark`.
  */
 export function readRows(engine: StorageEngine, latestMark: number): Promise<SavedRows> {
   return new Promise((resolve, reject) => {

@@ -1,33 +1,37 @@
 import { User, userFrom } from '../../settings/acl/index.js';
 
-/** Deleted users that no config file is known to define are remembered up to this number. The oldest go. */
+/**
+ * The most deleted users that are remembered, among those that no config file is known to define. The oldest
+ * are dropped first.
+ */
 const MOST_DELETED = 1000;
-/** So many nodes' definitions are remembered for each user. The oldest go. */
+/** The most entries in a user's `files`, which has one per node. The oldest are dropped first. */
 const MOST_FILES = 8;
 
 /**
- * A user that a command has made, changed or deleted. It hides the user of that name in every node's config.
+ * A user that a command has created, changed or deleted. It overrides the user of that name in every node's
+ * config.
  */
 export interface StoredUser {
   readonly name: string;
-  /** `User.text`; null: deleted. */
+  /** The user's ACL rules as `User.text`, or null if the user is deleted. */
   readonly rules: string | null;
   /**
-   * The number of the change that made it; 0: a config did. A user that is deleted and made again is another
-   * one.
+   * The number of the change that created the user, or 0 if it came from a config. This distinguishes a
+   * recreated user from the deleted one.
    */
   readonly born: number;
   /**
-   * What nodes' configs said of it when they changed it; null: nothing. A config that comes to say the same
-   * is no news.
+   * The user's rules in the configs of nodes that changed or saved the user, or null where a config did not
+   * define it. A config edit that results in one of these is ignored.
    */
   readonly files: readonly (readonly [nodeId: string, rules: string | null])[];
 }
 
-/** The text of the cluster's shared fact, parsed. Passwords are hashed. */
+/** The users that the cluster stores, parsed from the text of their shared fact. Passwords are hashed. */
 export class StoredUsers {
   private changes: number;
-  /** The one that was changed last comes last. */
+  /** The users by name, in the order of their last change, with the newest last. */
   readonly byName: Map<string, StoredUser>;
 
   constructor(text: string) {
@@ -46,7 +50,7 @@ export class StoredUsers {
     return JSON.stringify({ changes: this.changes, users: users.filter((user) => !forgotten.has(user)) });
   }
 
-  /** A node's file has come to say this of the user. */
+  /** Records the user's rules in a node's file. Does nothing if the user is not stored. */
   noteFile(name: string, nodeId: string, rules: string | null): void {
     const user = this.byName.get(name);
     if (user === undefined) return;
@@ -54,7 +58,7 @@ export class StoredUsers {
     this.byName.set(name, { ...user, files: files.slice(-MOST_FILES) });
   }
 
-  /** `isNew`: no user has the name. */
+  /** Stores a user, or its deletion if `user` is null. `isNew` is true if no user of that name exists yet. */
   put(name: string, user: User | null, isNew: boolean, files: StoredUser['files']): void {
     this.changes++;
     const born = isNew ? this.changes : (this.byName.get(name)?.born ?? 0);
@@ -63,16 +67,19 @@ export class StoredUsers {
   }
 }
 
-/** An edit of a user in a config, as `User.text`; null: the config does not have it. */
+/**
+ * A user's rules (`User.text`) before and after an edit of a config. Null means that the config does not
+ * define the user.
+ */
 export interface FileEdit {
   readonly before: string | null;
   readonly after: string | null;
 }
 
 /**
- * What an edit of a config makes of a stored user; undefined: it stays. A new password alone gives back no
- * right that a command has taken. Removing `requirepass` does not open a default user that commands have set
- * up.
+ * Returns a stored user after a config edit: null if the edit deletes it, and undefined if the edit is
+ * ignored. An edit of only the passwords does not restore rights that a command has removed. Removing
+ * `requirepass` does not open a default user that commands have set up.
  */
 export function editedUser(stored: StoredUser, { before, after }: FileEdit): User | null | undefined {
   const { name, rules, files } = stored;

@@ -17,28 +17,32 @@ import { isLive } from './is-live.js';
 import { unionOfArrays } from './json-union.js';
 
 /**
- * Makes one value of several, newest first, the same in whatever order they came about; null when it cannot.
+ * Merges concurrent values, given newest first, into one. The result must not depend on the order in which
+ * the writes arrived. Returns null if the values cannot be merged.
  */
 export type MergeFunction = (values: readonly string[]) => string | null;
 
-/** A rule of the table, ready to be used. */
+/** A rule of `conflict-policy`, with its merge function loaded. */
 export interface ConflictPolicy {
   readonly rule: PolicyRule;
-  /** null: nothing makes one value of several. */
+  /** The rule's merge function, or null if the policy does not merge values. */
   readonly merge: MergeFunction | null;
 }
 
-/** Several versions, and the key's policy makes no one value of them. The client has to look at them. */
+/** Thrown if a key has concurrent versions that its policy cannot merge. The client must resolve them. */
 class ConflictError extends CommandError {
   constructor(versions: number) {
     super(`SIBLINGS ${versions} concurrent versions, use KV.SIBLINGS`);
   }
 }
 
-/** Clients of a node notice; after a second of it the other nodes take it for dead. */
+/**
+ * A merge that takes at least this many ms is reported. It blocks the node's clients, and after a second the
+ * other nodes consider the node down.
+ */
 const SLOW_MERGE_MS = 100;
 
-/** In the table for keys that a later rule would take in: the newest version is what a client sees. */
+/** The policy under which clients see the newest version. A rule names it to exempt keys from later rules. */
 const NEWEST = 'lww';
 
 const OWN_MERGES: Readonly<Record<string, MergeFunction | null>> = {
@@ -48,39 +52,37 @@ const OWN_MERGES: Readonly<Record<string, MergeFunction | null>> = {
   union: unionOfArrays,
 };
 
-/** The policy of a rule that needs no module. */
+/** Returns the policy for a rule that names a built-in policy instead of a module. */
 export function ownPolicy(rule: PolicyRule): ConflictPolicy {
   return { rule, merge: OWN_MERGES[rule.policy] ?? null };
 }
 
 /**
- * What a plain client sees of a key with concurrent versions: decided on every read by the key's policy, the
- * first in the table whose pattern fits. Nothing is written by it; the next write of the key takes the place
- * of all that was read.
+ * Decides what a plain client sees of a key with concurrent versions. Each read applies the first policy
+ * whose pattern matches the key. The read writes nothing; the key's next write supersedes all versions that
+ * were read.
  *
- * A version that was deleted, or has expired, takes no part in a merge, so what was written meanwhile on the
- * other side of a partition is there again after it (as in the Dynamo paper). Under `siblings` it counts:
- * written and deleted at once is a conflict as well.
+ * A deleted or expired version takes no part in a merge, so a concurrent write on the other side of a
+ * partition survives the deletion (as in the Dynamo paper). Under `siblings`, a concurrent write and deletion
+ * are a conflict too.
  *
- * A key that was counted on any side is merged as a counter, collections element by element and HyperLogLogs
- * register by register, whatever the policy (`storage/values/visible.ts`).
+ * Whatever the policy, a key that was incremented on any side is merged as a counter, collections element by
+ * element, and HyperLogLogs register by register (`storage/values/visible.ts`).
  *
- * DBSIZE counts keys without reading them: it goes by the newest version, whatever the policy. SCAN and KEYS
- * list what GET shows.
+ * DBSIZE does not read the keys, so it counts by the newest version under every policy. SCAN and KEYS list
+ * the keys that GET finds.
  */
 export class ConflictPolicies {
   readonly counters = { merged: 0, conflicts: 0, failedMerges: 0, refusedPuts: 0 };
 
   constructor(
     private readonly policies: readonly ConflictPolicy[],
-    /**
-     * An operator's merge function has thrown, has answered what is no string of bytes, or has taken long.
-     */
+    /** Called when a merge function has thrown, has not returned a string of bytes, or was slow. */
     private readonly onTrouble: (rule: PolicyRule, text: string, facts: object) => void,
     private readonly preciseNow: () => number,
   ) {}
 
-  /** The policy of a key; null where the newest version is what clients see. */
+  /** Returns the key's policy, or null if clients simply see the newest version. */
   of(db: number, key: string): ConflictPolicy | null {
     for (const policy of this.policies)
       if (isFor(policy.rule, db, key)) return policy.rule.policy === NEWEST ? null : policy;
@@ -88,24 +90,33 @@ export class ConflictPolicies {
   }
 
   /**
-   * What is done about the concurrent versions of a record; null when there are none, the newest counts, or
-   * somebody has counted.
+   * Returns the policy for a record's concurrent versions. Returns null if there are none, if their type
+   * merges them (as for counters), or if the newest version wins.
    */
   ofRecord(db: number, key: string, record: KeyRecord | null): ConflictPolicy | null {
     return record !== null && hasRivals(record) ? this.of(db, key) : null;
   }
 
-  /** Whether a key of that database may be there although its newest version is gone. */
+  /**
+   * Whether a policy other than `lww` applies to this database. A key may then exist although its newest
+   * version is deleted or expired.
+   */
   concerns(db: number): boolean {
     return this.policies.some(({ rule }) => rule.policy !== NEWEST && (rule.db === null || rule.db === db));
   }
 
-  /** Whether it is there because of a policy: any version that is alive will do. */
+  /**
+   * Whether a policy applies to the record and at least one version is live, so that clients see the key as
+   * existing.
+   */
   isShown(db: number, key: string, record: KeyRecord, now: number): boolean {
     return this.ofRecord(db, key, record) !== null && record.siblings.some((version) => isLive(version, now));
   }
 
-  /** The value of a key with several versions; undefined when there is none. Throws ConflictError. */
+  /**
+   * Merges a key's concurrent versions into one value. Returns undefined if no version is live. Throws
+   * ConflictError if the policy cannot merge them.
+   */
   resolve(
     policy: ConflictPolicy,
     versions: readonly Version[],
@@ -125,8 +136,8 @@ export class ConflictPolicies {
   }
 
   /**
-   * For a backup, which has no client to refuse and counts no reads: where no value can be made, the newest
-   * that is alive.
+   * Like `resolve`, but returns the newest live version if the policy cannot merge, and does not count merges
+   * or conflicts. Backups use this, because they have no client to resolve a conflict.
    */
   resolveOrNewest(
     policy: ConflictPolicy,
@@ -183,7 +194,10 @@ export class ConflictPolicies {
   }
 }
 
-/** Whether it has concurrent versions that their type does not merge. */
+/**
+ * Whether the record has concurrent versions that their type does not merge, as counters, collections and
+ * HyperLogLogs do.
+ */
 export function hasRivals(record: KeyRecord): boolean {
   return (
     !(record instanceof SingleRecord) &&
@@ -192,7 +206,7 @@ export function hasRivals(record: KeyRecord): boolean {
   );
 }
 
-/** When the last of them expires; 0: never. */
+/** Returns the latest expiry among the versions, or 0 if one of them never expires. */
 export function longestLife(versions: readonly Version[]): number {
   return versions.reduce(
     (longest, { expireAt }) => (longest === 0 || expireAt === 0 ? 0 : Math.max(longest, expireAt)),

@@ -1,6 +1,6 @@
 /**
- * `max` and `min` of values that are numbers. The order is total, so that every node picks the same value:
- * what is no number is less wanted than any number, equal numbers differ by how they are written.
+ * The merge function of the policy `max`; `smallest` is that of `min`. Both use a total order, so every node
+ * picks the same value. Any number wins over a non-number, and equal numbers are ordered by their text.
  */
 export function largest(values: readonly string[]): string {
   return values.reduce((best, value) => (precedes(best, value, 1) ? value : best));
@@ -12,7 +12,7 @@ export function smallest(values: readonly string[]): string {
 
 const INTEGER = /^-?\d{1,400}$/;
 
-/** Whether `b` is to be taken rather than `a`; `sign` 1 for the largest, -1 for the smallest. */
+/** Whether `b` wins over `a`. `sign` is 1 if the largest value wins, and -1 if the smallest does. */
 function precedes(a: string, b: string, sign: 1 | -1): boolean {
   const [x, y] = [numberOf(a), numberOf(b)];
   if (Number.isNaN(x) !== Number.isNaN(y)) return Number.isNaN(x);
@@ -20,15 +20,15 @@ function precedes(a: string, b: string, sign: 1 | -1): boolean {
   return compareAlike(a, b) === -sign;
 }
 
-/** NaN for what is no finite number. */
+/** Parses a decimal number. Returns NaN if the text is not a finite number. */
 function numberOf(text: string): number {
   const value = /^[-+]?(\d+\.?\d*|\.\d+)(e[-+]?\d+)?$/i.test(text) ? Number(text) : Number.NaN;
   return Number.isFinite(value) ? value : Number.NaN;
 }
 
 /**
- * Of values that are the same as doubles, or no numbers: whole numbers to their last digit, then by how they
- * are written.
+ * Orders two values that are equal as doubles, or are both not numbers. Integers are compared exactly, and
+ * rank above other values. Remaining ties are ordered by their text.
  */
 function compareAlike(a: string, b: string): -1 | 0 | 1 {
   const whole = [INTEGER.test(a), INTEGER.test(b)];

@@ -1,4 +1,4 @@
-// What a plain client sees of concurrent versions.
+// Conflict policies, which decide what a plain client sees of a key with concurrent versions.
 
 export { ConflictPolicies, type ConflictPolicy, hasRivals, longestLife } from './conflict-policies.js';
 export { isLive } from './is-live.js';

@@ -1,7 +1,7 @@
 /**
- * The union of JSON arrays: every element of any of them once, in the order in which they came, oldest
- * version first. Elements keep their text, so no number loses a digit; two are the same when they are written
- * the same but for blanks. Null when a value is no array.
+ * Returns the union of JSON arrays, with each element once, beginning with those of the oldest version.
+ * Elements keep their text, so numbers lose no digits. Two elements are equal if their texts differ only in
+ * whitespace between tokens. Returns null if a value is not a JSON array.
  */
 export function unionOfArrays(newestFirst: readonly string[]): string | null {
   const elements = new Set<string>();
@@ -13,7 +13,10 @@ export function unionOfArrays(newestFirst: readonly string[]): string | null {
   return `[${[...elements].join(',')}]`;
 }
 
-/** The elements' texts without the blanks between their tokens; null when it is no JSON array. */
+/**
+ * Returns the text of each element of a JSON array, without whitespace between tokens. Returns null if `text`
+ * is not a JSON array.
+ */
 function elementsOf(text: string): string[] | null {
   try {
     if (!Array.isArray(JSON.parse(text))) return null;

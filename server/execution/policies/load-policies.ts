@@ -7,7 +7,9 @@ import { type ConflictPolicy, type MergeFunction, ownPolicy } from './conflict-p
 
 const MODULE = 'module:';
 
-/** Makes the policies of the table, loading operators' modules. Throws what is wrong with one. */
+/**
+ * Builds the policy for each rule, loading the modules that rules name. Rejects if a module cannot be used.
+ */
 export function loadPolicies(rules: readonly PolicyRule[]): Promise<ConflictPolicy[]> {
   return Promise.all(
     rules.map(async (rule) => {
@@ -18,8 +20,8 @@ export function loadPolicies(rules: readonly PolicyRule[]): Promise<ConflictPoli
 }
 
 /**
- * The text of each module in the table: what one path names may differ from node to node. What a module
- * imports is not looked at.
+ * Reads the source of each module that the rules name, because the same path may hold different code on
+ * different nodes. Files that a module imports are not read.
  */
 export function readModules(rules: readonly PolicyRule[]): Promise<string[]> {
   const modules = rules.filter(({ policy }) => policy.startsWith(MODULE));
@@ -42,7 +44,7 @@ async function loadMerge(path: string): Promise<MergeFunction> {
     );
   return (values) => {
     const merged: unknown = merge(values);
-    // One that nobody waits for and that fails ends the process.
+    // An unhandled rejection of this promise would end the process.
     if (merged instanceof Promise) merged.catch(() => {});
     if (typeof merged !== 'string') throw new Error('the merge function did not return a string');
     if (!IS_BYTES.test(merged))
@@ -53,5 +55,5 @@ async function loadMerge(path: string): Promise<MergeFunction> {
   };
 }
 
-/** Values are handed over and taken back as strings of one byte per character. */
+/** Matches strings with one byte per character, the form in which merge functions take and return values. */
 const IS_BYTES = /^[\0-\xff]*$/;

@@ -3,24 +3,27 @@ import type { Log } from '../../../cluster/environment.js';
 import type { MemberView } from '../../../cluster/membership/index.js';
 
 /**
- * Says so when a member goes by other conflict policies than this node: what clients see, and what writes
- * that read first supersede, depends on who coordinates then. It is no reason to refuse each other: policies
- * are changed node by node.
+ * Warns if a member has different conflict policies from this node. The values that clients read, and that
+ * read-modify-write commands build on, then depend on the coordinator. Such members still work together,
+ * because policies are changed one node at a time.
  */
 export class PolicyWatch {
-  /** Short, for others to compare. */
+  /** A short hash of this node's policies, which other members compare with their own. */
   readonly name: string;
   private odd = new Set<string>();
 
   constructor(
-    /** The table as it would be written in a file, and the text of each module in it. */
+    /**
+     * The policy rules as they would be written in a config file, and the source of each module that they
+     * name.
+     */
     parts: readonly string[],
     private readonly log: Pick<Log, 'warn'>,
   ) {
     this.name = createHash('sha256').update(parts.join('\0')).digest('hex').slice(0, 16);
   }
 
-  /** To be called now and then. */
+  /** Warns about members whose policies have begun to differ since the last call. Call this periodically. */
   warnOfMismatch(views: readonly MemberView[]): void {
     const odd = new Set<string>();
     for (const { facts } of views)

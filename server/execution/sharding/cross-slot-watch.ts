@@ -5,7 +5,10 @@ import type { QueuedCommand } from '../../connections/client/index.js';
 import { isSerial, type KeyRef, type Levels } from '../table/index.js';
 import { patternsOf } from './key-patterns.js';
 
-/** Commands that run alone find their own way to keys of several slots, but for these. */
+/**
+ * Commands marked `alone` that always need their keys in one slot. Most other such commands can handle keys
+ * of several slots.
+ */
 const ALONE_IN_ONE_SLOT: ReadonlySet<string> = new Set(['watch', 'blmove', 'brpoplpush']);
 
 /** A transaction or a script that has run. */
@@ -15,15 +18,15 @@ interface RanStep {
     readonly watches: readonly unknown[];
     readonly settings: Levels;
   };
-  /** All that it has touched, */
+  /** All keys that the transaction or script has touched. */
   readonly keys: RequestKeys;
-  /** and those of them that nobody had declared. */
+  /** The keys that were touched without being declared in a command's arguments. */
   readonly needs: { readonly keys: readonly KeyRef[] };
 }
 
 /**
- * Holds what clients do against the rules of a sharded cluster.
- * `compat-tests/sim/scenarios/ring/growing.test.ts` compares it with such a cluster.
+ * Records requests that a sharded cluster would refuse because their keys are in several slots.
+ * `compat-tests/sim/scenarios/ring/growing.test.ts` compares its verdicts with a real sharded cluster.
  */
 export class CrossSlotWatch {
   constructor(
@@ -31,7 +34,7 @@ export class CrossSlotWatch {
     private readonly settings: { readonly multiAcrossSlots: boolean },
   ) {}
 
-  /** A command that is about to begin by itself. */
+  /** Checks a command that is about to run outside a transaction or script. */
   command(call: QueuedCommand & Levels): void {
     const { row } = call;
     if (row.oneKey || !row.hasKeys || row.reaches || !this.uses.areKept) return;
@@ -48,14 +51,17 @@ export class CrossSlotWatch {
     const isSerialLevel = settings.readLevel === SERIAL || settings.writeLevel === SERIAL;
     if (watches.length > 0 || isSerialLevel || !this.settings.multiAcrossSlots)
       return this.note('exec', namesOf(keys));
-    // Each slot's commands would be a transaction of their own.
+    // A sharded cluster would split this transaction by slot, so check each command separately.
     for (const command of queued)
       if (!command.row.oneKey && command.row.hasKeys && keepsToOneSlot(command, settings))
         this.judge(command);
     if (needs.keys.length > 0) this.judgeUndeclared(queued, settings, needs.keys);
   }
 
-  /** Nobody knows which script has touched which key: one that is in the slot of any of them passes. */
+  /**
+   * Checks the undeclared keys that a transaction's scripts touched. It is not known which script touched
+   * which key, so a key passes if it is in the slot of any of the scripts.
+   */
   private judgeUndeclared(
     queued: readonly QueuedCommand[],
     levels: Levels,
@@ -67,7 +73,7 @@ export class CrossSlotWatch {
     const declared = scripts.map(keysOf);
     const slots = new Set(declared.flat().map(slotOf));
     const others = reached.map(({ key }) => key).filter((key) => !slots.has(slotOf(key)));
-    // A script without declared keys has the slot of the first that it touches.
+    // A script without declared keys is bound to the slot of the first key that it touches.
     const free = declared.filter(({ length }) => length === 0).length;
     if (new Set(others.map(slotOf)).size > free)
       this.note(bound.row.spec.name, [...keysOf(bound), ...others]);
@@ -85,7 +91,10 @@ export class CrossSlotWatch {
   }
 }
 
-/** Other commands are reads, or are cut by key. */
+/**
+ * Whether a sharded cluster needs all keys of this command in one slot. It does not for plain reads, or for
+ * writes that can be split by key.
+ */
 function keepsToOneSlot({ row, argv }: QueuedCommand, levels: Levels): boolean {
   if (row.spec.readsAs?.(argv) !== undefined) return levels.readLevel === SERIAL;
   return (row.isWrite && row.spec.fanout === undefined) || isSerial(row, argv, levels);
@@ -95,7 +104,8 @@ function keepsToOneSlotAlone(call: QueuedCommand & Levels): boolean {
   const { argv, row } = call;
   if (row.spec.name === 'xread') return call.readLevel === SERIAL;
   if (row.spec.name !== 'xreadgroup') return ALONE_IN_ONE_SLOT.has(row.spec.name);
-  // One that waits for new entries takes them from one stream at a time.
+  // An XREADGROUP that blocks for new entries reads one stream at a time, so its keys may be in several
+  // slots.
   const ids = argv.slice(-keysOf(call).length);
   return !argv.some((word) => /^block$/i.test(word)) || ids.some((id) => id !== '>');
 }

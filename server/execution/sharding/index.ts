@@ -1,5 +1,5 @@
-// Notices what clients of an unsharded cluster do that a sharded one would refuse, and says what would
-// prevent it.
+// Detects requests in an unsharded cluster that a sharded one would refuse, and suggests `slot-prefixes` that
+// would allow them.
 
 export { CrossSlotWatch } from './cross-slot-watch.js';
 export { prefixesFor } from './key-patterns.js';

@@ -1,19 +1,22 @@
 import type { CrossSlotUse } from '../../../cluster/membership/index.js';
 
-/** Parts of a key, and chars, that a pattern has at most. */
+/** The most colon-separated parts in a key pattern. `MOST_CHARS` limits its length. */
 const MOST_PARTS = 3;
 const MOST_CHARS = 40;
-/** Patterns named for keys that do not begin alike. */
+/** The most patterns that are listed for keys without a common prefix. */
 const MOST_PATTERNS = 3;
-/** Chars that can stand in `slot-prefixes`, in a log and in JSON as they are. */
+/** Matches the leading characters that need no escaping in `slot-prefixes`, the log or JSON. */
 const PLAIN = /^[!#-)+-[\]-z|~]*/;
-/** A part of a key that names one thing of many: a number, a token. */
+/** Matches a part of a key that looks like an ID: it contains a digit, or has more than 16 characters. */
 const ID = /\d|^.{17}/;
 
-/** How keys that were used together begin, without what tells one user or job from the next. */
+/**
+ * Describes keys that were used together by patterns of their prefixes, with `*` in place of IDs. `prefix` is
+ * the entry for `slot-prefixes` that would put them in one slot, or empty if there is none.
+ */
 export function patternsOf(keys: readonly string[]): Omit<CrossSlotUse, 'command'> {
   const prefix = patternOf(commonStart(keys));
-  // A hash tag counts more than any prefix.
+  // A hash tag overrides `slot-prefixes`, so suggest no prefix if a key has one.
   if (prefix !== '') return { keys: `${prefix}*`, prefix: keys.some(hasTag) ? '' : prefix };
   const starts = new Set<string>();
   for (const key of keys) {
@@ -24,12 +27,12 @@ export function patternsOf(keys: readonly string[]): Omit<CrossSlotUse, 'command
 }
 
 /**
- * The value of `slot-prefixes` that keeps each of these uses in one slot, as far as any does. `given`: the
- * present one.
+ * Returns the current `slot-prefixes` value (`given`), extended by the prefixes that keep each of these uses
+ * in one slot. Returns an empty string if no use has such a prefix.
  */
 export function prefixesFor(uses: readonly CrossSlotUse[], given: string): string {
   const wanted = [...new Set(uses.map(({ prefix }) => prefix).filter((prefix) => prefix !== ''))].sort();
-  // The first pattern that fits a key counts.
+  // The first matching pattern decides a key's slot, so drop prefixes that a shorter one covers.
   const widest = wanted.filter((one) => !wanted.some((other) => other !== one && one.startsWith(other)));
   if (widest.length === 0) return '';
   return [...new Set([...widest, ...given.split(' ')])].join(' ').trim();
@@ -46,7 +49,10 @@ function commonStart(keys: readonly string[]): string {
   return first.slice(0, length);
 }
 
-/** Whole parts up to a colon, with `*` for an id; of a text without a colon, its first word. */
+/**
+ * Returns a pattern of the leading parts of `start` that end in a colon, with `*` in place of IDs. For text
+ * without a colon, returns up to 16 characters before the first digit.
+ */
 function patternOf(start: string): string {
   const parts = PLAIN.exec(start)![0].split(':');
   if (parts.length === 1) return /^\D{0,16}/.exec(parts[0])![0];
