@@ -1,22 +1,25 @@
 import type { Advice, ClusterView, MemberView } from '../../page/index.js';
 
-/** Below it a database has little room to compact, */
+/** A disk with less than this fraction free gets a warning, because the database needs room to compact. */
 const LITTLE_FREE = 0.2;
-/** and none. */
+/** With less than this fraction of a disk free, the advice is critical. */
 const NO_FREE = 0.05;
 const CERTIFICATE_DAYS = 14;
 const DAY_SECONDS = 86_400;
 const SHOWN_NAMES = 3;
 const LATE_MS = 100;
-/** One request that takes long says nothing of the others. */
+/**
+ * High latency is reported only from this many requests per second on, because one slow request says nothing
+ * about the others.
+ */
 const LEAST_PER_SECOND = 10;
 
 type Facts = Omit<ClusterView, 'advice' | 'state'>;
 type Rule = (facts: Facts) => Advice | undefined;
 
 /**
- * What somebody should know and do, the gravest first. The same as `docs/monitoring.md`, for this very
- * cluster.
+ * Returns advice for the cluster's operator, most severe first. It applies the guidance of
+ * `docs/monitoring.md` to the cluster's current state.
  */
 export function adviceOn(facts: Facts): Advice[] {
   const all = RULES.flatMap((rule) => rule(facts) ?? []);
@@ -30,7 +33,7 @@ const down: Rule = (facts) => {
   const [{ address }] = dead;
   const { gravity, effect } = effectOf(facts);
   const title = `${names(dead)} ${dead.length === 1 ? 'is' : 'are'} down`;
-  // A new member needs more than half of them.
+  // Adding a member needs a live majority, so do not suggest a replacement without one.
   if (dead.length * 2 >= facts.members.length)
     return {
       ...{ gravity, title, commands: [] },
@@ -47,7 +50,7 @@ const down: Rule = (facts) => {
   };
 };
 
-/** What it means to clients that somebody is away. */
+/** Describes the effect of unreachable members on clients, and its severity. */
 function effectOf({
   ring: { withoutMajority, canLose = 0 },
 }: Facts): Pick<Advice, 'gravity'> & { effect: string } {
@@ -139,7 +142,10 @@ const suspect: Rule = (facts) => {
   };
 };
 
-/** A node whose disk refuses writes names itself slow; `refusing` tells of it. */
+/**
+ * Reports slow members. A node whose disk refuses writes also marks itself as slow, but the rule `refusing`
+ * reports that.
+ */
 const slow: Rule = ({ members }) => {
   const some = members.filter(({ slow, state, report }) => slow && state === 'up' && !report?.writeError);
   if (some.length === 0) return undefined;
@@ -162,7 +168,10 @@ const clocks: Rule = ({ members }) => {
   };
 };
 
-/** The alert `RingKVSlow` goes by the same time. */
+/**
+ * Reports the member with the highest p99 latency above `LATE_MS`. The alert `RingKVSlow` uses the same
+ * threshold.
+ */
 const late: Rule = ({ members }) => {
   const busy = members.flatMap((member) =>
     [member.report?.read, member.report?.write]
@@ -195,7 +204,7 @@ const damaged: Rule = ({ members }) => {
 
 const unrepaired: Rule = ({ members, repair }) => {
   const failing = members.filter(({ address }) => repair.failing.includes(address));
-  // While somebody is away there is nothing else to expect.
+  // Failed repairs are expected while a member is unreachable or still being filled with data.
   if (failing.length === 0 || members.some(({ state, filling }) => state !== 'up' || filling))
     return undefined;
   return {
@@ -283,7 +292,10 @@ function names(members: readonly MemberView[]): string {
     : shown.join(' and ').replace(/ and (?=.* and )/g, ', ');
 }
 
-/** How the operator's commands reach the node that was asked. */
+/**
+ * Returns the `--host` and `--port` options with which a `ringkv` command reaches the node that was asked for
+ * the overview.
+ */
 function at({ asked }: Facts): string {
   const port = portOf(asked);
   return ` --host ${word(hostOf(asked))}${port === '6379' ? '' : ` --port ${port}`}`;
@@ -296,7 +308,7 @@ function seeds({ members }: Facts): string {
 
 const redisCli = ({ address }: MemberView): string => `-h ${word(hostOf(address))} -p ${portOf(address)}`;
 
-/** One word of a shell, whatever a node calls itself. */
+/** Quotes text as one shell word if needed, because a node's address may contain any characters. */
 const word = (text: string): string =>
   /^[\w.:,[\]-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 const hostOf = (address: string): string =>

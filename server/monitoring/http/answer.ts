@@ -5,7 +5,10 @@ import type { Reply } from './inner-client.js';
 
 type Headers = Readonly<Record<string, string>>;
 
-/** With its length, which HEAD tells too. No cache keeps it, unless `more` says so. */
+/**
+ * Builds a response with an explicit Content-Length, so that HEAD reports it too. Caching is forbidden unless
+ * the headers in `more` allow it.
+ */
 export function answer(status: number, type: string, body: string | Buffer, more?: Headers): Response {
   const length = String(Buffer.byteLength(body));
   const headers = { 'content-type': type, 'content-length': length, 'x-content-type-options': 'nosniff' };
@@ -20,14 +23,17 @@ export function plain(status: number, text: string): Response {
   return answer(status, 'text/plain; charset=utf-8', `${text}\n`);
 }
 
-/** Ends a request early. */
+/** Aborts the request by throwing a JSON error response. */
 export function refuse(status: number, error: string, message: string): never {
   throw refusal(json(status, { error, message }));
 }
 
 const refusal = (res: Response): Error => new HTTPException(res.status as ContentfulStatusCode, { res });
 
-/** Statuses by the first word of an error reply; anything else is the request's fault. */
+/**
+ * The HTTP status for each error code, the first word of an error reply. Other errors get 400, unless they
+ * match `NODES_FAULT`.
+ */
 const STATUS: Readonly<Record<string, number>> = {
   NOAUTH: 401,
   WRONGPASS: 401,
@@ -43,10 +49,10 @@ const STATUS: Readonly<Record<string, number>> = {
   TRYAGAIN: 503,
   EXECABORT: 503,
 };
-/** Nor are these, which have no word of their own. */
+/** Matches the errors with the general code ERR that are the node's fault. They get status 503. */
 const NODES_FAULT = /^ERR (the command was run|the connection|max number of clients)/;
 
-/** The error that a Redis client would get, as JSON. */
+/** Converts a Redis error line into a JSON response with a suitable status. */
 export function errorAnswer(message: string): Response {
   const missing = missingCommand(message);
   if (missing !== undefined) return json(501, { error: 'renamed_command', message: missing });
@@ -58,10 +64,13 @@ export function errorAnswer(message: string): Response {
   return json(status, { error: code.toLowerCase(), message }, headers);
 }
 
-/** An error reply on its way to those who wait for it: each makes its own answer of it. */
+/**
+ * A Redis error reply, thrown as an exception. Several requests may wait for the same reply, so each builds
+ * its own response from it.
+ */
 export class ErrorReply extends Error {}
 
-/** Throws what a client has to hear of it. */
+/** Returns the reply, or throws an `ErrorReply` if the reply is an error. */
 export function sound<T extends Reply>(reply: T): Exclude<T, Error> {
   if (reply instanceof Error) throw new ErrorReply(reply.message);
   return reply as Exclude<T, Error>;

@@ -12,15 +12,14 @@ import { adviceOn } from './advice.js';
 import { ErrorReply, sound } from './answer.js';
 import type { InnerClient, Reply } from './inner-client.js';
 
-/** All who look within so many ms see the same. */
+/** An overview is reused for this many ms. */
 const FRESH_MS = 500;
 const HOT_KEYS = 10;
 
 type Reports = readonly (NodeReport | undefined)[];
 
 /**
- * The whole cluster at a glance, from any node of it: what the ring is, and what its members tell of
- * themselves.
+ * Builds the overview for `/cluster`, on any node, from the ring and the members' reports about themselves.
  */
 export class ClusterOverview {
   private latest: Promise<ClusterView> | undefined;
@@ -28,7 +27,10 @@ export class ClusterOverview {
 
   constructor(private readonly server: ServerContext) {}
 
-  /** `client`: one that may know. Rejects while the cluster is forming. */
+  /**
+   * Returns a new or recent overview. The caller must have checked that `client` may see it. Rejects while
+   * the cluster is forming.
+   */
   look(client: InnerClient): Promise<ClusterView> {
     const now = this.server.preciseNow();
     if (this.latest === undefined || now - this.lookedAt > FRESH_MS) {
@@ -50,7 +52,7 @@ export class ClusterOverview {
         server.hotKeys.report(HOT_KEYS, ({ keys }) => resolve(keys.map(hotKey))),
       ),
     ]);
-    // This node may have been taken out of the cluster meanwhile.
+    // This node may have been removed from the cluster while it waited for the reports.
     if (server.topology() === null) throw new ErrorReply(server.formingText());
     const told = reports.filter((report) => report !== undefined);
     const facts = {
@@ -126,8 +128,8 @@ export class ClusterOverview {
 }
 
 /**
- * People know a node by the address that clients use. Who is no member any more has only its name in the
- * ring.
+ * Returns the client address of the member with this name in the ring, because operators know nodes by that
+ * address. For a former member it returns the name.
  */
 function calledIn({ members }: RingView, name: string): string {
   return members.find(({ bus }) => bus === name)?.address ?? name;
@@ -144,7 +146,7 @@ function workOf(all: readonly NodeReport['read'][]): WorkView {
   return { perSecond: Math.round(all.reduce((sum, { perSecond }) => sum + perSecond, 0)), p50, p99, p999 };
 }
 
-/** Several nodes may keep writes for the same one. */
+/** Adds up the hints for each target member, because several nodes may keep hints for the same one. */
 function hintsOf(reports: readonly NodeReport[]): HintView[] {
   const all = new Map<string, HintView>();
   for (const hint of reports.flatMap(({ hints }) => hints)) {
@@ -163,7 +165,10 @@ function hintsOf(reports: readonly NodeReport[]): HintView[] {
 
 type Ring = NonNullable<ReturnType<ServerContext['topology']>>;
 
-/** Worked out again when a member comes or goes. */
+/**
+ * The cached result of `shareWithoutMajority`. It is recomputed when the topology or its membership version
+ * changes.
+ */
 let judged:
   | { readonly topology: WeakRef<Ring>; readonly version: number; readonly share: number }
   | undefined;

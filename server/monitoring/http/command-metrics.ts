@@ -2,7 +2,10 @@ import type { ServerContext } from '../../execution/call/index.js';
 import type { CommandRow } from '../../execution/table/index.js';
 import type { Metric, Sample } from './exposition.js';
 
-/** Commands by name, level and outcome. There are only so many of each, whatever clients send. */
+/**
+ * Returns the command counts by name, level and outcome, and the error counts. The number of series is
+ * bounded, whatever clients send.
+ */
 export function commandMetrics({ stats }: ServerContext, rows: readonly CommandRow[]): Metric[] {
   const of = (value: (row: CommandRow) => number): Sample[] =>
     rows.map((row) => [{ command: row.spec.name }, value(row)]);

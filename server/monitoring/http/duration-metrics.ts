@@ -4,13 +4,16 @@ import { isTimed, KINDS, type Kind, kindOf, percentilesMs } from '../observe/ind
 import type { Metric } from './exposition.js';
 
 /**
- * Boundaries are powers of two of a microsecond: buckets can be added up over nodes, and there are few of
- * them.
+ * The number of histogram buckets. Their boundaries are powers of two in microseconds, so there are few
+ * buckets, and they can be added up across nodes.
  */
 const POWERS = 32;
 const QUANTILES = ['0.5', '0.99', '0.999'];
 
-/** How long commands with keys take: since the start, to add up and to compare; and of late, exactly. */
+/**
+ * Returns the latency metrics of non-blocking commands with keys: a cumulative histogram that can be added up
+ * across nodes, and more precise quantiles of the last ten seconds.
+ */
 export function durations(server: ServerContext, rows: readonly CommandRow[]): Metric[] {
   const totals = KINDS.map((kind) => [kind, totalOf(rows, kind)] as const);
   const sums = totals.flatMap(([kind, { calls, seconds }]): Metric['samples'][number][] => [

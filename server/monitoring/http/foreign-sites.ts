@@ -7,19 +7,22 @@ import { refuse } from './answer.js';
 
 type Values = Pick<SettingValues, 'httpHost' | 'httpAllowedHosts'>;
 
-/** Proxies add these. So may a page, but only to requests for its own host and port. */
+/**
+ * The headers that proxies add. A web page can add them too, but only to requests for its own host and port.
+ */
 const FORWARDING = ['forwarded', 'x-forwarded-for', 'x-forwarded-host', 'x-forwarded-proto', 'x-real-ip'];
 const PRIVATE = /\.(internal|localdomain)$/;
 
 /**
- * Without a password only loopback protects the port, and the user's browser is on loopback too. Refuses what
- * it sends for another site's page: that site is named in `Origin`, or in `Host` if it has pointed its own
- * name at 127.0.0.1 (DNS rebinding). `isOpen`: the default user needs no password.
+ * Refuses requests that a browser sends for another site's page. Without a password, only the loopback
+ * address protects the port, and the user's browser can reach that address. The other site shows in `Origin`,
+ * or in `Host` if it has pointed its own name at 127.0.0.1 (DNS rebinding). The check applies only if the
+ * port listens on loopback and `isOpen` is true, which means that the default user needs no password.
  */
 export function refuseForeignSites(request: IncomingMessage, values: Values, isOpen: boolean): void {
   if (!isOpen || !isLoopback(values.httpHost)) return;
   const { headers, httpVersion, socket } = request;
-  // No page can make a browser speak HTTP/1.0, as nginx does, or send Via.
+  // Such a request comes from a proxy: a page cannot make a browser send Via, or use HTTP/1.0 as nginx does.
   if (httpVersion === '1.0' || headers.via !== undefined) return;
   const allowed = [machineName(), ...values.httpAllowedHosts.split(',')].map((one) =>
     one.trim().toLowerCase(),
@@ -27,7 +30,7 @@ export function refuseForeignSites(request: IncomingMessage, values: Values, isO
   const host = siteOf(`http://${headers.host}`);
   const isOurName = host !== undefined && (isOfNoSite(host.name) || allowed.includes(host.name));
   const isForwarded = FORWARDING.some((name) => name in headers);
-  // A page that reaches us directly has to name our port; a proxy listens on another.
+  // A page that connects directly must name this port in Host, whereas a proxy listens on another port.
   if (isForwarded && (isOurName || host?.port !== socket.localPort)) return;
   if (!isOurName) refuseSite('Host', headers.host);
   if (headers.origin === undefined || headers['sec-fetch-site'] === 'same-origin') return;
@@ -50,8 +53,8 @@ function isLocal(name: string): boolean {
 }
 
 /**
- * Nobody on the internet decides where an address leads, a name without a dot, or a private one such as
- * `host.docker.internal`.
+ * Whether no site on the internet can control where this host name leads. That holds for IP addresses,
+ * localhost, names without a dot, and private names such as `host.docker.internal`.
  */
 function isOfNoSite(name: string): boolean {
   return isIP(name) !== 0 || !name.includes('.') || PRIVATE.test(name) || isLocal(name);

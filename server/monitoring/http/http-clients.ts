@@ -11,25 +11,28 @@ import { InnerClient } from './inner-client.js';
 
 export interface HttpHost {
   readonly server: ServerContext;
-  /** Gives a connection a session, as the port for clients does. */
+  /**
+   * Creates a client session for the socket, as the data port does. Returns undefined if the node refuses the
+   * connection.
+   */
   letIn(socket: Duplex): ClientState | undefined;
-  /** Why the node serves nothing, or null. */
+  /** Returns why the node cannot serve requests, or null if it can. */
   missing(): string | null;
 }
 
-/** A command as rights see it. Values need not be in it. */
+/** The arguments of a command, for an ACL check. Values may be left out. */
 export type Deed = readonly (string | Buffer)[];
 
 /**
- * A connection's commands run as a client's of their own, one for each level that its requests ask for. A
- * request needs the right to the command that it stands for (`need`). The commands that carry it out, such as
- * MULTI, need none.
+ * The state of one HTTP connection. Its commands run through internal clients, one for each consistency level
+ * that its requests use. A request needs ACL permission for the command that it stands for (see `need`), but
+ * not for the commands that implement it, such as MULTI.
  */
 export class Visitor {
   private static readonly all = new WeakMap<Socket, Visitor>();
   private readonly clients = new Map<string, InnerClient>();
   private credentials: string | undefined;
-  /** As it was at the login. After any change of it the credentials are checked again. */
+  /** The ACL user as of the login. If the user changes, the credentials are checked again. */
   private user: User | undefined;
   private lastTurn: Promise<unknown> = Promise.resolve();
 
@@ -45,14 +48,17 @@ export class Visitor {
     return Visitor.all.get(socket)!;
   }
 
-  /** Requests of one connection share its clients, whose transactions must not mix. */
+  /**
+   * Runs `serve` after the connection's earlier requests have finished. They share the internal clients, so
+   * their transactions must not interleave.
+   */
   inTurn(serve: () => Promise<void>): Promise<void> {
     const turn = this.lastTurn.then(serve);
     this.lastTurn = turn.catch(() => {});
     return turn;
   }
 
-  /** Rejects where the credentials are wrong, or missing. */
+  /** Authenticates a request. Rejects if its credentials are wrong, or are required and missing. */
   async admit({ headers }: IncomingMessage): Promise<void> {
     const { user } = this;
     if (
@@ -64,7 +70,10 @@ export class Visitor {
     await this.clientAt();
   }
 
-  /** After `admit`. Throws unless the user may run these commands, and notes the refusal in ACL LOG. */
+  /**
+   * Throws unless the user may run all these commands, and records a denial in ACL LOG. Call this after
+   * `admit`.
+   */
   need(...deeds: readonly Deed[]): void {
     const { server } = this.host;
     const state = this.clients.get('default')?.state;
@@ -80,8 +89,8 @@ export class Visitor {
   }
 
   /**
-   * After `admit`. The port for clients demands a certificate, and this client has shown neither one nor a
-   * password.
+   * True if the data port requires a client certificate, and this client has presented neither a valid one
+   * nor a password. Use this after `admit`.
    */
   get lacksCertificate(): boolean {
     const { tls, tlsAuthClients } = this.host.server.settings.values;
@@ -110,7 +119,8 @@ export class Visitor {
       if (this.credentials !== undefined) sound(await client.command('AUTH', ...authOf(this.credentials)));
       const { state } = client;
       if (state !== undefined) unbind(state);
-      // Refused to strangers, whatever the page. A starting node may change the user while this waits.
+      // This command fails if the client is not authenticated, so it guards every path. Ignore NOPERM: a
+      // starting node may change the user while the command waits.
       const named = await client.command('CLIENT', 'SETINFO', 'LIB-NAME', 'http');
       if (!(named instanceof Error && named.message.startsWith('NOPERM'))) sound(named);
       unbind(state!);
@@ -134,13 +144,15 @@ function wordsOf(deed: Deed): string[] {
   return deed.map((word) => (typeof word === 'string' ? word : word.latin1Slice()));
 }
 
-/** Gives a client all rights under its user's name, until that user is changed. */
+/** Gives a client all permissions under its user's name, until that user is changed. */
 function unbind(state: ClientState): void {
   const { name, login, rights } = state.user;
   if (!rights.isAll) state.user = new User(name, login, OPEN_DEFAULT.rights);
 }
 
-/** What AUTH is to be told. Node.js gives the bytes of a header as latin1. */
+/**
+ * Converts an Authorization header into the arguments of AUTH. Node.js provides a header's bytes as latin1.
+ */
 function authOf(credentials: string): Buffer[] {
   const [scheme, rest = ''] = credentials.split(/ +(.*)/s);
   if (/^bearer$/i.test(scheme)) return [Buffer.from(rest, 'latin1')];

@@ -7,41 +7,47 @@ import type { HttpHost } from './http-clients.js';
 import { Metrics } from './metrics.js';
 import { routes } from './routes.js';
 
-/** A request whose head or body takes longer than that is given up, ms. */
+/** A request is aborted if its headers and body take longer than this many ms to arrive. */
 const REQUEST_TIMEOUT_MS = 60_000;
-/** A longer head gets 431. A key of 64 KB fits, with each byte percent-encoded. */
+/**
+ * The most bytes of a request's URL and headers; more get status 431. A key of 64 KB fits even with every
+ * byte percent-encoded.
+ */
 const MOST_HEAD_BYTES = 208 * 1024;
 
-/** What it shows by TLS, and how it hears of other files. */
+/** The TLS files of the HTTP port. The port sets `renewed` to be notified when they change. */
 interface HttpTls {
   readonly identity: TlsFiles;
   renewed: (identity: TlsFiles) => void;
 }
 
-/** The optional HTTP port: health and metrics for machines that watch, and keys by GET, PUT and DELETE. */
+/**
+ * The optional HTTP port. It serves health checks, metrics, the status page, and keys by GET, PUT and DELETE.
+ */
 export class HttpPort {
   private readonly metrics: Metrics;
   private readonly http: Server;
 
-  /** `tls`: undefined: it speaks plain HTTP. */
+  /** If `tls` is undefined, the port uses plain HTTP. */
   constructor(host: HttpHost, tls: HttpTls | undefined) {
     this.metrics = new Metrics(host.server);
-    // HTTP/1.0 need not name a host.
+    // An HTTP/1.0 request may lack the Host header, so provide a default.
     const listener = getRequestListener(routes(host, this.metrics).fetch, { hostname: 'localhost' });
     const serve: RequestListener = (request, response) => void listener(withKeyAside(request), response);
     const options = { requestTimeout: REQUEST_TIMEOUT_MS, maxHeaderSize: MOST_HEAD_BYTES };
-    // Probes have no certificate, so `Visitor` judges each request.
+    // Health probes have no client certificate, so the handshake accepts all clients, and `Visitor` checks
+    // requests instead.
     const asking = { requestCert: host.server.settings.values.tls !== 'no', rejectUnauthorized: false };
     this.http =
       tls === undefined
         ? createServer(options, serve)
         : createTls({ ...options, ...asking, ...tls.identity }, serve);
-    // Or Node.js would ask for each body, also for one that is going to be refused.
+    // Without this listener, Node.js would send 100 Continue even for a body that will be refused.
     this.http.on('checkContinue', serve);
     if (tls !== undefined) tls.renewed = (identity) => this.renew(identity);
   }
 
-  /** Resolves with the port. */
+  /** Starts listening, and resolves with the port number. */
   listen(hostName: string, port: number): Promise<number> {
     return new Promise((resolve, reject) => {
       this.http.once('error', reject);
@@ -49,12 +55,15 @@ export class HttpPort {
     });
   }
 
-  /** New connections are shown these files. */
+  /** Uses these TLS files for new connections. */
   private renew({ cert, key, ca }: TlsFiles): void {
     if (this.http instanceof TlsServer) this.http.setSecureContext({ cert, key, ca });
   }
 
-  /** Requests under way are answered, unless that takes longer; resolves when all connections have ended. */
+  /**
+   * Closes the port, and gives running requests up to `patienceMs` to finish. Resolves when all connections
+   * have ended.
+   */
   close(patienceMs: number): Promise<void> {
     this.metrics.stop();
     return new Promise((resolve) => {
@@ -68,7 +77,10 @@ export class HttpPort {
   }
 }
 
-/** A key is no path: as part of a URL, `a/../b` would become `b`, and `%2E%2E` be refused. */
+/**
+ * Moves the key of a `/kv/` request from its URL to `rawKey`. URL normalization would turn the key `a/../b`
+ * into `b`, and reject `%2E%2E`.
+ */
 function withKeyAside(request: IncomingMessage): IncomingMessage {
   const [, rawKey, query] = /^\/kv\/([^?]*)(.*)/.exec(request.url ?? '') ?? [];
   return rawKey === undefined ? request : Object.assign(request, { url: `/kv/${query}`, rawKey });

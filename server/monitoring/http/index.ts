@@ -1,3 +1,4 @@
-// The optional HTTP port: health, metrics, keys and the page. It is loaded only when it is asked for.
+// The optional HTTP port: health checks, metrics, keys and the status page. Its code is loaded only if the
+// port is enabled.
 
 export type { HttpPort } from './http-port.js';

@@ -11,8 +11,8 @@ type Source = readonly [
 ];
 
 /**
- * INFO's figures as metrics: what it adds up is a counter, what is so at this moment a gauge. In seconds and
- * bytes, as Prometheus has it.
+ * The INFO fields that are exported as metrics. Running totals are counters, and current values are gauges.
+ * The units are seconds and bytes, as is usual in Prometheus.
  */
 const FROM_INFO: readonly Source[] = [
   ['ringkv_uptime_seconds', 'gauge', 'Server', 'uptime_in_seconds', 'Time since the node started.'],
@@ -246,7 +246,7 @@ const FROM_INFO: readonly Source[] = [
   ['ringkv_bus_received_bytes_total', 'counter', 'RingKV', 'bus_bytes_in', 'Bytes from other members.'],
 ];
 
-/** Those that INFO tells as well. */
+/** Returns the metrics whose values come from INFO fields. */
 export function fromInfo(sections: Readonly<Record<string, InfoFields>>): Metric[] {
   return FROM_INFO.map(([name, type, section, field, help, scale = 1]) => {
     const value = Number(sections[section]?.[field] ?? Number.NaN) * scale;
@@ -254,7 +254,7 @@ export function fromInfo(sections: Readonly<Record<string, InfoFields>>): Metric
   });
 }
 
-/** So many has a database of RocksDB. */
+/** The levels of a RocksDB database. */
 const LEVELS = [0, 1, 2, 3, 4, 5, 6];
 
 export function rocksLevels(persistence: InfoFields): Metric[] {

@@ -4,20 +4,26 @@ import { commandBytes, missingCommand } from '../../cli/operator/index.js';
 import type { ClientState } from '../../connections/client/index.js';
 import { innerSockets } from '../../connections/net/index.js';
 
-/** A reply in the shape of RESP2; an error is a value here, since in a transaction it is one of several. */
+/**
+ * A parsed RESP2 reply. Errors are values instead of exceptions, because a transaction's reply can contain
+ * them among other replies.
+ */
 export type Reply = Buffer | number | null | Error | readonly Reply[];
 
 /**
- * Where HTTP requests become commands: a client of this node like others, with its order and limits, but
- * without a wire.
+ * An in-process client that runs the commands for HTTP requests. It has the same ordering and limits as other
+ * clients, but uses no network.
  */
 export class InnerClient {
-  /** undefined: the node has turned it away. */
+  /** The client's state on the server side, or undefined if the node refused the connection. */
   readonly state: ClientState | undefined;
   private readonly socket: Duplex;
   private readonly waiting: ((reply: Reply) => void)[] = [];
 
-  /** `letIn`: gives the other end a session, as if it had come through the port for clients. */
+  /**
+   * `letIn` creates a session for the server's end of the connection, as if it had come through the data
+   * port.
+   */
   constructor(letIn: (socket: Duplex) => ClientState | undefined, address?: string, port?: number) {
     const [near, far] = innerSockets(address, port);
     this.socket = near;
@@ -25,13 +31,15 @@ export class InnerClient {
       returnReply: (reply: Reply) => this.waiting.shift()?.(reply),
       returnError: (error: Error) => {
         this.waiting.shift()?.(error);
-        // It may be left with a watch, or inside of a transaction.
+        // After a renamed or disabled command, the session may be left with a WATCH or an open transaction,
+        // so close it.
         if (missingCommand(error.message) !== undefined) this.close();
       },
       returnBuffers: true,
     });
     this.socket.on('data', (bytes) => parser.execute(bytes));
-    // The node has ended the session, as for `timeout` or `maxclients`: no further reply comes.
+    // The node has ended the session, for example because of `timeout` or `maxclients`. No more replies will
+    // come.
     this.socket.on('end', () => this.close());
     this.socket.on('close', () => {
       for (const tell of this.waiting.splice(0)) tell(new Error('ERR the connection was closed'));
@@ -43,7 +51,7 @@ export class InnerClient {
     return this.socket.destroyed;
   }
 
-  /** Never rejects. */
+  /** Sends a command and resolves with its reply. It never rejects: a failure resolves with an Error. */
   command(...argv: readonly (string | Buffer)[]): Promise<Reply> {
     if (this.isClosed) return Promise.resolve(new Error('ERR the connection was closed'));
     return new Promise((resolve) => {

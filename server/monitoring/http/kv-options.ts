@@ -6,14 +6,15 @@ type Place = 'query' | 'body';
 
 interface Option {
   /**
-   * Names that mean it, in lower case and without `-` and `_`: those of Redis, of other stores, and slips.
+   * Matches names that probably mean this option: those of Redis and other stores, and typos. Names are
+   * tested in lower case, without `-` and `_`.
    */
   readonly like: RegExp;
-  /** What to write instead. */
+  /** The advice in the error message on how to do this correctly. */
   readonly advice: string;
 }
 
-/** The names that have an effect. */
+/** The supported option names, by method and by place in the request. */
 const TAKEN: Readonly<Record<Method, Readonly<Record<Place, readonly string[]>>>> = {
   GET: { query: ['consistency', 'siblings'], body: [] },
   PUT: { query: ['consistency', 'ttl_seconds'], body: ['value', 'consistency', 'ttl_seconds', 'if_version'] },
@@ -51,8 +52,8 @@ const OPTIONS: readonly Option[] = [
 ];
 
 /**
- * Values with which such names ask for nothing else than is done. A long number in `r` is a random one,
- * against caches.
+ * Unsupported options that are ignored if their value matches, because it asks only for the default
+ * behaviour. A long number in `r` is taken for a random value that defeats caches.
  */
 const IDLE: ReadonlyMap<string, RegExp> = new Map([
   ['db', /^0$/],
@@ -61,12 +62,15 @@ const IDLE: ReadonlyMap<string, RegExp> = new Map([
   ['r', /^[\d.]{4,}$/],
 ]);
 
-/** What GET has told beside the value. A program may send all of it back with another value. */
+/**
+ * The fields that a GET response has besides the value. A body may contain them all, so that a program can
+ * send the response back with a new value.
+ */
 const TOLD = ['key', 'version', 'timestamp'];
 
 /**
- * Refuses an option that would have no effect: the request would do something else than it says. Names that
- * look like no option are ignored.
+ * Rejects the request if it has a name that looks like an option but is not supported in this place, because
+ * the request would not do what its sender meant. Other unknown names are ignored.
  */
 export function checkOptions(method: Method, place: Place, given: Readonly<Record<string, unknown>>): void {
   const taken = TAKEN[method][place];

@@ -6,7 +6,7 @@ import type { Visitor } from './http-clients.js';
 import { bad, checkOptions, type Method } from './kv-options.js';
 
 export interface HttpEnv {
-  /** `rawKey`: as it was in the path, percent-encoded. */
+  /** `rawKey` is the key as it appeared in the path, still percent-encoded. */
   Bindings: HttpBindings & { readonly incoming: { readonly rawKey?: string } };
   Variables: { visitor: Visitor; mostBytes: number };
 }
@@ -14,25 +14,30 @@ export type KeyRequest = Context<HttpEnv>;
 
 export const RAW = 'application/octet-stream';
 /**
- * Ends the ETag of a value's bytes. That of its JSON is the version alone: a cache must not take one for the
- * other.
+ * The suffix of the ETag for a raw response. The ETag for a JSON response is the version alone, so a cache
+ * cannot confuse the two.
  */
 const RAW_TAG = '.raw';
-/** What JSON may add to a value in base64. */
+/** The bytes that a JSON body may have in addition to its base64 value. */
 const JSON_OVERHEAD = 4096;
 const NO_JSON = `the body has to be JSON, such as {"value": "aGVsbG8="}, or any bytes with Content-Type: ${RAW}`;
 const LEVELS = /^(one|quorum|all|serial|\d{1,2})$/i;
 
-/** What PUT is asked to do, whether by JSON or by the query. */
+/** The parameters of a PUT, from its body and its query. */
 export interface Put {
   readonly value: Buffer;
   readonly ttlSeconds: number | undefined;
   readonly level: string | undefined;
-  /** Only if this is the present version; null: only if there is none. */
+  /**
+   * The version that the key must have, or `*` for any version. Null means that the key must not exist, and
+   * undefined means no condition.
+   */
   readonly ifVersion: string | null | undefined;
 }
 
-/** Refuses a body that is too long for a value of `mostBytes` as soon as that is known. */
+/**
+ * Returns middleware that rejects a body as soon as it is known to be too long for a value of `mostBytes`.
+ */
 export function limitedBody(mostBytes: () => number): MiddlewareHandler<HttpEnv> {
   return (c, next) => {
     const most = mostBytes();
@@ -40,7 +45,8 @@ export function limitedBody(mostBytes: () => number): MiddlewareHandler<HttpEnv>
     const maxSize = isRaw(c) ? most : Math.ceil((most * 4) / 3) + JSON_OVERHEAD;
     if (Number(c.req.header('content-length')) > maxSize) tooLong(c);
     if (c.req.header('expect') !== undefined) c.env.outgoing.writeContinue();
-    // Counting takes a stream, which costs more than all the rest of a request.
+    // Count the bytes only of a chunked body. Counting needs a stream, which costs more than all the rest of
+    // a request.
     const isChunked = c.req.header('transfer-encoding') !== undefined;
     return isChunked ? bodyLimit({ maxSize, onError: tooLong })(c, next) : next();
   };
@@ -53,7 +59,10 @@ function tooLong(c: KeyRequest): never {
 export const isRaw = ({ req }: KeyRequest): boolean =>
   req.header('content-type')?.toLowerCase().startsWith(RAW) === true;
 
-/** The options in the query, each of which has an effect. */
+/**
+ * Returns the query's parameters. Rejects the request if an option is unsupported, or is given twice with
+ * different values.
+ */
 function queryOf({ req }: KeyRequest, method: Method): Record<string, string | undefined> {
   const query = req.query();
   checkOptions(method, 'query', query);
@@ -99,7 +108,7 @@ function either<T>(name: string, inBody: T | undefined, inQuery: T | undefined):
   return inBody ?? inQuery;
 }
 
-/** undefined: the body is no JSON object. */
+/** Parses the body as a JSON object. Returns undefined if it is not one. */
 function fieldsOf(body: Buffer): Record<string, unknown> | undefined {
   try {
     const value = JSON.parse(body.toString());
@@ -110,7 +119,7 @@ function fieldsOf(body: Buffer): Record<string, unknown> | undefined {
 
 function bytesOf(value: unknown): Buffer {
   const digits = typeof value === 'string' ? /^([\w+/-]*)={0,2}$/.exec(value)?.[1] : undefined;
-  // One digit is less than a byte.
+  // A single leftover base64 digit is invalid, because it encodes less than a byte.
   if (digits !== undefined && digits.length % 4 !== 1) return Buffer.from(digits, 'base64');
   return bad(`"value" has to be a string in base64; send raw bytes as ${RAW}`);
 }
@@ -127,7 +136,7 @@ function levelOf(value: unknown): string | undefined {
   return bad('consistency has to be one, quorum, all, serial, or a number of replicas');
 }
 
-/** The bytes of the key in the path. */
+/** Returns the percent-decoded key from the request's path. */
 export function keyOf({ env }: KeyRequest): Buffer {
   const { rawKey = '' } = env.incoming;
   if (/%(?![0-9a-fA-F]{2})/.test(rawKey))
@@ -138,8 +147,8 @@ export function keyOf({ env }: KeyRequest): Buffer {
 }
 
 /**
- * The versions that a header names, or `*`; undefined: there is no such header. Proxies that compress make
- * tags weak.
+ * Returns the ETags that the header lists, or `*`. Returns undefined if the header is absent. Weak tags count
+ * too, because proxies that compress make tags weak.
  */
 export function tagsOf({ req }: KeyRequest, name: 'if-match' | 'if-none-match'): string[] | undefined {
   const tags = req.header(name);
@@ -151,7 +160,7 @@ export function tagOf(version: string, ofBytes: boolean): string {
   return ofBytes ? version + RAW_TAG : version;
 }
 
-/** Both tags of a version name the same state of the key. */
+/** Returns the key version in an ETag, whether the tag is for the raw or the JSON response. */
 export function versionIn(tag: string): string {
   return tag.endsWith(RAW_TAG) ? tag.slice(0, -RAW_TAG.length) : tag;
 }

@@ -20,16 +20,19 @@ import {
 
 type Command = readonly (string | Buffer)[];
 
-/** What the headers ask of the key's version. */
+/**
+ * The versions listed in If-Match (`oneOf`) and If-None-Match (`noneOf`). Each is undefined if its header is
+ * absent.
+ */
 interface Conditions {
   readonly oneOf: readonly string[] | undefined;
   readonly noneOf: readonly string[] | undefined;
 }
 
-/** A cache may keep a value, but has to ask each time whether it is still the same. */
+/** These headers let a cache store a value, but make it revalidate the value on each use. */
 const CACHING = { 'cache-control': 'no-cache', vary: 'accept' };
 
-/** The value, with an ETag made of its version. */
+/** Answers a GET with the key's value, and an ETag made from its version. */
 export async function getKey(c: KeyRequest): Promise<Response> {
   const key = keyOf(c);
   const { level, siblings } = getOf(c);
@@ -51,12 +54,12 @@ export async function getKey(c: KeyRequest): Promise<Response> {
   return json(200, { key: key.toString(), value: value.toString('base64'), ...found }, headers);
 }
 
-/** All concurrent versions, newest first. */
+/** Answers with all concurrent versions of the key, newest first. */
 async function getSiblings(client: InnerClient, key: Buffer): Promise<Response> {
   const reply = sound(await client.command('KV.SIBLINGS', key)) as readonly [Buffer, readonly Reply[]];
   const [context, versions] = reply;
   if (versions.length === 0) return json(404, { error: 'key_not_found' });
-  // A collection, as GET says without siblings.
+  // A collection gets WRONGTYPE, as it does from a GET without `siblings`.
   if ((versions as readonly [Reply][]).some(([value]) => Array.isArray(value)))
     return errorAnswer(Errors.wrongType);
   return json(200, {
@@ -79,14 +82,14 @@ export async function putKey(c: KeyRequest): Promise<Response> {
   const inCommand =
     conditions !== undefined && asked.ifVersion === undefined ? asVersion(conditions) : undefined;
   const ifVersion = inCommand === undefined ? asked.ifVersion : inCommand;
-  // Whether the version is still the same can only be decided by a majority.
+  // A conditional write runs at SERIAL, because only a majority can decide whether the version is unchanged.
   const isConditional = conditions !== undefined || ifVersion !== undefined;
   const write = writeCommand(key, { ...asked, ifVersion });
   const isWatched = conditions !== undefined && inCommand === undefined;
   need(c, asked.level, write.with(write[0] === 'CAS' ? 4 : 2, ''), ...(isWatched ? [['GET', key]] : []));
   const client = await c.var.visitor.clientAt(isConditional ? 'serial' : asked.level);
   if (isWatched) await watch(client, key, conditions);
-  // One step, so that the version told is that of this write.
+  // Write and read in one transaction, so that the response has the version of this write.
   const [done, now] = await together(client, write, ['KV.GET', key]);
   const outcome = sound(done);
   if (outcome === null || outcome === 0) changed();
@@ -116,7 +119,10 @@ export async function deleteKey(c: KeyRequest): Promise<Response> {
   return c.body(null, 204);
 }
 
-/** A request that names a level needs the right to choose one. */
+/**
+ * Throws unless the user may run these commands. A request that names a level also needs permission for
+ * KV.CONSISTENCY.
+ */
 function need(c: KeyRequest, level: string | undefined, ...commands: readonly Command[]): void {
   c.var.visitor.need(...commands, ...((level ?? 'default') === 'default' ? [] : [['KV.CONSISTENCY']]));
 }
@@ -130,7 +136,10 @@ function names(tags: readonly string[], tag: string): boolean {
   return tags.includes('*') || tags.includes(tag);
 }
 
-/** The common conditions, which one command checks as it writes; undefined: these are others. */
+/**
+ * Converts the conditions into an `ifVersion` that a single SET or CAS can check. Returns undefined if they
+ * cannot be expressed that way.
+ */
 function asVersion({ oneOf, noneOf }: Conditions): Put['ifVersion'] {
   if (oneOf === undefined) return noneOf?.includes('*') ? null : undefined;
   if (noneOf !== undefined || oneOf.length !== 1) return undefined;
@@ -138,7 +147,8 @@ function asVersion({ oneOf, noneOf }: Conditions): Put['ifVersion'] {
 }
 
 /**
- * Refuses unless the conditions hold. The client's next transaction runs only if nobody has written since.
+ * Watches the key, and fails the request with 412 unless the conditions hold. The client's next transaction
+ * then runs only if the key is unchanged.
  */
 async function watch(client: InnerClient, key: Buffer, { oneOf, noneOf }: Conditions): Promise<void> {
   sound(await client.command('WATCH', key));
@@ -152,9 +162,12 @@ async function watch(client: InnerClient, key: Buffer, { oneOf, noneOf }: Condit
   }
 }
 
-/** Runs commands as one transaction, and gives their replies. */
+/**
+ * Runs commands as one transaction, and returns their replies. Fails the request with 412 if a watched key
+ * has changed.
+ */
 async function together(client: InnerClient, ...commands: readonly Command[]): Promise<readonly Reply[]> {
-  // Without MULTI, which may be renamed, the commands would run unguarded.
+  // Wait for MULTI to succeed. It may be renamed, and the commands would then run outside a transaction.
   sound(await client.command('MULTI'));
   const all = [...commands, ['EXEC']].map((argv) => client.command(...argv));
   return ((await Promise.all(all)).map(sound).at(-1) as readonly Reply[] | null) ?? changed();
@@ -168,7 +181,10 @@ function changed(): never {
   );
 }
 
-/** `version` as KV.GET tells it: of several concurrent ones the newest comes first. */
+/**
+ * Returns the version text from KV.GET, and its time in Unix ms. If it lists concurrent versions, the time is
+ * that of the first, which is the newest.
+ */
 function versionOf(version: Buffer | null): { version: string; timestamp: number } {
   const name = version?.toString() ?? '';
   const hlc = Number(/:(\d+)/.exec(name)?.[1]);

@@ -7,8 +7,8 @@ import type { SettingValues } from '../../settings/config/index.js';
 import { errorAnswer, plain } from './answer.js';
 
 /**
- * Answers while the node cannot serve yet for long: it is alive, and not ready. `reason`: what clients are
- * told on their port. Returns what frees the port.
+ * Opens a temporary HTTP port for a long start-up, on which `/health` succeeds and `/ready` fails. `reason`
+ * is the error line that clients get on the data port. Resolves with a function that closes the port.
  */
 export async function openLoadingHttp(values: SettingValues, reason: string): Promise<() => void> {
   const app = new Hono()

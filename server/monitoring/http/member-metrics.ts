@@ -4,7 +4,7 @@ import type { Metric, Sample } from './exposition.js';
 
 const STATES = ['up', 'suspect', 'down'] as const;
 
-/** Who is up, and how far behind others are, as this node knows it. */
+/** Returns metrics on which members are up and how far behind they are, in this node's view. */
 export function memberMetrics(server: ServerContext): Metric[] {
   const views = server.topology() === null ? [] : server.memberViews();
   return [
@@ -48,13 +48,13 @@ function service(server: ServerContext): Metric[] {
   ];
 }
 
-/** What the others lack that this node keeps for them. */
+/** Returns metrics on the hints that this node keeps for each member. */
 function missed(server: ServerContext): Metric[] {
   const topology = server.topology();
   const now = server.nowMs();
   const nothing = { count: 0, oldestMs: now };
   const kept = new Map(topology?.peers.map((peer) => [topology.members[peer].clientAddress, nothing]));
-  // Who is no member any more has only its name in the ring.
+  // A former member has no client address, so use its name in the ring.
   for (const hint of server.hints() ?? []) kept.set(hint.clientAddress || hint.target, hint);
   const of = (value: (hint: typeof nothing) => number): Sample[] =>
     [...kept].map(([member, hint]) => [{ member }, value(hint)]);
@@ -74,7 +74,10 @@ function missed(server: ServerContext): Metric[] {
   ];
 }
 
-/** Each two members once: one of them begins, and knows when it is over. */
+/**
+ * Returns metrics on anti-entropy comparisons. Of each pair of members only the one that starts the
+ * comparison reports it, because that one knows when it ends.
+ */
 function compared(server: ServerContext): Metric[] {
   const peers = (server.repair()?.figures() ?? []).filter(({ leads }) => leads);
   const of = (value: (peer: (typeof peers)[number]) => number): Sample[] =>

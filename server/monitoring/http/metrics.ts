@@ -7,10 +7,15 @@ import type { Metric, Sample } from './exposition.js';
 import { fromInfo, rocksLevels } from './info-metrics.js';
 import { memberMetrics } from './member-metrics.js';
 
-/** The loop is to come round so often, ms. Node.js tells the time between two looks, not how late one was. */
+/**
+ * The sampling interval for the event loop's delay, in ms. Node.js reports the whole time between two
+ * samples, so this interval is subtracted.
+ */
 const LOOK_EVERY_MS = 20;
 
-/** All that `/metrics` shows. The number of series depends on commands and members, never on keys. */
+/**
+ * Collects the metrics for `/metrics`. The number of series depends on commands and members, never on keys.
+ */
 export class Metrics {
   private readonly delay = monitorEventLoopDelay({ resolution: LOOK_EVERY_MS });
 
@@ -80,7 +85,7 @@ export class Metrics {
   }
 }
 
-/** Under the name that it has for every program. */
+/** Returns the process's CPU time, under Prometheus's standard name for it. */
 function cpu(): Metric {
   const { user, system } = process.cpuUsage();
   return {

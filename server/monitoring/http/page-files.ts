@@ -1,15 +1,15 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 
-/** What `npm run build` has made. */
+/** The folder with the output of `npm run build`. */
 const BUILT = new URL('../../../', import.meta.url);
 const FOLDER = 'server/page/';
 const ENTRY = `${FOLDER}main.js`;
 const PACKAGES = 'packages/';
 
 /**
- * Nothing from elsewhere, and no code or style but from these files: whatever a key or a node is called, it
- * stays text.
+ * The status page's Content-Security-Policy. It allows only this server's files, and no inline code or
+ * styles, so the name of a key or node cannot inject code.
  */
 const POLICY = [
   "default-src 'none'",
@@ -29,8 +29,8 @@ interface PageFile {
 }
 
 /**
- * The page's files by their paths: its own, and the modules of the program that its code imports, the ring's
- * among them. No others can be asked for.
+ * Returns the status page's files by URL path, including all modules that its code imports. No other files
+ * are served.
  */
 export function pageFiles(): ReadonlyMap<string, PageFile> {
   const files = new Map<string, PageFile>();
@@ -49,7 +49,7 @@ export function pageFiles(): ReadonlyMap<string, PageFile> {
 
 interface Module {
   readonly code: string;
-  /** Paths. */
+  /** The paths of the modules that this one imports. */
   readonly imports: readonly string[];
 }
 
@@ -67,7 +67,10 @@ function ownModule(path: string): Module {
   return { code, imports };
 }
 
-/** Browsers find no packages by their names, and know no CommonJS. */
+/**
+ * Returns an npm package as an ES module, because browsers neither resolve package names nor support
+ * CommonJS.
+ */
 function packageModule(path: string): Module {
   const name = path.slice(PACKAGES.length, -'.js'.length);
   if (name === 'preact') return { code: textOf(`${FOLDER}preact.mjs`), imports: [] };

@@ -16,20 +16,24 @@ import { openApi } from './openapi.js';
 import { PAGE_HEADERS, pageFiles } from './page-files.js';
 
 /**
- * What is at which path. Load balancers ask `/health` and `/ready` without a password; all the rest is for
- * users who may run the command that it stands for.
+ * Builds the routes of the HTTP port. `/health` and `/ready` need no password, so that load balancers can use
+ * them. The other paths need a login, and all but `/openapi.json` need permission for the command that they
+ * stand for.
  */
 export function routes(host: HttpHost, metrics: Metrics): Hono<HttpEnv> {
   const { server } = host;
   const overview = new ClusterOverview(server);
-  /** Read when somebody looks: most nodes are watched by machines alone. */
+  /** The status page's files. They are read on first use, because most nodes never serve the page. */
   let files: ReturnType<typeof pageFiles> | undefined;
   const known: MiddlewareHandler<HttpEnv> = (c, next) => {
     const visitor = Visitor.of(host, c.env.incoming.socket);
     c.set('visitor', visitor);
     return visitor.inTurn(() => visitor.admit(c.env.incoming).then(next));
   };
-  /** For all that tells of keys. Probes and scrapers may call the node by any name. */
+  /**
+   * Refuses requests from other sites' pages. It guards only paths that reveal keys, so probes and scrapers
+   * may use any host name.
+   */
   const ours: MiddlewareHandler<HttpEnv> = (c, next) => {
     refuseForeignSites(c.env.incoming, server.settings.values, server.users.default.isOpen);
     return next();
@@ -52,7 +56,7 @@ export function routes(host: HttpHost, metrics: Metrics): Hono<HttpEnv> {
   const limit = limitedBody(() => server.settings.values.protoMaxBulkLen);
 
   const app = new Hono<HttpEnv>()
-    // The process is alive, whatever it can do.
+    // This reports only that the process is alive, even if it cannot serve keys.
     .get('/health', () => plain(200, 'ok'))
     .get('/ready', () => readiness(host))
     .get('/metrics', known, as('INFO'), async () =>
@@ -86,7 +90,7 @@ export function routes(host: HttpHost, metrics: Metrics): Hono<HttpEnv> {
     .onError((error, { env }) => {
       if (error instanceof HTTPException) return error.getResponse();
       if (error instanceof ErrorReply) return errorAnswer(error.message);
-      // A client that goes away in the middle of its body is no fault of the node.
+      // Do not log a failure if the client disconnected while sending its body.
       if (env.incoming.errored === null) server.failed('http', error);
       return json(500, { error: 'internal' });
     });

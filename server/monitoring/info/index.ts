@@ -1,4 +1,4 @@
-// What a node tells of itself: the sections of INFO, and its report to other members.
+// A node's information about itself: the sections of INFO, and its report to other members.
 
 export type { InfoFields } from './info-fields.js';
 export { type InfoSections, infoSections } from './info-sections.js';

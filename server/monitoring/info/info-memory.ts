@@ -72,7 +72,7 @@ function sum(figures: readonly number[]): number {
   return figures.reduce((all, one) => all + one, 0);
 }
 
-/** As INFO writes sizes: `1.11M`. */
+/** Formats a size as Redis's INFO does, such as `1.11M`. */
 function human(bytes: number): string {
   const units = ['B', 'K', 'M', 'G', 'T'];
   let unit = 0;

@@ -3,14 +3,16 @@ import type { RecordStore } from '../../../storage/records/index.js';
 import type { ServerContext } from '../../execution/call/index.js';
 import type { InfoFields } from './info-fields.js';
 
-/** A backup forks no process, and a start reads no snapshot. */
+/**
+ * Redis's INFO fields that are always 0 here, because a backup does not fork and a restart reads no snapshot.
+ */
 const NO_FORKS = {
   rdb_last_cow_size: 0,
   rdb_last_load_keys_expired: 0,
   rdb_last_load_keys_loaded: 0,
 };
 
-/** The log is never written anew. */
+/** Redis's INFO fields for AOF rewrites. They are constant, because RingKV never rewrites its log. */
 const NO_REWRITES = {
   aof_rewrite_in_progress: 0,
   aof_rewrite_scheduled: 0,
@@ -23,7 +25,10 @@ const NO_REWRITES = {
   aof_last_cow_size: 0,
 };
 
-/** Every write is in a log before it is acknowledged, as with Redis's `appendonly yes`. */
+/**
+ * Returns the persistence section of INFO. It reports AOF as enabled, because every write is logged before it
+ * is acknowledged, as with Redis's `appendonly yes`.
+ */
 export function persistence(server: ServerContext, engine: StorageEngine, store: RecordStore): InfoFields {
   const { diskBytes, details } = engine.stats();
   return {

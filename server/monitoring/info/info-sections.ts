@@ -43,7 +43,7 @@ export interface InfoSources {
   readonly registers: Registers;
   readonly voteRecovery: VoteRecovery;
   readonly quarantine: Quarantine;
-  /** undefined: the node does not speak TLS. */
+  /** The fields of the TLS section, or undefined if the node does not use TLS. */
   readonly tls: InfoFields | undefined;
   readonly transport: Counters;
   readonly nodeId: string;
@@ -53,8 +53,8 @@ export interface InfoSources {
 export type InfoSections = Readonly<Record<string, InfoFields>>;
 
 /**
- * INFO's sections in their order (https://redis.io/docs/latest/commands/info/): Redis's names where they have
- * a meaning here.
+ * Returns INFO's sections in order (https://redis.io/docs/latest/commands/info/). Fields have Redis's names
+ * wherever those apply to RingKV.
  */
 export function infoSections(sources: InfoSources): InfoSections {
   return workedOutWhenRead({
@@ -77,7 +77,10 @@ export function infoSections(sources: InfoSources): InfoSections {
   });
 }
 
-/** Who asks each second for a few sections does not pay for the others. */
+/**
+ * Computes each section on first access, so that a client that polls a few sections does not pay for the
+ * others.
+ */
 function workedOutWhenRead(sections: Readonly<Record<string, () => InfoFields>>): InfoSections {
   const all = {};
   for (const [name, make] of Object.entries(sections)) {
@@ -185,8 +188,8 @@ function stats({ server, sweeper, transport }: InfoSources): InfoFields {
 }
 
 /**
- * Every node takes writes, so each is a master without slaves of its own: what Redis tools expect of one to
- * talk to.
+ * Returns the replication section. Every node accepts writes, so each reports itself as a master without
+ * replicas, which is what Redis tools expect of a writable server.
  */
 function replication({ server }: InfoSources): InfoFields {
   return {
@@ -230,17 +233,17 @@ function latencyStats({ server }: InfoSources): InfoFields {
 }
 
 /**
- * Whether a client may use its cluster mode: redis-py and redis-cli --cluster ask this before anything else.
- * Clients that know nothing of clusters do not look at it; those that choose their way by a server's mode are
- * told `standalone` (`redis_mode` and HELLO), as long as they need not know of the slots.
+ * Returns the cluster section, which says whether clients may use their cluster mode. redis-py and redis-cli
+ * --cluster check it first, and plain clients ignore it. Clients that choose by `redis_mode` or HELLO are
+ * told `standalone` there, unless they have to route by slot.
  */
 function cluster({ server }: InfoSources): InfoFields {
   return { cluster_enabled: server.settings.values.clusterRedirects === 'no' ? 0 : 1 };
 }
 
 /**
- * Where a change of the ring is, while one is under way, and what changes have brought this node since its
- * start.
+ * Returns the ring section: the ring's state, the progress of any current change, and the keys streamed for
+ * ring changes since this node started.
  */
 function ring({ server, repair, pace }: InfoSources): InfoFields {
   const figures = server.ringFigures();
@@ -339,10 +342,13 @@ function keyspace({ counts, server }: InfoSources): InfoFields {
   return fields;
 }
 
-/** `keysSent` as `keys_sent`, of those that were asked for. */
+/** Caches the snake-case form of each counter name, such as `keys_sent` for `keysSent`. */
 const snakeNames = new Map<string, string>();
 
-/** `writes` of the bus as `bus_writes`. */
+/**
+ * Converts counters into INFO fields with a prefix and snake-case names. For example, `writes` of the part
+ * `bus` becomes `bus_writes`.
+ */
 function prefixed(part: string, counters: object): InfoFields {
   const fields: Record<string, number> = {};
   for (const name in counters) {

@@ -1,17 +1,17 @@
 import type { Clock, Log } from '../../../cluster/environment.js';
 
 /**
- * Between a line and the same again: at first, and at most. Who looks at the end of the log is to find what
- * is wrong today.
+ * The first and the longest pause before the same line is logged again, in ms. The upper limit keeps current
+ * problems visible at the end of the log.
  */
 const FIRST_PAUSE_MS = 1000;
 const LONGEST_PAUSE_MS = 600_000;
-/** After so long without it a line is news again, ms. */
+/** A line that has not occurred for this many ms counts as new again. */
 const FORGOTTEN_MS = 3_600_000;
-/** Lines remembered; beyond it the one that was new first is forgotten. */
+/** The most distinct lines that are remembered. The one that was added first is dropped first. */
 const MAX_LINES = 1000;
 
-/** A line that was written, and may come again. */
+/** The backoff state of a line that has been logged. */
 interface Said {
   lastMs: number;
   nextMs: number;
@@ -20,15 +20,15 @@ interface Said {
 }
 
 /**
- * What goes wrong for weeks is said for weeks, but not each second: a member that is away is dialled every
- * other second, and a record from a clock that was ahead is refused with each repair. The same line comes
- * again after pauses that double, with the number of those left out.
+ * Logs a repeated warning or error at doubling intervals, with the number of repeats that were left out. Some
+ * problems recur for weeks: an absent member is dialled every other second, and a record from a clock that
+ * was ahead is refused at each repair.
  *
- * What strangers can cause at will is bounded by its kind before it comes here
- * (`cluster/transport/rate-limited-log.ts`): they could make each line another one.
+ * Lines that outsiders can cause are first limited by kind (`cluster/transport/rate-limited-log.ts`), because
+ * an outsider could make each line different.
  *
- * Lines are the same if their text is, and the facts that are texts or errors: numbers, and the one example
- * of many, differ with each.
+ * Two lines are the same if their text and their string and error fields are. Numbers and nested examples are
+ * ignored, because they vary.
  */
 export class BackoffLog implements Log {
   private readonly said = new Map<string, Said>();
@@ -52,7 +52,7 @@ export class BackoffLog implements Log {
     if (due !== null) this.log.error(due, text);
   }
 
-  /** The facts to be written now; null: not yet. */
+  /** Records an occurrence of the line. Returns the fields to log, or null if the line is to be left out. */
   private due(facts: object, text: string): object | null {
     const now = this.clock.elapsed();
     const line = nameOf(facts, text);
@@ -69,7 +69,7 @@ export class BackoffLog implements Log {
       return facts;
     }
     known.lastMs = now;
-    // The line may itself stand for others that were left out (`RateLimitedLog`).
+    // `alike` counts similar lines that `RateLimitedLog` has already left out.
     const { alike = 0 } = facts as { alike?: number };
     if (now < known.nextMs) {
       known.leftOut += 1 + alike;

@@ -1,4 +1,4 @@
-// What a node notes of its own work: counters, slow log, latencies, monitors and the log.
+// A node's records of its own work: counters, the slow log, latencies, MONITOR and the log.
 
 export { BackoffLog } from './backoff-log.js';
 export { makeLogger } from './logger.js';

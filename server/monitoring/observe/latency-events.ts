@@ -1,8 +1,8 @@
-/** Redis keeps as many samples of an event (`LATENCY_TS_LEN`). */
+/** The most samples kept per event, as in Redis (`LATENCY_TS_LEN`). */
 const MAX_SAMPLES = 160;
 
 export interface LatencySample {
-  /** Unix seconds. */
+  /** The time of the sample, in Unix seconds. */
   readonly at: number;
   ms: number;
 }
@@ -33,7 +33,7 @@ export class LatencyEvents {
     if (known.samples.length > MAX_SAMPLES) known.samples.shift();
   }
 
-  /** Forgets the named events, or all of them. Returns how many there were. */
+  /** Forgets the named events, or all events if `names` is empty. Returns the number of events removed. */
   reset(names: readonly string[]): number {
     const gone = names.length === 0 ? [...this.events.keys()] : names;
     return gone.filter((name) => this.events.delete(name)).length;

@@ -1,24 +1,27 @@
 import { writeSync } from 'node:fs';
 
-/** So much waits for a slow reader at most; lines that come on top are dropped. */
+/** The most bytes that are buffered for a slow reader. Lines that do not fit are dropped. */
 const MAX_WAITING_BYTES = 1 << 20;
 const AGAIN_MS = 50;
 const NEWLINE = Buffer.from('\n');
 
 /**
- * Where log lines go. They may not hold the node up: what cannot be written, since the disk is full or nobody
- * reads any more, is dropped; what a reader is too slow for waits.
+ * Writes log lines without blocking the node. Lines are buffered while the reader is slow. They are dropped
+ * if the write fails, for example because the disk is full or the reader has gone.
  */
 export class LogOutput {
   private readonly waiting: Buffer[] = [];
   private waitingBytes = 0;
   private timer: NodeJS.Timeout | undefined;
-  /** Some of the first that waits is written. */
+  /** True if a part of the first waiting line has been written. */
   private isBegun = false;
-  /** The output ends within a line whose rest was dropped. */
+  /**
+   * True if the output ends in the middle of a line whose rest was dropped. The next line then needs a
+   * newline before it.
+   */
   private isTorn = false;
 
-  /** `put` writes some of the bytes, or throws as `writeSync` does. */
+  /** `put` writes some of the bytes and returns their number, or throws, as `writeSync` does. */
   constructor(private readonly put: (bytes: Buffer) => number) {}
 
   write(line: string): void {
@@ -29,7 +32,7 @@ export class LogOutput {
     if (this.timer === undefined) this.flush();
   }
 
-  /** Writes what can be written now. */
+  /** Writes as much as possible without blocking, and schedules a retry for the rest. */
   flush(): void {
     clearTimeout(this.timer);
     this.timer = undefined;
@@ -62,9 +65,9 @@ export class LogOutput {
   }
 }
 
-/** Standard output, and once more when the process ends. */
+/** Returns a `LogOutput` for standard output, which is flushed once more when the process exits. */
 export function standardOutput(): LogOutput {
-  // Who looks at it has it made non-blocking, if it is a pipe: a reader that has stopped would stop the node.
+  // Accessing `process.stdout` makes a pipe non-blocking. Otherwise a stalled reader would block the node.
   const { fd } = process.stdout;
   const output = new LogOutput((bytes) => writeSync(fd, bytes));
   process.on('exit', () => output.flush());

@@ -3,7 +3,10 @@ import { prettyFactory } from 'pino-pretty';
 import type { SettingValues } from '../../settings/config/index.js';
 import { standardOutput } from './log-output.js';
 
-/** Log lines to standard output: for people on a terminal, JSON otherwise. */
+/**
+ * Creates the logger, which writes text or JSON to standard output as `log-format` says. `auto` means text on
+ * a terminal, and JSON elsewhere.
+ */
 export function makeLogger(values: SettingValues): Logger {
   const output = standardOutput();
   const forPeople =

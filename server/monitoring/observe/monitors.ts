@@ -2,20 +2,26 @@ import type { ClientState } from '../../connections/client/index.js';
 import type { CommandRow } from '../../execution/table/index.js';
 import { shownCommand } from './slow-log.js';
 
-/** What is shown of a command: enough for nearly all, and never more than fits a string. */
+/**
+ * MONITOR shows at most this many arguments of a command, and `MAX_CHARS` characters of each. This covers
+ * nearly all commands, and keeps a line within V8's string limit.
+ */
 const MAX_ARGUMENTS = 1024;
 const MAX_CHARS = 8192;
 
 /**
- * MONITOR (https://redis.io/docs/latest/commands/monitor/): who watches is told of every command that a
- * client of this node has run, wherever its keys are.
+ * Implements MONITOR (https://redis.io/docs/latest/commands/monitor/). Monitoring clients see the commands
+ * that this node's clients have run, except admin commands, whichever nodes hold the keys.
  */
 export class Monitors {
   private readonly clients = new Set<ClientState>();
-  /** By the `argv` of a script's command: its calls, which are shown behind it. */
+  /**
+   * The lines for each script's calls, by the `argv` of the command that ran the script. They are shown after
+   * that command.
+   */
   private readonly calls = new WeakMap<readonly string[], readonly string[]>();
 
-  /** Whether anybody watches. */
+  /** True if at least one client is monitoring. */
   get on(): boolean {
     return this.clients.size > 0;
   }
@@ -32,12 +38,17 @@ export class Monitors {
     this.clients.delete(client);
   }
 
-  /** `lines`: see `scriptLine`. */
+  /**
+   * Remembers a script's calls, to show them after its command `argv`. The `lines` come from `scriptLine`.
+   */
   noteCalls(argv: readonly string[], lines: readonly string[]): void {
     if (lines.length > 0) this.calls.set(argv, lines);
   }
 
-  /** The command `inner` has run as a part of `outer`, which is shown in its place. */
+  /**
+   * Attaches the script calls of the command `inner` to the command `outer`, which wraps it and is shown in
+   * its place.
+   */
   passOn(inner: readonly string[], outer: readonly string[]): void {
     if (this.on) this.noteCalls(outer, this.calls.get(inner) ?? []);
   }
@@ -52,7 +63,10 @@ export class Monitors {
   }
 }
 
-/** A call of a script as it is shown, without the time. It holds no password, so it may travel. */
+/**
+ * Formats a script's call for MONITOR, without the time. Passwords are redacted, so the line may be sent to
+ * other nodes.
+ */
 export function scriptLine(argv: readonly string[], db: number): string {
   return lineOf(argv, db, 'lua');
 }
@@ -71,7 +85,7 @@ const ESCAPES: Readonly<Record<string, string>> = {
   '\\': '\\\\',
 };
 
-/** As Redis writes it (`sdscatrepr`), so that redis-cli can read it again. */
+/** Quotes and escapes text as Redis's `sdscatrepr` does, so that redis-cli can parse it. */
 function quoted(text: string): string {
   const plain = text.replace(
     /[^ !#-[\]-~]/g,

@@ -2,19 +2,31 @@ import { z } from 'zod';
 import type { Peers } from '../../../cluster/rpc/index.js';
 import { type LatencyHistogram, latencyHistogram } from '../../execution/table/index.js';
 
-/** A node that takes longer than that is left out, ms: whoever looks wants to see the others. */
+/**
+ * How long to wait for members' reports, in ms. Slower members are left out, so that they do not delay the
+ * others' reports.
+ */
 const PATIENCE_MS = 1500;
 
-/** The question for it between nodes: frozen. */
+/**
+ * The number of the query that asks a member for its report. It is part of the wire format, and must not
+ * change.
+ */
 export const REPORT = 66;
 
 type Reachable = Pick<Peers, 'topology' | 'isUp' | 'query'>;
 
 const count = z.number().nonnegative();
-/** Buckets with calls in them, and how many: one after the other. */
+/**
+ * The rate and latencies of a node's reads or writes. `histogram` is a flat list of pairs: the index of a
+ * non-empty bucket, and its number of calls.
+ */
 const work = z.object({ perSecond: count, histogram: z.array(count) });
 
-/** What a node tells others of itself. Newer nodes may tell more; what is here stays as it is. */
+/**
+ * The schema of a node's report about itself. Newer versions may add fields, but existing fields must not
+ * change.
+ */
 const nodeReport = z.object({
   read: work,
   write: work,
@@ -29,16 +41,19 @@ const nodeReport = z.object({
     z.object({ member: z.string(), count, bytes: count, oldest: count, delivering: z.boolean() }),
   ),
   repair: z.object({ running: z.boolean(), slotsLeft: count, slotsTotal: count, failing: z.boolean() }),
-  /** Missing up to 0.10. */
+  /** The node's quorum settings. Versions up to 0.10 omit them. */
   quorums: z.object({ read: z.number(), write: z.number(), minReplicas: count.optional() }).optional(),
-  /** Since the start of the run with this id. Missing up to 0.11. */
+  /** The keys evicted since the start of the process with this `runId`. Versions up to 0.11 omit this. */
   evictions: z.object({ runId: z.string(), keys: count, isUnderWay: z.boolean() }).optional(),
-  /** `maxmemory`, and the bytes that count against it. Missing up to 0.14. */
+  /**
+   * The node's `maxmemory` (`bound`), and the bytes that count against it (`used`). Versions up to 0.14 omit
+   * this.
+   */
   room: z.object({ bound: count, used: count }).optional(),
 });
 export type NodeReport = z.infer<typeof nodeReport>;
 
-/** undefined: the node does not tell, or nothing that is understood here. */
+/** Parses a member's report. Returns undefined if the answer is missing, empty or invalid. */
 export function parseReport(answer: string | null): NodeReport | undefined {
   if (answer === null || answer === '') return undefined;
   try {
@@ -49,8 +64,8 @@ export function parseReport(answer: string | null): NodeReport | undefined {
 }
 
 /**
- * Asks the members of the ring for theirs; `done` gets them by the members' numbers, undefined where nobody
- * answered in time.
+ * Asks the live members for their reports. `done` gets them by member number, with undefined for each member
+ * that gave no valid report in time.
  */
 export function askReports(
   node: Reachable,
@@ -77,7 +92,7 @@ export function askReports(
     });
 }
 
-/** All together. */
+/** Adds up histograms that are given as flat lists of bucket index and count. */
 export function summed(histograms: readonly (readonly number[])[]): LatencyHistogram {
   const sum = latencyHistogram();
   for (const pairs of histograms) for (let i = 0; i < pairs.length; i += 2) sum[pairs[i]] += pairs[i + 1];

@@ -1,13 +1,13 @@
-/** As many as Redis has. */
+/** The number of samples that a rate is averaged over, as in Redis. */
 const SAMPLES = 16;
 
-/** How much a counter goes up in a second, on average over its last samples. */
+/** Measures a counter's increase per second, averaged over the latest samples. */
 export class Rate {
   private readonly samples: number[] = [];
   private sampled = 0;
   private sampledAt = 0;
 
-  /** `now`: ms of a clock that only goes on. */
+  /** Records the counter's value. `now` is a monotonic time in ms. */
   sample(counter: number, now: number): void {
     if (this.sampledAt > 0) {
       this.samples.push(((counter - this.sampled) * 1000) / (now - this.sampledAt));
@@ -17,7 +17,7 @@ export class Rate {
     this.sampledAt = now;
   }
 
-  /** The counter begins again at 0. */
+  /** Call this when the counter is reset to 0. */
   reset(): void {
     this.sampled = 0;
   }

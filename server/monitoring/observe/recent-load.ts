@@ -7,16 +7,20 @@ import {
 } from '../../execution/table/index.js';
 
 const SAMPLE_EVERY_MS = 1000;
-/** Latencies are those of the last so many seconds, which makes a p99.9 of a thousand requests, */
+/**
+ * Latencies cover this many one-second samples, so that even a modest load has the thousand requests that a
+ * p99.9 needs.
+ */
 const LATENCY_SAMPLES = 10;
-/** and rates of the last so many: what happens is to be seen as it happens. */
+/** Rates cover only this many one-second samples, so that changes show quickly. */
 const RATE_SAMPLES = 2;
 
 export const KINDS = ['read', 'write'] as const;
 export type Kind = (typeof KINDS)[number];
 
 /**
- * Of commands with keys that do not wait for elements, as their clients felt it: waits for replicas included.
+ * The recent rate and latencies of non-blocking commands with keys. The latencies include waiting for
+ * replicas.
  */
 export interface Work {
   readonly perSecond: number;
@@ -30,18 +34,21 @@ interface Sample {
 }
 
 /**
- * What the clients of this node have asked for lately. The hot path only counts; this looks at the counts
- * once a second.
+ * Measures the recent load from this node's clients. The hot path only increments counters, which this class
+ * samples once a second.
  */
 export class RecentLoad {
   private samples: Sample[] = [];
 
-  /** To be called some times a second. `now`: ms of a clock that only goes on. */
+  /**
+   * Takes a sample if a second has passed since the last one. Call this several times a second. `now` is a
+   * monotonic time in ms.
+   */
   sample(table: CommandTable, now: number): void {
     const last = this.samples.at(-1);
     if (last !== undefined && now - last.at < SAMPLE_EVERY_MS) return;
     const sample = sampled(table, now);
-    // CONFIG RESETSTAT lets all counts begin again.
+    // A lower count means that CONFIG RESETSTAT has reset the counters, so discard the earlier samples.
     if (last !== undefined && KINDS.some((kind) => sample.calls[kind] < last.calls[kind])) this.samples = [];
     this.samples.push(sample);
     if (this.samples.length > LATENCY_SAMPLES + 1) this.samples.shift();
@@ -59,13 +66,16 @@ export class RecentLoad {
   }
 }
 
-/** p50, p99 and p99.9, ms. */
+/** Returns the 50th, 99th and 99.9th percentiles, in ms. */
 export function percentilesMs(histogram: LatencyHistogram): [p50: number, p99: number, p999: number] {
   const [p50, p99, p999] = [50, 99, 99.9].map((percent) => percentile(histogram, percent) / 1000);
   return [p50, p99, p999];
 }
 
-/** Its time is that of the cluster: not of one that waits until somebody brings an element. */
+/**
+ * Whether the command counts towards the read and write latencies. It must have keys and not be a blocking
+ * command, whose duration depends on other clients.
+ */
 export function isTimed({ hasKeys, spec }: CommandRow): boolean {
   return hasKeys && !spec.flags.includes('blocking');
 }

@@ -6,26 +6,29 @@ interface RowCounts {
   rejected: number;
 }
 
-/** A longer first word is not the name of an error, for Redis. */
+/**
+ * The greatest offset at which an error's name may end. An error with a longer first word counts as ERR,
+ * following Redis.
+ */
 const MOST_ERROR_CHARS = 31;
 
-/** The name that `errorstats` counts an error under. `reply`: from its minus sign on. */
+/** Returns the name under which INFO errorstats counts an error. `reply` includes the leading minus sign. */
 export function errorName(reply: string): string {
   const end = reply.indexOf(' ');
   return end > 0 && end <= MOST_ERROR_CHARS ? reply.slice(1, end) : 'ERR';
 }
 
 /**
- * The calls of one run of a script. A run may be thrown away, so the statistics get them only when it has
- * taken place.
+ * Counts the calls of one run of a script. A run may be discarded, so its counts are added to the statistics
+ * only once it has taken effect.
  */
 export class ScriptCounts {
   readonly rows = new Map<CommandRow, RowCounts>();
-  /** By name. */
+  /** The number of errors by error name, or undefined if there were none. */
   errors: Map<string, number> | undefined;
   private lastError = '';
 
-  /** `error`: the call's reply, if that is one. */
+  /** Counts a call that was run. `error` is its error reply, or undefined if it succeeded. */
   ran(row: CommandRow, error?: string): void {
     if (error === undefined) return void this.of(row).ok++;
     this.of(row).failed++;
@@ -37,7 +40,10 @@ export class ScriptCounts {
     this.addError(error, 1);
   }
 
-  /** The script has ended with this error. If a call gave it, it counts once: as the reply to the client. */
+  /**
+   * Records that the script ended with this error. If it came from the last failed call, that call's error is
+   * uncounted, because the reply to the client counts it.
+   */
   endedWith(error: string): void {
     if (this.lastError !== '' && error.startsWith(this.lastError.trimEnd())) this.addError(error, -1);
   }

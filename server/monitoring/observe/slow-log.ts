@@ -4,7 +4,7 @@ import { isSecret, type SettingValues } from '../../settings/config/index.js';
 
 export interface SlowEntry {
   readonly id: number;
-  /** Unix seconds. */
+  /** When the command was logged, in Unix seconds. */
   readonly at: number;
   readonly usec: number;
   readonly argv: readonly string[];
@@ -13,11 +13,14 @@ export interface SlowEntry {
 }
 
 /**
- * SLOWLOG (https://redis.io/docs/latest/commands/slowlog/): the newest slow commands, a bounded number of
- * them.
+ * Implements SLOWLOG (https://redis.io/docs/latest/commands/slowlog/). It keeps the latest `slowlog-max-len`
+ * slow commands.
  */
 export class SlowLog {
-  /** Oldest first. Under load every command may be slow, so old entries are dropped in bulk. */
+  /**
+   * The entries, oldest first. Only the last `length` are visible: older ones are dropped in bulk, because
+   * under load every command may be slow.
+   */
   private all: SlowEntry[] = [];
   length = 0;
   private nextId = 0;
@@ -27,7 +30,7 @@ export class SlowLog {
     private readonly nowMs: () => number,
   ) {}
 
-  /** Newest first. */
+  /** The visible entries, newest first. */
   get entries(): SlowEntry[] {
     return this.all.slice(this.all.length - this.length).reverse();
   }
@@ -54,7 +57,10 @@ export class SlowLog {
   }
 }
 
-/** A command as operators may see it: without passwords, as in Redis, and no longer than that. */
+/**
+ * Returns a command's arguments for display, with passwords redacted as in Redis. It keeps at most
+ * `maxArguments` arguments, and `maxChars` characters of each.
+ */
 export function shownCommand(
   argv: readonly string[],
   maxArguments: number,

@@ -17,23 +17,32 @@ import { errorName, type ScriptCounts } from './script-counts.js';
 import { SlowLog } from './slow-log.js';
 import { usedMemory } from './used-memory.js';
 
-/** Commands of one slow transaction that are logged: a long one must not drive all others out of the log. */
+/**
+ * The most commands of one slow transaction that enter the slow log, so that a long transaction does not push
+ * out all other entries.
+ */
 const LOGGED_TOGETHER = 16;
 
-/** A script can name errors as it likes: more kinds than this count as ERR. */
+/**
+ * The most distinct error names that are counted, because scripts can invent names. Further names count as
+ * ERR.
+ */
 const MOST_ERRORS = 128;
 
-/** What the statistics ask of a call. */
+/** The properties of a call that the statistics need. */
 interface TimedCall extends Levels {
   readonly row: CommandRow;
   readonly argv: readonly string[];
   readonly client: ClientState;
   readonly serial: boolean;
-  /** By `preciseNow`. */
+  /** When the call began, in ms of `preciseNow`. */
   readonly startedAt: number;
 }
 
-/** What the server has done since it started (or since CONFIG RESETSTAT). */
+/**
+ * The server's statistics. Counters run from its start, or from the last CONFIG RESETSTAT if `reset` clears
+ * them.
+ */
 export class Stats {
   totalConnections = 0;
   rejectedConnections = 0;
@@ -42,35 +51,41 @@ export class Stats {
   netOut = 0;
   socketReads = 0;
   socketWrites = 0;
-  /** Connections closed for `client-query-buffer-limit`, and for `client-output-buffer-limit`. */
+  /**
+   * The number of connections closed for exceeding `client-query-buffer-limit`. `outputLimitCloses` counts
+   * those closed for `client-output-buffer-limit`.
+   */
   inputLimitCloses = 0;
   outputLimitCloses = 0;
-  /** How often a connection was held back by overload, and how often `max-lag` was exceeded then. */
+  /**
+   * The number of times that a connection had to wait because the node was overloaded. `heldByLag` counts
+   * those times at which `max-lag` was exceeded.
+   */
   held = 0;
   heldByLag = 0;
-  /** Of the commands that went into the slow log. */
+  /** The number, total duration and longest duration of the commands that entered the slow log. */
   slow = { count: 0, usec: 0, mostUsec: 0 };
   hits = 0;
   misses = 0;
   /**
-   * The work of scripts: their calls as they are run, also in runs that are thrown away. Joined calls count
-   * as one.
+   * The number of commands that scripts have run, including those of discarded runs. Calls that were joined
+   * into one command count once.
    */
   scriptCallsRun = 0;
   errorReplies = 0;
-  /** Of these replies, by their first word. */
+  /** The number of error replies by error name, which is their first word. */
   readonly errors = new Map<string, number>();
   readonly slowLog: SlowLog;
   readonly latency: LatencyEvents;
   readonly monitors = new Monitors();
   readonly recent = new RecentLoad();
   readonly commandRate = new Rate();
-  /** Bytes. */
+  /** The bytes per second received from clients. `outputRate` measures the bytes sent. */
   readonly inputRate = new Rate();
   readonly outputRate = new Rate();
-  /** The most that was used at any sample, bytes. */
+  /** The highest sampled value of `usedMemory`, in bytes. */
   memoryPeak = 0;
-  /** When that was, Unix ms. */
+  /** When `memoryPeak` was sampled, in Unix ms. */
   memoryPeakMs = 0;
   readonly memoryAtStart = usedMemory();
 
@@ -83,7 +98,10 @@ export class Stats {
     this.latency = new LatencyEvents(nowMs);
   }
 
-  /** A command's reply is final. Times include the wait for replicas: it is what the client feels. */
+  /**
+   * Records a command whose reply is final. Its duration includes waiting for replicas, as the client
+   * experiences it.
+   */
   finished(call: TimedCall, failed: boolean): void {
     const usec = this.usecOf(call);
     this.totalCommands++;
@@ -93,13 +111,14 @@ export class Stats {
     if (this.monitors.on) this.monitors.tell(call.row, call.argv, call.client.db, call.client, this.nowMs());
   }
 
-  /** `reply`: as the client gets it, from its minus sign on. */
+  /** Counts an error reply. `reply` includes the leading minus sign. */
   failed(reply: string): void {
     this.countErrors(errorName(reply), 1);
   }
 
   /**
-   * A script has run on this node, for a client of any node. The time of its calls counts as the script's.
+   * Adds the calls of a script that ran on this node, for a client of any node. Their time is counted only as
+   * part of the script's.
    */
   ranScript({ rows, errors }: ScriptCounts, levels: Levels & { readonly serial: boolean }): void {
     for (const [row, { ok, failed, rejected }] of rows) {
@@ -113,8 +132,9 @@ export class Stats {
   }
 
   /**
-   * What an EXEC has run: each took as long as the whole, which is one step. `outcome`: their replies, or why
-   * there are none. Of a long one a part at a time.
+   * Records the commands of an EXEC, each with the duration of the whole transaction. `outcome` is their
+   * replies, or the error that prevented them. `from` and `count` allow recording a long transaction in
+   * slices.
    */
   finishedTogether(
     commands: readonly QueuedCommand[],
@@ -131,7 +151,7 @@ export class Stats {
       const failed = typeof outcome === 'string' || isError(outcome[i]);
       this.count(row, levelOf(row, exec), usec, failed);
       if (failed && typeof outcome !== 'string') this.failed(outcome[i] as string);
-      // A SELECT is shown in the database that it has chosen.
+      // MONITOR shows a SELECT with the database that it has selected.
       const shownDb = row.spec.name === 'select' ? (commands[i + 1] ?? exec.client).db : db;
       if (this.monitors.on) this.monitors.tell(row, argv, shownDb, exec.client, this.nowMs());
     });
@@ -140,7 +160,10 @@ export class Stats {
       this.finishedSlowly(row, argv, exec.client, usec);
   }
 
-  /** The command inside of another one is over: a client has sent only that. */
+  /**
+   * Records a command that ran inside KV.AT. Only the command's own statistics change, because the client
+   * sent just the outer command.
+   */
   finishedWithin(row: CommandRow, level: Level, startedAt: number, failed: boolean): void {
     this.count(row, level, this.usecOf({ startedAt }), failed);
   }
@@ -155,7 +178,7 @@ export class Stats {
     this.sampleMemory();
   }
 
-  /** What is used, bytes. */
+  /** Returns the used memory in bytes, and updates the peak. */
   sampleMemory(): number {
     const used = usedMemory();
     if (used > this.memoryPeak) [this.memoryPeak, this.memoryPeakMs] = [used, this.nowMs()];
