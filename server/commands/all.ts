@@ -33,7 +33,7 @@ import { streamCommands } from './streams/streams.js';
 import { stringCommands } from './strings/strings.js';
 import { transactionCommands } from './transactions/transactions.js';
 
-/** Every command there is. */
+/** Builds the table of all commands, with the `rename-command` lines applied. */
 export function commandTable(renames: readonly Rename[] = []): CommandTable {
   const specs = [
     ...stringCommands,

@@ -30,7 +30,7 @@ export class TestBench {
     for (const spec of specs) this.rows.set(spec.name, spec);
   }
 
-  /** The reply's bytes. */
+  /** Runs a command and returns its RESP reply. */
   run(argv: readonly string[], resp: RespVersion = 2): string {
     const reply = new ReplyWriter(resp);
     const row = this.rows.get(argv[0].toLowerCase());

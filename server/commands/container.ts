@@ -2,7 +2,10 @@ import { beforeNul } from '../connections/resp/index.js';
 import type { ServerCommandSpec } from '../execution/call/index.js';
 import { NO_KEYS } from '../execution/table/index.js';
 
-/** A container's HELP: Redis's frame around the lines that tell its subcommands (`addReplyHelp`). */
+/**
+ * Builds the HELP subcommand of `container`. It puts Redis's title and HELP entry around `lines`
+ * (`addReplyHelp`).
+ */
 export function helpRow(container: string, since: string, lines: readonly string[]): ServerCommandSpec {
   const title = `${container.toUpperCase()} <subcommand> [<arg> [value] [opt] ...]. Subcommands are:`;
   const all = [title, ...lines, 'HELP', '    Prints this help.'];
@@ -23,7 +26,7 @@ export function helpRow(container: string, since: string, lines: readonly string
   };
 }
 
-/** A command that does nothing without a subcommand: its arity sees to it that `run` is never reached. */
+/** Builds a command that has only subcommands. Its arity requires a subcommand, so `run` is never reached. */
 export function container(
   name: string,
   summary: string,
@@ -47,7 +50,10 @@ export function container(
   };
 }
 
-/** A subcommand's error where it does not know what to make of its arguments. */
+/**
+ * Returns Redis's error line for a subcommand with invalid arguments. `typed` is the subcommand as the client
+ * spelled it.
+ */
 export function otherArguments(container: string, typed: string): string {
   return `ERR unknown subcommand or wrong number of arguments for '${beforeNul(typed).slice(0, 128)}'. Try ${container} HELP.`;
 }

@@ -1,5 +1,5 @@
-// All commands, one row each, by family. Others get the whole table, and the little that they share with a
-// command.
+// All commands, grouped by family, with one table row each. This room exports the whole table, and the few
+// parsers, checks and messages that other rooms share with the commands.
 
 export { denialOf, logDenial, refuseByRights } from './acl/checks.js';
 export { commandTable } from './all.js';

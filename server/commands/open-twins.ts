@@ -3,8 +3,8 @@ import type { User } from '../settings/acl/index.js';
 import { denialOf } from './acl/checks.js';
 
 /**
- * Commands of Redis, and those of RingKV that do as much. Config files written for Redis close only the
- * first.
+ * Maps Redis commands to their twins: RingKV commands that give the same access. A config file written for
+ * Redis restricts only the Redis command.
  */
 const TWINS: Readonly<Record<string, readonly string[]>> = {
   sync: ['kv.backup'],
@@ -17,7 +17,10 @@ const TWINS: Readonly<Record<string, readonly string[]>> = {
   del: ['kv.del'],
 };
 
-/** Warnings about commands that are renamed or denied while their twins are not. */
+/**
+ * Returns a warning for each Redis command that is renamed, disabled or denied while an equivalent RingKV
+ * command is still available.
+ */
 export function openTwins(table: CommandTable, users: Iterable<User>): string[] {
   const hasName = (line: string): boolean => {
     const [name] = line.split(' ');

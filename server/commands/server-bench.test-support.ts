@@ -27,7 +27,7 @@ import { usersOf } from '../settings/acl/configured.js';
 import { DenialLog } from '../settings/acl/denial-log.js';
 import { Settings } from '../settings/config/settings.js';
 
-/** Publish and subscribe of a node without peers. */
+/** The pub/sub service of a node without peers. */
 const ALONE = new PubSub({} as Transport, {
   plan: () => {},
   elapsed: () => 0,
@@ -47,11 +47,11 @@ export class TestDesk {
   links: LinkView[] = [];
   ring: RingControl | null = null;
   loads: (NodeLoad | undefined)[] = [];
-  /** Members that a change of the ring waits for. */
+  /** The numbers of the members that a ring change is waiting for. */
   holding: number[] = [];
   readonly settings: Settings;
   readonly clients = new Map<number, ClientState>();
-  /** Arguments of each pause asked for since the last was lifted. */
+  /** The arguments of each call to `pause` since the last `unpause`. */
   readonly pauses: [untilMs: number, writesOnly: boolean][] = [];
   readonly tracking = new Tracking({
     client: (id) => this.clients.get(id),
@@ -120,7 +120,7 @@ export class TestDesk {
     return client;
   }
 
-  /** The reply's bytes; refusals of the table included. */
+  /** Runs a command and returns its RESP reply. An unknown command or wrong arity gives an error reply. */
   run(client: ClientState, ...argv: string[]): string {
     const row = this.table.resolve(argv);
     if (typeof row === 'string') return `-${row}\r\n`;
@@ -157,13 +157,13 @@ export function withServer(rows: readonly ServerCommandSpec[], keyspace: Keyspac
   }));
 }
 
-/** A keyspace of these keys; a cursor is a key's place, as long as it is not past the end. */
+/** A fake keyspace with a fixed list of keys. A scan cursor is an index into that list. */
 export class FakeKeyspace implements Keyspace {
   readonly joinObjection = null;
-  /** What every question is answered with instead, when set. */
+  /** If set, every method that can fail reports this error. */
   error: string | null = null;
   isCached = false;
-  /** The questions, in order. */
+  /** The name and arguments of each call to `scan`, `slotSize`, `slotKeys`, `flush` and `swap`, in order. */
   readonly asked: unknown[][] = [];
 
   constructor(private readonly keys: readonly string[]) {}
@@ -181,7 +181,7 @@ export class FakeKeyspace implements Keyspace {
   }
 
   eachCached(_db: number, most: number, visit: (key: string) => void, done: (isAll: boolean) => void): void {
-    // Those that do not count have been visited all the same.
+    // Visit the keys even if `isAll` will be false. The caller must then discard them.
     for (const key of this.keys) visit(key);
     done(this.isCached && this.keys.length <= most);
   }

@@ -3,8 +3,9 @@ import { type Rename, renamesOnWire } from '../settings/config/index.js';
 import { commandTable } from './all.js';
 
 /**
- * What Redis would refuse of these `rename-command` lines. A misspelled name must stop the start, since it
- * leaves the command open. Commands that only Redis has may be named.
+ * Returns an error message for each `rename-command` line that Redis would refuse. A misspelled name must
+ * prevent startup, because it would leave the real command available. Commands that only Redis has may be
+ * named.
  */
 export function wrongRenames(renames: readonly Rename[]): string[] {
   if (renames.length === 0) return [];

@@ -4,7 +4,9 @@ import { NO_KEYS } from '../../execution/table/index.js';
 type Own = Pick<ServerCommandSpec, 'name' | 'arity' | 'summary' | 'complexity' | 'syntax' | 'run'> &
   Partial<Pick<ServerCommandSpec, 'since' | 'note'>>;
 
-/** A subcommand of ACL that tells nothing about other users. */
+/**
+ * Builds an ACL subcommand without the `admin` flag. Such a subcommand must reveal nothing about other users.
+ */
 export function aclRow(own: Own): ServerCommandSpec {
   return { flags: ['noscript', 'loading', 'stale'], keys: NO_KEYS, group: 'server', since: '6.0.0', ...own };
 }

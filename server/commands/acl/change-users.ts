@@ -21,7 +21,10 @@ import { aclAdminRow } from './acl-row.js';
 const NO_FILE =
   'ERR This Redis instance is not configured to use an ACL file. You may want to specify users via the ACL SETUSER command and then issue a CONFIG REWRITE (assuming you have a Redis configuration file set) in order to store users in the Redis configuration.';
 
-/** If the change ends the caller's own connection, that waits for the reply. */
+/**
+ * Applies an edit to the users. If the change closes the caller's own connection, the close waits for the
+ * reply.
+ */
 function change(
   { client, server }: ServerCall,
   edit: UserEdit,
@@ -36,7 +39,10 @@ function change(
   server.users.change(edit, end, source);
 }
 
-/** A status, because the change is made: client libraries would throw an error. */
+/**
+ * Replies OK, and names any nodes that have not confirmed the change. That reply is a status too: the change
+ * has been made, and client libraries would throw on an error reply.
+ */
 function confirm(reply: ReplyWriter, unconfirmed: readonly string[]): void {
   if (unconfirmed.length === 0) reply.ok();
   else reply.simple(toWire(`OK but not yet confirmed by ${unconfirmed.join(' ')}`));
@@ -51,7 +57,10 @@ function changeAndReply(call: ServerCall, edit: UserEdit, source: ChangeSource, 
   });
 }
 
-/** After a CONFIG SET of the settings with these names: puts `requirepass` and `user` into force. */
+/**
+ * Applies `requirepass` and `user` to the ACL users after a CONFIG SET, if they are among the changed
+ * `names`.
+ */
 export function takeUserSettings(
   call: ServerCall,
   names: readonly string[],
@@ -110,7 +119,8 @@ const deluser = aclAdminRow({
       deleted = new Map(names.filter((name) => users.has(name)).map((name) => [name, null]));
       return deleted;
     };
-    // Libraries take nothing but a number here, so only the log names the nodes that have not confirmed it.
+    // Client libraries accept only a number here, so only the log names the nodes that have not confirmed the
+    // deletion.
     changeAndReply(call, edit, 'command', (reply) => reply.integer(deleted.size));
   },
 });

@@ -4,7 +4,10 @@ import type { CommandRow, CommandTable } from '../../execution/table/index.js';
 import { type Denial, type Denied, denialLine, type User } from '../../settings/acl/index.js';
 import { clientLine } from '../connection/client-list.js';
 
-/** Why the user may not run the command, or the one inside it if it is KV.AT. */
+/**
+ * Returns why the user may not run the command, or null if it is allowed. For KV.AT, the inner command is
+ * checked too.
+ */
 export function denialOf(
   { rights }: Pick<User, 'rights'>,
   row: CommandRow,
@@ -18,7 +21,7 @@ export function denialOf(
   return innerRow?.arityFits(inner.length) ? rights.denial(innerRow, inner) : null;
 }
 
-/** For ACL LOG and INFO. */
+/** Records a denied command or failed login for ACL LOG and INFO. Denied SORT patterns are not recorded. */
 export function logDenial(
   server: ServerContext,
   client: ClientState,
@@ -31,7 +34,7 @@ export function logDenial(
   server.denials.add({ reason, context, object, userName, clientInfo });
 }
 
-/** Logs why the client may not run the command, and gives the error line; null: it may. */
+/** Returns null if the client may run the command. Otherwise logs the denial and returns the error line. */
 export function refuseByRights(
   server: ServerContext,
   client: ClientState,

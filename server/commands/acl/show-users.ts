@@ -9,7 +9,7 @@ export function writeTexts(reply: ReplyWriter, texts: readonly string[]): void {
   for (const text of texts) reply.bulk(text);
 }
 
-/** Three pairs of a map. */
+/** Writes a selector's commands, keys and channels as three pairs of a map that the caller has begun. */
 function writeSelector(reply: ReplyWriter, selector: Selector): void {
   const fields = {
     commands: selector.commands.join(' '),

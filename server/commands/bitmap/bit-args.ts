@@ -5,14 +5,15 @@ import { maxBulkBytes } from '../strings/limits.js';
 export const BAD_OFFSET = 'ERR bit offset is not an integer or out of range';
 
 /**
- * A bit's place in a value that may be as long as a value can get; undefined when there can be no such bit.
+ * Parses a bit offset. Returns undefined if it is not an integer, is negative, or lies beyond
+ * `proto-max-bulk-len` bytes.
  */
 export function parseBitOffset(call: Call, text: string): number | undefined {
   const offset = parseInt64(text);
   return typeof offset === 'number' && isBitOffset(call, offset) ? offset : undefined;
 }
 
-/** Whether a value may have this bit. */
+/** Returns true if the bit offset is not negative and lies within `proto-max-bulk-len` bytes. */
 export function isBitOffset(call: Call, offset: number): boolean {
   return offset >= 0 && Math.floor(offset / 8) < maxBulkBytes(call);
 }

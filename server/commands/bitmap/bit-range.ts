@@ -2,13 +2,16 @@ import { Errors } from '../../connections/resp/index.js';
 import { slicesOf, type Text } from '../../execution/table/index.js';
 import { parseInteger } from '../../formats/index.js';
 
-/** Bits from `first` to `last`, both included; empty when `last` is smaller. */
+/** The bit offsets from `first` to `last`, inclusive. The range is empty if `last` is less than `first`. */
 export interface BitRange {
   readonly first: number;
   readonly last: number;
 }
 
-/** Two indexes, negative ones counted from the end, as the bits they mean in a value of `length` bytes. */
+/**
+ * Converts two inclusive byte or bit indexes to a bit range within a value of `length` bytes. Negative
+ * indexes count from the end.
+ */
 export function bitRange(start: number, end: number, length: number, unit: 'byte' | 'bit'): BitRange {
   const total = unit === 'bit' ? length * 8 : length;
   const first = Math.max(start < 0 ? start + total : start, 0);
@@ -16,20 +19,20 @@ export function bitRange(start: number, end: number, length: number, unit: 'byte
   return unit === 'bit' ? { first, last } : { first: first * 8, last: last * 8 + 7 };
 }
 
-/** BYTE or BIT; undefined when it is neither. */
+/** Parses BYTE or BIT. Returns undefined for any other word. */
 export function parseUnit(text: string): 'byte' | 'bit' | undefined {
   const unit = text.toLowerCase();
   return unit === 'byte' || unit === 'bit' ? unit : undefined;
 }
 
-/** An index argument, or Redis's error line. */
+/** Returns the parsed index, or Redis's error line. */
 export function parseIndex(text: string): number | string {
   return parseInteger(text) ?? Errors.notInteger;
 }
 
 /**
- * The bytes of a range in slices, each with the range's bits within it, and with the number of bits before
- * it.
+ * Yields the bytes that hold a bit range, slice by slice. Each item is the slice, the part of the range
+ * within it (relative to the slice), and the slice's bit offset in the text.
  */
 export function* partsOf(
   text: Text,

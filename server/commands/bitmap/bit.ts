@@ -2,7 +2,7 @@ import { byteIn, type CommandSpec, ONE_KEY, textIn } from '../../execution/table
 import { isTooLong, TOO_LONG } from '../strings/limits.js';
 import { BAD_OFFSET, parseBitOffset } from './bit-args.js';
 
-/** GETBIT, SETBIT. Bit 0 is the highest of the first byte. */
+/** GETBIT and SETBIT. Bit 0 is the most significant bit of the first byte. */
 export const bitCommands: readonly CommandSpec[] = [
   {
     name: 'getbit',
@@ -43,7 +43,7 @@ export const bitCommands: readonly CommandSpec[] = [
       const mask = maskOf(offset);
       const before = byteIn(text, place);
       const after = argv[3] === '1' ? before | mask : before & ~mask;
-      // As in Redis nothing is written, and no WATCH fails, when the bit was there and is the same.
+      // As in Redis, if the bit already exists with this value, nothing is written and no WATCH fails.
       if (place >= text.length || before !== after)
         call.patch(argv[1], [[place, String.fromCharCode(after)]], place + 1);
       reply.integer((before & mask) === 0 ? 0 : 1);

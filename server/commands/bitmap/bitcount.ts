@@ -2,7 +2,6 @@ import { Errors, type ReplyWriter } from '../../connections/resp/index.js';
 import { type CommandSpec, ONE_KEY, type Text, textIn } from '../../execution/table/index.js';
 import { type BitRange, bitRange, parseIndex, parseUnit, partsOf } from './bit-range.js';
 
-/** BITCOUNT. */
 export const bitcountCommand: CommandSpec = {
   name: 'bitcount',
   arity: -2,
@@ -16,7 +15,7 @@ export const bitcountCommand: CommandSpec = {
   syntax: 'BITCOUNT key [start end [BYTE | BIT]]',
   run(call) {
     const { reply } = call;
-    // Redis looks for the key first: without it, the answer is 0 whatever follows.
+    // Redis looks up the key first. If it is missing, the reply is 0 even if the other arguments are invalid.
     const value = call.read(call.argv[1]);
     if (value === undefined) return reply.integer(0);
     const text = textIn(value);
@@ -26,7 +25,7 @@ export const bitcountCommand: CommandSpec = {
   },
 };
 
-/** The bits that are asked for, or an error line. */
+/** Returns the bit range that BITCOUNT's arguments select in a value of `length` bytes, or an error line. */
 function countRange(argv: readonly string[], length: number): BitRange | string {
   if (argv.length === 2) return bitRange(0, -1, length, 'byte');
   if (argv.length !== 4 && argv.length !== 5) return Errors.syntax;
@@ -34,7 +33,7 @@ function countRange(argv: readonly string[], length: number): BitRange | string 
   if (typeof start === 'string') return start;
   const end = parseIndex(argv[3]);
   if (typeof end === 'string') return end;
-  // Before the unit, right or wrong, is looked at.
+  // Reversed negative indexes give an empty range even if the unit is invalid.
   if (start < 0 && end < 0 && start > end) return { first: 0, last: -1 };
   const unit = parseUnit(argv[4] ?? 'byte');
   if (unit === undefined) return Errors.syntax;
@@ -53,7 +52,8 @@ function* replyWithCount(reply: ReplyWriter, text: Text, range: BitRange): Gener
 function countBits(payload: string, { first, last }: BitRange): number {
   const from = Math.floor(first / 8);
   const length = Math.floor(last / 8) + 1 - from;
-  // Whole 32-bit words need memory of their own, which starts on a word.
+  // A Uint32Array must start at a multiple of 4 bytes, so the buffer gets its own memory instead of part of
+  // the pool.
   const bytes = Buffer.allocUnsafeSlow(Math.ceil(length / 4) * 4).fill(0, length);
   bytes.latin1Write(payload.slice(from, from + length));
   bytes[0] &= 0xff >> (first % 8);
@@ -64,7 +64,8 @@ function countBits(payload: string, { first, last }: BitRange): number {
 }
 
 /**
- * Set bits of a 32-bit word: counted in pairs, nibbles and bytes, and the bytes added up by a multiplication.
+ * Counts the set bits of a 32-bit word. It sums them in pairs, nibbles and bytes, and then adds the bytes
+ * with one multiplication.
  */
 function bitsOf(word: number): number {
   word -= (word >>> 1) & 0x55555555;

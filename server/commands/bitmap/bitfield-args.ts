@@ -11,14 +11,14 @@ export interface FieldOperation {
   readonly offset: number;
   /** The value to set or to add; 0 for GET. */
   readonly operand: bigint;
-  /** What the last OVERFLOW before it said. */
+  /** The mode of the last OVERFLOW option before this operation, or `wrap` if there was none. */
   readonly overflow: Overflow;
 }
 
 const BAD_TYPE =
   'ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.';
 
-/** BITFIELD's operations from `argv[2]` on, or an error line. */
+/** Parses BITFIELD's operations from `argv[2]` on. Returns them, or an error line. */
 export function parseFieldOperations(call: Call): FieldOperation[] | string {
   const { argv } = call;
   const operations: FieldOperation[] = [];
@@ -48,7 +48,10 @@ export function parseFieldOperations(call: Call): FieldOperation[] | string {
   return operations;
 }
 
-/** A bit's place, or with `#` the place of the nth field of this width. */
+/**
+ * Parses a field's bit offset. `#n` means `n * bits`. Returns undefined if the offset is invalid or out of
+ * range.
+ */
 function parseFieldOffset(call: Call, text: string, bits: number): number | undefined {
   const counted = text[0] === '#';
   const n = parseInt64(counted ? text.slice(1) : text);

@@ -54,7 +54,8 @@ function getFields(call: Call, operations: readonly FieldOperation[]): void {
 
 function changeFields(call: Call, operations: readonly FieldOperation[]) {
   const { argv, reply } = call;
-  // As in Redis the value grows to hold every field that is to be changed, also where the change then fails.
+  // As in Redis, the value grows to hold the field of every SET and INCRBY, even if that operation then fails
+  // by overflow.
   const length = operations.reduce((longest, one) => Math.max(longest, endOfChange(one)), 0);
   if (isTooLong(call, length)) return reply.error(TOO_LONG);
   const text = textIn(call.read(argv[1]));
@@ -82,7 +83,7 @@ function changeFields(call: Call, operations: readonly FieldOperation[]) {
   if (patches.length > 0 || length > text.length) call.patch(argv[1], patches, length);
 }
 
-/** Bytes the value must have for this operation. */
+/** Returns the length in bytes that the value needs to hold the operation's field, or 0 for GET. */
 function endOfChange({ kind, type, offset }: FieldOperation): number {
   return kind === 'get' ? 0 : Math.floor((offset + type.bits - 1) / 8) + 1;
 }

@@ -5,7 +5,7 @@ import { bitfieldCommands } from './bitfield.js';
 import { bitopCommand } from './bitop.js';
 import { bitposCommand } from './bitpos.js';
 
-/** The commands that see a string as bits. */
+/** The commands that treat a string as an array of bits. */
 export const bitmapCommands: readonly CommandSpec[] = [
   ...bitCommands,
   bitcountCommand,

@@ -1,7 +1,7 @@
 import { Errors } from '../../connections/resp/index.js';
 import type { CommandSpec } from '../../execution/table/index.js';
 
-/** They combine the first source with the union of the others. */
+/** The BITOP operations that combine a byte of the first source with the OR of the other sources' bytes. */
 const WITH_OTHERS: Readonly<Record<string, (first: number, others: number) => number>> = {
   diff: (first, others) => first & ~others,
   diff1: (first, others) => ~first & others,
@@ -16,7 +16,6 @@ const OPERATIONS: ReadonlySet<string> = new Set([
   ...Object.keys(WITH_OTHERS),
 ]);
 
-/** BITOP. */
 export const bitopCommand: CommandSpec = {
   name: 'bitop',
   arity: -4,
@@ -45,7 +44,10 @@ export const bitopCommand: CommandSpec = {
   },
 };
 
-/** As long as the longest source; a shorter one has zeros behind it. */
+/**
+ * Applies a BITOP operation. The result is as long as the longest source, and shorter sources are padded with
+ * zeros.
+ */
 function combine(operation: string, sources: readonly string[]): Buffer {
   const result = Buffer.alloc(sources.reduce((longest, { length }) => Math.max(longest, length), 0));
   result.latin1Write(sources[0]);
@@ -73,7 +75,10 @@ function combine(operation: string, sources: readonly string[]): Buffer {
   return result;
 }
 
-/** Leaves in `result` the bits that are set in exactly one of it and the other sources. */
+/**
+ * Implements BITOP ONE in place. `result` starts as the first source, and ends with the bits that are set in
+ * exactly one source.
+ */
 function keepSingles(result: Buffer, others: readonly string[]): Buffer {
   const seen = Buffer.from(result);
   for (const source of others)

@@ -3,7 +3,6 @@ import { type CommandSpec, ONE_KEY, textIn } from '../../execution/table/index.j
 import { parseInt64 } from '../../formats/index.js';
 import { type BitRange, bitRange, parseIndex, parseUnit, partsOf } from './bit-range.js';
 
-/** BITPOS. */
 export const bitposCommand: CommandSpec = {
   name: 'bitpos',
   arity: -3,
@@ -20,13 +19,14 @@ export const bitposCommand: CommandSpec = {
     const bit = parseInt64(argv[2]);
     if (bit === undefined) return reply.error(Errors.notInteger);
     if (bit !== 0 && bit !== 1) return reply.error('ERR The bit argument must be 1 or 0.');
-    // Without a key there are zeros without end, whatever range is asked for.
+    // A missing key counts as an endless run of zeros, and the range is ignored.
     const value = call.read(argv[1]);
     if (value === undefined) return reply.integer(bit === 1 ? -1 : 0);
     const text = textIn(value);
     const range = searchRange(argv, text.length);
     if (typeof range === 'string') return reply.error(range);
-    // Where no end was given, zeros follow the value's end.
+    // If no end was given, the value counts as padded with zeros, so a search for 0 finds the first bit after
+    // it.
     const otherwise = bit === 0 && argv.length < 5 && range.first <= range.last ? text.length * 8 : -1;
     const search = function* (): Generator<void> {
       for (const [slice, part, before] of partsOf(text, range)) {
@@ -41,7 +41,8 @@ export const bitposCommand: CommandSpec = {
 };
 
 /**
- * The bits that are asked for, or an error line; Redis checks the start, the unit and the end in this order.
+ * Returns the bit range that BITPOS searches, or an error line. Like Redis, it checks the start, then the
+ * unit, then the end.
  */
 function searchRange(argv: readonly string[], length: number): BitRange | string {
   if (argv.length > 6) return Errors.syntax;
@@ -54,11 +55,11 @@ function searchRange(argv: readonly string[], length: number): BitRange | string
   return bitRange(start, end, length, unit);
 }
 
-/** The place of the first such bit within the range, -1 when there is none. */
+/** Returns the offset of the first bit in the range that equals `bit`, or -1 if there is none. */
 function firstBit(payload: string, { first, last }: BitRange, bit: 0 | 1): number {
   const flip = bit === 1 ? 0 : 0xff;
   const lastByte = Math.floor(last / 8);
-  // Reading chars stops at the first hit; a Buffer would first have to be filled to the end.
+  // Read the string directly and stop at the first match. A Buffer would need a copy of all bytes first.
   let mask = 0xff >> (first % 8);
   for (let i = Math.floor(first / 8); i <= lastByte; i++) {
     const hits = (payload.charCodeAt(i) ^ flip) & mask;

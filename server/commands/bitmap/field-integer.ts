@@ -1,4 +1,4 @@
-/** An integer of BITFIELD: `i5` is signed and 5 bits wide. */
+/** The type of a BITFIELD integer. For example, `i5` is signed and 5 bits wide. */
 export interface FieldType {
   readonly signed: boolean;
   readonly bits: number;
@@ -7,7 +7,8 @@ export interface FieldType {
 export type Overflow = 'wrap' | 'sat' | 'fail';
 
 /**
- * undefined when it is no type. Unsigned fields end at 63 bits: Redis replies with signed 64-bit integers.
+ * Parses a type such as `i16` or `u8`, and returns undefined if it is invalid. Unsigned fields have at most
+ * 63 bits, because Redis replies with signed 64-bit integers.
  */
 export function parseFieldType(text: string): FieldType | undefined {
   if (!/^[iu][1-9]\d?$/.test(text)) return undefined;
@@ -16,7 +17,7 @@ export function parseFieldType(text: string): FieldType | undefined {
   return bits <= (signed ? 64 : 63) ? { signed, bits } : undefined;
 }
 
-/** The field at a bit offset; `byteAt` gives 0 behind the end. */
+/** Reads the integer field at a bit offset. `byteAt` must return 0 past the end of the value. */
 export function readField(
   byteAt: (i: number) => number,
   offset: number,
@@ -30,7 +31,10 @@ export function readField(
   return signed ? BigInt.asIntN(bits, value) : BigInt.asUintN(bits, value);
 }
 
-/** The bytes, by their places, once the field holds the lowest bits of `value`. */
+/**
+ * Yields the index and new content of each byte that the field covers, with the field set to the lowest bits
+ * of `value`.
+ */
 export function* fieldBytes(
   byteAt: (i: number) => number,
   offset: number,
@@ -52,8 +56,9 @@ export function* fieldBytes(
 }
 
 /**
- * `value + increment` as a field of this type, undefined where it does not fit and shall fail. `value` is
- * taken as Redis takes it: as an unsigned 64-bit integer for an unsigned field.
+ * Returns `value + increment`, wrapped or saturated to fit the field. Returns undefined if the sum does not
+ * fit and `overflow` is `fail`. As in Redis, `value` is read as an unsigned 64-bit integer if the field is
+ * unsigned.
  */
 export function fitField(
   { signed, bits }: FieldType,
@@ -68,8 +73,8 @@ export function fitField(
   if (sum >= min && sum <= max) return sum;
   if (overflow === 'fail') return undefined;
   if (overflow === 'wrap') return signed ? BigInt.asIntN(bits, sum) : BigInt.asUintN(bits, sum);
-  // Redis's room up to `max` is a signed 64-bit integer as well: far enough below, it wraps, and too small
-  // looks too large.
+  // Redis computes `max - value` as a signed 64-bit integer. For a very negative value that wraps around, so
+  // Redis saturates at `max` instead of `min`.
   const tooLarge = sum > max || (signed && bits < 64 && max - start >= 2n ** 63n);
   return tooLarge ? max : min;
 }

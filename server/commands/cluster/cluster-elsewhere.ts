@@ -3,7 +3,10 @@ import { clusterRow } from './cluster-row.js';
 
 const ADMIN = ['admin', 'stale', 'no_async_loading'] as const;
 
-/** A subcommand by which operators change a Redis Cluster, and by what one does that here. */
+/**
+ * Builds a CLUSTER subcommand that changes a Redis Cluster but is unsupported in RingKV. It replies with an
+ * error that contains the advice `instead`.
+ */
 function elsewhere(
   name: string,
   arity: number,

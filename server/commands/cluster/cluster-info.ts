@@ -10,11 +10,11 @@ import {
 import { topologyRow } from './cluster-row.js';
 
 interface SlotHealth {
-  /** Slots that can be written. */
+  /** The number of slots with enough reachable replicas for a write. */
   ok: number;
-  /** Slots with a live replica, but too few for a write. */
+  /** The number of slots with at least one reachable replica, but too few for a write. */
   short: number;
-  /** Slots without any live replica. */
+  /** The number of slots with no reachable replica. */
   lost: number;
 }
 
@@ -30,8 +30,8 @@ function slotHealth(topology: Topology, level: Level): SlotHealth {
 }
 
 /**
- * Redis's fields, with what they mean here: pfail are slots that lack the replicas of a write, fail those
- * that lack all.
+ * CLUSTER INFO, with Redis's field names. `cluster_slots_pfail` counts slots with some reachable replicas but
+ * too few for a write, and `cluster_slots_fail` counts slots with none.
  */
 export const clusterInfo = topologyRow(
   {

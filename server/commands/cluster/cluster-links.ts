@@ -1,6 +1,9 @@
 import { topologyRow } from './cluster-row.js';
 
-/** One connection per peer carries both directions: it is told as the one it was opened in. */
+/**
+ * CLUSTER LINKS. One connection per peer carries both directions. It is reported as `to` if this node opened
+ * it, and as `from` otherwise.
+ */
 export const clusterLinks = topologyRow(
   {
     name: 'cluster|links',

@@ -2,7 +2,10 @@ import type { State } from '../../../cluster/membership/index.js';
 import { type Cluster, nodeRow, topologyRow } from './cluster-row.js';
 import { slotMapOf } from './slot-map.js';
 
-/** Redis's words: `fail?` is this node's own suspicion, `fail` what is agreed. */
+/**
+ * Redis's flags for each member state. `fail?` means that this node suspects the member, and `fail` that the
+ * member has been declared down.
+ */
 const FLAGS: Readonly<Record<State, string>> = { up: '', suspect: ',fail?', down: ',fail' };
 
 function nodeLines({ topology, members, views, nodes }: Cluster): string {
@@ -17,7 +20,7 @@ function nodeLines({ topology, members, views, nodes }: Cluster): string {
   return lines.join('');
 }
 
-/** Every member is a master, of the slots whose writes it coordinates now. */
+/** CLUSTER NODES. Every member is shown as a master, of the slots whose writes it coordinates. */
 export const clusterNodes = topologyRow(
   {
     name: 'cluster|nodes',
@@ -36,8 +39,8 @@ export const clusterMyId = topologyRow(
 const REPLICAS = { summary: 'Asks for the replicas of a node', complexity: 'O(1)' };
 
 /**
- * No node follows another as a whole: the replicas of a node's slots are other masters (CLUSTER SLOTS tells
- * them).
+ * CLUSTER REPLICAS always returns an empty list, because no node replicates another node as a whole. The
+ * replicas of a node's slots are other masters, which CLUSTER SLOTS lists.
  */
 export const clusterReplicas = nodeRow(
   { name: 'cluster|replicas', since: '5.0.0', ...REPLICAS },
@@ -48,7 +51,10 @@ export const clusterSlaves = nodeRow({ name: 'cluster|slaves', since: '3.0.0', .
   reply.array(0),
 );
 
-/** That a node is down is said once, by gossip, however many have found it out. */
+/**
+ * Replies 1 if the node is down, and 0 otherwise. Gossip spreads a failure as a single report, however many
+ * nodes have detected it.
+ */
 export const clusterFailureReports = nodeRow(
   {
     name: 'cluster|count-failure-reports',

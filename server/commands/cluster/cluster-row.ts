@@ -12,7 +12,10 @@ import { NO_KEYS } from '../../execution/table/index.js';
 type RowParts = Pick<ServerCommandSpec, 'name' | 'since' | 'summary' | 'complexity'> &
   Partial<Pick<ServerCommandSpec, 'arity' | 'flags' | 'note' | 'syntax'>>;
 
-/** With `cluster-redirects no` the server is a Redis without cluster support. */
+/**
+ * Wraps a cluster command so that, with `cluster-redirects no`, it fails as on a Redis without cluster
+ * support.
+ */
 export function ofClusters(spec: Omit<ServerCommandSpec, 'group'>): ServerCommandSpec {
   const run = (call: ServerCall): void => {
     if (call.server.settings.values.clusterRedirects === 'no') call.reply.error(Errors.notCluster);
@@ -21,23 +24,25 @@ export function ofClusters(spec: Omit<ServerCommandSpec, 'group'>): ServerComman
   return { ...spec, group: 'cluster', run };
 }
 
-/** A subcommand of CLUSTER. */
+/** Builds a subcommand of CLUSTER. */
 export function clusterRow(parts: RowParts, run: (call: ServerCall) => void): ServerCommandSpec {
   const syntax = parts.name.replace('|', ' ').toUpperCase();
   return ofClusters({ arity: 2, flags: ['stale'], syntax, ...parts, keys: NO_KEYS, run });
 }
 
-/** The members of the ring, as cluster clients are told of them. */
+/** The ring's members, as they are shown to cluster clients. */
 export interface Cluster {
   readonly topology: Topology;
-  /** Their numbers. */
+  /** The member numbers of the nodes that are in the ring. */
   readonly members: readonly number[];
-  /** By number, also of those that are no members. */
+  /** Each node's ID and address, indexed by member number. This includes nodes that are not in the ring. */
   readonly nodes: readonly ClusterNode[];
   readonly views: readonly MemberView[];
 }
 
-/** A subcommand that shows something of the cluster once it has formed. */
+/**
+ * Builds a CLUSTER subcommand that needs the topology. It replies with an error until the cluster has formed.
+ */
 export function topologyRow(
   parts: RowParts,
   show: (call: ServerCall, cluster: Cluster) => void,
@@ -52,7 +57,7 @@ export function topologyRow(
   });
 }
 
-/** One about the node whose id is its argument. */
+/** Builds a CLUSTER subcommand whose argument is a node ID. `show` receives that node's member number. */
 export function nodeRow(
   parts: RowParts,
   show: (call: ServerCall, cluster: Cluster, node: number) => void,

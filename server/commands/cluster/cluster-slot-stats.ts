@@ -9,7 +9,10 @@ interface SlotKeys {
   readonly keys: number;
 }
 
-/** Chooses among all slots of this node, which come in their order. */
+/**
+ * Selects and orders the slots to report. It receives the slots that this node is the master of, in ascending
+ * order.
+ */
 type Selection = (slots: SlotKeys[]) => SlotKeys[];
 
 function range(words: readonly string[]): Selection | string {

@@ -20,8 +20,8 @@ export const clusterSlots = topologyRow(
 
 function slotsReply({ topology, nodes }: Cluster, resp: RespVersion): ReplyBytes {
   const { ranges } = slotMapOf(topology);
-  // Few nodes and few lists of them, to be written over and over: the reply has megabytes, and other clients
-  // wait while it is made.
+  // Encode each node and each node list only once. They repeat throughout a reply of megabytes, and other
+  // clients wait while it is built.
   const encoded = nodes.map((node) => [encodedNode(node, resp)].flat().join(''));
   const lists = new Map<readonly number[], string>();
   const parts = [`*${ranges.length}\r\n`];
@@ -38,12 +38,14 @@ function encodedNode({ id, host, port }: ClusterNode, resp: RespVersion): ReplyB
   writer.bulk(host);
   writer.integer(port);
   writer.bulk(id);
-  // Further ways to reach the node: none.
+  // The map of additional endpoints, such as a hostname, is empty.
   writer.map(0);
   return flat(writer.take());
 }
 
-/** Every node is a shard of its own, the master of the slots it coordinates. */
+/**
+ * CLUSTER SHARDS. Each node is shown as its own shard, and as the master of the slots that it coordinates.
+ */
 export const clusterShards = topologyRow(
   {
     name: 'cluster|shards',
@@ -82,12 +84,15 @@ function writeShardNode(writer: ReplyWriter, { id, host, port }: ClusterNode, al
   writer.integer(port);
   for (const text of ['ip', host, 'endpoint', host, 'role', 'master', 'replication-offset'])
     writer.bulk(text);
-  // There is no replication stream with a place in it.
+  // RingKV has no replication stream, so the offset is always 0.
   writer.integer(0);
   for (const text of ['health', alive ? 'online' : 'fail']) writer.bulk(text);
 }
 
-/** Made of many small pieces it would be put together anew each time it is sent. */
+/**
+ * Copies a reply into contiguous strings. A string concatenated from many pieces would be reassembled each
+ * time it is sent.
+ */
 function flat(bytes: ReplyBytes): ReplyBytes {
   return typeof bytes === 'string' ? flattened(bytes) : bytes.map(flattened);
 }

@@ -17,7 +17,7 @@ import { clusterSlotStats } from './cluster-slot-stats.js';
 import { clusterShards, clusterSlots } from './cluster-slots.js';
 import { readonlyCommands } from './readonly.js';
 
-/** Redis's own lines for the subcommands that do something here, in its order. */
+/** The lines of CLUSTER HELP, in Redis's order. Subcommands that RingKV refuses are left out. */
 const HELP: readonly string[] = [
   'COUNT-FAILURE-REPORTS <node-id>',
   '    Return number of failure reports for <node-id>.',
@@ -73,7 +73,7 @@ const cluster: ServerCommandSpec = {
 };
 
 /**
- * CLUSTER, READONLY, READWRITE, ASKING, for clients that send a command to the node that coordinates its key:
- * any node takes any command all the same.
+ * CLUSTER, READONLY, READWRITE and ASKING. They serve cluster clients, which send each command to the
+ * coordinator of its key.
  */
 export const clusterCommands: readonly ServerCommandSpec[] = [cluster, ...readonlyCommands];

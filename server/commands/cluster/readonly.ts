@@ -2,7 +2,10 @@ import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.j
 import { type CommandFlag, NO_KEYS } from '../../execution/table/index.js';
 import { ofClusters } from './cluster-row.js';
 
-/** What clients of a Redis Cluster send before their commands. */
+/**
+ * Builds READONLY, READWRITE or ASKING, which cluster clients send before other commands. It runs `effect`
+ * and replies OK.
+ */
 function modeRow(
   name: string,
   flags: readonly CommandFlag[],
@@ -39,7 +42,7 @@ const readwrite = modeRow('readwrite', ['loading', 'stale', 'fast'], 'Undoes REA
   client.readonlyMode = false;
 });
 
-/** Without effect: no slot is ever half moved, so nobody was sent here by -ASK. */
+/** ASKING has no effect, because RingKV never sends an -ASK redirect. */
 const asking = modeRow('asking', ['fast'], 'Precedes a command that follows an ASK redirect', () => {});
 
 export const readonlyCommands: readonly ServerCommandSpec[] = [readonly, readwrite, asking];

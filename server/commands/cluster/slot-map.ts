@@ -5,27 +5,30 @@ import type { ClusterNode } from '../../execution/call/index.js';
 /** Adjacent slots with the same master and the same replicas. */
 export interface SlotRange {
   readonly start: number;
-  /** Inclusive. */
+  /** The last slot of the range, inclusive. */
   end: number;
   /**
-   * Members' numbers: who coordinates the slots' writes plays the master, the other live replicas are its
-   * replicas.
+   * Member numbers. The first is shown as the master, and is normally the slots' coordinator. The rest are
+   * the other live replicas.
    */
   readonly nodes: readonly number[];
 }
 
 /**
- * Who serves which slots, as cluster clients are told it. On a ring of many tokens neighbours seldom share
- * their replicas: there are thousands of ranges, so all of it, replies included, is made once and kept until
- * somebody comes or goes.
+ * The assignment of slots to nodes, as shown to cluster clients. In a sharded cluster adjacent slots rarely
+ * share their replicas, so there are thousands of ranges. The map and its replies are therefore cached until
+ * the topology or its `membershipVersion` changes.
  */
 class SlotMap {
   readonly epoch: number;
-  /** All slots in order. */
+  /** The ranges that cover all slots, in ascending order. */
   readonly ranges: readonly SlotRange[];
-  /** By member: the slots it is the master of, as `start`, `end`, `start`, `end`, ... */
+  /**
+   * The slots that each member is the master of, indexed by member number. Each list holds inclusive bounds:
+   * `start`, `end`, `start`, `end`, ...
+   */
   readonly spans: readonly (readonly number[])[];
-  /** The same as CLUSTER NODES writes them: `0-5 7 9-10`. */
+  /** Each member's slots in the format of CLUSTER NODES, such as `0-5 7 9-10`. */
   readonly spanTexts: readonly string[];
   private readonly replies = new Map<string, { readonly endpoints: string; readonly bytes: ReplyBytes }>();
 
@@ -42,7 +45,10 @@ class SlotMap {
     this.spanTexts = spans.map(spanText);
   }
 
-  /** A reply made of this map and of the nodes' endpoints. `kind` is one of a few names. */
+  /**
+   * Returns the cached reply of this `kind`. Calls `make` if there is none, or if the nodes' endpoints have
+   * changed. One reply is kept per `kind`, so there must be few kinds.
+   */
   reply(kind: string, nodes: readonly ClusterNode[], make: () => ReplyBytes): ReplyBytes {
     const endpoints = nodes.map(({ id, host, port }) => `${id} ${host} ${port}`).join();
     const kept = this.replies.get(kind);
@@ -53,7 +59,10 @@ class SlotMap {
   }
 }
 
-/** Weak, so that a topology which was replaced is let go. */
+/**
+ * The cached slot map of each topology. The keys are weak, so that a replaced topology can be garbage
+ * collected.
+ */
 const maps = new WeakMap<Topology, SlotMap>();
 
 export function slotMapOf(topology: Topology): SlotMap {
@@ -68,7 +77,7 @@ function rangesOf(topology: Topology): SlotRange[] {
   const ranges: SlotRange[] = [];
   const masters = mastersOf(topology);
   let last: SlotRange | undefined;
-  // Slots share few lists of replicas.
+  // Many slots have the same replicas, so cache the node lists by replica list and master.
   const byReplicas = new Map<Uint16Array, (readonly number[])[]>();
   for (let slot = 0; slot < SLOTS; slot++) {
     const sources = topology.sources(slot);
@@ -89,10 +98,10 @@ function rangesOf(topology: Topology): SlotRange[] {
 }
 
 /**
- * The master, then the replicas by their numbers: clients put slots with the same list in one group, and the
- * fewer groups the more of their keys can go in one pipeline. Replicas that are down are left out, as by
- * Redis. Where nobody lives the first replica is named all the same, so that every slot is told. While slots
- * move only who has everything is a replica to read from.
+ * Returns the master, and then the live replicas among `sources` by member number. The order is fixed because
+ * clients batch the keys of slots with equal lists into one pipeline. As in Redis, replicas that are down are
+ * left out. The master is included even if it is down, so that every slot has a node. While slots move,
+ * `sources` holds only the replicas that have all the data.
  */
 function nodesOf(topology: Topology, master: number, sources: Uint16Array): number[] {
   const nodes: number[] = [];

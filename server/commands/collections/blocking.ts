@@ -5,14 +5,17 @@ import type { Call, CommandSpec } from '../../execution/table/index.js';
 import { strtod } from '../../formats/index.js';
 import { type PopOptions, parsePopOptions } from './pop-options.js';
 
-/** A run whose key was chosen beforehand: it is the client's turn there. */
+/**
+ * A run of a blocking command that serves one key, `chosen`, because this client's turn has come in that
+ * key's wait queue.
+ */
 interface ChosenCall extends ServerCall {
   readonly chosen: string;
 }
 
 /**
- * In a transaction the command takes what is there; otherwise
- * `server/execution/exec/blocking/blocking-commands.ts` sees to it.
+ * Builds a blocking pop or move command. In a transaction it never waits, and takes from the first non-empty
+ * key. Otherwise `server/execution/exec/blocking/blocking-commands.ts` handles the waiting.
  */
 export function blockingRow(row: Omit<CommandSpec, 'run'>, awaits: ParseAwaited): BlockingSpec {
   return {
@@ -31,7 +34,10 @@ export function blockingRow(row: Omit<CommandSpec, 'run'>, awaits: ParseAwaited)
   };
 }
 
-/** Where nobody waits it is a command like any other, except that only its arguments tell. */
+/**
+ * Builds XREAD or XREADGROUP. Such a command may block or run like any other, and only its arguments say
+ * which.
+ */
 export function readingRow(
   row: Omit<CommandSpec, 'run'>,
   parse: (argv: readonly string[]) => Reading | string,
@@ -53,23 +59,26 @@ export function readingRow(
   };
 }
 
-/** C's LONG_MAX. */
+/** The exclusive upper bound of a timeout in ms: C's LONG_MAX, rounded to a double. */
 const MOST_MS = 2 ** 63;
 
-/** Seconds, as Redis reads them, in ms; or an error line. */
+/** Parses a timeout in seconds as Redis does. Returns it in ms, rounded up, or an error line. */
 export function parseTimeout(text: string): number | string {
   const seconds = strtod(text);
   if (seconds === undefined) return 'ERR timeout is not a float or out of range';
   return checkedTimeout(Math.ceil(seconds * 1000));
 }
 
-/** The same ms, or an error line. */
+/** Returns `ms` unchanged, or an error line if it is negative or too large. */
 export function checkedTimeout(ms: number): number | string {
   if (ms < 0) return 'ERR timeout is negative';
   return ms < MOST_MS ? ms : 'ERR timeout is out of range';
 }
 
-/** `BLPOP key [key ...] timeout`. */
+/**
+ * Adds the keys and timeout from arguments like `BLPOP key [key ...] timeout` to `awaited`. Returns an error
+ * line if the timeout is invalid.
+ */
 export function keysAndTimeout(
   argv: readonly string[],
   awaited: Omit<Awaited, 'timeoutMs' | 'keys'>,
@@ -78,7 +87,10 @@ export function keysAndTimeout(
   return typeof timeoutMs === 'string' ? timeoutMs : { ...awaited, timeoutMs, keys: argv.slice(1, -1) };
 }
 
-/** `BLMPOP timeout numkeys key [key ...] end [COUNT count]`. */
+/**
+ * Parses the arguments of BLMPOP or BZMPOP: `timeout numkeys key [key ...] end [COUNT count]`. Returns an
+ * error line if they are invalid.
+ */
 export function timeoutAndKeys<End>(
   argv: readonly string[],
   ends: ReadonlyMap<string, End>,

@@ -5,7 +5,8 @@ import { parseCursor, parseScanOptions } from '../generic/scan.js';
 import { scanPage } from './scan-page.js';
 
 /**
- * HSCAN, SSCAN and ZSCAN: a small collection in one answer, as in Redis, and a large one page by page.
+ * Builds HSCAN, SSCAN or ZSCAN. As in Redis, a small collection is returned in one reply, and a large one
+ * page by page.
  */
 export function elementScanRow(
   name: string,
@@ -29,7 +30,7 @@ export function elementScanRow(
       const cursor = parseCursor(argv[2]);
       if (cursor === undefined) return reply.error('ERR invalid cursor');
       const elements = call.elements(argv[1], type);
-      // As in Redis nobody looks at the options where there is no key.
+      // As in Redis, the options are not checked if the key is missing.
       const options = elements.size === 0 ? { count: 0 } : parseScanOptions(argv, 3);
       if (typeof options === 'string') return reply.error(options);
       const { pattern, withoutValues = !withValues } = options;

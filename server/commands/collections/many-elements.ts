@@ -1,14 +1,17 @@
 import type { ReplyWriter } from '../../connections/resp/index.js';
 import { type Call, type Elements, portionOf } from '../../execution/table/index.js';
 
-/** A slice of a reply ends after so many bytes: a few milliseconds' work. */
+/** A reply that is written in slices pauses after about this many bytes, which take a few milliseconds. */
 const SLICE_BYTES = 32 * 1024;
-/** Fewer elements are removed one by one, whatever stays. */
+/**
+ * A removal of fewer elements than this always deletes them one by one, instead of listing those that stay.
+ * `leading` also uses it as the spare room between two sorts.
+ */
 const MANY_GONE = 1024;
 
 /**
- * Ends the reply with `count` items that come of these elements. `write` may run later: see
- * `Call.replyInSlices`.
+ * Ends the reply by calling `write` for each of the `count` items, which are read from `elements`. For many
+ * items of a large collection, `write` may run later: see `Call.replyInSlices`.
  */
 export function replyEach<T>(
   call: Call,
@@ -32,7 +35,10 @@ function* slices<T>(reply: ReplyWriter, items: Iterable<T>, write: (item: T) => 
   }
 }
 
-/** Whether it is cheaper to name the elements that stay than so many that go. */
+/**
+ * Returns true if it is cheaper to list the elements that stay than to remove `gone` elements one by one.
+ * This requires a large collection that loses more than half of its elements, and at least `MANY_GONE`.
+ */
 export function keepsFew({ large, size }: Elements, gone: number): boolean {
   return large !== undefined && gone >= MANY_GONE && size - gone < gone;
 }
@@ -42,8 +48,9 @@ export function namesOf(elements: readonly (readonly [name: string, value: unkno
 }
 
 /**
- * The first `count` of the items in an order, without keeping many more than that. `keep` is told of each
- * that takes new room.
+ * Returns the first `count` items in the order of `compare`, holding at most `2 * count + MANY_GONE` at a
+ * time. `keep` is called for each item that makes the buffer longer than ever before, so that the caller can
+ * account for its memory.
  */
 export function leading<T>(
   items: Iterable<T>,

@@ -7,7 +7,10 @@ export interface PopOptions<End> {
   readonly count: number;
 }
 
-/** What LMPOP and ZMPOP are asked for: `numkeys key [key ...] end [COUNT count]`; or an error line. */
+/**
+ * Parses the arguments of LMPOP or ZMPOP: `numkeys key [key ...] end [COUNT count]`. Returns an error line if
+ * they are invalid.
+ */
 export function parsePopOptions<End>(
   argv: readonly string[],
   ends: ReadonlyMap<string, End>,

@@ -2,14 +2,19 @@ import { Errors, Refusal } from '../../connections/resp/index.js';
 import { copies, type Elements, walk } from '../../execution/table/index.js';
 import { parseInt64 } from '../../formats/index.js';
 
-/** Redis's bounds of a count: C's LONG_MAX, of either sign. */
+/** Redis accepts counts from -LONG_MAX to LONG_MAX. */
 const MAX_COUNT = 2n ** 63n - 1n;
-/** More repeated elements than this are refused: the node serves nobody else while it chooses them. */
+/**
+ * The most elements that a negative count may ask for. The node serves no other client while it picks them.
+ */
 const MAX_REPEATED = 1 << 20;
 const MAX_REPEATED_BYTES = 512 << 20;
 const TOO_MANY = `ERR value is out of range, a negative count may ask for at most ${MAX_REPEATED} elements and 512 MB`;
 
-/** How many are asked for, negative: repeated ones too; or an error line. */
+/**
+ * Parses the count of SRANDMEMBER and similar commands, or returns an error line. A negative count allows
+ * repeated elements.
+ */
 export function parseRandomCount(text: string): number | string {
   const count = parseInt64(text);
   if (count === undefined) return Errors.notInteger;
@@ -17,8 +22,8 @@ export function parseRandomCount(text: string): number | string {
 }
 
 /**
- * As Redis chooses: `count` different ones, all of them in their order; or with a negative count so many,
- * each by itself.
+ * Picks random elements as Redis does. A positive `count` gives distinct elements, or all elements in their
+ * order if there are no more than `count`. A negative one gives `-count` independent picks, which may repeat.
  */
 export function chosen(
   elements: Elements,
@@ -27,7 +32,7 @@ export function chosen(
   const { size } = elements;
   if (size === 0 || count === 0) return [];
   if (count >= size) return elements.slice(0, size);
-  // Of a small collection each look at one takes as long as a look at all.
+  // In a small collection, reading one element costs as much as reading all, so read them once.
   const all = elements.large === undefined ? elements.slice(0, size) : undefined;
   const at = (index: number) => (all === undefined ? [...walk(elements, index, index + 1)][0] : all[index]);
   if (count < 0 && all !== undefined) return repeated(-count, () => at(Math.floor(Math.random() * size)));
@@ -40,7 +45,7 @@ export function chosen(
 
 function* randomIndexes(size: number, count: number): Iterable<number> {
   for (let i = 0; i < -count; i++) yield Math.floor(Math.random() * size);
-  // Of a shuffled row (Fisher, Yates) what stands elsewhere than at the beginning.
+  // A partial Fisher-Yates shuffle of the indexes. The map holds only the positions that a swap has changed.
   const moved = new Map<number, number>();
   for (let i = 0; i < count; i++) {
     const at = i + Math.floor(Math.random() * (size - i));

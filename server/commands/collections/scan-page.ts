@@ -3,19 +3,22 @@ import { type Elements, portionOf } from '../../execution/table/index.js';
 import { scoreText } from '../../formats/index.js';
 import { membersIn } from '../sorted-sets/members.js';
 
-/** Of the portions in which a collection is read a page has so many at most. COUNT is a hint, as in Redis. */
+/**
+ * Caps the COUNT of a scan page at this many portions (`portionOf`: the elements that are read at once). As
+ * in Redis, COUNT is only a hint.
+ */
 const PORTIONS = 64;
 
 interface Page {
   readonly found: readonly (readonly [name: string, value: string])[];
-  /** Where to go on; 0: this was the last. */
+  /** The cursor of the next page, or 0 if this page is the last. */
   readonly next: number;
 }
 
 /**
- * All of a small collection; of a large one the next elements, `count` of them or as many as are quick to
- * read. They come in the order of their names' hashes, and those of one hash together: so a cursor is a hash,
- * and what was there all the time is returned once, whatever comes and goes meanwhile.
+ * Returns all of a small collection, or about `count` elements of a large one, up to a cap. Large collections
+ * are ordered by the hashes of the element names, and a page never splits equal hashes. The cursor is a hash,
+ * so an element that exists during the whole scan is returned exactly once.
  */
 export function scanPage(elements: Elements, type: CollectionType, cursor: number, count: number): Page {
   const { large, size } = elements;
@@ -24,8 +27,8 @@ export function scanPage(elements: Elements, type: CollectionType, cursor: numbe
   const start = tree.countBefore({ hash: cursor, name: '' });
   let end = Math.min(size, start + Math.min(count, PORTIONS * portionOf(elements)));
   while (end > 0 && end < size && tree.at(end)!.hash === tree.at(end - 1)!.hash) end++;
-  // What two sides of a partition have added to a score may have more digits than a score has. A stored whole
-  // number may have an exponent.
+  // Reformat scores. A sum of increments from both sides of a partition may have more digits than a double,
+  // and a stored integer may have an exponent.
   const shown = (text: string): string =>
     type === SORTED_SET && /[.e]/.test(text) ? scoreText(Number(text)) : text;
   const found = tree.slice(start, end).map((element) => [element.name, shown(textOf(element)!)] as const);

@@ -30,13 +30,13 @@ const auth = handshakeRow({
 });
 
 interface HelloOptions {
-  /** undefined = stays what it is. */
+  /** The requested protocol version. If undefined, the connection keeps its version. */
   resp?: 2 | 3;
   credentials?: readonly [user: string, password: string];
   name?: string;
 }
 
-/** The options, or an error text. */
+/** Returns the options of HELLO, or an error line. */
 export function parseHello(argv: readonly string[]): HelloOptions | string {
   const options: HelloOptions = {};
   if (argv.length > 1) {
@@ -78,7 +78,7 @@ const hello = handshakeRow({
     if (name !== undefined) client.name = name;
     if (resp !== undefined) {
       client.resp = resp;
-      // The answer already speaks the new version.
+      // The reply to HELLO already uses the new protocol version.
       reply.resp = resp;
     }
     writeGreeting(call);

@@ -1,4 +1,7 @@
-/** Redis's own lines for the subcommands there are, in its order; the last two are of 7.2. */
+/**
+ * The lines of CLIENT HELP for the supported subcommands, in Redis's order. The last two subcommands are from
+ * Redis 7.2.
+ */
 export const CLIENT_HELP: readonly string[] = [
   'CACHING (YES|NO)',
   '    Enable/disable tracking of the keys for next command in OPTIN/OPTOUT modes.',

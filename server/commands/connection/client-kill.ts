@@ -14,9 +14,9 @@ interface Filter {
   skipMe: boolean;
 }
 
-/** `CLIENT KILL`'s options, or an error text. */
+/** Returns the filter that the arguments of `CLIENT KILL` describe, or an error line. */
 function parseFilter({ argv, server }: ServerCall): Filter | string {
-  // The old form may kill the caller itself.
+  // The old form, `CLIENT KILL ip:port`, may kill the caller's own connection.
   if (argv.length === 3) return { address: argv[2], skipMe: false };
   const filter: Filter = { skipMe: true };
   for (let i = 2; i < argv.length; i += 2) {
@@ -67,7 +67,10 @@ function matches(filter: Filter, client: ClientState): boolean {
   );
 }
 
-/** How many were killed. The caller itself gets its reply first. */
+/**
+ * Closes the matching connections and returns their number. The caller's own connection is closed only after
+ * its reply.
+ */
 function killAll({ client: self, server }: ServerCall, isMeant: (client: ClientState) => boolean): number {
   let killed = 0;
   for (const client of presentClients(server, self)) {

@@ -6,12 +6,15 @@ import { clientAdminRow, clientRow } from './connection-row.js';
 
 export type ClientType = 'normal' | 'master' | 'replica' | 'pubsub';
 
-/** Nodes talk over ports of their own: clients are normal ones, or listen for what they are to forget. */
+/**
+ * Returns the client's type for CLIENT LIST and KILL. It is never `master` or `replica`, because nodes talk
+ * over their own port.
+ */
 export function typeOf(client: ClientState): ClientType {
   return client.subscribed ? 'pubsub' : 'normal';
 }
 
-/** undefined when there is no such type. */
+/** Parses a client type, with `slave` as an alias of `replica`. Returns undefined for an unknown type. */
 export function parseClientType(text: string): ClientType | undefined {
   const word = text.toLowerCase();
   if (word === 'slave') return 'replica';
@@ -19,13 +22,14 @@ export function parseClientType(text: string): ClientType | undefined {
 }
 
 /**
- * The caller and those that are not already on their way out: a killed client is gone for whoever asks next.
+ * Returns the caller and all clients that are not about to be closed. A killed client thus disappears before
+ * its socket closes.
  */
 export function presentClients(server: ServerContext, self: ClientState): ClientState[] {
   return [...server.clients.values()].filter((client) => client === self || !client.closeAfterReply);
 }
 
-/** Redis's flag letters, in its order (`catClientInfoString`). */
+/** Returns the client's flag letters, in Redis's order (`catClientInfoString`). */
 function flagsOf(client: ClientState, { stats }: ServerContext): string {
   const flags =
     (stats.monitors.has(client) ? 'O' : '') +
@@ -43,7 +47,10 @@ function flagsOf(client: ClientState, { stats }: ServerContext): string {
   return flags === '' ? 'N' : flags;
 }
 
-/** One client as Redis 8 shows it. A field of Redis 7.0 that has no meaning here is 0 (or -1 for `fd`). */
+/**
+ * Formats a client's line for CLIENT LIST as Redis 8 does. Fields that have no meaning in RingKV are 0, and
+ * `fd` is -1.
+ */
 export function clientLine(client: ClientState, { now, server }: Pick<ServerCall, 'now' | 'server'>): string {
   const { input, output } = client.buffers();
   const { subscriptions, transaction } = client;
@@ -87,7 +94,7 @@ export function clientLine(client: ClientState, { now, server }: Pick<ServerCall
   return fields.map(([name, value]) => `${name}=${value}`).join(' ');
 }
 
-/** The clients that `CLIENT LIST`'s options name, or an error text. */
+/** Returns the clients that the options of `CLIENT LIST` select, or an error line. */
 function selected({ argv, client, server }: ServerCall): ClientState[] | string {
   if (argv.length === 2) return presentClients(server, client);
   const option = argv[2].toLowerCase();

@@ -3,9 +3,10 @@ import { Errors } from '../../connections/resp/index.js';
 import { clientRow } from './connection-row.js';
 
 /**
- * What a client can use before its node stops. Libraries ask for an external endpoint when their configured
- * address is public or of their own machine: such a client has come from outside, or through a tunnel, and is
- * told none.
+ * Maps the requested endpoint type to the notice that a client gets before its node stops: another node's
+ * `endpoint`, an order to reconnect to its `own` address, or no notice (null). Libraries ask for an external
+ * endpoint if their configured address is public or on their own machine. Such a client connects from outside
+ * or through a tunnel, and may not reach other nodes.
  */
 const MOVES_TO: ReadonlyMap<string, ClientState['movesTo']> = new Map([
   ['internal-ip', 'endpoint'],
@@ -16,9 +17,9 @@ const MOVES_TO: ReadonlyMap<string, ClientState['movesTo']> = new Map([
 ]);
 
 /**
- * The handshake of client libraries that leave a node before it stops, without an error to the application
- * (https://redis.io/docs/latest/develop/clients/sch/): node-redis, redis-py, Jedis, go-redis and Lettuce ask
- * for it by themselves on RESP3.
+ * Lets a client ask to be notified before this node stops, so that it can reconnect without an error in the
+ * application (https://redis.io/docs/latest/develop/clients/sch/). node-redis, redis-py, Jedis, go-redis and
+ * Lettuce send this automatically on RESP3.
  */
 export const clientMaintNotifications = clientRow({
   name: 'client|maint_notifications',

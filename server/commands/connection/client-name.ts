@@ -1,5 +1,6 @@
 /**
- * Redis's `validateClientAttr`: printable ASCII without space, so that a line of CLIENT LIST stays parseable.
+ * Returns true if the text has only printable ASCII and no spaces, as Redis's `validateClientAttr` requires.
+ * This keeps the lines of CLIENT LIST parseable.
  */
 export function isPlainWord(text: string): boolean {
   return /^[!-~]*$/.test(text);

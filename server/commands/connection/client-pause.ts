@@ -2,12 +2,12 @@ import { beforeNul, Errors } from '../../connections/resp/index.js';
 import { parseInteger } from '../../formats/index.js';
 import { clientAdminRow } from './connection-row.js';
 
-/** Node's timers end at 2^31 - 1 ms, 24 days; nobody waits longer for a server. */
+/** Longer pauses are shortened to this, because Node.js timers cannot exceed 2^31 - 1 ms (24 days). */
 const LONGEST_PAUSE_MS = 2 ** 31 - 2;
 
 /**
- * Too many arguments for a subcommand whose arity is open: Redis checks these by hand and says so in other
- * words.
+ * Returns Redis's error for too many arguments to a CLIENT subcommand with variable arity. Its wording
+ * differs from the usual arity error.
  */
 function badSubcommand(name: string): string {
   return `ERR unknown subcommand or wrong number of arguments for '${beforeNul(name).slice(0, 128)}'. Try CLIENT HELP.`;

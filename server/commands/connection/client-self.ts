@@ -38,7 +38,7 @@ export const clientSetName = clientRow({
   },
 });
 
-/** Of Redis 7.2: current client libraries send it at once and are happier with an OK. */
+/** CLIENT SETINFO is from Redis 7.2. Client libraries send it when they connect. */
 export const clientSetInfo = clientRow({
   name: 'client|setinfo',
   arity: 4,
@@ -60,10 +60,13 @@ export const clientSetInfo = clientRow({
   },
 });
 
-/** The mode that `CLIENT REPLY word` leads to; undefined when there is no such word. */
+/**
+ * Returns the reply mode after `CLIENT REPLY word`, or undefined if the word is unknown. `now` is the current
+ * mode.
+ */
 function nextReplyMode(word: string, now: ReplyMode): ReplyMode | undefined {
   if (word === 'on' || word === 'off') return word;
-  // Where nothing is answered anyway there is nothing to skip: only ON ends that.
+  // SKIP has no effect while replies are off. Only ON turns them on again.
   if (word === 'skip') return now === 'off' ? 'off' : 'skip-next';
   return undefined;
 }
@@ -79,12 +82,15 @@ export const clientReply = clientRow({
     const mode = nextReplyMode(argv[2].toLowerCase(), client.replyMode);
     if (mode === undefined) return reply.error(Errors.syntax);
     client.replyMode = mode;
-    // Reaches the client only if it asked for ON: the session drops it otherwise.
+    // The client receives this OK only after ON. Otherwise the session drops it.
     reply.ok();
   },
 });
 
-/** `ON` or `OFF`, as a boolean; an error reply otherwise. */
+/**
+ * Builds a handler that passes an ON or OFF argument to `apply` as a boolean. Any other word gets a syntax
+ * error.
+ */
 function onOff(apply: (call: ServerCall, on: boolean) => void): ServerCommandSpec['run'] {
   return (call) => {
     const word = call.argv[2].toLowerCase();
@@ -94,7 +100,10 @@ function onOff(apply: (call: ServerCall, on: boolean) => void): ServerCommandSpe
   };
 }
 
-/** Kept and shown, but without effect: no client is ever evicted. */
+/**
+ * The no-evict flag is stored and shown in CLIENT LIST, but has no effect, because RingKV has no client
+ * eviction.
+ */
 export const clientNoEvict = clientAdminRow({
   name: 'client|no-evict',
   arity: 3,
@@ -107,7 +116,6 @@ export const clientNoEvict = clientAdminRow({
   }),
 });
 
-/** Of Redis 7.2. */
 export const clientNoTouch = clientRow({
   name: 'client|no-touch',
   arity: 3,

@@ -18,7 +18,7 @@ const CACHING_NEEDS_TRACKING =
 const YES_NEEDS_OPTIN = 'ERR CLIENT CACHING YES is only valid when tracking is enabled in OPTIN mode.';
 const NO_NEEDS_OPTOUT = 'ERR CLIENT CACHING NO is only valid when tracking is enabled in OPTOUT mode.';
 
-/** The options of `CLIENT TRACKING`, or an error text. */
+/** Returns the options of `CLIENT TRACKING`, or an error line. */
 function parseOptions(argv: readonly string[], { clients }: ServerContext): TrackingOptions | string {
   const flags = new Set<string>();
   const prefixes: string[] = [];
@@ -47,8 +47,8 @@ function parseOptions(argv: readonly string[], { clients }: ServerContext): Trac
 }
 
 /**
- * Why options do not go together, or with those the client has: an error text; or null. In the order of
- * Redis's checks.
+ * Returns an error line if the tracking options conflict with each other or with the client's current ones,
+ * and null otherwise. The checks run in Redis's order.
  */
 function objectionTo(
   { bcast, optin, optout, prefixes }: TrackingOptions,

@@ -8,7 +8,7 @@ import { clientPause, clientUnblock, clientUnpause } from './client-pause.js';
 import * as self from './client-self.js';
 import { clientTracking } from './client-tracking.js';
 
-/** CLIENT with the subcommands that mean something without pub/sub and blocking commands. */
+/** CLIENT and its subcommands. */
 export const clientCommand: ServerCommandSpec = {
   ...container('client', 'Manages connections', '2.4.0', [
     self.clientId,

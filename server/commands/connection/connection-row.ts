@@ -3,7 +3,7 @@ import { type CommandFlag, NO_KEYS } from '../../execution/table/index.js';
 
 type Common = 'flags' | 'keys' | 'group';
 
-/** What differs between the rows of this family. */
+/** The fields of a connection command, except for its flags, keys and group, which the builders supply. */
 export type RowParts = Omit<ServerCommandSpec, Common>;
 
 const FAST: readonly CommandFlag[] = ['loading', 'stale', 'fast'];
@@ -15,11 +15,11 @@ function withFlags(flags: readonly CommandFlag[]): (parts: RowParts) => ServerCo
   return (parts) => ({ flags, keys: NO_KEYS, group: 'connection', ...parts });
 }
 
-/** A command that changes or shows the connection. */
+/** Builds a connection command with the `fast` flag, such as ECHO or SELECT. */
 export const fastRow = withFlags(FAST);
-/** A command that is allowed before AUTH. */
+/** Builds a command that is allowed before AUTH. */
 export const handshakeRow = withFlags(HANDSHAKE);
-/** A subcommand of CLIENT about the caller's own connection. */
+/** Builds a CLIENT subcommand that concerns the caller's own connection. */
 export const clientRow = withFlags(CLIENT);
-/** A subcommand of CLIENT that sees or changes other connections. */
+/** Builds a CLIENT subcommand with the `admin` flag, such as those that list or change other connections. */
 export const clientAdminRow = withFlags(CLIENT_ADMIN);

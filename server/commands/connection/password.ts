@@ -3,7 +3,10 @@ import { logDenial } from '../acl/checks.js';
 
 export const WRONG_PASSWORD = 'WRONGPASS invalid username-password pair or user is disabled.';
 
-/** Lets the client in when it is right, at the user's levels. */
+/**
+ * Logs the client in as this user, with the user's consistency levels, and returns true. If the user is
+ * unknown or disabled, or the password is wrong, it records the failure for ACL LOG and returns false.
+ */
 export function authenticate({ argv, client, server }: ServerCall, name: string, password: string): boolean {
   const user = server.users.all.get(name);
   if (user?.admits(password)) {

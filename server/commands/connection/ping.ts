@@ -23,7 +23,9 @@ const ping: ServerCommandSpec = {
   },
 };
 
-/** To a subscriber of RESP2, who reads messages. */
+/**
+ * Writes the reply to PING for a RESP2 subscriber, which expects every reply to be an array like a message.
+ */
 function writePong(reply: ReplyWriter, text: string): void {
   reply.array(2);
   reply.bulk('pong');
@@ -49,7 +51,7 @@ const quit = handshakeRow({
   syntax: 'QUIT',
   run({ client, reply, server }) {
     client.closeAfterReply = true;
-    // The socket may take its time to close.
+    // Unsubscribe at once, because the socket may take a while to close.
     server.subscribers.forget(client);
     reply.ok();
   },
@@ -65,7 +67,7 @@ const select = fastRow({
   run({ argv, client, server, reply }) {
     const index = parseInt64(argv[1]);
     if (index === undefined) return reply.error(Errors.notInteger);
-    // Redis reads a C int, and says so when it does not fit.
+    // Redis parses the index as a C int, and has a separate error if it does not fit.
     if (index !== Number(BigInt.asIntN(32, BigInt(index)))) return reply.error(INT_RANGE);
     if (index < 0 || index >= server.settings.values.databases) {
       return reply.error('ERR DB index is out of range');
@@ -90,7 +92,10 @@ const reset = handshakeRow({
   },
 });
 
-/** Makes the connection what it was when it was accepted; what it told of its library stays, as in Redis. */
+/**
+ * Resets the connection to its initial state for RESET. As in Redis, the library name and version from CLIENT
+ * SETINFO stay.
+ */
 function forgetAll({ client, server }: ServerCall): void {
   client.transaction.discard();
   server.tracking.disable(client);

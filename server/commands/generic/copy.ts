@@ -5,7 +5,7 @@ import { parseDb, possibleDb } from './db-index.js';
 
 const SAME_OBJECT = 'ERR source and destination objects are the same';
 
-/** COPY and MOVE: the commands that reach into another database. */
+/** COPY and MOVE, which can write to another database. */
 export const copyCommands: readonly ServerCommandSpec[] = [
   {
     name: 'copy',
@@ -62,7 +62,10 @@ export const copyCommands: readonly ServerCommandSpec[] = [
   },
 ];
 
-/** None where the handler refuses the arguments. */
+/**
+ * Returns the source and destination keys of COPY. Returns no keys if the database index is impossible or
+ * both keys are the same, because the handler then replies with an error.
+ */
 function copyKeys(argv: readonly string[], db: number): KeyRef[] {
   let target: number | undefined = db;
   for (let i = 3; i < argv.length; i++) {

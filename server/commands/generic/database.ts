@@ -7,7 +7,7 @@ import { DB_RANGE, isDb } from './db-index.js';
 const NOT_SERIAL =
   'In a cluster it is not linearizable at any level: a concurrent write may or may not survive';
 
-/** DBSIZE, RANDOMKEY, FLUSHDB, FLUSHALL, SWAPDB: a whole database at once. */
+/** DBSIZE, RANDOMKEY, FLUSHDB, FLUSHALL and SWAPDB, which act on whole databases. */
 export const databaseCommands: readonly ServerCommandSpec[] = [
   {
     name: 'dbsize',
@@ -105,8 +105,8 @@ export const databaseCommands: readonly ServerCommandSpec[] = [
 ];
 
 /**
- * ASYNC and SYNC make no difference: a flush is a mark, and what lies under it is cleared away in the
- * background.
+ * Flushes one database, or all if `db` is undefined. ASYNC and SYNC behave alike: a flush stores a marker
+ * that hides all older keys, and these are deleted in the background.
  */
 function flush(call: ServerCall, db: number | undefined) {
   const { argv } = call;

@@ -2,13 +2,16 @@ import { Errors } from '../../connections/resp/index.js';
 import type { ServerCall } from '../../execution/call/index.js';
 import { MAX_DATABASES, MAX_INT32, MIN_INT32, parseInt64 } from '../../formats/index.js';
 
-/** A database that may exist, undefined where the handler is going to refuse it. */
+/**
+ * Parses a database index without consulting the `databases` setting. Returns undefined unless it is from 0
+ * to `MAX_DATABASES - 1`.
+ */
 export function possibleDb(text: string): number | undefined {
   const db = parseInt64(text);
   return typeof db === 'number' && db >= 0 && db < MAX_DATABASES ? db : undefined;
 }
 
-/** A database's index as COPY and MOVE take it, or an error line. */
+/** Parses the database index of COPY or MOVE. Returns an error line if there is no such database. */
 export function parseDb(call: ServerCall, text: string): number | string {
   const db = parseInt64(text);
   if (db === undefined) return Errors.notInteger;

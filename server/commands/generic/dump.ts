@@ -18,10 +18,10 @@ import {
 } from '../../transfer/rdb/index.js';
 import { maxValueBytes, TOO_LONG } from '../strings/limits.js';
 
-/** An error shows so much of a key. */
+/** An error message quotes at most this many bytes of a key. */
 const NAMED_BYTES = 128;
 
-/** The dump of a collection of no more bytes is made in one pass. */
+/** A collection of at most this many bytes is dumped in one pass. A larger one is dumped in slices. */
 const AT_ONCE_BYTES = 256 * 1024;
 
 const RESTORE = {
@@ -83,14 +83,15 @@ function dumpCollection(call: Call, type: CollectionType): void {
   const elements = call.elements(call.argv[1], type);
   if (bytesIn(elements, elements.size) <= AT_ONCE_BYTES)
     return reply.bulk(encodeCollectionDump(type, elements));
-  // The encoder holds the deliveries of one group at a time.
+  // The encoder holds all pending entries of one consumer group at a time, so check that they fit into
+  // memory.
   if (type === STREAM)
     for (const group of groupsOf(new Stream(elements)))
       elements.meter?.expect(group.pendingCount * ELEMENT_OVERHEAD);
   call.replyInSlices(elements, elements.size, replyWithParts(reply, collectionDumpParts(type, elements)));
 }
 
-/** The number among the parts is the length of the dump. */
+/** Writes a dump as a bulk string, and yields after each part. A numeric part is the dump's total length. */
 function* replyWithParts(reply: ReplyWriter, parts: Iterable<string | number>): Iterator<void> {
   for (const part of parts) {
     reply.raw(typeof part === 'number' ? `$${part}\r\n` : part);
@@ -99,7 +100,9 @@ function* replyWithParts(reply: ReplyWriter, parts: Iterable<string | number>): 
   reply.raw('\r\n');
 }
 
-/** Redis's order of errors: options, an existing key, the time, the dump. */
+/**
+ * Runs RESTORE. It checks for errors in Redis's order: the options, an existing key, the TTL, and the dump.
+ */
 function restore(call: Call) {
   const { argv, reply } = call;
   const options = parseRestoreOptions(argv);
@@ -132,7 +135,7 @@ interface RestoreOptions {
   frequency?: number;
 }
 
-/** Or an error line. */
+/** Returns the options of RESTORE, or an error line. */
 function parseRestoreOptions(argv: readonly string[]): RestoreOptions | string {
   const options: RestoreOptions = { replace: false, absolute: false };
   let usage: string | undefined;

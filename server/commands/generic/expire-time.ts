@@ -4,11 +4,11 @@ const MAX_INT64 = 2n ** 63n - 1n;
 const MIN_INT64 = -(2n ** 63n);
 
 /**
- * A point in time, Unix ms, from a client's number in `unitMs` steps counted from `base`; undefined where
- * Redis's 64-bit arithmetic would overflow. Beyond 2^53 (the year 287396) the nearest double stands for it.
+ * Returns `when * unitMs + base` as a Unix time in ms, or undefined if Redis's 64-bit arithmetic would
+ * overflow. Times beyond 2^53 ms (the year 287396) are rounded to a double.
  */
 export function expiryTime(when: number | bigint, unitMs: number, base: number): number | undefined {
-  // A safe integer of seconds is below 2^63 ms, with any clock added.
+  // This cannot overflow: a safe integer of seconds, plus the current time, is below 2^63 ms.
   if (typeof when === 'number') return when * unitMs + base;
   const time = when * BigInt(unitMs);
   if (time > MAX_INT64 - BigInt(base) || time < MIN_INT64) return undefined;
@@ -16,8 +16,8 @@ export function expiryTime(when: number | bigint, unitMs: number, base: number):
 }
 
 /**
- * A time or duration as a reply: a double beyond 2^53 printed to its last digit, and never above Redis's
- * largest integer.
+ * Prepares a time or duration for an integer reply. Beyond 2^53 it becomes a bigint, so that all digits are
+ * printed, and is capped at 2^63 - 1.
  */
 export function replyTime(ms: number): number | bigint {
   if (Number.isSafeInteger(ms)) return ms;
@@ -25,12 +25,15 @@ export function replyTime(ms: number): number | bigint {
   return big > MAX_INT64 ? MAX_INT64 : big;
 }
 
-/** Redis's rounding of milliseconds to seconds. */
+/** Rounds milliseconds to the nearest second, as Redis does. */
 export function toSeconds(ms: number): number {
   return Math.floor((ms + 500) / 1000);
 }
 
-/** When EXPIRE's options let a new time take the place of the old. */
+/**
+ * EXPIRE's options NX, XX, GT and LT, which decide whether a new expiry replaces the old one. A field is true
+ * if the option was given.
+ */
 export interface ExpireCondition {
   readonly nx: boolean;
   readonly xx: boolean;
@@ -38,7 +41,7 @@ export interface ExpireCondition {
   readonly lt: boolean;
 }
 
-/** EXPIRE's options from `argv[3]` on, or an error line. */
+/** Parses EXPIRE's options from `argv[3]` on. Returns them, or an error line. */
 export function parseExpireCondition(argv: readonly string[]): ExpireCondition | string {
   const given = { nx: false, xx: false, gt: false, lt: false };
   for (let i = 3; i < argv.length; i++) {
@@ -53,7 +56,10 @@ export function parseExpireCondition(argv: readonly string[]): ExpireCondition |
   return given;
 }
 
-/** `current` 0 = never expires, which counts as later than any time. */
+/**
+ * Returns true if the condition allows the expiry to change from `current` to `next`. A `current` of 0 means
+ * no expiry, which counts as later than any time.
+ */
 export function conditionHolds(condition: ExpireCondition, current: number, next: number): boolean {
   if (condition.nx && current !== 0) return false;
   if (condition.xx && current === 0) return false;

@@ -28,7 +28,9 @@ export const expireCommands: readonly CommandSpec[] = [
   },
 ];
 
-/** `relative`: the number counts from now, not from 1970. */
+/**
+ * Builds EXPIRE or a variant. If `relative` is true, its argument is a duration. Otherwise it is a Unix time.
+ */
 function expireRow(
   name: string,
   since: string,

@@ -2,12 +2,15 @@ import { ReplyWriter } from '../../connections/resp/index.js';
 import { globMatch } from '../../formats/index.js';
 import type { SettingValues } from '../../settings/config/index.js';
 
-/** What a key costs in a reply beside its name, bytes. */
+/** The estimated bytes that a key adds to a reply, in addition to its name. */
 const KEY_BYTES = 16;
-/** Without a limit of the operator's the reply has a bound too. */
+/** The most keys in one reply. This applies even if `client-output-buffer-limit` sets no limit. */
 const MOST_KEYS = 2 ** 24;
 
-/** The keys that match, written as they are found: a million of them at the end would hold others up. */
+/**
+ * Collects the keys that match a pattern, for KEYS and SCAN. Each key is encoded when it is found, because
+ * encoding a million at the end would block other clients.
+ */
 export class FoundKeys {
   private readonly names = new ReplyWriter();
   private count = 0;

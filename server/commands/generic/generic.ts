@@ -12,7 +12,7 @@ import { scanCommand } from './scan.js';
 import { sortCommands } from './sort.js';
 import { ttlCommands } from './ttl.js';
 
-/** The commands about keys as such, whatever they hold. */
+/** The commands that work on keys of any type. */
 export const genericCommands: readonly ServerCommandSpec[] = [
   ...existenceCommands,
   ...expireCommands,

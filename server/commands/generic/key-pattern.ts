@@ -2,9 +2,12 @@ import { slotOf } from '../../../cluster/ring/index.js';
 import { HASH, TOMBSTONE } from '../../../storage/values/index.js';
 import type { Call } from '../../execution/table/index.js';
 
-/** `weight_*` or `object_*->field`: the key, or the field of a hash, that belongs to an element. */
+/**
+ * A BY or GET pattern of SORT, such as `weight_*` or `object_*->field`. It maps an element to a key, or to a
+ * field of a hash.
+ */
 export class KeyPattern {
-  /** `#`: the element itself. */
+  /** True for the pattern `#`, which stands for the element itself. */
   readonly isElement: boolean;
   readonly hasStar: boolean;
   private readonly before: string;
@@ -22,19 +25,22 @@ export class KeyPattern {
     this.field = hasField ? text.slice(arrow + 2) : undefined;
   }
 
-  /** Of all keys that it makes; undefined: they may be in several. */
+  /** The slot of all keys that the pattern can form, or undefined if they may be in different slots. */
   get slot(): number | undefined {
     const wildcard = this.text.search(/[*?[\\]/);
     const isTagged = /^[^{]*\{[^}]+\}/.test(wildcard < 0 ? this.text : this.text.slice(0, wildcard));
     return wildcard < 0 || isTagged ? slotOf(this.text) : undefined;
   }
 
-  /** Undefined: it needs none. */
+  /** Returns the key that the pattern forms for an element, or undefined if the pattern has no `*`. */
   keyFor(element: string): string | undefined {
     return this.hasStar ? this.before + element + this.after : undefined;
   }
 
-  /** What belongs to the element; undefined: nothing. Its key has been reached. */
+  /**
+   * Returns the pattern's value for an element, or undefined if the key or field is missing or has the wrong
+   * type. The key must have been made readable with `call.reach`.
+   */
   valueFor(call: Call, element: string): string | undefined {
     if (this.isElement) return element;
     const key = this.keyFor(element);

@@ -2,12 +2,11 @@ import type { Keyspace, ServerCommandSpec } from '../../execution/call/index.js'
 import { NO_KEYS } from '../../execution/table/index.js';
 import { FoundKeys } from './found-keys.js';
 
-/** Keys asked for in one scan. */
+/** The number of keys that KEYS requests in each call of `keyspace.scan`. */
 const KEYS_PER_SCAN = 10_000;
 
 const TOO_MANY = 'ERR so many keys match that the reply would exceed client-output-buffer-limit: use SCAN';
 
-/** KEYS. */
 export const keysCommand: ServerCommandSpec = {
   name: 'keys',
   arity: 2,
@@ -47,8 +46,8 @@ function scanAll(
   let cursor = 0;
   let running = false;
   let goOn = true;
-  // A keyspace may answer at once or later: a loop here, so that many answers at once do not pile up on the
-  // stack.
+  // `keyspace.scan` may call back synchronously. Loop instead of recursing, so that the stack does not
+  // overflow.
   const scanOn = (): void => {
     goOn = true;
     if (running) return;

@@ -5,10 +5,10 @@ import { type Migration, migrate } from '../../transfer/migration/index.js';
 import { otherDump } from '../../transfer/rdb/index.js';
 
 const DEFAULT_TIMEOUT_MS = 1000;
-/** Node.js's timers take no more. */
+/** The longest delay that a Node.js timer accepts. */
 const MOST_TIMEOUT_MS = 2 ** 31 - 1;
 
-/** Or an error line. */
+/** Returns the parsed arguments of MIGRATE, or an error line. */
 function parse(argv: readonly string[]): Migration | string {
   const [, host, port, key, db, timeout] = argv;
   let [copies, replaces] = [false, false];

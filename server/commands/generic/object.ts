@@ -20,26 +20,36 @@ import {
 import { parseInt64 } from '../../formats/index.js';
 
 const SECOND_ARGUMENT: KeyPositions = { first: 2, last: 2, step: 1 };
-/** Longer strings are an allocation of their own in Redis (`object.c`, OBJ_ENCODING_EMBSTR_SIZE_LIMIT). */
+/**
+ * Redis encodes strings of up to this many bytes as `embstr`, and longer ones as `raw` (`object.c`,
+ * OBJ_ENCODING_EMBSTR_SIZE_LIMIT).
+ */
 const EMBSTR_BYTES = 44;
 /**
- * `set-max-intset-entries`, `hash-max-listpack-entries` and `-value`, and what sets and sorted sets have like
- * them.
+ * The limits up to which OBJECT ENCODING reports a compact encoding. They stand for Redis's
+ * `set-max-intset-entries`, and its `*-max-listpack-entries` and `*-max-listpack-value` for hashes, sets and
+ * sorted sets.
  */
 const INTSET_MEMBERS = 512;
 const LISTPACK_ELEMENTS = 128;
 const LISTPACK_BYTES = 64;
-/** No collection that is stored in more bytes has a compact encoding, so it need not be read. */
+/**
+ * A collection that is stored in more bytes than this cannot have a compact encoding, so its elements need
+ * not be read.
+ */
 const HUGE_BYTES = 1 << 20;
 const LIST_BYTES = 8192;
-/** What an element of a listpack takes beside its text, if that is short. */
+/** The bytes that a short listpack element takes in addition to its text. */
 const LIST_ENTRY_BYTES = 2;
-/** Redis shares the objects of the integers below this, and answers INT_MAX as their reference count. */
+/**
+ * Redis shares the objects of non-negative integers below this number, and reports INT_MAX as their reference
+ * count.
+ */
 const SHARED_INTEGERS = 10_000;
 const SHARED_REFERENCES = 2 ** 31 - 1;
 /**
- * Redis's counter begins here, ends there, and takes `LFU_LOG_FACTOR` times as many reads for each next step
- * (`evict.c`).
+ * Redis's LFU counter starts at `LFU_FIRST` and ends at `LFU_LAST`. Each increment needs about
+ * `LFU_LOG_FACTOR` more reads than the one before (`evict.c`).
  */
 const LFU_FIRST = 5;
 const LFU_LAST = 255;
@@ -48,7 +58,9 @@ const LFU_SECONDS = 60;
 const IDLE_TIME_NOT_TRACKED =
   'ERR An LFU maxmemory policy is selected, idle time not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.';
 
-/** OBJECT: answered as Redis would have stored the string; nothing of it says how RingKV stores it. */
+/**
+ * OBJECT. Its encodings and reference counts describe how Redis would store a value, and not how RingKV does.
+ */
 export const objectCommand: ServerCommandSpec = {
   name: 'object',
   arity: -2,
@@ -92,7 +104,7 @@ export const objectCommand: ServerCommandSpec = {
   ],
 };
 
-/** A subcommand about one key; null where there is no such key. */
+/** Builds an OBJECT subcommand about one key. It replies with null if the key is missing. */
 function objectRow(
   name: string,
   since: string,
@@ -104,7 +116,8 @@ function objectRow(
     arity: 3,
     flags: ['readonly'],
     keys: SECOND_ARGUMENT,
-    // How often a key is read each node counts for itself, unless an LFU policy has its replicas count.
+    // OBJECT FREQ is not forwarded to a replica, because without an LFU policy each node counts its own
+    // clients' reads.
     ...(name !== 'freq' && ({ hasShortReply: true } as const)),
     since,
     group: 'generic',
@@ -119,7 +132,10 @@ function objectRow(
   };
 }
 
-/** Without an LFU policy Redis has no answer. Here the reads of this node's clients are told. */
+/**
+ * Replies to OBJECT FREQ. Without an LFU policy Redis gives an error, but RingKV estimates the counter from
+ * the reads of this node's clients.
+ */
 function frequency(call: ServerCall): void {
   const { memory, hotKeys } = call.server;
   call.reply.integer(
@@ -141,8 +157,8 @@ function useOf(call: ServerCall): [db: number, hash: number, version: Version, n
 }
 
 /**
- * Redis's counter after a minute at this rate: what `redis-cli --hotkeys` goes by. 0: hardly read on this
- * node.
+ * Estimates Redis's LFU counter after one minute at this read rate, for `redis-cli --hotkeys`. A rate of 0
+ * gives 0.
  */
 function frequencyOf(perSecond: number): number {
   if (perSecond === 0) return 0;
@@ -150,7 +166,7 @@ function frequencyOf(perSecond: number): number {
   return Math.min(LFU_LAST, Math.round(LFU_FIRST + steps));
 }
 
-/** Enough of a string to tell its encoding. */
+/** Returns a prefix of a string that is long enough to determine its Redis encoding. */
 function beginningOf(value: Value): string {
   return textIn(value).slice(0, EMBSTR_BYTES + 1);
 }
@@ -160,7 +176,10 @@ function encodingOf(payload: string): string {
   return payload.length <= EMBSTR_BYTES ? 'embstr' : 'raw';
 }
 
-/** By Redis's default limits, and what is there: Redis itself never goes back to a smaller encoding. */
+/**
+ * Returns the encoding that Redis would choose for the collection's current contents. Redis itself may still
+ * use a larger encoding after a collection has shrunk.
+ */
 function encodingOfElements(call: Call, type: CollectionType): string {
   if (type === STREAM) return 'stream';
   const elements = call.elements(call.argv[2], type);
@@ -176,7 +195,7 @@ function encodingOfElements(call: Call, type: CollectionType): string {
   return type === SORTED_SET ? 'skiplist' : 'hashtable';
 }
 
-/** `list-max-listpack-size` -2: what fits into 8 KB is kept in one piece. */
+/** Returns true if the list fits into one listpack of 8 KB, Redis's default (`list-max-listpack-size -2`). */
 function isShortList(elements: Elements): boolean {
   if (elements.size > LIST_BYTES / 2) return false;
   let bytes = 0;

@@ -43,7 +43,7 @@ export const renameCommands: readonly CommandSpec[] = [
   },
 ];
 
-/** The time to live goes with the value. */
+/** Moves the value and its expiry to the key `to`. */
 function rename(call: Call, from: string, to: string) {
   const value = call.readAny(from);
   if (value === undefined) return;

@@ -6,14 +6,13 @@ import { globMatch, parseInt64 } from '../../formats/index.js';
 import { FoundKeys } from './found-keys.js';
 
 /**
- * One step's work is done in one go, on one node, and its keys are held until they are sent: no client may
- * ask for more.
+ * The cap on the COUNT of one scan page. A node builds a page without a pause, and holds its keys until they
+ * are sent.
  */
 const MAX_COUNT = 10_000;
 const DEFAULT_COUNT = 10;
 const MAX_UINT64 = 2n ** 64n - 1n;
 
-/** SCAN. */
 export const scanCommand: ServerCommandSpec = {
   name: 'scan',
   arity: -2,
@@ -48,7 +47,8 @@ export const scanCommand: ServerCommandSpec = {
     const { keyspace, settings } = call.server;
     const step = (): void => keyspace.scan(db, cursor, options.count, tell, type);
     if (options.askedFor === undefined || cursor !== 0 || type !== undefined) return step();
-    // Who asks for all keys at once may have them as from KEYS.
+    // A COUNT above the cap asks for many keys at once. If the cache has all keys and COUNT covers them,
+    // return them in one reply, as KEYS does.
     const found = new FoundKeys(options.pattern ?? '*', settings.values);
     keyspace.eachCached(db, options.askedFor, found.take, (isAll) => {
       if (!isAll || found.areTooMany) return step();
@@ -68,19 +68,19 @@ function nothingFound(reply: ReplyWriter): void {
 
 interface ScanOptions {
   count: number;
-  /** The client's count, where it is more than a step may have. */
+  /** The client's COUNT if it exceeds `MAX_COUNT`, and undefined otherwise. */
   askedFor?: number;
-  /** Every key when undefined. */
+  /** The MATCH pattern. If undefined, everything matches. */
   pattern?: string;
   type?: string;
-  /** Of HSCAN: fields without their values. */
+  /** Set by HSCAN's NOVALUES option, which returns fields without their values. */
   withoutValues?: true;
 }
 
 /**
- * A cursor as Redis reads it, with C's `strtoul`: a sign is allowed, nothing at all is 0, and what does not
- * fit 64 bits is refused. undefined = invalid. None of ours is above 2^53; whatever else a client made up
- * starts from the beginning.
+ * Parses a cursor as Redis does with `strtoul`: a sign is allowed, and an empty string is 0. Returns
+ * undefined if it is not a number or exceeds 64 bits. RingKV never issues a negative cursor or one above
+ * 2^53, so these become 0 and restart the scan.
  */
 export function parseCursor(argument: string): number | undefined {
   const text = beforeNul(argument);
@@ -92,7 +92,10 @@ export function parseCursor(argument: string): number | undefined {
   return text[0] === '-' || cursor > Number.MAX_SAFE_INTEGER ? 0 : Number(cursor);
 }
 
-/** The options of SCAN from there on, or of its kin, which know no types; or an error line. */
+/**
+ * Parses the options of SCAN, HSCAN, SSCAN or ZSCAN from `argv[first]` on, or returns an error line. TYPE is
+ * accepted only if `mayHaveType` is true.
+ */
 export function parseScanOptions(
   argv: readonly string[],
   first: number,
@@ -103,7 +106,7 @@ export function parseScanOptions(
     if (argv[i].toLowerCase() === 'novalues') {
       if (argv[0].toLowerCase() !== 'hscan') return 'ERR NOVALUES option can only be used in HSCAN';
       options.withoutValues = true;
-      // The only option without an argument.
+      // NOVALUES is the only option without an argument, so advance by one.
       i--;
       continue;
     }

@@ -8,7 +8,7 @@ export interface SortOptions {
   isDescending: boolean;
   isAlpha: boolean;
   offset: number;
-  /** Negative: all. */
+  /** The count of LIMIT. A negative count means no limit. */
   count: number;
   by: KeyPattern | undefined;
   readonly get: KeyPattern[];
@@ -18,7 +18,7 @@ export interface SortOptions {
 export const ELSEWHERE = (option: 'BY' | 'GET'): string =>
   `ERR ${option} option of SORT denied in Cluster mode when keys formed by the pattern may be in different slots.`;
 
-/** Or an error line. */
+/** Returns the options of SORT, or an error line. STORE is accepted only if `mayStore` is true. */
 export function parseSort(call: ServerCall, mayStore: boolean): SortOptions | string {
   const { argv } = call;
   const options: SortOptions = {
@@ -55,7 +55,10 @@ export function parseSort(call: ServerCall, mayStore: boolean): SortOptions | st
   return options;
 }
 
-/** Then a Redis Cluster is what it gets; other connections see one server that has all keys. */
+/**
+ * Returns true if this connection is treated as a Redis Cluster client, whose SORT patterns must stay in the
+ * key's slot. Other connections see one server with all keys.
+ */
 function asksForCluster({ client, server }: ServerCall): boolean {
   const { clusterRedirects } = server.settings.values;
   if (server.topology()?.alone !== false || clusterRedirects === 'no') return false;

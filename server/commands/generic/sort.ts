@@ -9,7 +9,10 @@ import { ELSEWHERE, parseSort, type SortOptions } from './sort-options.js';
 
 const NO_NUMBER = "ERR One or more scores can't be converted into double";
 
-/** Null: the key holds something else. */
+/**
+ * Returns the elements of a list, set or sorted set, or none if the key is missing. Throws WRONGTYPE for
+ * other types.
+ */
 function elementsOf(call: ServerCall, key: string): readonly string[] {
   const type = call.typeOf(key);
   switch (type) {
@@ -34,12 +37,15 @@ function byBytes(a: string, b: string): number {
 
 interface Weighed {
   readonly element: string;
-  /** What it is sorted by; undefined: its key has nothing. */
+  /**
+   * The text to sort by: the element itself, or its BY value. It is undefined if the BY pattern finds no
+   * value.
+   */
   readonly text: string | undefined;
   readonly number: number;
 }
 
-/** In their order, or an error line. */
+/** Returns the sorted elements, or an error line if a numeric sort meets a value that is not a number. */
 function sorted(
   call: ServerCall,
   elements: readonly string[],
@@ -59,19 +65,22 @@ function sorted(
   return weighed.map(({ element }) => element);
 }
 
-/** Those without a text come first. */
+/** Compares the sort texts byte by byte. Elements without a text come first. */
 function byText({ text: a }: Weighed, { text: b }: Weighed): number {
   if (a === undefined || b === undefined) return a === b ? 0 : a === undefined ? -1 : 1;
   return byBytes(a, b);
 }
 
-/** Redis keeps offset and count within what there is. */
+/** Applies SORT's LIMIT. As in Redis, a negative offset counts as 0, and a negative count means no limit. */
 function limited(elements: readonly string[], { offset, count }: SortOptions): readonly string[] {
   const start = Math.max(offset, 0);
   return elements.slice(start, count < 0 ? undefined : start + count);
 }
 
-/** Makes the keys of the patterns readable. */
+/**
+ * Makes the keys that the patterns form for these elements readable. Returns false if one is in a slot that
+ * the command may not use.
+ */
 function reach(call: ServerCall, patterns: readonly KeyPattern[], elements: readonly string[]): boolean {
   const keys = patterns.flatMap((pattern) => elements.flatMap((element) => pattern.keyFor(element) ?? []));
   return call.reach(keys);
@@ -85,7 +94,7 @@ function sort(call: ServerCall, mayStore: boolean): void {
   const { by, get, storeKey } = options;
   const isUnsorted = by !== undefined && !by.hasStar;
   let ordered: readonly string[] | string;
-  // A set has no order of its own: two servers would store different lists.
+  // A set has no defined order, so sort it anyway. Otherwise two servers could store different lists.
   if (isUnsorted && call.typeOf(argv[1]) === SET)
     ordered = sorted(call, elements, { ...options, by: undefined, isAlpha: true });
   else if (isUnsorted) ordered = options.isDescending ? elements.toReversed() : elements;

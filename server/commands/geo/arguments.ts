@@ -5,7 +5,7 @@ import type { Shape } from './shape.js';
 
 const METRES: Readonly<Record<string, number>> = { m: 1, km: 1000, ft: 0.3048, mi: 1609.34 };
 
-/** How many metres the unit has, or an error line. */
+/** Returns the length of the unit in metres, or an error line. */
 export function parseUnit(text: string): number | string {
   const unit = text.toLowerCase();
   return Object.hasOwn(METRES, unit)
@@ -22,14 +22,14 @@ export function parsePosition(longitudeText: string, latitudeText: string): Posi
   return `ERR invalid longitude,latitude pair ${fixed(longitude)},${fixed(latitude)}`;
 }
 
-/** C's `%f`. */
+/** Formats a number like C's `%f`. */
 function fixed(n: number): string {
   if (!Number.isFinite(n)) return n > 0 ? 'inf' : '-inf';
   if (Math.abs(n) < 1e21) return (Object.is(n, -0) ? '-' : '') + n.toFixed(6);
   return `${BigInt(n)}.000000`;
 }
 
-/** A shape, and how many metres the unit has in which its size was given. */
+/** A search shape, and the length in metres of the unit that the client used for its size. */
 export interface Sized {
   readonly shape: Shape;
   readonly metres: number;

@@ -1,13 +1,13 @@
 /**
- * Where a member is stands in its score: the world is halved 26 times by longitude and 26 times by latitude,
- * and the bits that say which half are taken in turn, longitude first. So the members of any cell of the way
- * there follow each other in the sorted set.
+ * A cell of the geohash grid. A member's score encodes its position: the world is halved 26 times by
+ * longitude and 26 times by latitude, and the resulting bits are interleaved, longitude first. So the members
+ * of a cell of any size are adjacent in the sorted set.
  */
 export interface Cell {
-  /** Which column and which row, counted from the south-west. */
+  /** The cell's column (`x`) and row (`y`), counted from the south-west. */
   readonly x: number;
   readonly y: number;
-  /** How often the world was halved each way. */
+  /** The precision: the grid has 2^step columns and 2^step rows. */
   readonly step: number;
 }
 
@@ -24,7 +24,7 @@ export interface Area {
   readonly north: number;
 }
 
-/** What a map in the Mercator projection shows: nothing can be at the poles. */
+/** The area of valid positions. It is that of a Mercator map, which excludes the poles. */
 export const WORLD: Area = { west: -180, east: 180, south: -85.05112878, north: 85.05112878 };
 export const FINEST_STEP = 26;
 const LOW_BITS = 13;
@@ -46,7 +46,7 @@ export function areaOf({ x, y, step }: Cell): Area {
   };
 }
 
-/** The edge between two of so many columns. */
+/** Returns the longitude of the western edge of column `x`, in a grid with this many columns. */
 function meridian(x: number, columns: number): number {
   return WORLD.west + (x / columns) * (WORLD.east - WORLD.west);
 }
@@ -55,12 +55,15 @@ function parallel(y: number, rows: number): number {
   return WORLD.south + (y / rows) * (WORLD.north - WORLD.south);
 }
 
-/** Redis counts in 32 bits, and comes so far with scores that are no positions. */
+/**
+ * Returns the next column or row, wrapping at 32 bits as Redis does. Only scores that are not valid positions
+ * get that far.
+ */
 function next(at: number): number {
   return at === 2 ** 32 - 1 ? 0 : at + 1;
 }
 
-/** The lowest score of the cell; those of other cells begin `scoresIn` above it. */
+/** Returns the lowest score in the cell. The cell covers `scoresIn(cell)` consecutive scores from there. */
 export function firstScore({ x, y, step }: Cell): number {
   const finer = 2 ** (FINEST_STEP - step);
   return interleaved(x * finer, y * finer);
@@ -74,7 +77,7 @@ export function scoreAt(position: Position): number {
   return firstScore(cellAt(position, FINEST_STEP));
 }
 
-/** The middle of the smallest cell that the score names; any score names one. */
+/** Returns the centre of the smallest cell that the score encodes. Every score decodes to some position. */
 export function positionOf(score: number): Position {
   const { x, y } = separated(score);
   const longitude = (meridian(x, FINEST_CELLS) + meridian(next(x), FINEST_CELLS)) / 2;
@@ -90,7 +93,8 @@ function within(value: number, least: number, most: number): number {
 }
 
 /**
- * Of numbers up to 2^26, both included: who stands on the eastern or northern edge is beyond the last cell.
+ * Interleaves the bits of a column and a row. Each may be up to 2^26 inclusive, because a position on the
+ * eastern or northern edge lies just past the last cell.
  */
 function interleaved(x: number, y: number): number {
   const high = spread(x >>> LOW_BITS) * 2 + spread(y >>> LOW_BITS);
@@ -98,7 +102,7 @@ function interleaved(x: number, y: number): number {
   return high * 4 ** LOW_BITS + low;
 }
 
-/** Puts a zero between any two bits of at most 16. */
+/** Inserts a zero bit between adjacent bits of a number of at most 16 bits. */
 function spread(bits: number): number {
   let n = bits;
   n = (n | (n << 8)) & 0x00ff00ff;
@@ -127,7 +131,7 @@ function separatedBits(bits: bigint): { readonly x: number; readonly y: number }
   };
 }
 
-/** Takes every second bit of 32, beginning with the lowest. */
+/** Packs the even-numbered bits of a 32-bit number into 16 bits. This is the inverse of `spread`. */
 function gathered(bits: number): number {
   let n = bits & 0x55555555;
   n = (n | (n >>> 1)) & 0x33333333;
@@ -136,7 +140,10 @@ function gathered(bits: number): number {
   return (n | (n >>> 8)) & 0xffff;
 }
 
-/** As the processors that Redis runs on convert it: ZADD may have given any score. */
+/**
+ * Converts a score to an unsigned 64-bit integer as Redis's C cast does on common processors. ZADD may have
+ * stored a score outside that range.
+ */
 function asUint64(score: number): bigint {
   if (score >= 2 ** 64) return 0n;
   if (score < -(2 ** 63)) return 2n ** 63n;

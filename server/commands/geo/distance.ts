@@ -1,6 +1,6 @@
 import type { Position } from './cell.js';
 
-/** The quadratic mean, as Redis has it. */
+/** The Earth's quadratic mean radius in metres, as in Redis. */
 export const EARTH_RADIUS_M = 6372797.560856;
 
 export function radians(degrees: number): number {
@@ -11,7 +11,7 @@ export function degrees(angle: number): number {
   return angle / (Math.PI / 180);
 }
 
-/** In metres, by the haversine formula. */
+/** Returns the distance between two positions in metres, by the haversine formula. */
 export function distance(a: Position, b: Position): number {
   const v = Math.sin((radians(b.longitude) - radians(a.longitude)) / 2);
   if (v === 0) return latitudeDistance(a, b);

@@ -10,7 +10,7 @@ import { geohashText } from './geohash-text.js';
 import { searchCommands } from './search-rows.js';
 import { writeDistance, writePosition } from './write.js';
 
-/** A ZADD whose scores are positions. */
+/** Runs GEOADD as a ZADD whose scores encode the positions. */
 function geoadd(call: Call): void {
   const { argv, reply } = call;
   const isOption = (word: string): boolean => /^(nx|xx|ch)$/i.test(word);
@@ -39,7 +39,10 @@ function geodist(call: Call): void {
   writeDistance(reply, distance(positionOf(from), positionOf(to)) / metres);
 }
 
-/** One answer for each member; null for those that are not there. */
+/**
+ * Replies with an array that has one item per member in the arguments. Calls `write` with the member's score,
+ * or `none` if the member is missing.
+ */
 function ofEach(call: Call, write: (score: number) => void, none: () => void): void {
   const [, key, ...members] = call.argv;
   const set = call.elements(key, SORTED_SET);
@@ -53,7 +56,7 @@ function ofEach(call: Call, write: (score: number) => void, none: () => void): v
 
 const COMMON = { keys: ONE_KEY, since: '3.2.0', group: 'geo' } as const;
 
-/** Members of sorted sets by where they are. */
+/** The geospatial commands, which store positions as the scores of a sorted set. */
 export const geoCommands: readonly CommandSpec[] = [
   {
     ...COMMON,

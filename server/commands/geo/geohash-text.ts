@@ -1,12 +1,12 @@
 import { cellAt, FINEST_STEP, firstScore, type Position } from './cell.js';
 
 const ALPHABET = '0123456789bcdefghjkmnpqrstuvwxyz';
-/** A geohash divides the whole globe, poles included. */
+/** The area of a standard geohash, which includes the poles. */
 const GLOBE = { west: -180, east: 180, south: -90, north: 90 };
 
 /**
- * The text that geohash.org and others know. It has 55 bits, of which a score knows 52: the last digit is
- * always 0, as in Redis.
+ * Returns the standard geohash string of 11 characters, as on geohash.org. That needs 55 bits and a score has
+ * only 52, so the last character is always `0`, as in Redis.
  */
 export function geohashText(position: Position): string {
   const bits = BigInt(firstScore(cellAt(position, FINEST_STEP, GLOBE)));

@@ -1,8 +1,11 @@
-// Valkey's BYPOLYGON. Edges are straight lines on a map of longitudes and latitudes.
+// Geometry for Valkey's BYPOLYGON search. Edges are straight lines on a flat map of longitudes and latitudes.
 import { type Area, type Position, WORLD } from './cell.js';
 import { degrees, radians } from './distance.js';
 
-/** The even-odd rule: a ray from inside to the east crosses an odd number of edges. */
+/**
+ * Returns true if the position is inside the polygon by the even-odd rule: a ray from it to the east crosses
+ * an odd number of edges.
+ */
 export function isInside(corners: readonly Position[], { longitude, latitude }: Position): boolean {
   let crossings = 0;
   let previous = corners[corners.length - 1];
@@ -15,7 +18,10 @@ export function isInside(corners: readonly Position[], { longitude, latitude }: 
   return crossings % 2 === 1;
 }
 
-/** The mean of the corners as directions from the Earth's centre. Distances count from there. */
+/**
+ * Returns the polygon's centre, from which a search measures distances. It is the mean of the corners as
+ * vectors from the Earth's centre.
+ */
 export function centreOf(corners: readonly Position[]): Position {
   const sum = (term: (longitude: number, latitude: number) => number): number =>
     corners.reduce((all, one) => all + term(radians(one.longitude), radians(one.latitude)), 0);

@@ -4,41 +4,48 @@ import { parseBox, parsePosition, parseRadius, type Sized } from './arguments.js
 import type { Position } from './cell.js';
 import { centreOf } from './polygon.js';
 
-/** What a command is, besides the search that all have in common. */
+/** Describes how one geo search command differs from the others. */
 export interface Variant {
   /**
-   * GEORADIUS and GEORADIUSBYMEMBER have centre and radius before their options, and may say where to store
-   * what is found.
+   * Set for GEORADIUS (`position`) and GEORADIUSBYMEMBER (`member`), whose centre and radius come before the
+   * options. It is undefined for GEOSEARCH and GEOSEARCHSTORE.
    */
   readonly centre?: 'position' | 'member';
   readonly mayStore?: true;
-  /** GEOSEARCHSTORE always stores. */
+  /** Set for GEOSEARCHSTORE, which always stores its result in the key `argv[1]`. */
   readonly stores?: true;
 }
 
 export interface Search {
-  /** Undefined: there is no key, and so nothing to be found. */
+  /**
+   * The centre of the search. It is undefined if the centre is a member and the key is missing, so that
+   * nothing can be found.
+   */
   readonly centre: Position | undefined;
   readonly sized: Sized | undefined;
   readonly storeKey: string | undefined;
-  /** Store distances in place of scores. */
+  /** True if the stored members get their distances as scores (STOREDIST), instead of their positions. */
   readonly storesDistance: boolean;
   readonly withDistance: boolean;
   readonly withHash: boolean;
   readonly withPosition: boolean;
   readonly order: 'asc' | 'desc' | undefined;
-  /** 0: all. */
+  /** The most results to return, or 0 for no limit. */
   readonly count: number;
-  /** Whichever are found first. */
+  /**
+   * True with ANY: the search returns the first `count` matches that it finds, which need not be the nearest.
+   */
   readonly any: boolean;
 }
 
-/** Where a member is; undefined: there is no such member. */
+/** Returns a member's position, or undefined if there is no such member. */
 export type Find = (member: string) => Position | undefined;
 
 const NO_MEMBER = 'ERR could not decode requested zset member';
 
-/** Reads a search's arguments in their order, and refuses the first that is wrong, as Redis does. */
+/**
+ * Parses the arguments of a geo search from left to right, and reports the first invalid one, as Redis does.
+ */
 export class SearchParser {
   private centre: Position | undefined;
   private sized: Sized | undefined;
@@ -51,14 +58,14 @@ export class SearchParser {
   private readonly flags = new Set<string>();
   private at = 0;
 
-  /** `find`: undefined where there is no key. */
+  /** `find` is undefined if the key is missing. */
   constructor(
     private readonly argv: readonly string[],
     private readonly variant: Variant,
     private readonly find: Find | undefined,
   ) {}
 
-  /** The search, or an error line. */
+  /** Returns the parsed search, or an error line. */
   parse(): Search | string {
     const { argv, variant, flags } = this;
     this.at = 2;
@@ -80,7 +87,10 @@ export class SearchParser {
     };
   }
 
-  /** GEORADIUS key longitude latitude radius unit, GEORADIUSBYMEMBER key member radius unit. */
+  /**
+   * Parses the centre and radius that come before the options of GEORADIUS and GEORADIUSBYMEMBER. Returns an
+   * error line, or undefined on success.
+   */
   private fixedArguments(): string | undefined {
     const { argv } = this;
     switch (this.variant.centre) {
@@ -124,7 +134,10 @@ export class SearchParser {
     }
   }
 
-  /** What only GEOSEARCH and GEOSEARCHSTORE have. */
+  /**
+   * Parses a FROM or BY option, which only GEOSEARCH and GEOSEARCHSTORE have. Returns an error line, or
+   * undefined on success.
+   */
   private searchOption(option: string, following: number): string | undefined {
     const { argv, from, by } = this;
     const at = this.at;

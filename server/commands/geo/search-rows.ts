@@ -30,7 +30,7 @@ const RADIUS_ROWS: readonly RadiusRow[] = [
   },
 ];
 
-/** The older commands, each with one that only reads. */
+/** Builds GEORADIUS or GEORADIUSBYMEMBER, together with its read-only `_RO` variant. */
 function radiusRows({ name, centre, from, summary }: RadiusRow): readonly CommandSpec[] {
   const firstOption = centre === 'position' ? 6 : 5;
   const syntax = `key ${from} radius <M | KM | FT | MI> ${WITH} ${COUNT}`;

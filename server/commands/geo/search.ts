@@ -13,14 +13,14 @@ interface Found {
   readonly member: string;
   readonly score: number;
   readonly position: Position;
-  /** From the centre, in metres. */
+  /** The distance from the centre of the search, in metres. */
   readonly away: number;
 }
 
-/** The memory of a position and a distance. */
+/** The estimated memory for a result's position and distance, in bytes. */
 const FOUND_BYTES = 100;
 
-/** GEOSEARCH, GEORADIUS and their kin. */
+/** Runs GEOSEARCH, GEORADIUS or one of their variants. */
 export function search(call: Call, variant: Variant): void {
   const { argv, reply } = call;
   const set = call.elements(argv[variant.stores ? 2 : 1], SORTED_SET);
@@ -64,7 +64,7 @@ function* within(members: Members, centre: Position, shape: Shape): Generator<Fo
   }
 }
 
-/** Those with scores from `least` on and below `end`. */
+/** Returns the members whose scores are at least `least` and less than `end`. */
 function between(members: Members, least: number, end: number): Iterable<Scored> {
   const last = members.rankWhere(([, score]) => score >= end);
   return members.walk(
@@ -89,7 +89,10 @@ function writeFound(
   }
 }
 
-/** The source, and where the last STORE or STOREDIST among the options puts what is found. */
+/**
+ * Builds the `keysOf` of a GEORADIUS command. It returns the source key, and the key of each STORE or
+ * STOREDIST option.
+ */
 export function keysOfRadius(firstOption: number): (argv: readonly string[], db: number) => KeyRef[] {
   return (argv, db) => {
     const keys = [argv[1]];

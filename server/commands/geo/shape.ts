@@ -2,16 +2,19 @@ import { type Area, areaOf, type Cell, cellAt, FINEST_STEP, type Position } from
 import { degrees, distance, EARTH_RADIUS_M, latitudeDistance, radians } from './distance.js';
 import { areaAround, isInside } from './polygon.js';
 
-/** What is searched around a position; lengths in metres. */
+/** The area of a geo search: a circle or box around the centre, or a polygon. Lengths are in metres. */
 export type Shape =
   | { readonly radius: number }
   | { readonly width: number; readonly height: number }
   | { readonly corners: readonly Position[] };
 
-/** Half the Earth's girth on a Mercator map, in metres. */
+/** Half the Earth's circumference on a Mercator map, in metres. */
 const MERCATOR_MAX = 20037726.37;
 
-/** How far a position is from the centre; undefined: it is outside. */
+/**
+ * Returns the position's distance from the centre in metres, or undefined if the position is outside the
+ * shape.
+ */
 export function distanceWithin(shape: Shape, centre: Position, position: Position): number | undefined {
   if ('corners' in shape) return isInside(shape.corners, position) ? distance(centre, position) : undefined;
   if ('radius' in shape) {
@@ -25,8 +28,8 @@ export function distanceWithin(shape: Shape, centre: Position, position: Positio
 }
 
 /**
- * The cells that cover the shape, nine at most, in the order in which Redis goes through them: a search that
- * is not sorted shows it.
+ * Returns up to nine cells that cover the shape. They are in the order in which Redis visits them, because
+ * unsorted results reveal that order.
  */
 export function cellsAround(centre: Position, shape: Shape): readonly Cell[] {
   const bounds = boundsOf(centre, shape);
@@ -48,7 +51,7 @@ export function cellsAround(centre: Position, shape: Shape): readonly Cell[] {
   return [...cells.values()];
 }
 
-/** The cell itself and its neighbours: north, south, east, west, and those between. */
+/** The offsets of a cell itself and of its neighbours: north, south, east, west, and then the diagonals. */
 const WAYS: readonly (readonly [x: number, y: number])[] = [
   [0, 0],
   [0, 1],
@@ -61,13 +64,13 @@ const WAYS: readonly (readonly [x: number, y: number])[] = [
   [-1, -1],
 ];
 
-/** Behind the edge of the world it begins anew. */
+/** Returns the neighbouring cell at this offset, wrapping around at the edges of the world. */
 function beside({ x, y, step }: Cell, [east, north]: readonly [number, number]): Cell {
   const moved = (at: number, by: number): number => (by === 0 ? at : (at + by + 2 ** step) % 2 ** step);
   return { x: moved(x, east), y: moved(y, north), step };
 }
 
-/** Whether the neighbours reach as far as the bounds. */
+/** Returns true if the cell and its neighbours together cover the bounds. */
 function reaches(cell: Cell, bounds: Area): boolean {
   const [north, south, east, west] = WAYS.slice(1, 5).map((way) => areaOf(beside(cell, way)));
   return (
@@ -83,7 +86,7 @@ function boundsOf({ longitude, latitude }: Position, shape: Shape): Area {
   const isCircle = 'radius' in shape;
   const up = degrees((isCircle ? shape.radius : shape.height / 2) / EARTH_RADIUS_M);
   const along = (isCircle ? shape.radius : shape.width / 2) / EARTH_RADIUS_M;
-  // A degree of longitude is shortest where it is nearest to the pole.
+  // Use the shape's latitude nearest to the pole, where a degree of longitude is shortest.
   const nearest = latitude < 0 ? latitude - up : latitude + up;
   const aside = degrees(along / Math.cos(radians(nearest)));
   return {
@@ -94,7 +97,10 @@ function boundsOf({ longitude, latitude }: Position, shape: Shape): Area {
   };
 }
 
-/** From the centre to the farthest corner of the shape's bounds, in metres. */
+/**
+ * Returns a circle's radius, or the distance from the centre to the farthest corner of another shape's
+ * bounding box, in metres.
+ */
 function reachOf(centre: Position, shape: Shape): number {
   if ('radius' in shape) return shape.radius;
   if ('width' in shape) return Math.sqrt((shape.width / 2) ** 2 + (shape.height / 2) ** 2);
@@ -106,7 +112,7 @@ function reachOf(centre: Position, shape: Shape): number {
   );
 }
 
-/** The finest step whose cells are still about as large as the shape. */
+/** Returns the finest grid precision (`Cell.step`) whose cells are still about as large as the shape. */
 function stepFor(centre: Position, shape: Shape): number {
   let reach = reachOf(centre, shape);
   if (reach === 0) return FINEST_STEP;

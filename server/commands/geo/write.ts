@@ -2,7 +2,7 @@ import type { ReplyWriter } from '../../connections/resp/index.js';
 import { scoreText } from '../../formats/index.js';
 import type { Position } from './cell.js';
 
-/** With four digits behind the point, whatever the unit. */
+/** Writes a distance with four decimal places, whatever its unit. */
 export function writeDistance(reply: ReplyWriter, distance: number): void {
   reply.bulk(fixedPoint(distance));
 }
@@ -12,7 +12,10 @@ export function writePosition(reply: ReplyWriter, { longitude, latitude }: Posit
   for (const one of [longitude, latitude]) reply.double(scoreText(one));
 }
 
-/** Redis rounds the product, so 0.00005 becomes 0.0000 or 0.0001 by what is left of it there. */
+/**
+ * Formats a number with four decimal places. Like Redis, it multiplies by 10,000 in floating point and rounds
+ * the product half to even.
+ */
 function fixedPoint(n: number): string {
   const digits = String(halfToEven(n * 10_000)).padStart(5, '0');
   return `${digits.slice(0, -4)}.${digits.slice(-4)}`;

@@ -11,7 +11,7 @@ import {
 } from './field-arguments.js';
 
 const PER_FIELD = 'O(N) for N named fields';
-/** What is replied for a field. */
+/** The codes that the field expiry commands reply for each field. */
 const NO_FIELD = -2;
 const NO_EXPIRY = -1;
 const NOT_CHANGED = 0;
@@ -48,7 +48,10 @@ export const expireFieldCommands: readonly CommandSpec[] = [
   ttlRow('hpexpiretime', 'Tells when fields of a hash expire, in Unix milliseconds', (expireAt) => expireAt),
 ];
 
-/** `relative`: the number counts from now, not from 1970. */
+/**
+ * Builds HEXPIRE or a variant. If `relative` is true, its argument is a duration. Otherwise it is a Unix
+ * time.
+ */
 function expireRow(name: string, unitMs: number, relative: boolean, when: string): CommandSpec {
   const unit = unitMs === 1 ? 'milliseconds' : 'seconds';
   return {
@@ -84,7 +87,7 @@ interface ExpireOptions {
   readonly condition: ExpireCondition;
 }
 
-/** HEXPIRE's options from `argv[3]` on, in any order, or an error line. */
+/** Parses HEXPIRE's options from `argv[3]` on, in any order. Returns them, or an error line. */
 export function parseExpireOptions(argv: readonly string[]): ExpireOptions | string {
   const given = { nx: false, xx: false, gt: false, lt: false };
   let fields: readonly string[] | undefined;
@@ -125,10 +128,16 @@ function ttlRow(
   };
 }
 
-/** What is replied for a field, and when it expires from here on; null: it is removed. */
+/**
+ * The reply for one field, and its new expiry in Unix ms. An expiry of 0 means never, null deletes the field,
+ * and undefined leaves it unchanged.
+ */
 type Outcome = readonly [reply: number, expireAt?: number | null];
 
-/** Answers for all fields that the command names. */
+/**
+ * Parses the FIELDS argument, and then applies and replies with the outcome for each field. `outcomeOf`
+ * receives the field's current expiry.
+ */
 function eachField(call: Call, outcomeOf: (expireAt: number) => Outcome): void {
   const hash = call.elements(call.argv[1], HASH);
   const fields = parseFields(call.argv);
@@ -136,7 +145,10 @@ function eachField(call: Call, outcomeOf: (expireAt: number) => Outcome): void {
   else answerFields(call, hash, fields, outcomeOf);
 }
 
-/** A field that is named twice is looked at as the first time has left it. */
+/**
+ * Applies the outcome for each field and replies with its code. If a field is named twice, the second
+ * occurrence sees the effect of the first.
+ */
 function answerFields(
   call: Call,
   hash: Elements,

@@ -10,7 +10,10 @@ import {
 } from './field-arguments.js';
 import { removeFields } from './set-fields.js';
 
-/** What an expiry's number counts, ms, and whether it counts from now. */
+/**
+ * For each expiry option: its unit in ms, and whether its argument is a duration (true) or a Unix time
+ * (false).
+ */
 const UNITS: ReadonlyMap<string, readonly [unitMs: number, relative: boolean]> = new Map([
   ['ex', [1000, true]],
   ['px', [1, true]],
@@ -19,20 +22,22 @@ const UNITS: ReadonlyMap<string, readonly [unitMs: number, relative: boolean]> =
 ]);
 
 interface Options {
-  /** What follows FIELDS and its number: fields, or fields and values. */
+  /**
+   * The arguments after `FIELDS numfields`: fields for HGETEX, or alternating fields and values for HSETEX.
+   */
   readonly fields: readonly string[];
-  /** Unix ms; undefined: nothing was said. */
+  /** The expiry in Unix ms, or undefined if no time was given. */
   readonly expireAt: number | undefined;
-  /** PERSIST, or KEEPTTL. */
+  /** True if PERSIST (HGETEX) or KEEPTTL (HSETEX) was given. */
   readonly keyword: boolean;
   readonly condition: 'fnx' | 'fxx' | undefined;
-  /** Valkey's condition on the key. */
+  /** Valkey's condition on the whole key: it must not exist (`nx`), or must exist (`xx`). */
   readonly presence: 'nx' | 'xx' | undefined;
-  /** Where the unit of the expiry stands. */
+  /** The index in `argv` of the EX, PX, EXAT or PXAT option. The list is empty if there is none. */
   readonly places: readonly number[];
 }
 
-/** How HGETEX and HSETEX differ. */
+/** The differences in syntax between HGETEX and HSETEX. */
 interface Form {
   readonly command: string;
   readonly keyword: 'PERSIST' | 'KEEPTTL';
@@ -40,7 +45,7 @@ interface Form {
   readonly conditions: boolean;
 }
 
-/** The options from `argv[2]` on, in any order, or an error line. */
+/** Parses the options of HGETEX or HSETEX from `argv[2]` on, in any order. Returns them, or an error line. */
 function parseOptions(argv: readonly string[], now: number, form: Form): Options | string {
   const onlyOne = `ERR Only one of EX, PX, EXAT, PXAT or ${form.keyword} arguments can be specified`;
   let fields: readonly string[] | undefined;

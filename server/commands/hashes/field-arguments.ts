@@ -2,15 +2,15 @@ import { Errors } from '../../connections/resp/index.js';
 import { parseInt64 } from '../../formats/index.js';
 import { expiryTime } from '../generic/expire-time.js';
 
-/** Redis keeps a field's time in 46 bits. */
+/** The latest expiry that a field may have, in Unix ms. Redis's limit is 46 bits. */
 const LATEST_EXPIRY_MS = 2 ** 46 - 1;
 const MAX_INT = 2 ** 31 - 1;
 export const WRONG_COUNT = 'ERR wrong number of arguments';
 export const FIELDS_TWICE = 'ERR FIELDS keyword specified multiple times';
 
 /**
- * `FIELDS numfields field [field ...]` to the end of the command, as HTTL, HPERSIST and HGETDEL have it; or
- * an error line.
+ * Parses `FIELDS numfields field [field ...]` from `argv[2]` to the end, as in HTTL, HPERSIST and HGETDEL.
+ * Returns the fields, or an error line.
  */
 export function parseFields(argv: readonly string[]): readonly string[] | string {
   if (argv[2].toLowerCase() !== 'fields')
@@ -21,13 +21,16 @@ export function parseFields(argv: readonly string[]): readonly string[] | string
   return argv.slice(4);
 }
 
-/** How many fields follow; undefined where it is no such number. */
+/** Parses `numfields`. Returns undefined unless it is an integer from 1 to 2^31 - 1. */
 export function parseFieldCount(text: string): number | undefined {
   const count = parseInt64(text);
   return count === undefined || count < 1 || count > MAX_INT ? undefined : Number(count);
 }
 
-/** When fields expire, Unix ms, from a number in `unitMs` steps from `base`; or an error line. */
+/**
+ * Parses a field's expiry argument. Returns `base` plus that number times `unitMs`, as a Unix time in ms, or
+ * an error line.
+ */
 export function parseFieldExpiry(
   text: string,
   unitMs: number,

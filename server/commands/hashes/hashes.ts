@@ -39,7 +39,7 @@ const hrandfield: CommandSpec = {
   },
 };
 
-/** Fields and their values. */
+/** All hash commands. */
 export const hashCommands: readonly CommandSpec[] = [
   ...setFieldCommands,
   ...readFieldCommands,

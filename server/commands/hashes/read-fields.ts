@@ -11,7 +11,7 @@ import { replyEach } from '../collections/many-elements.js';
 
 const WHOLE = 'O(N) for a hash of N fields';
 
-/** A read of one hash. */
+/** Builds a read-only command on one hash. `answer` writes the reply. */
 function readRow(
   name: string,
   facts: Pick<

@@ -3,8 +3,8 @@ import { Errors } from '../../connections/resp/index.js';
 import { ahead, among, type Call, type CommandSpec, ONE_KEY } from '../../execution/table/index.js';
 
 /**
- * Sets fields and returns how many are new; undefined: the arguments are no pairs, and that has been
- * answered.
+ * Sets the fields in the arguments, and returns how many are new. If a field lacks its value, it writes an
+ * error reply and returns undefined.
  */
 function setFields(call: Call, command: string): number | undefined {
   const { argv, reply } = call;
@@ -25,7 +25,7 @@ function setFields(call: Call, command: string): number | undefined {
   return added;
 }
 
-/** Fields that are there, each once. */
+/** Removes fields from the command's hash. Each name must exist, and appear only once. */
 export function removeFields(call: Call, names: Iterable<string>): void {
   const edits = Array.from(names, (name) => ({ name, to: null }));
   if (edits.length > 0) call.edit(call.argv[1], HASH, edits);

@@ -46,10 +46,16 @@ function runsText(sketch: Sketch): string {
 }
 
 const MOST_ELEMENTS = 100_000;
-/** The standard error is 0.81 %: six times that nobody sees by chance. */
+/**
+ * The largest relative error that PFSELFTEST accepts: six times the standard error of 0.81 %, which chance
+ * practically never exceeds.
+ */
 const MOST_ERROR = 6 * 0.0081;
 
-/** What is wrong with the estimates of numbers of elements up to many, in both encodings; null: nothing. */
+/**
+ * Checks that the sparse and dense encodings agree, and that their estimates are accurate, for up to
+ * `MOST_ELEMENTS` elements. Returns a description of the first failure, or null.
+ */
 function selfTest(): string | null {
   const [sparse, dense] = [Sketch.empty(), Sketch.empty()];
   dense.makeDense();

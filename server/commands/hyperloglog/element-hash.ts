@@ -1,8 +1,8 @@
 import { REGISTERS } from '../../../storage/values/index.js';
 
 /**
- * MurmurHash64A (Austin Appleby) with Redis's seed. A number of 64 bits is two of 32 here, because BigInt
- * takes ten times as long.
+ * The constants of MurmurHash64A (Austin Appleby), with Redis's seed. Each 64-bit number is held as two
+ * 32-bit halves, because BigInt is ten times slower.
  */
 const M_HIGH = 0xc6a4a793;
 const M_LOW = 0x5bd1e995;
@@ -10,7 +10,7 @@ const SEED = 0xadc83b19;
 const REGISTER_BITS = 14;
 const COUNTED_BITS = 64 - REGISTER_BITS;
 
-/** What the last multiplication gave. */
+/** The high and low halves of the 64-bit working value. `multiply` stores its result here. */
 let high = 0;
 let low = 0;
 
@@ -25,7 +25,7 @@ function multiply(aHigh: number, aLow: number): void {
   high = (carry + Math.imul(aHigh, M_LOW) + Math.imul(aLow, M_HIGH)) | 0;
 }
 
-/** `h ^= h >> 47` of what was multiplied. */
+/** Applies `h ^= h >> 47` to the 64-bit value in `high` and `low`. */
 function fold(): void {
   low ^= high >>> 15;
 }
@@ -37,8 +37,8 @@ function word(text: string, at: number, end: number): number {
 }
 
 /**
- * The register that counts the element, and how high it raises it: where the first 1 is in the rest of the
- * element's hash.
+ * Hashes an element. Returns the HyperLogLog register that the lowest 14 bits select, and the value for that
+ * register: one more than the number of trailing zeros in the remaining bits.
  */
 export function placeOf(element: string): { readonly register: number; readonly value: number } {
   const { length } = element;
@@ -67,7 +67,10 @@ export function placeOf(element: string): { readonly register: number; readonly 
   return { register: low & (REGISTERS - 1), value: 1 + zerosBehind() };
 }
 
-/** How many zeros stand before the first 1 above the bits that name the register. */
+/**
+ * Counts the trailing zeros of the hash in `high` and `low`, ignoring the lowest 14 bits, which select the
+ * register.
+ */
 function zerosBehind(): number {
   const rest = (low >>> REGISTER_BITS) | (high << (32 - REGISTER_BITS));
   if (rest !== 0) return trailingZeros(rest);

@@ -1,12 +1,12 @@
 import { REGISTERS } from '../../../storage/values/index.js';
 
-/** The highest value of a register is one more. */
+/** The number of hash bits that do not select the register. A register's highest value is Q + 1. */
 const Q = 50;
 const ALPHA = 1 / (2 * Math.LN2);
 
 /**
- * How many elements were counted, by the registers alone (Ertl, "New cardinality estimation algorithms for
- * HyperLogLog sketches", 2017).
+ * Estimates the number of distinct elements from the HyperLogLog registers (Ertl, "New cardinality estimation
+ * algorithms for HyperLogLog sketches", 2017).
  */
 export function estimated(registers: Uint8Array): number {
   const counts = new Array<number>(64).fill(0);

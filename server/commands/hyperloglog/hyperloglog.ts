@@ -45,11 +45,13 @@ function pfmerge(call: Call): void {
   reply.ok();
 }
 
-/** Of each register what it is in any of the keys, and whether one of them is dense. */
+/**
+ * Returns the maximum of each HyperLogLog register over the keys, and whether any key has the dense encoding.
+ */
 function highest(call: Call, keys: readonly string[]): { registers: Uint8Array; isDense: boolean } {
   const registers = new Uint8Array(REGISTERS);
   let isDense = false;
-  // One after the other: the first that is wrong says so.
+  // Check the keys in order, so that the first invalid one determines the error.
   for (const key of keys) {
     const sketch = readSketch(call, key);
     if (sketch === undefined) continue;
@@ -64,7 +66,10 @@ function highest(call: Call, keys: readonly string[]): { registers: Uint8Array; 
 const COMMON = { since: '2.8.9', group: 'hyperloglog' } as const;
 const UNION = 'Elements added on both sides of a partition all count';
 
-/** Counts different elements in at most 12 KB, with an error of 0.81 %. */
+/**
+ * The HyperLogLog commands. They count distinct elements in about 12 KB at most, with a standard error of
+ * 0.81 %.
+ */
 export const hyperloglogCommands: readonly CommandSpec[] = [
   {
     ...COMMON,

@@ -2,7 +2,10 @@ import { DamagedSketch, isSketch, Sketch } from '../../../storage/values/index.j
 import { CommandError } from '../../connections/resp/index.js';
 import { type Call, KEEP_EXPIRY, shortText } from '../../execution/table/index.js';
 
-/** What the key counts; undefined: there is none. Ends the command where it holds something else. */
+/**
+ * Returns the key's HyperLogLog, or undefined if the key is missing. Throws WRONGTYPE if the key holds
+ * anything else.
+ */
 export function readSketch(call: Call, key: string): Sketch | undefined {
   const value = call.read(key);
   if (value === undefined) return undefined;
@@ -12,12 +15,12 @@ export function readSketch(call: Call, key: string): Sketch | undefined {
   return Sketch.of(payload);
 }
 
-/** Puts it in the place of what the key held; its expiry stays. */
+/** Stores the HyperLogLog as the key's value, and keeps the key's expiry. */
 export function writeSketch(call: Call, key: string, sketch: Sketch): void {
   call.write(key, sketch.payload, KEEP_EXPIRY);
 }
 
-/** A command that says so where a HyperLogLog is damaged, and then changes nothing. */
+/** Wraps a handler so that a damaged HyperLogLog ends the command with an INVALIDOBJ error. */
 export function ofSketches(run: (call: Call) => void): (call: Call) => void {
   return (call) => {
     try {

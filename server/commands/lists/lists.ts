@@ -9,13 +9,13 @@ import { lposCommand } from './lpos.js';
 import { popCommands } from './pop.js';
 import { pushCommands } from './push.js';
 
-/** LREM's count has to have an opposite. */
+/** LREM refuses this count, because its negation does not fit into a signed 64-bit integer. */
 const LEAST_INTEGER = '-9223372036854775808';
 const MOST_REMOVED = 2n ** 63n - 1n;
 
 /**
- * The indexes of what lies from `start` to `stop`, both counted from the end when negative: the first, and
- * the one behind the last.
+ * Converts the inclusive indexes `start` and `stop` to a range within the list whose end is exclusive.
+ * Negative indexes count from the end.
  */
 function between({ size }: Elements, start: number, stop: number): readonly [from: number, to: number] {
   const from = Math.min(size, Math.max(0, start < 0 ? size + start : start));
@@ -27,7 +27,7 @@ function at(list: Elements, index: number): readonly [name: string, value: strin
   return from < 0 ? undefined : list.slice(from, from + 1)[0];
 }
 
-/** Elements by their index. */
+/** LLEN, LRANGE, LTRIM, LINDEX, LSET, LREM. */
 const indexCommands: readonly CommandSpec[] = [
   {
     name: 'llen',
@@ -100,7 +100,7 @@ const indexCommands: readonly CommandSpec[] = [
     run(call) {
       const { argv, reply } = call;
       const list = call.elements(argv[1], LIST);
-      // As in Redis a missing key is answered before the index is looked at.
+      // As in Redis, a missing key gives null even if the index is invalid.
       if (list.size === 0) return reply.null();
       const index = parseInteger(argv[2]);
       if (index === undefined) return reply.error(Errors.notInteger);
@@ -157,7 +157,7 @@ const indexCommands: readonly CommandSpec[] = [
   },
 ];
 
-/** Elements in an order of their own. */
+/** All list commands. */
 export const listCommands: readonly ServerCommandSpec[] = [
   ...pushCommands,
   ...popCommands,

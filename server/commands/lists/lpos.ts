@@ -4,15 +4,18 @@ import { type CommandSpec, ONE_KEY, walk } from '../../execution/table/index.js'
 import { parseInt64 } from '../../formats/index.js';
 
 interface Options {
-  /** The first match that counts, from the end when negative. */
+  /** RANK: the first match to return, counted from 1. A negative rank searches from the end of the list. */
   readonly rank: number;
-  /** undefined: one, told by itself; 0: all. */
+  /**
+   * COUNT: the most positions to return, or 0 for all. If undefined, the reply is a single position instead
+   * of an array.
+   */
   readonly count: number | undefined;
-  /** Elements looked at; 0: all. */
+  /** MAXLEN: the most elements to compare, or 0 for no limit. */
   readonly most: number;
 }
 
-/** The memory of a position in the reply. */
+/** The estimated memory for one position in the reply, in bytes. */
 const INDEX_BYTES = 64;
 /** C's LONG_MAX. */
 const MOST = 2n ** 63n - 1n;

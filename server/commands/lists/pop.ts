@@ -5,7 +5,7 @@ import { parseInt64 } from '../../formats/index.js';
 import { type PopOptions, parsePopOptions } from '../collections/pop-options.js';
 import { type End, push } from './push.js';
 
-/** Takes up to `count` elements from an end, the outermost first. */
+/** Removes up to `count` elements from one end of a list, and returns them with the outermost first. */
 export function pop(call: Call, key: string, end: End, count: number): readonly string[] {
   const list = call.elements(key, LIST);
   const { size } = list;
@@ -50,7 +50,10 @@ export const ENDS: ReadonlyMap<string, End> = new Map([
   ['right', 'last'],
 ]);
 
-/** From one list to the other, or to the other end of the same. */
+/**
+ * Pops an element from the list `from`, pushes it to the list `to`, and replies with it. Both may be the same
+ * list.
+ */
 export function move(call: Call, from: string, to: string, takenFrom: End, pushedTo: End): void {
   const list = call.elements(from, LIST);
   const { size } = list;
@@ -63,14 +66,17 @@ export function move(call: Call, from: string, to: string, takenFrom: End, pushe
       { at: pushedTo, to: value },
     ]);
   else {
-    // First, for it may be refused.
+    // Push before removing, because the push may be refused.
     push(call, to, pushedTo, [value]);
     call.edit(from, LIST, [{ name, to: null }]);
   }
   call.reply.bulk(value);
 }
 
-/** Pops from the first key that has something, and says from which; false: none has. */
+/**
+ * Pops from the first non-empty list, and replies with its key and the elements. If all lists are empty, it
+ * returns false without replying.
+ */
 export function popSome(call: Call, { keys, end, count }: PopOptions<End>): boolean {
   const { reply } = call;
   for (const key of keys) {

@@ -28,7 +28,10 @@ const spublish: ServerCommandSpec = {
   run: (call) => post(call, Kind.ShardChannel),
 };
 
-/** In a transaction or script, once that has taken place. */
+/**
+ * Publishes a message, and replies with the number of receivers. In a transaction or script, the message is
+ * sent only once that is certain to take effect.
+ */
 function post(call: ServerCall, kind: ChannelKind): void {
   const [, channel, message] = call.argv;
   const { subscribers } = call.server;

@@ -94,7 +94,10 @@ const pubsub = container('pubsub', 'Describes channels and subscriptions', '2.8.
   { ...help, group: 'pubsub' },
 ]);
 
-/** Of all nodes. A client of a Redis Cluster may ask each node and add up: then of this one. */
+/**
+ * Returns the subscriptions of all nodes. With `cluster-redirects yes` it returns only this node's, because a
+ * cluster client may ask every node and add up the counts.
+ */
 function listenersOf({ subscribers, settings }: ServerContext): Listeners[] {
   const [own, ...others] = subscribers.cluster.everywhere();
   return settings.values.clusterRedirects === 'yes' ? [own] : [own, ...others];
@@ -130,7 +133,7 @@ function count({ argv, reply, server }: ServerCall, kind: ChannelKind): void {
   }
 }
 
-/** SUBSCRIBE, PUBLISH, PUBSUB and what belongs to them. */
+/** All publish and subscribe commands. */
 export const pubsubCommands: readonly ServerCommandSpec[] = [
   ...subscribeCommands,
   ...publishCommands,

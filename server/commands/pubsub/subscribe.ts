@@ -2,14 +2,17 @@ import { type ChannelKind, Kind } from '../../connections/client/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
 import { type KeyPositions, NO_KEYS } from '../../execution/table/index.js';
 
-/** What of a row depends on the kind of its channels. */
+/**
+ * Describes the subscribe and unsubscribe commands for one kind of subscription: channels, patterns or shard
+ * channels.
+ */
 interface Family {
   readonly kind: ChannelKind;
-  /** Before `subscribe`. */
+  /** The letter before `subscribe` and `unsubscribe` in the commands' names. */
   readonly prefix: '' | 'p' | 's';
   readonly since: string;
   readonly keys: KeyPositions;
-  /** Of one, in the syntax. */
+  /** The name of one argument in the syntax line, such as `channel`. */
   readonly one: string;
   readonly listen: readonly [summary: string, complexity: string];
   readonly stop: readonly [summary: string, complexity: string];
@@ -68,7 +71,8 @@ function listenRow({ kind, prefix, since, keys, one, listen }: Family): ServerCo
         server.subscribers.subscribe(client, kind, channel);
         confirm(call, name, kind, channel);
       }
-      // Who has been told so gets everything that is published from then on, wherever.
+      // Reply only once the other nodes know of the subscription, so that the client gets messages that are
+      // published on any node after the reply.
       server.subscribers.cluster.whenHeard(() => late.done());
     },
   };
@@ -93,7 +97,7 @@ function stopRow({ kind, prefix, since, keys, one, stop }: Family): ServerComman
   };
 }
 
-/** One for each channel, with how many the connection has then. */
+/** Writes the confirmation for one channel, with the connection's resulting number of subscriptions. */
 function confirm(
   { client, reply }: ServerCall,
   what: string,
@@ -106,7 +110,7 @@ function confirm(
   reply.integer(client.subscriptions?.countWith(kind) ?? 0);
 }
 
-/** SUBSCRIBE, PSUBSCRIBE, SSUBSCRIBE and their opposites. */
+/** SUBSCRIBE, PSUBSCRIBE, SSUBSCRIBE and the matching unsubscribe commands. */
 export const subscribeCommands: readonly ServerCommandSpec[] = FAMILIES.flatMap((family) => [
   listenRow(family),
   stopRow(family),

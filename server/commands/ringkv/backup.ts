@@ -7,10 +7,10 @@ import { backupError } from '../server/backup.js';
 const SYNC: readonly string[] = ['sync'];
 
 /**
- * What `ringkv backup` sends: BEGIN, NEXT until the last piece, and END once the file is stored. Unlike SYNC
- * it can report progress, and say why a backup fails halfway.
+ * `ringkv backup` sends KV.BACKUP BEGIN, then NEXT until the last piece, and END once the file is stored.
+ * Unlike SYNC, this command can report progress, and say why a backup fails halfway.
  *
- * `KV.BACKUP NEXT` -> [bytes, keys so far, percent, notes]. The notes are null except in the last piece.
+ * NEXT replies with [bytes, keys so far, percent, notes]. The notes are null except in the last piece.
  */
 export const backupCommand: ServerCommandSpec = {
   name: 'kv.backup',
@@ -39,7 +39,8 @@ export const backupCommand: ServerCommandSpec = {
           );
     if (action !== 'begin' || (format !== 'redis-8' && format !== 'redis-7'))
       return reply.error(Errors.syntax);
-    // Rules that keep a user from SYNC mean to keep it from all keys and password hashes.
+    // Require the right to run SYNC. A rule that denies SYNC is meant to protect all keys and password
+    // hashes.
     const denied = refuseByRights(server, client, server.table.find(SYNC)!, SYNC);
     if (denied !== null) return reply.error(denied);
     if (server.topology() === null) return reply.error(server.formingText());

@@ -7,11 +7,12 @@ import { isVersionText, versionText } from './dots.js';
 const BAD_VERSION = 'ERR invalid version, expected a version returned by KV.GET';
 
 /**
- * `CAS key expected new`, `CAS key VERSION version new` -> 1 where it was swapped, else 0. The first compares
- * the value; the second the state that KV.GET has told of. As every write makes a new version, the second can
- * be sent again after an error that leaves open whether it was applied: it is never applied twice. With
- * `VERSION` and a fourth argument it is always the second; who compares values that may be that word asks for
- * `SET ... IFEQ`.
+ * Compare-and-set. It replies 1 if the key was set, and 0 otherwise. `CAS key expected new` compares the
+ * value, and `CAS key VERSION version new` compares the version that KV.GET returned.
+ *
+ * Every write makes a new version, so the second form is never applied twice, and can be retried after an
+ * error with an unknown outcome. `VERSION` followed by two or more arguments always selects the second form.
+ * To compare with a value that may be that word, use `SET ... IFEQ`.
  */
 export const casCommand: ServerCommandSpec = {
   name: 'cas',

@@ -9,7 +9,10 @@ function levelError(text: string): string {
   return `ERR unknown consistency level '${text.slice(0, 64)}', expected ${LEVELS}`;
 }
 
-/** `KV.CONSISTENCY [READ level] [WRITE level]`: for this connection. Without arguments: what it is now. */
+/**
+ * `KV.CONSISTENCY [READ level] [WRITE level]` sets this connection's consistency levels. Without arguments,
+ * it returns them.
+ */
 const consistency: ServerCommandSpec = {
   name: 'kv.consistency',
   arity: -1,
@@ -46,7 +49,7 @@ const consistency: ServerCommandSpec = {
   },
 };
 
-/** `KV.AT level command ...`: one command at a level of its own. */
+/** `KV.AT level command ...` runs one command at the given consistency level. */
 const at: ServerCommandSpec = {
   name: 'kv.at',
   arity: -3,
@@ -63,7 +66,7 @@ const at: ServerCommandSpec = {
     const level = parseLevel(call.argv[1]);
     if (level === undefined) return call.reply.error(levelError(call.argv[1]));
     const inner = call.argv.slice(2);
-    // A million of them in each other would not fit on the stack.
+    // Refuse nesting, because deeply nested KV.AT commands would overflow the stack.
     if (inner[0].toLowerCase() === 'kv.at') return call.reply.error('ERR KV.AT inside KV.AT is not allowed');
     const late = call.later();
     const { server } = call;

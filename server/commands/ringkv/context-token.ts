@@ -14,14 +14,14 @@ const FORMAT = 1;
 const ENTRY_BYTES = WRITER_BYTES + 8;
 const MAC_BYTES = 8;
 
-/** The key a token is of. */
+/** The key that a context token belongs to. */
 export interface TokenOf {
-  /** The stored database: SWAPDB moves the tokens along with their keys. */
+  /** The physical database number, so that a token stays valid for its key after SWAPDB. */
   readonly db: number;
   readonly key: string;
 }
 
-/** `''` for an empty context. */
+/** Encodes a key's causal context as a token for a client. An empty context gives `''`. */
 export function encodeToken(
   context: readonly number[],
   of: TokenOf,
@@ -40,7 +40,7 @@ export function encodeToken(
   return out.toString('base64url');
 }
 
-/** The context in a token; undefined when it is none, or one of another key. */
+/** Returns the causal context in a token, or undefined if the token is invalid or belongs to another key. */
 export function decodeToken(
   token: string,
   of: TokenOf,
@@ -49,7 +49,7 @@ export function decodeToken(
 ): readonly number[] | undefined {
   if (token === '') return [];
   const bytes = Buffer.from(token, 'base64url');
-  // Decoding skips what is no base64.
+  // `Buffer.from` skips characters that are not base64, so check that the bytes encode to the same token.
   if (bytes.toString('base64url') !== token) return undefined;
   const bodyBytes = bytes.length - MAC_BYTES;
   if (bodyBytes < 1 + ENTRY_BYTES || (bodyBytes - 1) % ENTRY_BYTES !== 0 || bytes[0] !== FORMAT)
@@ -66,7 +66,7 @@ export function decodeToken(
   return isOrdered(context, writers) ? context : undefined;
 }
 
-/** The writers of a context stand in their order, each once. */
+/** Returns true if the context's writers are in ascending order, without duplicates. */
 function isOrdered(context: readonly number[], writers: WriterTable): boolean {
   for (let i = 2; i < context.length; i += 2)
     if (writers.compare(context[i - 2], context[i]) >= 0) return false;

@@ -1,6 +1,9 @@
 import { type KeyRecord, type Version, type WriterTable, writerName } from '../../../storage/values/index.js';
 
-/** A version's name as people see it: `writer:hlc`. It names one version for ever, on every node. */
+/**
+ * Formats a version's dot for clients, as `writer:hlc`. A dot identifies one version permanently, on every
+ * node.
+ */
 export function dotText(version: Version, writers: WriterTable): string {
   return `${writerName(writers.id(version.writer))}:${version.hlc}`;
 }
@@ -8,15 +11,15 @@ export function dotText(version: Version, writers: WriterTable): string {
 const DOT = '[0-9a-f]{32}-\\d{1,5}:\\d{1,16}';
 const VERSION_NAME = new RegExp(`^${DOT}(\\+${DOT})*$`);
 
-/** Whether `text` could be what `versionText` answers. */
+/** Returns true if `text` has the format of a non-empty result of `versionText`. */
 export function isVersionText(text: string): boolean {
   return VERSION_NAME.test(text);
 }
 
 /**
- * The state of a whole key in one word: the dot of its version, or of all that are concurrent, newest first;
- * `''` when it has none. Equal as long as nobody has written the key, and two different states never have the
- * same.
+ * Returns a string that identifies a key's state: the dots of its siblings, newest first, joined by `+`. It
+ * is `''` if the key has no version. The string stays the same until the key is written, and different states
+ * never share one.
  */
 export function versionText(record: KeyRecord | null, writers: WriterTable): string {
   if (record === null) return '';

@@ -2,9 +2,12 @@ import { MARKS_DB, type ServerCall, type ServerCommandSpec } from '../../executi
 import { NO_KEYS } from '../../execution/table/index.js';
 import { container, helpRow } from '../container.js';
 
-/** Marks need no deleting: they expire, and like all keys they are swept only when the import has ended. */
+/**
+ * The time to live of a mark, the key that holds an importer's progress. Marks thus need no deleting. Like
+ * all expired keys, they are removed only after the import has ended.
+ */
 const MARK_LIFE_MS = 86_400_000;
-/** A source is shown in INFO, and travels as JSON. */
+/** A source address must be short, printable ASCII, because it is shown in INFO and sent as JSON. */
 const ADDRESS = /^[!-~]{1,300}$/;
 
 const ROW = {
@@ -86,8 +89,9 @@ const join: ServerCommandSpec = {
 };
 
 /**
- * A mark is a key of the internal database in which the importer notes how far it is. A transaction that
- * moves the mark is applied with it or not at all, so it can be sent again after any fault.
+ * Reads or conditionally sets a mark: a key in the internal database that holds the importer's progress. A
+ * transaction that sets the mark is applied together with it or not at all, so it can be resent after any
+ * fault.
  */
 const mark: ServerCommandSpec = {
   ...ROW,

@@ -1,7 +1,10 @@
 import type { ServerCommandSpec } from '../../execution/call/index.js';
 import { NO_KEYS } from '../../execution/table/index.js';
 
-/** `KV.HINTS` -> a map per member that has missed writes which this node keeps for it. */
+/**
+ * `KV.HINTS` replies with one map for each member for which this node stores hints, that is, writes that the
+ * member has missed.
+ */
 const hints: ServerCommandSpec = {
   name: 'kv.hints',
   arity: 1,

@@ -6,9 +6,9 @@ import { parseInteger } from '../../formats/index.js';
 const DEFAULT_COUNT = 16;
 
 /**
- * `KV.HOTKEYS [count]` -> how many members were counted in (`nodes` of `members`), the reads a second of all
- * keys, and of the keys that are read far above the rest the database, the name and the reads a second, most
- * first. Each node counts what its own clients ask it.
+ * `KV.HOTKEYS [count]` lists the keys that are read far more often than the rest, hottest first, each with
+ * its database and reads per second. The reply also has the total read rate, and how many `nodes` of all
+ * `members` were counted. Each node counts the reads of its own clients.
  */
 const hotKeys: ServerCommandSpec = {
   name: 'kv.hotkeys',

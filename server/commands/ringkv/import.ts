@@ -5,8 +5,8 @@ import { NO_KEYS } from '../../execution/table/index.js';
 import { maxValueBytes } from '../strings/limits.js';
 
 /**
- * `KV.IMPORT` -> what an import must know before it writes. It needs no CONFIG, which is often renamed or
- * forbidden.
+ * `KV.IMPORT` prepares the connection for an import, and replies with the settings that an importer must
+ * know. The importer thus needs no CONFIG, which is often renamed or forbidden.
  */
 export const importCommand: ServerCommandSpec = {
   name: 'kv.import',
@@ -38,7 +38,7 @@ export const importCommand: ServerCommandSpec = {
       mode: topology.alone ? 'single' : modeName(topology),
       databases,
       'max-value-bytes': maxValueBytes(call),
-      // Importers take this value for no limit.
+      // Importers treat this value as unlimited.
       'max-collection-bytes': Number.MAX_SAFE_INTEGER,
       'max-siblings': maxSiblings,
       'maxmemory-policy': maxmemoryPolicy,
@@ -54,7 +54,10 @@ export const importCommand: ServerCommandSpec = {
   },
 };
 
-/** For each member that answers: its run id, its `evicted_keys`, and whether it is evicting. */
+/**
+ * Replies to `KV.IMPORT EVICTIONS`. For each member that answers, it lists the run ID, `evicted_keys`, and
+ * whether the member is evicting.
+ */
 function tellEvictions(call: ServerCall): void {
   const { argv, server } = call;
   if (argv.length > 2 || argv[1].toUpperCase() !== 'EVICTIONS') return call.reply.error(Errors.syntax);
@@ -73,7 +76,8 @@ function tellEvictions(call: ServerCall): void {
 }
 
 /**
- * For each member that answers: its `maxmemory`, the bytes that count against it, its slots, and all slots.
+ * Replies to `KV.IMPORT ROOM`. For each member that answers, it lists `maxmemory`, the bytes that count
+ * against it, the number of slots that the member holds, and the total number of slots.
  */
 function tellRoom(call: ServerCall, topology: Topology): void {
   const { reply, done } = call.later();

@@ -5,10 +5,13 @@ import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.j
 import { NO_KEYS } from '../../execution/table/index.js';
 
 /**
- * `KV.NODES` -> a map per member as this node sees it: who and where it is, its state and how sure that is
- * (`phi`), the generation and version of what is known of it, its clock: `ok`, or `off by -612 ms`, when
- * others, or this node, are kept apart by it; whether it is `filling`: its disk is new, and has yet to get
- * what is its own; and which version of RingKV it runs: '' when it does not say.
+ * `KV.NODES` replies with one map per member, as this node sees it. Besides its ID, addresses and state, the
+ * map has:
+ * - `phi`: the failure detector's level of suspicion.
+ * - `generation` and `version`: these identify the latest gossip about the member.
+ * - `clock`: `ok`, or for example `off by -612 ms` if the clock exceeds the allowed drift.
+ * - `filling`: 1 if the member has a new disk and has yet to receive its data.
+ * - `ringkv-version`: the member's release, or `''` if it is unknown.
  */
 const nodes: ServerCommandSpec = {
   name: 'kv.nodes',
@@ -38,7 +41,7 @@ function writeMember(reply: ReplyWriter, member: Member, view: MemberView, self:
   const clock = view.clockOffBy === 0 ? 'ok' : `off by ${view.clockOffBy} ms`;
   reply.map(12);
   for (const text of ['id', facts.id, 'address', facts.address, 'bus', member.busAddress]) reply.bulk(text);
-  // Not as the node was started: as the ring has it.
+  // The rack comes from the ring, and may differ from the setting that the node was started with.
   for (const text of ['rack', toWire(member.rack), 'state', view.state, 'phi', view.phi.toFixed(2)])
     reply.bulk(text);
   reply.bulk('generation');
@@ -53,7 +56,7 @@ function writeMember(reply: ReplyWriter, member: Member, view: MemberView, self:
   for (const text of ['ringkv-version', toWire(facts.release ?? '')]) reply.bulk(text);
 }
 
-/** `KV.WHERE key` -> the addresses of the key's replicas, best first. */
+/** `KV.WHERE key` replies with the key's slot and the addresses of its replicas, the coordinator first. */
 const where: ServerCommandSpec = {
   name: 'kv.where',
   arity: 2,
@@ -77,7 +80,7 @@ const where: ServerCommandSpec = {
   },
 };
 
-/** WAIT: every acknowledged write has already reached its quorum, so there is nothing to wait for. */
+/** WAIT replies at once, because every acknowledged write has already reached its quorum. */
 const wait: ServerCommandSpec = {
   name: 'wait',
   arity: 3,
@@ -101,7 +104,9 @@ const wait: ServerCommandSpec = {
   },
 };
 
-/** The other replicas that a write of this connection is known to have reached. */
+/**
+ * Returns the number of replicas that the connection's write level guarantees, minus one for Redis's primary.
+ */
 function otherReplicas(call: ServerCall): number {
   const topology = call.server.topology();
   return topology === null ? 0 : call.server.writeReplicas(call.client) - 1;

@@ -14,7 +14,10 @@ const BAD_CONTEXT =
 const TOO_FAR_AHEAD =
   "ERR the write was refused, because its context has a timestamp more than max-clock-drift ahead of the node's clock: check the clocks of the nodes";
 
-/** The context in the client's token, or an error line. */
+/**
+ * Returns the causal context in the client's token. Returns an error line if the token is invalid, or too far
+ * ahead of this node's clock.
+ */
 function contextOf(call: ServerCall, key: string, token: string): readonly number[] | string {
   const { physical, db, server } = call;
   const { clusterSecret } = server.settings.values;
@@ -24,9 +27,9 @@ function contextOf(call: ServerCall, key: string, token: string): readonly numbe
 }
 
 /**
- * `KV.PUT key context value` -> the dot of the new version. It takes the place of exactly what the context
- * has seen; with an empty one of nothing. KEEPTTL keeps the time of what it takes the place of, the longest
- * if it is several.
+ * `KV.PUT key context value` writes a new version and replies with its dot. It replaces exactly the versions
+ * that the context covers, so an empty context replaces none. KEEPTTL keeps the latest expiry among the
+ * replaced live versions.
  */
 const put: ServerCommandSpec = {
   name: 'kv.put',
@@ -68,8 +71,9 @@ const put: ServerCommandSpec = {
 const PUT_WITH_CONTEXT = 'merge them, and send KV.PUT with the context from KV.SIBLINGS';
 
 /**
- * Why no more versions may be kept beside each other, an error line, or null. All of a key go in one message
- * between nodes.
+ * Returns an error line if the write would exceed `max-siblings`, or make the key's versions together longer
+ * than `proto-max-bulk-len`. Otherwise returns null. The length is limited because nodes send all versions of
+ * a key in one message.
  */
 function objectionTo(
   { server }: ServerCall,
@@ -90,8 +94,8 @@ function bytesOfAll(versions: readonly Version[]): number {
 }
 
 /**
- * `KV.DEL key context` -> how many values it has taken away: those that the context has seen. What it has not
- * seen stays, and is what the key holds from then on.
+ * `KV.DEL key context` deletes the versions that the context covers, and replies with the number of live
+ * values among them. All other versions stay.
  */
 const del: ServerCommandSpec = {
   name: 'kv.del',
@@ -109,7 +113,8 @@ const del: ServerCommandSpec = {
     const key = argv[1];
     const context = contextOf(call, key, argv[2]);
     if (typeof context === 'string') return reply.error(context);
-    // With no record here the context counts all the more: others may have what the client has seen.
+    // Store the context even if this node has no record, because other replicas may hold the versions that
+    // the client has seen.
     const { siblings, context: known } = call.recordOf(key) ?? NO_RECORD;
     const covered = siblings.filter((version) => covers(context, version));
     const values = covered.filter((version) => isLive(version, now)).length;

@@ -7,21 +7,24 @@ import { NO_KEYS } from '../../execution/table/index.js';
 const SLOTS = 16384;
 const NOT_A_SLOT = `ERR a slot is a number from 0 to ${SLOTS - 1}, or ALL`;
 
-/** The longest a timer can run. */
+/** The longest delay that a Node.js timer accepts. */
 const MAX_WAIT_MS = 2 ** 31 - 1;
 
-/** What is asked for; a string is an error line. */
+/** The parsed arguments of KV.REPAIR. */
 interface Wish {
-  /** null: all. */
+  /** The slot to repair, or null for all slots of this node. */
   readonly slot: number | null;
-  /** ms to wait for the end; 0: for ever; undefined: not at all. */
+  /**
+   * How long the reply waits for the repair to end, in ms. 0 means no limit, and undefined means to reply at
+   * once.
+   */
   readonly wait: number | undefined;
 }
 
 /**
- * `KV.REPAIR [ALL | slot] [WAIT ms]` compares this node's slots, or one of them, with all other replicas and
- * repairs what differs, both ways; `KV.REPAIR STATUS` only tells. All answer how it stands: state, failures,
- * and a map per peer.
+ * `KV.REPAIR [ALL | slot] [WAIT ms]` compares this node's slots, or one of them, with all other replicas, and
+ * repairs differences in both directions. `KV.REPAIR STATUS` starts no repair. Both reply with the state, the
+ * failures, and one map per peer.
  */
 const repair: ServerCommandSpec = {
   name: 'kv.repair',
@@ -55,7 +58,7 @@ const repair: ServerCommandSpec = {
   },
 };
 
-/** Where clients reach the slot's replicas. */
+/** Returns the client addresses of the slot's replicas, joined by "or". */
 function replicaNames(topology: Topology, slot: number): string {
   const names = [...topology.replicas(slot)].map((replica) => topology.members[replica].clientAddress);
   return names.join(' or ');
@@ -102,7 +105,7 @@ function parse(argv: readonly string[]): Wish | string {
   return { slot, wait };
 }
 
-/** NaN when it is none. */
+/** Parses a number of up to ten digits. Returns NaN for any other text. */
 function wholeNumber(text: string): number {
   return /^\d{1,10}$/.test(text) ? Number(text) : Number.NaN;
 }

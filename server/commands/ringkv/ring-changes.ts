@@ -19,8 +19,8 @@ import { writeMap } from './ring.js';
 const DECIMAL = /^\d{1,3}(\.\d{1,6})?$/;
 
 /**
- * What all of them have in common: they are decided by a vote, and answered with OK when it is won. Then the
- * slots begin to move.
+ * The fields shared by the commands that change the ring. The members vote on each change, and the command
+ * replies OK once it is accepted. Slots move after that.
  */
 const CHANGE = {
   flags: ['admin', 'noscript', 'loading', 'stale', 'no_multi'],
@@ -76,7 +76,7 @@ const weight: ServerCommandSpec = {
   },
 };
 
-/** The name under which Dynamo's and Riak's operators look for it. */
+/** An alias of KV.WEIGHT, under the name that operators of Dynamo and Riak expect. */
 const move: ServerCommandSpec = {
   ...weight,
   name: 'kv.move',
@@ -159,7 +159,10 @@ function check({ reply, server }: ServerCall): void {
   for (const { command, keys, prefix } of all) writeMap(reply, { command, keys, prefix });
 }
 
-/** `own`: the name of the node that is asked. */
+/**
+ * Starts a ring change with `begin`, and replies with its outcome. `begin` receives this node's name as
+ * `own`.
+ */
 function change(
   call: ServerCall,
   begin: (control: RingControl, own: string, done: RingControlDone) => void,

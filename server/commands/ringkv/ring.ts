@@ -14,10 +14,10 @@ import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.j
 import { NO_KEYS } from '../../execution/table/index.js';
 
 /**
- * `KV.RING` -> the state of the ring, how far the change is that is under way, and a map per member: who it
- * is, what it owns, what it carries, what it has still to do. `KV.RING SLOTS` -> `[first, last, [addresses of
- * the replicas, best first]]` for runs of slots. `KV.RING VOTES` adds the leader and the members that can
- * vote.
+ * `KV.RING` replies with the ring's state, the progress of a ring change, and one map per member with its
+ * slots, load and remaining work. `KV.RING VOTES` adds the leader and the members that cannot vote.
+ * `KV.RING SLOTS` replies with `[first, last, [replica addresses in order of preference]]` for each range of
+ * slots.
  */
 const ring: ServerCommandSpec = {
   name: 'kv.ring',
@@ -40,8 +40,8 @@ const ring: ServerCommandSpec = {
     if (form === 'SLOTS') return writeSlots(reply, topology);
     const late = call.later();
     server.loads((loads) => {
-      // The ring may have changed meanwhile, and this node be in it no more. Loads are by number, which a
-      // member keeps.
+      // The ring may have changed meanwhile, and this node may have left it. `loads` stays valid, because it
+      // is indexed by member number, which does not change.
       const latest = server.topology();
       if (latest === null) late.reply.error(server.formingText());
       else writeRing(late.reply, call, latest, loads, form === 'VOTES');
@@ -59,7 +59,7 @@ function writeRing(
 ): void {
   const views = server.memberViews();
   const figures = server.ringFigures()!;
-  // Without seeds a node does not listen for others.
+  // A node without seeds does not open the bus port, so no node can join it anyway.
   const swapped = server.settings.values.seeds.length === 0 ? null : server.keyspace.joinObjection;
   const objection = swapped ?? server.shardingObjection();
   writeMap(
@@ -132,7 +132,7 @@ function writeMember(
   load: NodeLoad | undefined,
 ): void {
   const member = topology.members[number];
-  // Not as the node was started: as the ring has it.
+  // The rack and weight come from the ring, and may differ from the settings that the node was started with.
   const { rack, weight } = everybody(topology.ring).find(({ name }) => name === member.name)!;
   const { slots, toGet, toClear } = slotCounts(topology, number);
   const said = view.facts?.ring;
@@ -168,7 +168,10 @@ interface SlotCounts {
   readonly toClear: number;
 }
 
-/** By member. For one state of the ring they stay the same, and whoever watches asks each second. */
+/**
+ * Caches each topology's slot counts by member number. They do not change within a topology, and monitoring
+ * tools ask for them every second.
+ */
 const counted = new WeakMap<Topology, SlotCounts[]>();
 
 function slotCounts(topology: Topology, member: number): SlotCounts {
@@ -182,7 +185,7 @@ function slotCounts(topology: Topology, member: number): SlotCounts {
   return known[member];
 }
 
-/** `more`: pairs that the caller adds. */
+/** Writes `fields` as a map. The map's length includes `more` further pairs, which the caller must write. */
 export function writeMap(reply: ReplyWriter, fields: Record<string, string | number>, more = 0): void {
   const entries = Object.entries(fields);
   reply.map(entries.length + more);

@@ -13,7 +13,7 @@ import { ALL_KEYS, ONE_KEY } from '../../execution/table/index.js';
 import { encodeToken } from './context-token.js';
 import { dotText, versionText } from './dots.js';
 
-/** What has been seen by who is shown all of the record. */
+/** Returns the token of the record's causal context, which covers all its versions. */
 function tokenOf(record: KeyRecord | null, key: string, call: ServerCall): string {
   const { physical, db, server } = call;
   const { clusterSecret } = server.settings.values;
@@ -21,8 +21,8 @@ function tokenOf(record: KeyRecord | null, key: string, call: ServerCall): strin
 }
 
 /**
- * `KV.SIBLINGS key` -> [context, [[value, dot, writer, time-ms], ...]], newest first; the value is null where
- * the version is a delete, or has expired, and a list of names and values where it is a hash or a set.
+ * `KV.SIBLINGS key` replies with [context, [[value, dot, writer, time-ms], ...]], newest first. The value is
+ * null for a tombstone or an expired version, and a list of names and values for a collection.
  */
 const siblings: ServerCommandSpec = {
   name: 'kv.siblings',
@@ -53,7 +53,10 @@ const siblings: ServerCommandSpec = {
   },
 };
 
-/** Of a collection its elements: names and values in turn. */
+/**
+ * Writes a version's value: a string, a collection's alternating names and values, or null if `version` is
+ * undefined.
+ */
 function writeValue(call: ServerCall, version: Version | undefined): void {
   const { reply, argv, server } = call;
   if (version === undefined || !isCollection(version.type))
@@ -67,7 +70,8 @@ function writeValue(call: ServerCall, version: Version | undefined): void {
 }
 
 /**
- * One key's [value, context, version, number of versions]; value and version are null when there is no value.
+ * Writes [value, context, version, number of versions] for one key. The value and version are null if the key
+ * has no value.
  */
 function replyWithContext(call: ServerCall, key: string): void {
   const { reply, server } = call;
@@ -81,10 +85,9 @@ function replyWithContext(call: ServerCall, key: string): void {
 }
 
 /**
- * `KV.GET key` -> [value, context, version, number of versions]: what GET answers, and what a write needs
- * that depends on it. The context has seen all there is: a KV.PUT with it takes the place of every version,
- * also of those that the key's policy has left out of the value. Whoever wants to look at them asks
- * KV.SIBLINGS.
+ * `KV.GET key` replies with [value, context, version, number of versions]. The value is that of GET, the
+ * context is for KV.PUT, and the version is for CAS. The context covers every version, so a KV.PUT with it
+ * also replaces siblings that the key's policy left out of the value. KV.SIBLINGS shows those.
  */
 const get: ServerCommandSpec = {
   name: 'kv.get',
@@ -100,7 +103,7 @@ const get: ServerCommandSpec = {
   run: (call) => replyWithContext(call, call.argv[1]),
 };
 
-/** `KV.MGET key ...` -> what KV.GET answers for each. */
+/** `KV.MGET key ...` replies with the KV.GET reply of each key. */
 const mget: ServerCommandSpec = {
   name: 'kv.mget',
   arity: -2,

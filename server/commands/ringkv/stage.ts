@@ -1,7 +1,10 @@
 import { MARKS_DB, type ServerCommandSpec } from '../../execution/call/index.js';
 import { textIn } from '../../execution/table/index.js';
 
-/** A staged value whose next piece does not come expires after this time, ms. A request waits no longer. */
+/**
+ * A partly written long value expires if its next piece does not arrive within this time, in ms. No request
+ * waits longer.
+ */
 const LIFE_MS = 10 * 60_000;
 
 export const STAGED_VALUE_LOST =

@@ -2,8 +2,8 @@ import type { ServerCommandSpec } from '../../execution/call/index.js';
 import { NO_KEYS } from '../../execution/table/index.js';
 
 /**
- * `KV.STANDALONE` -> OK. Some programs, such as JuiceFS, give their keys other names when they find a
- * cluster.
+ * `KV.STANDALONE` makes `no` the default of `cluster-redirects`, so that the cluster looks like a single
+ * Redis. Some programs, such as JuiceFS, name their keys differently when they detect a cluster.
  */
 export const standaloneCommand: ServerCommandSpec = {
   name: 'kv.standalone',

@@ -50,7 +50,10 @@ function functionRow(name: string, row: Row & { readonly note?: string }): Serve
   return { name: `function|${name}`, keys: NO_KEYS, since: '7.0.0', group: 'scripting', ...row };
 }
 
-/** The reply of a change: OK, or why not. */
+/**
+ * Defers the call's reply. Returns a callback that replies OK if `failure` is null, and with that error line
+ * otherwise.
+ */
 export function changed(call: ServerCall): (failure: string | null) => void {
   const late = call.later();
   return (failure) => {
@@ -222,7 +225,7 @@ const SUBCOMMANDS: readonly ServerCommandSpec[] = [
   { ...helpRow('function', '7.0.0', HELP), group: 'scripting' },
 ];
 
-/** Functions in Lua, which the cluster keeps: the rows but for FCALL. */
+/** FUNCTION and its subcommands, which manage the cluster's Lua libraries. FCALL is in `scripts.ts`. */
 export const functionCommands: readonly ServerCommandSpec[] = [
   {
     ...container('function', 'Manages libraries of Lua functions', '7.0.0', SUBCOMMANDS),

@@ -6,7 +6,10 @@ import { changed, functionCommands } from './functions.js';
 const NOTE =
   'The script may use undeclared keys. On a sharded cluster they must be in the same slot as the others';
 
-/** EVAL and its like differ in three things. */
+/**
+ * Builds EVAL, EVALSHA, FCALL or a read-only variant. The executor runs scripts itself, so `run` is never
+ * called.
+ */
 function evalRow(
   name: string,
   script: 'writes' | 'reads',
@@ -146,7 +149,7 @@ const SUBCOMMANDS: readonly ServerCommandSpec[] = [
   { ...helpRow('script', '5.0.0', HELP), group: 'scripting' },
 ];
 
-/** Scripts in Lua: the rows; how they run is in `server/scripts/`. */
+/** The Lua scripting commands. The code that runs scripts is in `server/scripts/`. */
 export const scriptCommands: readonly ServerCommandSpec[] = [
   evalRow('eval', 'writes', '2.6.0', 'Runs a Lua script'),
   evalRow('evalsha', 'writes', '2.6.0', 'Runs a Lua script'),

@@ -20,7 +20,7 @@ const bgsave: ServerCommandSpec = {
     if (argv.length > 2 || (argv.length === 2 && argv[1].toLowerCase() !== 'schedule'))
       return reply.error(Errors.syntax);
     if (server.backups.isSaving) return reply.error(IN_PROGRESS);
-    // The log and INFO tell of a failure.
+    // Ignore a failure here, because the log and INFO report it.
     const save = (): void => void (server.backups.isSaving || server.backups.save().catch(() => {}));
     if (call.isInner) call.whenCertain(save);
     else save();
@@ -81,7 +81,7 @@ const bgrewriteaof: ServerCommandSpec = {
   },
 };
 
-/** The error line for a backup that has failed. */
+/** Returns the error line for a failed backup. */
 export function backupError({ message }: Error): string {
   return toWire(`ERR the backup has failed: ${message}`);
 }

@@ -135,13 +135,19 @@ const getkeysandflags: ServerCommandSpec = {
   },
 };
 
-/** MIGRATE has an empty text in the place of its key where others follow. */
+/**
+ * Returns a filter that drops MIGRATE's empty key argument, which is a placeholder when the KEYS option is
+ * used.
+ */
 function isNamed(specs: readonly KeySpec[]): (key: string) => boolean {
   const isIncomplete = specs.some(({ flags }) => flags.includes('incomplete'));
   return (key) => !isIncomplete || key !== '';
 }
 
-/** Where the command in the arguments has its keys; undefined after an error reply. */
+/**
+ * Returns the key specifications of the command in `argv[2]` onward. If that command is invalid or has no
+ * keys, it writes an error reply and returns undefined.
+ */
 function keySpecsIn(call: ServerCall): KeySpec[] | undefined {
   const inner = call.argv.slice(2);
   const row = call.server.table.names.find(inner);
@@ -196,8 +202,8 @@ export const command: ServerCommandSpec = {
 };
 
 /**
- * The reply for all commands, by RESP version. Many clients ask for it with each connection, and it takes
- * milliseconds to write.
+ * Caches the full COMMAND reply per table and RESP version. Many clients request it on every connection, and
+ * encoding it takes milliseconds.
  */
 const wholeTables = new WeakMap<object, ReplyBytes[]>();
 
@@ -239,7 +245,7 @@ function writeInfo(reply: ReplyWriter, row: CommandRow): void {
   writeSet(reply, categoriesOf(row.spec));
   reply.set(0);
   writeKeySpecs(reply, row);
-  // A set where there are none, as Redis has it.
+  // As in Redis, an empty list of subcommands is a set instead of an array.
   if (row.subcommands.length === 0) reply.set(0);
   else reply.array(row.subcommands.length);
   for (const sub of row.subcommands) writeInfo(reply, sub);
@@ -267,7 +273,7 @@ interface Place {
 
 const UNKNOWN: Place = { type: 'unknown', facts: {} };
 
-/** Where the keys of a run begin, and which they are from there on. */
+/** Converts a key specification to the `begin_search` and `find_keys` parts of Redis's COMMAND reply. */
 function placeOf({
   behind,
   find,

@@ -26,7 +26,7 @@ const get: ServerCommandSpec = {
     const found = server.settings.get((name, isHidden) =>
       patterns.some((one) => (isHidden ? one.toLowerCase() === name : globMatch(one, name, true))),
     );
-    // A name that is no pattern comes back as the client has spelled it.
+    // A setting that was requested by its exact name is returned in the client's spelling.
     for (const pair of found) pair[0] = patterns.find((one) => one.toLowerCase() === pair[0]) ?? pair[0];
     reply.map(found.length);
     for (const [name, value] of found) {
@@ -56,7 +56,7 @@ const set: ServerCommandSpec = {
     takeUserSettings(call, names, (error) => {
       if (error === null) late.reply.ok();
       else late.reply.error(error);
-      // The others have to know which keyspace notifications are wanted.
+      // Reply only once the other nodes know which keyspace notifications are wanted.
       server.sharedEvents.share(names, () => server.subscribers.cluster.whenHeard(() => late.done()));
     });
   },

@@ -2,7 +2,7 @@ import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.j
 import { NO_KEYS } from '../../execution/table/index.js';
 import type { InfoSections } from '../../monitoring/info/index.js';
 
-/** Shown only when asked for by name, or with `all` or `everything`. */
+/** INFO shows these sections only if they are requested by name, or with `all` or `everything`. */
 const EXTRA_SECTIONS = new Set(['commandstats', 'latencystats']);
 const EVERYTHING = new Set(['all', 'everything']);
 
@@ -38,8 +38,9 @@ export const infoCommand: ServerCommandSpec = {
 
 function replicaFields({ server, client, argv }: ServerCall): InfoSections[string] {
   const link = server.roles.linkFor(client);
-  // A load balancer may share its host with a client of replicas. Its check names the section; libraries name
-  // none.
+  // A load balancer may share its host with a client for which this node poses as a replica. Its health check
+  // names an INFO section and client libraries name none, so a healthy node poses only if no section is
+  // named.
   if (link === undefined || (link.isUp && argv.length > 1)) return {};
   return {
     role: 'slave',
@@ -51,8 +52,9 @@ function replicaFields({ server, client, argv }: ServerCall): InfoSections[strin
 }
 
 /**
- * A Redis Cluster has one database: who has selected another is a plain client, of which some
- * (redis-commander) would go over to a cluster mode and to database 0 by this answer.
+ * Reports `cluster_enabled:0` to a client that has selected a database other than 0. A Redis Cluster has only
+ * database 0, so this is not a cluster client. Some clients, such as redis-commander, would otherwise switch
+ * to cluster mode and database 0.
  */
 function seenBy(db: number, sections: InfoSections): InfoSections {
   return db === 0 ? sections : { ...sections, Cluster: { cluster_enabled: 0 } };

@@ -69,7 +69,7 @@ const doctor: ServerCommandSpec = {
   },
 };
 
-/** Characters of the longest bar. */
+/** The length of the longest bar of LATENCY GRAPH, in characters. */
 const BAR_WIDTH = 40;
 
 const graph: ServerCommandSpec = {
@@ -105,7 +105,7 @@ const reset: ServerCommandSpec = {
   },
 };
 
-/** Of commands that were called. */
+/** LATENCY HISTOGRAM lists only commands that have been called, and none if `latency-tracking` is off. */
 const histogram: ServerCommandSpec = {
   ...COMMON,
   name: 'latency|histogram',

@@ -12,9 +12,9 @@ const COMMON = {
   complexity: 'O(1)',
 } as const;
 
-/** Above this share of `memory-limit` the process is in danger. */
+/** MEMORY DOCTOR warns if the process's resident memory exceeds this share of `memory-limit`. */
 const CLOSE_TO_LIMIT = 0.9;
-/** Above this share of `memory-limit` the clients' buffers are worth a look. */
+/** MEMORY DOCTOR warns if the clients' buffers exceed this share of `memory-limit`. */
 const LARGE_BUFFERS = 0.1;
 
 const stats: ServerCommandSpec = {

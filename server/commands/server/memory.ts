@@ -7,8 +7,8 @@ import { container, helpRow } from '../container.js';
 import { memoryReports } from './memory-reports.js';
 
 /**
- * About what a cached record costs beside its key and value, in bytes: the entry, its context and its
- * version.
+ * The estimated bytes that a cached record takes in addition to its key and value: its cache entry, causal
+ * context and version.
  */
 const RECORD_OVERHEAD = 200;
 

@@ -2,7 +2,7 @@ import type { ServerCommandSpec } from '../../execution/call/index.js';
 import { NO_KEYS } from '../../execution/table/index.js';
 import { container, helpRow } from '../container.js';
 
-/** Tools ask it to learn which commands they may offer. */
+/** MODULE LIST is always empty. Tools call it to find out which commands they can offer. */
 const list: ServerCommandSpec = {
   name: 'module|list',
   arity: 2,

@@ -38,14 +38,14 @@ const lolwut: ServerCommandSpec = {
   },
 };
 
-/** Seconds; longer sleeps are refused, they could only be a mistake. */
+/** The longest DEBUG SLEEP, in seconds. A longer one is refused as a likely mistake. */
 const MAX_SLEEP = 3600;
 
 const ON_LOOPBACK = /^\[?(::ffff:)?(127\.|::1\]?:\d+$)/;
 
 /**
- * DEBUG SLEEP seconds: as in Redis nobody is served meanwhile. Other DEBUG commands look into Redis's own
- * insides.
+ * DEBUG supports only SLEEP, during which no client is served, as in Redis. The other subcommands concern
+ * Redis's internals.
  */
 const debug: ServerCommandSpec = {
   name: 'debug',
@@ -83,7 +83,8 @@ const debug: ServerCommandSpec = {
 };
 
 /**
- * Everything acknowledged is in the log, so all ways end alike: answered, synced, closed. Only SAVE can fail.
+ * Every acknowledged write is already in the log, so all forms of SHUTDOWN stop the node in the same way: it
+ * finishes its replies, syncs and closes. Only the backup of SAVE can fail.
  */
 const shutdown: ServerCommandSpec = {
   name: 'shutdown',
@@ -108,9 +109,9 @@ const shutdown: ServerCommandSpec = {
       client.closeAfterReply = true;
       server.shutdown();
     };
-    // As in Redis, half of a load is not saved.
+    // As in Redis, SAVE is skipped while data is still being loaded.
     if (!options.includes('save') || server.origin.isLoading) return stop();
-    // The save would wait for the script, which may never end.
+    // Refuse SAVE while a long script runs, because the save would wait for a script that may never end.
     if (server.scripts.long.refuses(client)) return reply.error(server.scripts.long.busyLine);
     const late = call.later();
     const refuse = (): void => late.reply.error('ERR Errors trying to SHUTDOWN. Check logs.');

@@ -1,7 +1,7 @@
 import type { ServerCommandSpec } from '../../execution/call/index.js';
 import { NO_KEYS } from '../../execution/table/index.js';
 
-/** See `Roles`. */
+/** ROLE reports this node as a master, unless `Roles` presents it to this client as a replica. */
 export const roleCommand: ServerCommandSpec = {
   name: 'role',
   arity: 1,
@@ -31,7 +31,10 @@ export const roleCommand: ServerCommandSpec = {
   },
 };
 
-/** Users of Redis move data with these commands, so the error names the way here. */
+/**
+ * REPLICAOF and SLAVEOF always fail. Redis users migrate data with them, so the error names the RingKV
+ * command for that.
+ */
 export const replicaOfCommands: readonly ServerCommandSpec[] = [
   ['replicaof', '5.0.0'],
   ['slaveof', '1.0.0'],

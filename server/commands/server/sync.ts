@@ -4,7 +4,10 @@ import { NO_KEYS } from '../../execution/table/index.js';
 import { parseInt64 } from '../../formats/index.js';
 import { backupError } from './backup.js';
 
-/** A replica would take the file for a copy that is kept up to date. */
+/**
+ * The error for a replica's SYNC or PSYNC. A replica would expect a stream of writes after the file, and
+ * would silently become stale.
+ */
 const NO_REPLICAS =
   'ERR RingKV sends no stream of writes, so no replica can follow it. For a copy of one moment, use ringkv backup, or redis-cli --rdb of Redis 6.2 or later';
 
@@ -64,7 +67,7 @@ const replconf: ServerCommandSpec = {
     const { argv, reply } = call;
     if (argv.length % 2 === 0) return reply.error(Errors.syntax);
     for (let i = 1; i < argv.length; i += 2) {
-      // Redis answers neither. A transaction needs a reply for each command.
+      // Redis does not reply to ACK or GETACK. In a transaction, however, every command needs a reply.
       if (/^(get)?ack$/i.test(argv[i])) return call.isInner ? reply.ok() : undefined;
       const objection = take(call, argv[i], argv[i + 1]);
       if (objection !== undefined) return reply.error(objection);
@@ -73,7 +76,10 @@ const replconf: ServerCommandSpec = {
   },
 };
 
-/** Returns an error line, if it is wrong. */
+/**
+ * Applies one REPLCONF option to the connection. Returns an error line if it is invalid, and undefined
+ * otherwise.
+ */
 function take({ client }: ServerCall, option: string, value: string): string | undefined {
   client.syncOptions ??= { rdbOnly: false, takesEndMark: false, only: null };
   const options = client.syncOptions;
@@ -100,7 +106,7 @@ function take({ client }: ServerCall, option: string, value: string): string | u
     case 'listening-port':
       return number === undefined ? Errors.notInteger : undefined;
     case 'ip-address':
-    // Valkey's.
+    // Only Valkey sends the `version` option.
     case 'version':
       return undefined;
     default:

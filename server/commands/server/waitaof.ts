@@ -4,10 +4,16 @@ import { NO_KEYS } from '../../execution/table/index.js';
 import { parseInt64 } from '../../formats/index.js';
 import { checkedTimeout } from '../collections/blocking.js';
 
-/** A sync takes far less, and a timer cannot be cancelled. */
+/**
+ * WAITAOF sets no timer for a timeout longer than this. A disk sync ends much sooner, and the timer cannot be
+ * cancelled.
+ */
 const LONGEST_TIMER_MS = 60_000;
 
-/** The first synced copy stands for Redis's primary, whichever node holds it. */
+/**
+ * WAITAOF reports the first synced copy as the local one, whichever node holds it, and the others as
+ * replicas.
+ */
 export const waitaof: ServerCommandSpec = {
   name: 'waitaof',
   arity: 4,

@@ -16,16 +16,16 @@ import { parseInt64 } from '../../formats/index.js';
 import { replyEach } from '../collections/many-elements.js';
 
 /**
- * With a gap for each member that is looked at and left out. `mayRepeat`: whoever takes the members tells the
- * same ones apart.
+ * Yields the members of an intersection, union or difference, and may yield undefined for a member that it
+ * examines and leaves out. If `mayRepeat` is true, it may yield duplicates, which the caller must remove.
  */
 type Combine = (sets: readonly Elements[], mayRepeat?: boolean) => Iterable<string | undefined>;
 
-/** The memory of a member in a list or `Set`, beside its text. */
+/** The estimated bytes that a member takes in an array or `Set`, in addition to its text. */
 const NAME_BYTES = 64;
 /**
- * A union looks members up in its first so many sets with more members than this, and remembers those of all
- * others.
+ * A union finds duplicates by looking members up in its first `sets` input sets that have more than `above`
+ * members. It keeps the members of all other sets in memory.
  */
 const LOOKED_UP = { sets: 8, above: 10_000 };
 
@@ -116,7 +116,10 @@ function answer(call: Call, combine: Combine, sets: readonly Elements[]): void {
   members.forEach(write);
 }
 
-/** The members go into the new set as they are found. */
+/**
+ * Replaces `key` with a set of the members, adding them as they are produced, and replies with their number.
+ * An empty result deletes the key.
+ */
 function store(call: Call, key: string, members: Iterable<string>): void {
   const rest = members[Symbol.iterator]();
   let next = rest.next();
@@ -133,7 +136,6 @@ function setsOf(call: Call, keys: readonly string[]): readonly Elements[] {
   return keys.map((key) => call.elements(key, SET));
 }
 
-/** SINTERCARD numkeys key ... */
 const sintercard: CommandSpec = {
   name: 'sintercard',
   arity: -3,
@@ -165,7 +167,7 @@ const sintercard: CommandSpec = {
   },
 };
 
-/** SINTER, SUNION, SDIFF, what stores their result, and SINTERCARD. */
+/** SINTER, SUNION, SDIFF, their STORE variants, and SINTERCARD. */
 export const combineCommands: readonly CommandSpec[] = [
   ...COMBINE.flatMap<CommandSpec>(({ name, operation, complexity, combine, forecast }) => [
     {

@@ -9,7 +9,10 @@ import {
   ONE_KEY,
 } from '../../execution/table/index.js';
 
-/** Members are the names of elements that hold nothing. `set`: what there is. Returns how many are new. */
+/**
+ * Adds distinct `members` to the set at `key`, whose current contents are `set`, and returns how many are
+ * new. A member is stored as an element name with an empty value.
+ */
 function addMembers(call: Call, key: string, members: readonly string[], set: Elements): number {
   const edits: Edit[] = [];
   let added = 0;
@@ -89,7 +92,7 @@ export const memberCommands: readonly CommandSpec[] = [
       const target = call.elements(to, SET);
       if (!set.has(member)) return reply.integer(0);
       if (from !== to) {
-        // First, for it may be refused.
+        // Add before removing, because the addition may be refused.
         addMembers(call, to, [member], target);
         removeMembers(call, from, [member]);
       }

@@ -6,7 +6,10 @@ import { keepsFew, namesOf, replyEach } from '../collections/many-elements.js';
 import { chosen, parseRandomCount } from '../collections/random-elements.js';
 import { removeMembers } from './members.js';
 
-/** Chooses the members that stay. */
+/**
+ * Runs a SPOP that removes most of a large set. It picks the few members that stay, and replies with all
+ * others.
+ */
 function popMost(call: Call, set: Elements, count: number): void {
   const kept = new Set(namesOf(chosen(set, Math.max(0, set.size - count))));
   call.reply.set(set.size - kept.size);

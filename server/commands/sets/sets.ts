@@ -23,7 +23,7 @@ const smembers: CommandSpec = {
   },
 };
 
-/** Members without an order. */
+/** All set commands. */
 export const setCommands: readonly CommandSpec[] = [
   ...memberCommands,
   smembers,

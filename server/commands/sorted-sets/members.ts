@@ -2,16 +2,22 @@ import type { Ranked, ScoreTree } from '../../../storage/values/index.js';
 import { copies, type Elements, inPortions } from '../../execution/table/index.js';
 import { byScore, type Scored, strtod } from '../../formats/index.js';
 
-/** The members of a sorted set by their ranks, lowest score first. */
+/** The members of a sorted set, indexed by rank. Rank 0 has the lowest score. */
 export interface Members {
   readonly size: number;
-  /** Those from one rank up to another. */
+  /** Returns the members from rank `start` up to, but not including, rank `end`. */
   slice(start: number, end: number): readonly Scored[];
-  /** The same with only a few of them in memory at a time. */
+  /**
+   * Iterates over the ranks from `start` up to, but not including, `end`. Of a large set it holds only a few
+   * members in memory at a time.
+   */
   walk(start: number, end: number, isBackwards?: boolean): Iterable<Scored>;
-  /** The first rank at which `fits` is true; it is so from there on. `size`: it never is. */
+  /**
+   * Returns the first rank for which `fits` is true, or `size` if there is none. `fits` must also be true for
+   * all higher ranks.
+   */
   rankWhere(fits: (one: Scored) => boolean): number;
-  /** How many come before this one, which is among them. */
+  /** Returns the rank of a member, which must be in the set with this score. */
   rankOf(one: Scored): number;
 }
 
@@ -48,7 +54,7 @@ class FewMembers implements Members {
   }
 }
 
-/** Goes by the set's second tree. */
+/** Reads the members of a large sorted set from its tree that is ordered by score. */
 class ManyMembers implements Members {
   constructor(private readonly elements: Elements) {}
 

@@ -4,15 +4,15 @@ import type { Members } from './members.js';
 
 export type RangeKind = 'rank' | 'score' | 'lex';
 
-/** The first rank, and the one behind the last. */
+/** A range of ranks. `from` is inclusive, and `to` is exclusive. */
 export type Ranks = readonly [from: number, to: number];
 export type Choose = (members: Members) => Ranks;
 
 const NONE: Ranks = [0, 0];
 
 /**
- * The range from `min` to `max` of that kind; ranks count from the highest when `isReverse`; or an error
- * line.
+ * Parses the bounds of a range by rank, score or name. Returns a function that finds its ranks in a set, or
+ * an error line. If `isReverse` is true, rank bounds count from the highest score.
  */
 export function parseRange(kind: RangeKind, min: string, max: string, isReverse = false): Choose | string {
   if (kind === 'rank') return rankRange(min, max, isReverse);
@@ -30,7 +30,10 @@ function rankRange(first: string, last: string, isReverse: boolean): Choose | st
   };
 }
 
-/** `zslParseRange`: blanks in front count for nothing, and nothing at all is 0. */
+/**
+ * Parses a score bound like Redis's `zslParseRange`: `(` makes it exclusive, leading whitespace is ignored,
+ * and an empty number is 0. Returns undefined if it is invalid.
+ */
 function bound(text: string): { readonly score: number; readonly isOpen: boolean } | undefined {
   const isOpen = text.startsWith('(');
   const number = beforeNul(isOpen ? text.slice(1) : text).replace(/^[ \t-\r]+/, '');
@@ -48,10 +51,13 @@ function scoreRange(min: string, max: string): Choose | string {
   };
 }
 
-/** Whether a member comes after the bound, or is at it and the bound is closed. */
+/** Returns true if a member is on the inner side of a lexicographic bound, or equals an inclusive bound. */
 type IsBeyond = (member: string) => boolean;
 
-/** `sign` 1: the lower bound; -1: the upper one. */
+/**
+ * Parses a lexicographic bound, or returns undefined if it is invalid. `sign` is 1 for the lower bound, and
+ * -1 for the upper one.
+ */
 function lexBound(text: string, sign: 1 | -1): IsBeyond | undefined {
   const word = beforeNul(text);
   if (word === '-') return () => sign === 1;
@@ -63,14 +69,15 @@ function lexBound(text: string, sign: 1 | -1): IsBeyond | undefined {
 }
 
 /**
- * Redis keeps more members than this in a skip list, and what it finds by text among different scores there
- * is chance.
+ * Redis keeps a sorted set with more members than this in a skip list. There, a lexicographic range over
+ * different scores gives unpredictable results.
  */
 const FEW = 128;
 
 /**
- * Meant for members of one score. Of few others Redis takes those that follow each other from the first that
- * fits on, and so does this.
+ * Parses a lexicographic range, which is meant for members with equal scores. If the scores of a small set
+ * differ, it behaves like Redis: it starts at the first member that satisfies the starting bound, and stops
+ * at the next one that violates the other bound.
  */
 function lexRange(min: string, max: string, isReverse: boolean): Choose | string {
   const [low, high] = [lexBound(min, 1), lexBound(max, -1)];
@@ -92,7 +99,10 @@ function lexRange(min: string, max: string, isReverse: boolean): Choose | string
   };
 }
 
-/** LIMIT: a negative offset leaves nothing, a negative count everything behind the offset. */
+/**
+ * Applies LIMIT to a range of ranks. A negative offset selects nothing, and a negative count selects
+ * everything after the offset.
+ */
 export function limited([from, to]: Ranks, offset: number, count: number, isReverse: boolean): Ranks {
   if (offset < 0 || offset >= to - from) return NONE;
   const length = count < 0 ? to - from - offset : Math.min(count, to - from - offset);

@@ -22,7 +22,10 @@ export function removeScored(call: Call, key: string, members: readonly Scored[]
   );
 }
 
-/** Writes these members in the place of whatever the key holds, and says how many they are. */
+/**
+ * Replaces `key` with a sorted set of these members, and replies with their number. With no members, it
+ * deletes the key.
+ */
 export function storeScored(call: Call, key: string, members: readonly Scored[]): void {
   if (members.length === 0) call.remove(key);
   else
@@ -35,12 +38,12 @@ export function storeScored(call: Call, key: string, members: readonly Scored[])
   call.reply.integer(members.length);
 }
 
-/** Members, with their scores in pairs of their own where the protocol is RESP3. */
+/** Writes an array of members. With `withScores`, RESP3 gets [member, score] pairs, and RESP2 a flat list. */
 export function writeMembers(reply: ReplyWriter, members: readonly Scored[], withScores: boolean): void {
   members.forEach(beginMembers(reply, members.length, withScores));
 }
 
-/** Writes what stands before so many members, and returns what writes one. */
+/** Writes the array header for `count` members, and returns a function that writes one member. */
 export function beginMembers(reply: ReplyWriter, count: number, withScores: boolean): (one: Scored) => void {
   const isNested = withScores && reply.resp === 3;
   reply.array(withScores && !isNested ? count * 2 : count);

@@ -8,7 +8,7 @@ import { zpopCommands } from './zpop.js';
 import { zrangeCommands } from './zrange.js';
 import { memberCommands } from './zread.js';
 
-/** Members by score. */
+/** All sorted set commands. */
 export const sortedSetCommands: readonly ServerCommandSpec[] = [
   ...zaddCommands,
   ...memberCommands,

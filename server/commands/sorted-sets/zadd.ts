@@ -19,7 +19,9 @@ interface Wanted {
   readonly pairs: readonly { readonly member: string; readonly score: number }[];
 }
 
-/** What ZADD or, with `incr`, ZINCRBY is to do, or an error line. */
+/**
+ * Parses the arguments of ZADD, or of ZINCRBY if `incr` is true. Returns an error line if they are invalid.
+ */
 function parse(argv: readonly string[], incr: boolean): Wanted | string {
   const options = new Set<Option>(incr ? ['incr'] : []);
   let at = 2;
@@ -45,7 +47,10 @@ function parse(argv: readonly string[], incr: boolean): Wanted | string {
   return { options, pairs };
 }
 
-/** Whether the options let `member` have the score; `old` undefined: it is new. */
+/**
+ * Returns true if NX, XX, GT and LT allow a member's score to change from `old` to `score`. `old` is
+ * undefined for a new member.
+ */
 function mayBecome(options: ReadonlySet<Option>, old: number | undefined, score: number): boolean {
   if (old === undefined) return !options.has('xx');
   if (options.has('nx')) return false;
@@ -85,7 +90,7 @@ export function zadd(call: Call, argv: readonly string[], isIncrement: boolean):
   reply.integer(options.has('ch') ? added + changed : added);
 }
 
-/** The new score, or null where the options do not let it change. */
+/** Adds to a member's score. It replies with the new score, or with null if the options forbid the change. */
 function increment(call: Call, set: Elements, { options, pairs: [{ member, score }] }: Wanted): void {
   const { argv, reply } = call;
   const old = scoreOf(set, member);
@@ -93,7 +98,8 @@ function increment(call: Call, set: Elements, { options, pairs: [{ member, score
   if (Number.isNaN(sum)) return reply.error('ERR resulting score is not a number (NaN)');
   if (!mayBecome(options, old, sum)) return reply.null();
   const isWhole = [old ?? 0, score, sum].every((n) => Number.isSafeInteger(n) && !Object.is(n, -0));
-  // Folders of 0.7.2 and earlier hold round numbers with an exponent, from which no counter can start.
+  // Data written by version 0.7.2 or earlier may hold integers with an exponent, which cannot be the base of
+  // a counter.
   const isPlain = old === undefined || set.get(member) === String(old);
   const to = { add: isWhole && isPlain ? score : { sum: storedScore(sum) } };
   call.edit(argv[1], SORTED_SET, [{ name: member, to }]);

@@ -13,7 +13,7 @@ import {
 import { byScore, parseInt64, parseScore, type Scored, strtod } from '../../formats/index.js';
 import { storeScored, writeMembers } from './sorted-set.js';
 
-/** A sorted set, or a set whose members all count 1. */
+/** An input of ZUNION, ZINTER or ZDIFF: a sorted set, or a plain set whose members all have the score 1. */
 interface Scores {
   readonly set: Elements;
   readonly scoreOf: (text: string) => number;
@@ -21,9 +21,12 @@ interface Scores {
 type Aggregate = (a: number, b: number) => number;
 type Way = 'union' | 'inter' | 'diff';
 
-/** Infinities of both signs together are 0, as in Redis. */
+/** Adds two scores. As in Redis, the sum of opposite infinities is 0. */
 const sum: Aggregate = (a, b) => orZero(a + b);
-/** Adds up the weights alone. */
+/**
+ * AGGREGATE COUNT sums the weights and ignores the scores. It is a separate function from `sum` so that
+ * `combined` can recognise it.
+ */
 const count: Aggregate = (a, b) => sum(a, b);
 const AGGREGATES: ReadonlyMap<string, Aggregate> = new Map([
   ['sum', sum],
@@ -48,11 +51,14 @@ interface Options {
   readonly weights: readonly number[];
   readonly aggregate: Aggregate;
   readonly withScores: boolean;
-  /** 0: none. */
+  /** The LIMIT of ZINTERCARD, or 0 for no limit. */
   readonly limit: number;
 }
 
-/** Redis's `zunionInterDiffGenericCommand`: what stands behind the keys; or an error line. */
+/**
+ * Parses the options after the keys, like Redis's `zunionInterDiffGenericCommand`. Returns them, or an error
+ * line.
+ */
 function parseOptions(left: readonly string[], keys: number, way: Way, answer: Answer): Options | string {
   let weights: readonly number[] = Array(keys).fill(1);
   let aggregate = sum;
@@ -80,7 +86,10 @@ function parseOptions(left: readonly string[], keys: number, way: Way, answer: A
   return { weights, aggregate, withScores, limit };
 }
 
-/** In no order. Only a union keeps members in memory. */
+/**
+ * Yields the members of the union, intersection or difference with their scores, in no particular order. Only
+ * a union holds its members in memory.
+ */
 function* combined(sets: readonly Scores[], way: Way, { weights, aggregate }: Options): Iterable<Scored> {
   if (way === 'diff') {
     const [first, ...rest] = sets;
@@ -92,7 +101,7 @@ function* combined(sets: readonly Scores[], way: Way, { weights, aggregate }: Op
     set,
     weigh: (text: string): number => (aggregate === count ? weights[i] : orZero(scoreOf(text) * weights[i])),
   }));
-  // Smallest first, since sums of floats depend on their order.
+  // Take the smallest set first, as Redis does, because floating-point sums depend on their order.
   const [smallest, ...others] = weighed.sort((a, b) => a.set.size - b.set.size);
   if (way === 'inter') {
     for (const [member, text] of walk(smallest.set)) {
@@ -116,7 +125,7 @@ function* combined(sets: readonly Scores[], way: Way, { weights, aggregate }: Op
 
 type Answer = 'members' | 'count' | 'store';
 
-/** `at`: of the number of keys. */
+/** Runs ZUNION, ZINTER, ZDIFF or a variant. `at` is the index of `numkeys` in `argv`. */
 function combine(call: Call, at: number, name: string, way: Way, answer: Answer): void {
   const { argv, reply } = call;
   const keys = parseInt64(argv[at]);
@@ -174,7 +183,7 @@ const WAYS: readonly {
   },
 ];
 
-/** ZUNION, ZINTER, ZDIFF, what stores their result, and ZINTERCARD. */
+/** ZUNION, ZINTER, ZDIFF, their STORE variants, and ZINTERCARD. */
 export const zcombineCommands: readonly CommandSpec[] = [
   ...WAYS.flatMap<CommandSpec>(({ way, operation, since, complexity, storeComplexity, options }) => [
     {

@@ -11,7 +11,10 @@ function scored([member, score]: readonly [member: string, score: string]): Scor
   return [member, strtod(score)!];
 }
 
-/** The members at one end, the outermost first. */
+/**
+ * Returns up to `count` members with the lowest scores, lowest first. If `isHighest` is true, it returns the
+ * highest, highest first.
+ */
 export function outermost(members: Members, count: number, isHighest: boolean): readonly Scored[] {
   const { size } = members;
   return isHighest ? members.slice(Math.max(0, size - count), size).toReversed() : members.slice(0, count);
@@ -52,7 +55,10 @@ export const ENDS: ReadonlyMap<string, ScoreEnd> = new Map([
   ['max', 'max'],
 ]);
 
-/** Pops from the first key that has something, and says from which; false: none has. */
+/**
+ * Pops from the first non-empty sorted set, and replies with its key and the members. If all sets are empty,
+ * it returns false without replying.
+ */
 export function popSome(call: Call, { keys, end, count }: PopOptions<ScoreEnd>): boolean {
   const { reply } = call;
   for (const key of keys) {

@@ -7,7 +7,10 @@ import { type Members, membersIn } from './members.js';
 import { type Choose, limited, parseRange, type RangeKind } from './ranges.js';
 import { beginMembers, membersOf, storeScored } from './sorted-set.js';
 
-/** What is fixed by the command's name; ZRANGE lets its options say it. */
+/**
+ * The options that a range command's name implies, as in ZREVRANGEBYSCORE. If `kind` or `isReverse` is
+ * undefined, the arguments may set it.
+ */
 interface Fixed {
   readonly kind?: RangeKind;
   readonly isReverse?: boolean;
@@ -25,7 +28,8 @@ interface Wanted {
 const KINDS: Readonly<Record<string, RangeKind>> = { byscore: 'score', bylex: 'lex' };
 
 /**
- * Redis's `zrangeGenericCommand`: the options behind the two bounds, which begin at `at`; or an error line.
+ * Parses the two bounds from `argv[at]` on, and the options after them, like Redis's `zrangeGenericCommand`.
+ * Returns an error line if they are invalid.
  */
 function parse(argv: readonly string[], at: number, fixed: Fixed): Wanted | string {
   let { kind, isReverse } = fixed;

@@ -35,7 +35,10 @@ function writeScore({ reply }: Call, score: number | undefined): void {
   else reply.double(scoreText(score));
 }
 
-/** How many members come before it; undefined: it is not there. */
+/**
+ * Returns the member's rank, counted from the highest score if `isReverse` is true. Returns undefined if the
+ * member is missing.
+ */
 function rankOf(set: Elements, member: string, isReverse: boolean): number | undefined {
   const score = scoreOf(set, member);
   if (score === undefined) return undefined;
@@ -69,7 +72,7 @@ function rankRow(name: string, summary: string, isReverse: boolean): CommandSpec
   };
 }
 
-/** ZCOUNT and ZLEXCOUNT: the bounds are looked at before the key. */
+/** Builds ZCOUNT or ZLEXCOUNT. They validate the bounds before they read the key. */
 function countRow(name: string, since: string, summary: string, kind: RangeKind): CommandSpec {
   return {
     name,
@@ -122,7 +125,7 @@ function removeRangeRow(
   };
 }
 
-/** What looks at members one by one or counts them, and what removes them. */
+/** The commands that look up, count or remove members of a sorted set. */
 export const memberCommands: readonly CommandSpec[] = [
   readRow(
     'zscore',

@@ -31,7 +31,7 @@ interface ClaimOptions {
   readonly lastId: string | undefined;
 }
 
-/** What stands behind the least idle time; or an error line. */
+/** Parses the IDs and options of XCLAIM, which follow `min-idle-time`. Returns them, or an error line. */
 function parseClaim({ argv, now }: Call): ClaimOptions | string {
   const ids: string[] = [];
   let i = 5;
@@ -114,12 +114,12 @@ interface AutoClaimOptions {
 }
 
 const FEW = 100;
-/** C's LONG_MAX, divided by the bytes of an id. */
+/** The largest COUNT of XAUTOCLAIM: C's LONG_MAX, divided by the 16 bytes of an ID. */
 const MOST_CLAIMED = 2n ** 59n - 1n;
-/** So many are looked at for each that is asked for. */
+/** XAUTOCLAIM examines at most COUNT times this many pending entries. */
 const TRIES = 10;
 
-/** Or an error line. */
+/** Returns the options of XAUTOCLAIM, or an error line. */
 function parseAutoClaim(argv: readonly string[]): AutoClaimOptions | string {
   const idle = parseInt64(argv[4]);
   if (idle === undefined) return 'ERR Invalid min-idle-time argument for XAUTOCLAIM';
@@ -142,9 +142,11 @@ function parseAutoClaim(argv: readonly string[]): AutoClaimOptions | string {
 interface Swept {
   readonly edits: readonly Edit[];
   readonly claimed: readonly Entry[];
-  /** Pending entries that were deleted. */
+  /** The IDs that were pending, but whose entries had been deleted from the stream. */
   readonly gone: readonly string[];
-  /** Where to go on. */
+  /**
+   * The ID at which the next XAUTOCLAIM should start, or undefined if the last pending entry was examined.
+   */
   readonly next: string | undefined;
 }
 

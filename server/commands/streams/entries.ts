@@ -6,7 +6,7 @@ import { editStream, INVALID_ID, parseId, parseInterval, streamOf, writeEntry } 
 import { replyEach } from '../collections/many-elements.js';
 import { cutCount, parseTrimOptions, trimmed, trimming } from './trim.js';
 
-/** Removes those of the entries that are there, and says how many they were. */
+/** Deletes the entries with these IDs, and replies with the number that existed. */
 function remove(call: Call, key: string, ids: readonly string[]): void {
   const stream = streamOf(call, key);
   const found = among(

@@ -52,7 +52,7 @@ function xpending(call: Call): void {
   const least = hasIdle ? parseInt64(argv[4]) : 0;
   if (least === undefined) return reply.error(Errors.notInteger);
   if (hasIdle && argv.length < 8) return reply.error(Errors.syntax);
-  // Redis does not look at what stands behind the consumer.
+  // Like Redis, ignore any arguments after the consumer.
   const [start, end, most, consumer] = argv.slice(hasIdle ? 5 : 3);
   const count = parseInt64(most);
   if (count === undefined) return reply.error(Errors.notInteger);

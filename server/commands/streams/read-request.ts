@@ -3,22 +3,25 @@ import type { KeyRef } from '../../execution/table/index.js';
 import { parseInt64 } from '../../formats/index.js';
 import { checkedTimeout } from '../collections/blocking.js';
 
-/** What XREAD and XREADGROUP are asked for. */
+/** The parsed arguments of XREAD or XREADGROUP. */
 export interface ReadRequest {
   readonly keys: readonly string[];
-  /** As they were given, one per key. */
+  /** The unparsed ID arguments, one per key. */
   readonly ids: readonly string[];
   readonly count: number;
-  /** 0: it waits for ever; undefined: it does not wait. */
+  /** The BLOCK timeout in ms. 0 means no limit, and undefined means that the command does not block. */
   readonly timeoutMs: number | undefined;
   readonly group: string | undefined;
   readonly consumer: string;
   readonly noAck: boolean;
-  /** Entries that others have had for so long come first, ms; undefined: only new ones. */
+  /**
+   * The CLAIM option: pending entries that have been idle for at least this many ms are delivered before new
+   * ones. If undefined, nothing is claimed.
+   */
   readonly claim: number | undefined;
 }
 
-/** Where the keys begin; 0: nowhere. */
+/** Returns the index in `argv` after STREAMS, or 0 if STREAMS is missing or follows an unknown option. */
 function firstKey(argv: readonly string[]): number {
   for (let i = 1; i < argv.length; i++) {
     const option = argv[i].toLowerCase();
@@ -37,7 +40,7 @@ export function streamKeys(argv: readonly string[], db: number): KeyRef[] {
   return argv.slice(first, first + count / 2).map((key) => ({ db, key }));
 }
 
-/** Or an error line. */
+/** Returns the parsed arguments of XREAD or XREADGROUP, or an error line. */
 export function parseRead(argv: readonly string[]): ReadRequest | string {
   const name = argv[0].toLowerCase();
   const isGroup = name === 'xreadgroup';

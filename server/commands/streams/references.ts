@@ -3,8 +3,9 @@ import type { Edit } from '../../execution/table/index.js';
 import { groupsOf, type Stream } from '../../streams/index.js';
 
 /**
- * What becomes of an entry that groups have yet to acknowledge, when it is to go: groups still wait for it
- * (`keepref`), they forget it (`delref`), or it stays until all groups have acknowledged it (`acked`).
+ * How a deletion or trim treats an entry that consumer groups have not acknowledged. `keepref` deletes the
+ * entry but leaves it pending. `delref` also removes it from the pending lists. `acked` keeps it unless all
+ * groups have acknowledged it.
  */
 export type References = 'keepref' | 'delref' | 'acked';
 
@@ -14,8 +15,8 @@ export function parseReferences(text: string): References | undefined {
 }
 
 /**
- * Whether a group has yet to deliver the entry, or waits for its acknowledgement; `except`: that group has it
- * acknowledged just now.
+ * Returns true if any consumer group has yet to deliver the entry, or has it pending. The pending list of the
+ * group `except` is ignored, because the current command acknowledges the entry there.
  */
 export function isAwaited(stream: Stream, id: string, except?: string): boolean {
   return groupsOf(stream).some(
@@ -26,7 +27,7 @@ export function isAwaited(stream: Stream, id: string, except?: string): boolean 
   );
 }
 
-/** What makes all groups forget these entries. */
+/** Returns the edits that remove these IDs from the pending lists of all consumer groups. */
 export function forgetting(stream: Stream, ids: readonly string[]): readonly Edit[] {
   return groupsOf(stream).flatMap((group) =>
     ids.filter((id) => group.pending(id) !== undefined).map((id) => group.done(id)),

@@ -11,7 +11,7 @@ import { xnackCommand } from './xnack.js';
 import { xreadCommand } from './xread.js';
 import { xreadgroupCommand } from './xreadgroup.js';
 
-/** Logs of entries, each with an id that says when it came. */
+/** All stream commands. */
 export const streamCommands: readonly ServerCommandSpec[] = [
   xaddCommand,
   ...entryCommands,

@@ -12,37 +12,46 @@ import {
 import { keepsFew } from '../collections/many-elements.js';
 import { forgetting, isAwaited, parseReferences, type References } from './references.js';
 
-/** Redis removes whole nodes of its tree with `~`, which hold this many entries by default. */
+/** The default number of entries in a node of Redis's radix tree. With `~`, Redis trims only whole nodes. */
 const BLOCK = 100;
-/** What `~` looks at without LIMIT. */
+/** The default LIMIT of a trim with `~`, in entries. */
 const MOST_AT_ONCE = 100 * BLOCK;
 
-/** Which entries go: all but the last `maxLength`, or those before `minId`. */
+/** Describes a trim, which removes all but the last `maxLength` entries, or those with IDs below `minId`. */
 export interface Trim {
   readonly maxLength?: number;
   readonly minId?: string;
-  /** `~`: only whole blocks go. */
+  /** True with `~`, which asks for approximate trimming in blocks of `BLOCK` entries. */
   readonly isRough: boolean;
-  /** At most so many go; 0: any number. */
+  /** The most entries to remove, or 0 for no limit. */
   readonly limit: number;
   readonly references: References;
 }
 
-/** What XADD and XTRIM may say before the id. */
+/** The options of XTRIM, or those of XADD up to and including its ID. */
 interface TrimOptions {
-  /** The name of an entry that its producer may send again; '' if it follows from what is in it. */
+  /**
+   * The producer and idempotent ID from IDMP or IDMPAUTO, or undefined without them. With IDMPAUTO the `name`
+   * is `''`, and is later derived from the entry's contents.
+   */
   readonly origin: Origin | undefined;
   readonly trim: Trim | undefined;
   readonly makesKey: boolean;
-  /** An id, the milliseconds of one, or `*`. */
+  /**
+   * XADD's ID: a string for a full ID, a bigint of the milliseconds for `ms-*`, or undefined for `*`. It is
+   * undefined for XTRIM too.
+   */
   readonly id: string | bigint | undefined;
-  /** Where LIMIT stands. */
+  /** The index of LIMIT in `argv`, or undefined if it is absent. */
   readonly limitAt: number | undefined;
-  /** The first argument behind all of this. */
+  /** For XADD, the index in `argv` of the first field after the ID. */
   readonly end: number;
 }
 
-/** Or an error line. */
+/**
+ * Parses the arguments of IDMP or IDMPAUTO, or returns an error line. `isSecond` is true if one of them was
+ * already given.
+ */
 function parseOrigin(
   option: string,
   [producer, name]: readonly string[],
@@ -56,8 +65,9 @@ function parseOrigin(
 }
 
 /**
- * Redis's `streamParseAddOrTrimArgsOrReply`, in its order; or an error line. `isLogged`: Redis has run it,
- * filled in the id and made `~` exact.
+ * Parses the options of XADD (`isAdd`) or XTRIM in the order of Redis's `streamParseAddOrTrimArgsOrReply`, or
+ * returns an error line. `isLogged` is true for a command from Redis's AOF or replication stream, in which
+ * Redis has filled in the ID and made `~` exact.
  */
 export function parseTrimOptions(
   argv: readonly string[],
@@ -133,7 +143,10 @@ export function parseTrimOptions(
   return { trim, makesKey, origin, id, limitAt, end: i + 1 };
 }
 
-/** How many of the first entries go, once `added` is there as well. */
+/**
+ * Returns how many of the oldest entries the trim should remove. `added` is the ID of an entry that XADD is
+ * adding, which counts as part of the stream.
+ */
 function countOf(
   { maxLength, minId, isRough, limit, references }: Trim,
   stream: Stream,
@@ -144,27 +157,33 @@ function countOf(
   const all = minId === undefined ? Math.max(0, length - maxLength!) : stream.countBefore(minId) + behind;
   if (!isRough) return all;
   const whole = all === length ? length : all - (all % BLOCK);
-  // Where groups have a say Redis looks at each entry, and so also goes into a block that stays.
+  // With DELREF or ACKED, Redis examines each entry, and so may also trim part of a block.
   const goes = references === 'keepref' ? whole : all;
   const touched = Math.min(length, Math.ceil(goes / BLOCK) * BLOCK);
   return limit === 0 || touched <= limit ? goes : limit - (limit % BLOCK);
 }
 
-/** How many entries go, `added` among them, where it is cheaper to name what stays; otherwise 0. */
+/**
+ * Returns the number of entries that a KEEPREF trim removes, if it is cheaper to list the elements that stay.
+ * Otherwise returns 0. The count may include the new entry `added`.
+ */
 export function cutCount(trim: Trim | undefined, stream: Stream, added?: string): number {
   if (trim?.references !== 'keepref') return 0;
   const count = countOf(trim, stream, added);
   return keepsFew(stream.elements, count) ? count : 0;
 }
 
-/** The ids of the entries that go, `added` among them if it does not even stay itself. */
+/**
+ * Returns the IDs of the entries that the trim removes. They include `added`, the entry that XADD is adding,
+ * if it is trimmed at once.
+ */
 export function trimmed(trim: Trim | undefined, stream: Stream, added?: string): readonly string[] {
   if (trim === undefined) return [];
   const count = countOf(trim, stream, added);
   if (count === 0) return [];
   if (trim.references === 'acked') {
     const found = acknowledged(trim, stream, count);
-    // Where there is no group nobody waits for the new one either.
+    // If no consumer group needs the new entry, it can be trimmed too.
     const goesToo = found.length < count && added !== undefined && !isAwaited(stream, added);
     return goesToo && (trim.minId === undefined || added < trim.minId) ? [...found, added] : found;
   }
@@ -172,7 +191,10 @@ export function trimmed(trim: Trim | undefined, stream: Stream, added?: string):
   return count > stream.length ? [...ids, added!] : ids;
 }
 
-/** The first that no group waits for; those behind them go instead of what has to stay. */
+/**
+ * Returns the IDs of up to `count` of the oldest entries that no consumer group still needs. It skips needed
+ * entries, and stops at `minId`.
+ */
 function acknowledged({ minId }: Trim, stream: Stream, count: number): readonly string[] {
   const found: string[] = [];
   for (const [id] of stream.walk(0, stream.length)) {
@@ -184,7 +206,10 @@ function acknowledged({ minId }: Trim, stream: Stream, count: number): readonly 
   return found;
 }
 
-/** What trims the stream by these entries. */
+/**
+ * Returns the edits that trim the entries `gone` from the stream. With DELREF they also remove them from the
+ * groups' pending lists.
+ */
 export function trimming(
   trim: Trim | undefined,
   stream: Stream,

@@ -24,9 +24,10 @@ const OWN_RANGE = 2n ** 32n;
 const MOST = 2n ** 64n - 1n;
 
 /**
- * The id of an entry whose client leaves it to us. Two nodes may add to one stream without knowing of each
- * other, so in a cluster the lower half of the sequence number names the node: they never make the same id.
- * Steps know of each other, and make Redis's ids.
+ * Generates the ID for `XADD *`, or returns undefined if no ID is left. Two nodes may add to a stream
+ * concurrently, so in a cluster the lower 32 bits of the sequence number come from the node's run ID. A
+ * single node and the steps of an unsharded cluster add entries one at a time, and generate the same IDs as
+ * Redis.
  */
 function generated({ now, server, isInStep }: ServerCall, { lastId }: Stream): string | undefined {
   const [ms, sequence] = halvesOf(lastId);
@@ -40,7 +41,10 @@ function generated({ now, server, isInStep }: ServerCall, { lastId }: Stream): s
   return BigInt(ms) < MOST ? idOf(BigInt(ms) + 1n, own) : nextId(lastId);
 }
 
-/** The next of these milliseconds; undefined: they are past. */
+/**
+ * Returns the next free ID within the millisecond `ms`, for `XADD ms-*`. Returns undefined if the stream is
+ * already past that millisecond.
+ */
 function following(ms: bigint, { lastId }: Stream): string | undefined {
   const first = idOf(ms, 0);
   if (first > lastId) return first;
@@ -49,7 +53,8 @@ function following(ms: bigint, { lastId }: Stream): string | undefined {
 }
 
 /**
- * Two entries of a producer that names none are the same if their fields and values are, in whatever order.
+ * Fills in the idempotent ID for IDMPAUTO, where `name` is empty. It is a hash of the entry's field-value
+ * pairs that ignores their order.
  */
 function named({ producer, name }: Origin, texts: readonly string[]): Origin {
   if (name !== '') return { producer, name };
@@ -111,7 +116,7 @@ export const xaddCommand: ServerCommandSpec = {
       return reply.bulk(idText(id));
     }
     const gone = trimmed(options.trim, stream, id);
-    // An entry that goes at once was never there, but for the facts.
+    // A new entry that is trimmed at once is never stored. It only changes the stream's last ID and counters.
     const edits =
       gone.length > 0 ? trimming(options.trim, stream, gone, id) : stream.exists ? [] : [BEGINNING];
     const stays = !gone.includes(id);

@@ -7,7 +7,7 @@ import { editStream, INVALID_ID, type Memory, Producers, parseId, streamOf } fro
 const MOST_SECONDS = 86_400;
 const MOST_NAMES = 10_000;
 
-/** Or an error line. */
+/** Returns the options of XCFGSET, or an error line. */
 function parse(words: readonly string[]): Partial<Memory> | string {
   if (words.length === 0) return 'ERR At least one parameter must be specified';
   let seconds: number | undefined;
@@ -32,7 +32,7 @@ function parse(words: readonly string[]): Partial<Memory> | string {
 
 const COMMON = { keys: ONE_KEY, group: 'stream', complexity: 'O(1)' } as const;
 
-/** XCFGSET, XIDMPRECORD: how XADD knows entries that are sent again. */
+/** XCFGSET and XIDMPRECORD, which manage the idempotent IDs by which XADD recognises resent entries. */
 export const producerCommands: readonly ServerCommandSpec[] = [
   {
     ...COMMON,

@@ -20,7 +20,10 @@ interface Options {
   readonly texts: readonly string[];
 }
 
-/** `[KEEPREF | DELREF | ACKED] IDS numids id [id ...]`, in any order; or an error line. */
+/**
+ * Parses `[KEEPREF | DELREF | ACKED] IDS numids id [id ...]`, in any order. Returns an error line if the
+ * words are invalid.
+ */
 function parse(words: readonly string[]): Options | string {
   let references: References | undefined;
   let texts: readonly string[] | undefined;
@@ -40,7 +43,8 @@ function parse(words: readonly string[]): Options | string {
 }
 
 /**
- * Deletes entries, which `group` acknowledges first if there is one, and says of each what has become of it.
+ * Runs XDELEX, or XACKDEL if `groupName` is given, which first acknowledges the entries in that group.
+ * Replies with ABSENT, DELETED or KEPT for each ID.
  */
 function deleteEntries(call: Call, words: readonly string[], groupName?: string): void {
   const { argv, reply } = call;
@@ -59,7 +63,7 @@ function deleteEntries(call: Call, words: readonly string[], groupName?: string)
   const outcomes = (ids as string[]).map((id) => {
     const isThere = !seen.has(id) && has(id, group);
     seen.add(id);
-    // Groups may wait for an entry that is gone, or has yet to come.
+    // A consumer group may still need an ID whose entry has been deleted, or has not been added yet.
     if (!isThere && group === undefined && references === 'acked' && isAwaited(stream, id)) return KEPT;
     if (!isThere) return ABSENT;
     if (group !== undefined) edits.push(group.done(id));

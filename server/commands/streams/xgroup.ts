@@ -25,7 +25,7 @@ interface Options {
   readonly read: number;
 }
 
-/** Or an error line. */
+/** Returns the options of XGROUP CREATE or SETID, or an error line. */
 function parseOptions(argv: readonly string[], isCreate: boolean): Options | string {
   let makesKey = false;
   let read = -1;
@@ -59,7 +59,10 @@ function create(call: Call): void {
   reply.ok();
 }
 
-/** Runs with the group, or says that there is none. */
+/**
+ * Builds an XGROUP handler that looks up the consumer group and passes it to `run`. It replies with an error
+ * if the key or group is missing.
+ */
 function withGroup(run: (call: Call, key: string, group: ConsumerGroup) => void): CommandSpec['run'] {
   return (call) => {
     const [, , key, name] = call.argv;

@@ -20,10 +20,16 @@ import {
 import { container, helpRow, otherArguments } from '../container.js';
 
 const SECOND: KeyPositions = { first: 2, last: 2, step: 1 };
-/** Entries in a node of Redis's tree. */
+/**
+ * The default number of entries in a node of Redis's radix tree. XINFO derives its `radix-tree-*` figures
+ * from it.
+ */
 const NODE_ENTRIES = 100;
 
-/** What both forms of XINFO STREAM begin with; `others` follow. */
+/**
+ * Begins the map of XINFO STREAM with the fields that both its forms share. The caller must write `others`
+ * further pairs.
+ */
 function writeStreamFacts(reply: ReplyWriter, stream: Stream, others: number): void {
   const { length, lastId, facts, added } = stream;
   const nodes = Math.ceil(length / NODE_ENTRIES);
@@ -52,7 +58,10 @@ function writeOrNull(reply: ReplyWriter, entry: Entry | undefined): void {
   else writeEntry(reply, entry);
 }
 
-/** Groups' facts, as both XINFO GROUPS and the full form tell them. */
+/**
+ * Writes a consumer group's `entries-read` and `lag`, for XINFO GROUPS and XINFO STREAM FULL. Unknown values
+ * are null.
+ */
 function writeLag(reply: ReplyWriter, group: ConsumerGroup): void {
   const { read } = group.state;
   reply.bulk('entries-read');
@@ -75,7 +84,7 @@ function writeDeliveries(reply: ReplyWriter, deliveries: readonly Pending[], wit
   }
 }
 
-/** How many deliveries there are, and those that are shown. */
+/** The number of pending entries of a group or consumer, and the first of them, which XINFO shows. */
 interface Tally {
   count: number;
   readonly first: Pending[];
@@ -125,7 +134,10 @@ function writeFullGroup(reply: ReplyWriter, group: ConsumerGroup, most: number):
 
 const OF_FULL = 10;
 
-/** How many of everything XINFO STREAM FULL shows; or an error line. */
+/**
+ * Parses `FULL [COUNT count]`. Returns the most entries to show in each list of entries or pending entries,
+ * or an error line.
+ */
 function parseFull(argv: readonly string[]): number | string {
   const isRight = argv[3].toLowerCase() === 'full' && (argv.length === 4 || argv.length === 6);
   if (!isRight || (argv[4] ?? 'count').toLowerCase() !== 'count') return otherArguments('XINFO', argv[1]);

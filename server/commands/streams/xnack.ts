@@ -9,8 +9,8 @@ type Count = number | bigint;
 const MOST_IDS = 2 ** 31 - 1;
 
 /**
- * What becomes of the number of deliveries: SILENT takes the last one back, FATAL makes it the highest there
- * is.
+ * How each XNACK mode changes the delivery count. SILENT subtracts one, down to 0. FAIL keeps it, and FATAL
+ * sets it to the maximum.
  */
 const MODES: Readonly<Record<string, (count: Count) => Count>> = {
   silent: (count) => (count > 0 ? addInt64(count, -1)! : count),
@@ -24,7 +24,9 @@ interface Options {
   readonly isForced: boolean;
 }
 
-/** `IDS numids id [id ...] [RETRYCOUNT count] [FORCE]`; or an error line. */
+/**
+ * Parses `IDS numids id [id ...] [RETRYCOUNT count] [FORCE]`. Returns an error line if the words are invalid.
+ */
 function parse(words: readonly string[]): Options | string {
   let texts: readonly string[] = [];
   let count: Count | undefined;
@@ -60,7 +62,7 @@ function run(call: Call): void {
   if (mode === undefined) return reply.error('ERR mode must be SILENT, FAIL, or FATAL');
   const options = parse(argv.slice(4));
   if (typeof options === 'string') return reply.error(options);
-  // An id that is named twice is given back twice.
+  // If an ID is named twice, the mode is applied twice and the reply counts it twice.
   const counts = new Map<string, Count>();
   let released = 0;
   for (const id of options.ids) {

@@ -18,7 +18,10 @@ import { parseRead, type ReadRequest, streamKeys } from './read-request.js';
 const ONLY_FOR_GROUPS =
   'ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.';
 
-/** From where a stream is to be read; 'last': its last entry. Or an error line. */
+/**
+ * Parses an ID argument of XREAD. Returns the ID after which to read, `'last'` for only the last entry (`+`),
+ * or an error line.
+ */
 function startOf(text: string, stream: Stream): { readonly from: string } | 'last' | string {
   if (text === '$') return { from: stream.lastId };
   if (text === '+') return 'last';
@@ -37,7 +40,7 @@ function entriesOf(
   return first === undefined ? [] : stream.between(first, LAST_ID, count);
 }
 
-/** What a stream has for a client. */
+/** One stream's part of the reply to XREAD or XREADGROUP. */
 export interface Found {
   readonly key: string;
   write(reply: ReplyWriter): void;
@@ -55,7 +58,7 @@ export function writeStreams(reply: ReplyWriter, found: readonly Found[]): void 
   }
 }
 
-/** `only`: of the streams, if it is not about all. */
+/** Reads the requested streams and writes XREAD's reply. If `only` is given, just that key is read. */
 function read(call: Call, { keys, ids, count }: ReadRequest, only?: string): void {
   const found: Found[] = [];
   for (const [i, key] of keys.entries()) {
@@ -69,7 +72,10 @@ function read(call: Call, { keys, ids, count }: ReadRequest, only?: string): voi
   writeStreams(call.reply, found);
 }
 
-/** The arguments with the ids of this moment in the place of `$`: who waits does so from here on. */
+/**
+ * Returns `argv` with each `$` replaced by its stream's current last ID, so that a blocked client waits for
+ * entries after that ID.
+ */
 function fixed(call: Call, { keys, ids }: ReadRequest): readonly string[] {
   const { argv } = call;
   const now = ids.map((text, i) => (text === '$' ? idText(streamOf(call, keys[i]).lastId) : text));

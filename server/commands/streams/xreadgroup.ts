@@ -24,15 +24,21 @@ import { type Found, writeStreams } from './xread.js';
 const meaningless = (id: string): string =>
   `ERR The ${id} ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The ${id} ID would just return an empty result set.`;
 /**
- * So long the time at which a consumer was seen may lag behind while it gets nothing, ms: each change of it
- * is a write.
+ * While a consumer gets no entries, its seen time is updated at most once in this many ms, because each
+ * update is a write.
  */
 const SEEN_EVERY_MS = 1000;
 
-/** What a stream has for the consumer; undefined: nothing. */
+/**
+ * Delivers entries of one stream to the consumer. Returns that stream's part of the reply, or undefined if
+ * the reply omits the stream.
+ */
 type Take = (call: ServerCall, key: string, group: ConsumerGroup, request: ReadRequest) => Found | undefined;
 
-/** The consumer as it is from now on. */
+/**
+ * Returns the edits that create the consumer or update its seen time, and also its active time if `isActive`
+ * is true. An inactive consumer that was seen within `SEEN_EVERY_MS` needs no edit.
+ */
 export function seen(call: Call, group: ConsumerGroup, name: string, isActive: boolean): readonly Edit[] {
   const before = group.consumer(name);
   const { now } = call;
@@ -51,7 +57,10 @@ function hasClaimable(call: Call, key: string, name: string, claim: number): boo
   return false;
 }
 
-/** Deliveries that have waited for so long, those first that have waited longest. */
+/**
+ * Returns up to `count` pending entries that have been idle for at least `claim` ms, the longest idle first.
+ * Without CLAIM it returns none.
+ */
 function waiting(call: Call, group: ConsumerGroup, { claim, count }: ReadRequest): readonly Pending[] {
   if (claim === undefined) return [];
   function* claimable(idleMs: number): Iterable<Pending> {
@@ -61,7 +70,10 @@ function waiting(call: Call, group: ConsumerGroup, { claim, count }: ReadRequest
   return leading(claimable(claim), count, (a, b) => a.time - b.time, keep);
 }
 
-/** `>`: entries that nobody of the group has got, behind those that are claimed. */
+/**
+ * Handles the ID `>`. It delivers any entries claimed with CLAIM, and then entries that the group has not yet
+ * delivered.
+ */
 const takeNew: Take = (call, key, group, request) => {
   const { consumer, count, noAck, claim } = request;
   const { now } = call;
@@ -102,7 +114,7 @@ const takeNew: Take = (call, key, group, request) => {
   };
 };
 
-/** What the consumer has got behind this id, and has yet to acknowledge. */
+/** Handles an explicit ID. It delivers the consumer's own pending entries with IDs above `after` again. */
 function takeAgain(after: string): Take {
   return (call, key, group, { consumer, count }) => {
     const { stream } = group;
@@ -137,7 +149,7 @@ function takeAgain(after: string): Take {
   };
 }
 
-/** Or an error line. */
+/** Returns the handler for an ID argument of XREADGROUP, or an error line. */
 function takeOf(text: string): Take | string {
   if (text === '>') return takeNew;
   if (text === '$' || text === '+') return meaningless(text);
@@ -145,7 +157,7 @@ function takeOf(text: string): Take | string {
   return id === undefined ? INVALID_ID : takeAgain(id);
 }
 
-/** `only`: of the streams, if it is not about all. */
+/** Reads the requested streams and writes XREADGROUP's reply. If `only` is given, just that key is read. */
 function read(call: ServerCall, request: ReadRequest, only?: string): void {
   const { keys, ids } = request;
   const name = request.group!;
@@ -156,7 +168,7 @@ function read(call: ServerCall, request: ReadRequest, only?: string): void {
     if (group === undefined) return call.reply.error(`${noGroup(key, name)} in XREADGROUP with GROUP option`);
     const take = takeOf(ids[i]);
     if (typeof take === 'string') return call.reply.error(take);
-    // Looked up again: the same stream may stand there twice.
+    // Look up the group again, because the same stream may be named twice and the first read changes it.
     steps.push(() => take(call, key, groupOf(call, key, name)!, request));
   }
   writeStreams(

@@ -23,8 +23,8 @@ function delex(call: Call): void {
 }
 
 /**
- * Deletes that happen only if the key has the value the client saw, or has another; and what tells values
- * apart.
+ * DELIFEQ and DELEX, which delete a key depending on its value, and DIGEST, which hashes a value for such
+ * conditions.
  */
 export const compareCommands: readonly CommandSpec[] = [
   {
@@ -49,7 +49,7 @@ export const compareCommands: readonly CommandSpec[] = [
     arity: -2,
     flags: ['write', 'fast'],
     keys: ONE_KEY,
-    // Without a condition it is a DEL.
+    // Without a condition, DELEX is a plain DEL and need not be linearizable.
     serial: (argv) => argv.length > 2,
     since: '8.4.0',
     group: 'string',

@@ -6,13 +6,13 @@ const MAX_INT64 = 2n ** 63n - 1n;
 
 export type ExpiryUnit = 'EX' | 'PX' | 'EXAT' | 'PXAT';
 
-/** All four, for SET and GETEX. */
+/** All expiry options that take a time. */
 export const ALL_UNITS: readonly ExpiryUnit[] = ['EX', 'PX', 'EXAT', 'PXAT'];
 
 /**
- * The absolute time in ms that an expiry argument says, or the error line Redis answers
- * (`getExpireMillisecondsOrReply`): it must be positive, and stay a signed 64-bit number of ms once it is
- * made absolute.
+ * Converts an expiry argument to a Unix time in ms, or returns Redis's error line
+ * (`getExpireMillisecondsOrReply`). The argument must be positive, and the result must fit into a signed
+ * 64-bit integer.
  */
 export function expireTime(unit: ExpiryUnit, text: string, now: number, command: string): number | string {
   const n = parseInt64(text);
@@ -20,22 +20,21 @@ export function expireTime(unit: ExpiryUnit, text: string, now: number, command:
   if (n <= 0) return Errors.invalidExpire(command);
   const scale = unit === 'EX' || unit === 'EXAT' ? 1000 : 1;
   const start = unit === 'EX' || unit === 'PX' ? now : 0;
-  // A safe integer of seconds is below 2^63 ms, with any clock added.
+  // This cannot overflow: a safe integer of seconds, plus the current time, is below 2^63 ms.
   if (typeof n === 'number') return n * scale + start;
   const time = n * BigInt(scale) + BigInt(start);
   return time > MAX_INT64 ? Errors.invalidExpire(command) : Number(normalized(time));
 }
 
 /**
- * The options of one command that say when the key expires: one of `units` with a time, or `keyword`
- * (KEEPTTL, PERSIST). As in Redis the same option may come twice (the last one counts), two different ones
- * may not.
+ * Parses a command's expiry options: one of `units` with a time, or the keyword `word` (KEEPTTL or PERSIST).
+ * As in Redis, an option may be repeated and the last one counts, but different options may not be combined.
  */
 export class ExpiryOption {
-  /** The keyword was given. */
+  /** True if KEEPTTL or PERSIST was given. */
   keyword = false;
   unit: ExpiryUnit | undefined;
-  /** Where the unit stands among the arguments. */
+  /** The index in `argv` of each EX, PX, EXAT or PXAT option. */
   readonly places: number[] = [];
   private time = '';
 
@@ -45,7 +44,8 @@ export class ExpiryOption {
   ) {}
 
   /**
-   * How many arguments the option at `i` takes; 0 when it is no expiry option or contradicts an earlier one.
+   * Parses the option at `argv[i]`, and returns the number of arguments consumed. Returns 0 if it is not an
+   * expiry option, lacks its time, or conflicts with an earlier one.
    */
   take(argv: readonly string[], i: number): number {
     const word = argv[i].toUpperCase();
@@ -63,7 +63,7 @@ export class ExpiryOption {
     return 2;
   }
 
-  /** Takes all arguments from `first` on. False: one is no expiry option. */
+  /** Parses all arguments from `first` on. Returns false if one is not a valid expiry option. */
   takeRest(argv: readonly string[], first: number): boolean {
     for (let i = first; i < argv.length; ) {
       const taken = this.take(argv, i);
@@ -73,21 +73,24 @@ export class ExpiryOption {
     return true;
   }
 
-  /** Absolute ms, 0 when no time was given, or an error line. */
+  /** Returns the expiry in Unix ms, 0 if no time was given, or an error line. */
   expireAt(now: number, command: string): number | string {
     return this.unit === undefined ? 0 : expireTime(this.unit, this.time, now, command);
   }
 }
 
-/** `CommandSpec.expiryPlaces` of a command whose only options are those of an expiry, from `first` on. */
+/**
+ * Returns the indexes of EX, PX, EXAT and PXAT in `argv`, for `CommandSpec.expiryPlaces`. The command must
+ * have only expiry options from `first` on.
+ */
 export function expiryPlacesFrom(first: number, argv: readonly string[]): readonly number[] {
   const expiry = new ExpiryOption('KEEPTTL');
   return expiry.takeRest(argv, first) ? expiry.places : [];
 }
 
 /**
- * Writes the key, or deletes it when its time is already past (`SET k v PXAT 1`). `expireAt` 0 = never, or
- * KEEP_EXPIRY.
+ * Writes the key, or deletes it if `expireAt` has already passed (`SET k v PXAT 1`). `expireAt` may also be 0
+ * for no expiry, or KEEP_EXPIRY.
  */
 export function writeUntil(call: Call, key: string, payload: string, expireAt: number): void {
   if (expireAt > 0 && expireAt <= call.expiredUpTo) call.remove(key);

@@ -10,12 +10,15 @@ import {
 } from '../../execution/table/index.js';
 import { ExpiryOption, expiryPlacesFrom } from './expiry.js';
 
-/** As in Redis MGET finds nothing where there is no string. */
+/**
+ * Returns a value's string for MGET. As in Redis, a key of another type counts as missing and gives
+ * undefined.
+ */
 function textOf(value: Value | undefined): string | undefined {
   return value === undefined || isCollection(value.type) ? undefined : value.payload;
 }
 
-/** Reads of whole values, and those that change the key's life with the read. */
+/** GET, GETEX, GETDEL, MGET, STRLEN. */
 export const getCommands: readonly CommandSpec[] = [
   {
     name: 'get',
@@ -50,7 +53,7 @@ export const getCommands: readonly CommandSpec[] = [
       const expiry = new ExpiryOption('PERSIST');
       if (!expiry.takeRest(argv, 2)) return reply.error(Errors.syntax);
       const value = call.read(argv[1]);
-      // As in Redis a missing key is answered before the time is looked at, even a bad one.
+      // As in Redis, a missing key gives null even if the time is invalid.
       if (value === undefined) return reply.null();
       const expireAt = expiry.expireAt(now, 'getex');
       if (typeof expireAt === 'string') return reply.error(expireAt);

@@ -4,7 +4,9 @@ import { addInt64, parseInt64 } from '../../formats/index.js';
 
 const MIN_INT64 = -(2n ** 63n);
 
-/** Adds to the key's integer, 0 when there is none; the expiry stays. */
+/**
+ * Adds to the key's integer and replies with the result. A missing key counts as 0, and the expiry is kept.
+ */
 function add(call: Call, amount: number | bigint): void {
   const { reply } = call;
   const key = call.argv[1];
@@ -20,18 +22,15 @@ function add(call: Call, amount: number | bigint): void {
     return;
   }
   call.increment(key, amount);
-  // What both sides of a partition have added may be more than 64 bits can show: at the limit it is not what
-  // was seen and what is added.
+  // Increments from both sides of a partition may add up to more than 64 bits can show. Near that limit the
+  // result may differ from `sum`, so read it back.
   reply.integer(typeof before === 'bigint' ? parseInt64(call.read(key)!.payload)! : sum);
 }
 
 const COUNTS =
   'Increments on both sides of a partition all count. If the key holds concurrent strings under a merging policy, a string is written instead';
 
-/**
- * Integer counters: signed 64 bits. Increments made without knowing of each other all count
- * (`storage/values/counter.ts`).
- */
+/** The commands for signed 64-bit counters. Concurrent increments all count (`storage/values/counter.ts`). */
 export const incrCommands: readonly CommandSpec[] = [
   {
     name: 'incr',
@@ -90,7 +89,7 @@ export const incrCommands: readonly CommandSpec[] = [
     run(call) {
       const amount = parseInt64(call.argv[2]);
       if (amount === undefined) return call.reply.error(Errors.notInteger);
-      // Its negation is no signed 64-bit number.
+      // The negation of -2^63 does not fit into a signed 64-bit integer.
       if (amount === MIN_INT64) return call.reply.error('ERR decrement would overflow');
       add(call, -amount);
     },

@@ -23,13 +23,16 @@ import {
   ZERO,
 } from './long-double.js';
 
-/** Integers or floats; a long double holds every integer of 64 bits. */
+/**
+ * The parser, range and errors for one kind of INCREX number: integer or float. Both are computed as long
+ * doubles, which hold every 64-bit integer exactly.
+ */
 interface Kind {
   readonly parse: (text: string) => LongDouble | Infinite | undefined;
   readonly least: LongDouble;
   readonly most: LongDouble;
   readonly noNumber: string;
-  /** The difference that is applied is no number of the kind. */
+  /** The error line for when the difference between the new and old value is outside this kind's range. */
   readonly tooFar: string;
 }
 
@@ -54,7 +57,7 @@ const FLOATS: Kind = {
   tooFar: 'ERR applied increment would be Infinity',
 };
 
-/** What the options say, as it was typed. */
+/** The options of INCREX. The bounds and the time are still unparsed text. */
 interface Options {
   amount?: LongDouble;
   kind: Kind;
@@ -63,15 +66,15 @@ interface Options {
   saturates: boolean;
   unit?: ExpiryUnit | 'PERSIST';
   time: string;
-  /** Where the unit stands. */
+  /** The index in `argv` of the EX, PX, EXAT or PXAT option, if there is one. */
   places?: readonly number[];
-  /** Only a key that never expires gets a time. */
+  /** True with ENX, which sets the expiry only if the key has none. */
   onlyNew: boolean;
 }
 
 /**
- * Each may be there once. Returns an error line for what is wrong: of numbers only the increment is looked at
- * here, as in Redis.
+ * Parses the options of INCREX, each of which may appear once, or returns an error line. As in Redis, the
+ * increment is the only number that is validated at this point.
  */
 function parseOptions(argv: readonly string[]): Options | string {
   const options: Options = { kind: INTEGERS, saturates: false, time: '', onlyNew: false };
@@ -106,7 +109,10 @@ interface Wanted {
   readonly saturates: boolean;
 }
 
-/** With the bounds among the options, or an error line. */
+/**
+ * Parses LBOUND and UBOUND, which default to the full range of the number type. Returns them with the
+ * increment, or an error line.
+ */
 function parseBounds({ kind, amount = ONE, lowest, highest, saturates }: Options): Wanted | string {
   const least = lowest === undefined ? kind.least : bound(kind, lowest);
   if (least === undefined) return `ERR LBOUND ${kind.noNumber}`;
@@ -122,7 +128,10 @@ function bound(kind: Kind, text: string): LongDouble | undefined {
   return text.startsWith('-') ? negated(BEYOND_ALL) : BEYOND_ALL;
 }
 
-/** The value that comes of it; undefined: it would be out of bounds. */
+/**
+ * Returns the value after the increment. If that is out of bounds, it returns the bound with SATURATE, and
+ * undefined otherwise.
+ */
 function increased(before: LongDouble, { amount, least, most, saturates }: Wanted): LongDouble | undefined {
   const sum = addLongDoubles(before, amount);
   const isUp = amount.mantissa > 0n;
@@ -133,7 +142,10 @@ function increased(before: LongDouble, { amount, least, most, saturates }: Wante
   return isBelow ? least : most;
 }
 
-/** When the key expires from now on; undefined: as before; or an error line. */
+/**
+ * Returns the key's new expiry in Unix ms, 0 for PERSIST, undefined to keep the current expiry, or an error
+ * line.
+ */
 function newExpiry({ unit, time, onlyNew }: Options, now: number): number | undefined | string {
   if (onlyNew && unit === undefined) return 'ERR ENX flag requires an expiration';
   if (unit === undefined) return undefined;
@@ -170,7 +182,10 @@ function increx(call: Call): void {
   answer(call, options, after, applied);
 }
 
-/** As INCRBY does: what both sides of a partition add counts. */
+/**
+ * Increments the key like INCRBY, so that increments on both sides of a partition all count, and sets its
+ * expiry to `until`. Deletes the key if that time has passed.
+ */
 function count(call: Call, old: Value | undefined, amount: Addition, until: number): void {
   const [, key] = call.argv;
   if (until > 0 && until <= call.expiredUpTo) {
@@ -189,13 +204,15 @@ function answer({ reply }: Call, { kind }: Options, value: LongDouble, applied: 
   }
 }
 
-/** Counts within bounds, and for a time: a rate limit in one command. */
+/**
+ * INCREX increments a number within bounds and sets its expiry, which makes a rate limiter in one command.
+ */
 export const increxCommand: CommandSpec = {
   name: 'increx',
   arity: -2,
   flags: ['write', 'denyoom', 'fast'],
   keys: ONE_KEY,
-  // Who asks for a bound relies on nobody else having reached it meanwhile.
+  // A bound holds only if no other client increments concurrently, so INCREX with a bound is linearizable.
   serial: (argv) => argv.some((word, i) => i > 1 && /^[lu]bound$/i.test(word)),
   expiryPlaces(argv) {
     const options = parseOptions(argv);

@@ -4,7 +4,7 @@ import type { CommandSpec } from '../../execution/table/index.js';
 import { parseInteger } from '../../formats/index.js';
 import { maxBulkBytes } from './limits.js';
 
-/** A stretch that both strings have; positions are inclusive. */
+/** A run of bytes that both strings contain, with its inclusive offsets in `a` and in `b`. */
 interface Match {
   readonly aStart: number;
   readonly aEnd: number;
@@ -19,7 +19,7 @@ interface LcsOptions {
   minLength: number;
 }
 
-/** A string is an error line. */
+/** Returns the options of LCS, or an error line. */
 function parseOptions(argv: readonly string[]): LcsOptions | string {
   const options: LcsOptions = { length: false, indexes: false, withLength: false, minLength: 0 };
   for (let i = 3; i < argv.length; i++) {
@@ -38,7 +38,10 @@ function parseOptions(argv: readonly string[]): LcsOptions | string {
   return options;
 }
 
-/** undefined when there is no memory for it: the limit may be set far beyond what the process can have. */
+/**
+ * Allocates the LCS table, or returns undefined if memory runs out. `proto-max-bulk-len` may allow far more
+ * than the process can get.
+ */
 function allocate(cells: number): Uint32Array | undefined {
   try {
     return new Uint32Array(cells);
@@ -48,8 +51,8 @@ function allocate(cells: number): Uint32Array | undefined {
 }
 
 /**
- * Cell `i * (b.length + 1) + j`: the length of the longest common subsequence of a's first i and b's first j
- * bytes.
+ * Builds the LCS table, or returns undefined if memory runs out. Cell `i * (b.length + 1) + j` holds the
+ * length of the longest common subsequence of the first `i` bytes of `a` and the first `j` bytes of `b`.
  */
 function lengths(a: string, b: string): Uint32Array | undefined {
   const width = b.length + 1;
@@ -67,8 +70,8 @@ function lengths(a: string, b: string): Uint32Array | undefined {
 }
 
 /**
- * Walks back from the ends of both strings, as Redis does, so that of several longest ones the same is found,
- * in the same stretches: from the last to the first.
+ * Reads a longest common subsequence from the table, with its matching runs from last to first. It walks back
+ * from the ends of both strings as Redis does, so that ties give the same result.
  */
 function walkBack(a: string, b: string, table: Uint32Array): { text: string; matches: Match[] } {
   const width = b.length + 1;
@@ -99,8 +102,8 @@ function walkBack(a: string, b: string, table: Uint32Array): { text: string; mat
 }
 
 /**
- * The longest common subsequence. Quadratic in time and memory, which `proto-max-bulk-len` bounds as in
- * Redis.
+ * LCS finds the longest common subsequence. It takes quadratic time and memory, which `proto-max-bulk-len`
+ * limits, as in Redis.
  */
 export const lcsCommand: CommandSpec = {
   name: 'lcs',

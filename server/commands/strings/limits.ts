@@ -4,12 +4,15 @@ import type { Call } from '../../execution/table/index.js';
 
 const REDIS_DEFAULT = 512 * 1024 * 1024;
 
-/** `proto-max-bulk-len`; Redis's default where a call has no server behind it. */
+/** Returns the setting `proto-max-bulk-len`, or Redis's default if the call has no server. */
 export function maxBulkBytes(call: Call): number {
   return (call as Partial<ServerCall>).server?.settings.values.protoMaxBulkLen ?? REDIS_DEFAULT;
 }
 
-/** How long a value may be: V8's longest string is 24 bytes short of Redis's default limit. */
+/**
+ * Returns the maximum length of a value: the smaller of `proto-max-bulk-len` and V8's longest string, which
+ * is 24 bytes short of Redis's default limit.
+ */
 export function maxValueBytes(call: Call): number {
   return Math.min(constants.MAX_STRING_LENGTH, maxBulkBytes(call));
 }

@@ -1,29 +1,35 @@
 /**
- * The 80-bit long double of x86-64 C, which Redis's INCRBYFLOAT computes with: a 64-bit mantissa, rounding
- * half to even. Every finite one is `mantissa * 2^exponent` with |mantissa| < 2^64; everything here is exact
- * integer arithmetic.
+ * The 80-bit long double of x86-64 C, which Redis uses for INCRBYFLOAT. It has a 64-bit mantissa, and rounds
+ * half to even. A finite value is `mantissa * 2^exponent` with |mantissa| < 2^64. This file emulates it with
+ * exact integer arithmetic.
  */
 export interface LongDouble {
-  /** Signed. */
+  /** The mantissa carries the number's sign. */
   readonly mantissa: bigint;
   readonly exponent: number;
 }
 
-/** What arithmetic makes of numbers too large, and of the word `inf`. */
+/** The result of an overflow, or of parsing `inf`. It has no sign. */
 export type Infinite = 'infinite';
 
 export const ZERO: LongDouble = { mantissa: 0n, exponent: 0 };
 
 const MANTISSA_BITS = 64;
 const MANTISSA_END = 1n << 64n;
-/** The weight of the last bit, in the smallest denormal and in the largest number. */
+/**
+ * The exponents of the mantissa's lowest bit in the smallest denormal number, and in the largest finite
+ * number.
+ */
 const MIN_EXPONENT = -16445;
 const MAX_EXPONENT = 16320;
-/** Redis copies the text to a buffer of this size, with a zero at the end. */
+/**
+ * The longest text that Redis parses as a long double. It copies the text into a 5 KB buffer with a
+ * terminating zero.
+ */
 const MAX_TEXT = 5 * 1024 - 1;
 /**
- * Decimal numbers of these many digits before (or zeros after) the point are out of range whatever their
- * digits are.
+ * A decimal number with more digits than this before the point, or more leading zeros after it, is always out
+ * of range.
  */
 const MAX_DECIMAL_EXPONENT = 5000;
 
@@ -32,8 +38,8 @@ const HEX = /^([+-]?)0x([\da-f]*)(?:\.([\da-f]*))?(?:p([+-]?\d+))?$/i;
 const INFINITY = /^[+-]?inf(?:inity)?$/i;
 
 /**
- * As Redis's `string2ld`: the whole text as `strtold` reads it. undefined = not a number, or too large or too
- * small.
+ * Parses the whole text like Redis's `string2ld`, which uses `strtold`. Returns undefined if it is not a
+ * number, or if it overflows or underflows.
  */
 export function parseLongDouble(text: string): LongDouble | Infinite | undefined {
   if (text.length > MAX_TEXT) return undefined;
@@ -76,14 +82,17 @@ function parseHex(text: string): LongDouble | Infinite | undefined {
   );
 }
 
-/** Gives a parsed number its sign; one that was not zero but rounds to it is a range error. */
+/**
+ * Applies the sign to a parsed non-zero number. Returns undefined, a range error, if the number was rounded
+ * to zero.
+ */
 function signed(value: LongDouble | Infinite, sign: string): LongDouble | Infinite | undefined {
   if (value === 'infinite' || sign !== '-')
     return value === 'infinite' || value.mantissa !== 0n ? value : undefined;
   return value.mantissa === 0n ? undefined : { mantissa: -value.mantissa, exponent: value.exponent };
 }
 
-/** The exact sum, rounded once. */
+/** Adds exactly, and then rounds once to the nearest long double. */
 export function addLongDoubles(a: LongDouble, b: LongDouble): LongDouble | Infinite {
   const exponent = Math.min(a.exponent, b.exponent);
   const sum = (a.mantissa << BigInt(a.exponent - exponent)) + (b.mantissa << BigInt(b.exponent - exponent));
@@ -98,12 +107,12 @@ export function negated({ mantissa, exponent }: LongDouble): LongDouble {
   return { mantissa: -mantissa, exponent };
 }
 
-/** The largest there is. */
+/** The largest finite long double. */
 export const LARGEST: LongDouble = { mantissa: MANTISSA_END - 1n, exponent: MAX_EXPONENT };
-/** Larger than any: an infinity, where one is compared with. */
+/** A value above every finite long double, which stands for infinity in comparisons. */
 export const BEYOND_ALL: LongDouble = { mantissa: 1n, exponent: 2 * MAX_EXPONENT };
 
-/** Negative: `a` is less; 0: they are equal. */
+/** Returns -1 if `a` is less than `b`, 0 if they are equal, and 1 otherwise. */
 export function compareLongDoubles(a: LongDouble, b: LongDouble): number {
   const exponent = Math.min(a.exponent, b.exponent);
   const difference =
@@ -111,7 +120,10 @@ export function compareLongDoubles(a: LongDouble, b: LongDouble): number {
   return difference < 0n ? -1 : difference > 0n ? 1 : 0;
 }
 
-/** `%.17Lf` with the zeros at the end cut off, as Redis prints a long double for people. Never `-0`. */
+/**
+ * Formats like `%.17Lf` without trailing zeros, which is Redis's human-readable format. It never returns
+ * `-0`.
+ */
 export function formatLongDouble({ mantissa, exponent }: LongDouble): string {
   const size = (mantissa < 0n ? -mantissa : mantissa) * 10n ** 17n;
   const scaled = exponent < 0 ? divideHalfEven(size, 1n << BigInt(-exponent)) : size << BigInt(exponent);
@@ -122,10 +134,10 @@ export function formatLongDouble({ mantissa, exponent }: LongDouble): string {
   return mantissa < 0n && text !== '0' ? `-${text}` : text;
 }
 
-/** The long double nearest to n/d (n, d > 0). */
+/** Returns the long double nearest to `n / d`. Both must be positive. */
 function rounded(n: bigint, d: bigint): LongDouble | Infinite {
   let exponent = bitLength(n) - bitLength(d) - MANTISSA_BITS;
-  // The quotient at this exponent has 64 or 65 bits; the right one has 64, before it is rounded.
+  // At this exponent the quotient has 64 or 65 bits. The mantissa must have 64 before rounding.
   if (shiftedQuotient(n, d, exponent) >= MANTISSA_END) exponent++;
   exponent = Math.max(exponent, MIN_EXPONENT);
   let mantissa =

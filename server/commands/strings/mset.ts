@@ -11,12 +11,12 @@ import {
 import { parseInteger } from '../../formats/index.js';
 import { ExpiryOption, writeUntil } from './expiry.js';
 
-/** Key, value, key, value. */
+/** The key positions of a command whose arguments alternate between keys and values. */
 const PAIRS: KeyPositions = { first: 1, last: -1, step: 2 };
 
 /**
- * No keys when a value is missing: then the command must not be cut in parts, but refused as a whole by its
- * handler.
+ * Returns the keys of key-value pairs, or no keys if a value is missing. The command is then not split into
+ * parts, and its handler refuses it as a whole.
  */
 function keysOfPairs(argv: readonly string[], db: number): KeyRef[] {
   const refs: KeyRef[] = [];
@@ -37,7 +37,7 @@ function anyExists(call: Call): boolean {
 
 const MOST_KEYS = 2 ** 31 - 1;
 
-/** The options of MSETEX, or an error line. */
+/** Returns the options of MSETEX, or an error line. */
 function parseOptions(
   argv: readonly string[],
 ): { expiry: ExpiryOption; presence: 'NX' | 'XX' | undefined } | string {
@@ -73,7 +73,7 @@ function msetex(call: Call): void {
   reply.integer(1);
 }
 
-/** Writes of several keys. */
+/** MSET, MSETNX, MSETEX. */
 export const msetCommands: readonly CommandSpec[] = [
   {
     name: 'mset',

@@ -9,14 +9,18 @@ import {
 import { parseInteger } from '../../formats/index.js';
 import { isTooLong, TOO_LONG } from './limits.js';
 
-/** Offsets count from the end when negative, and are cut to the string; the end is inclusive. */
+/**
+ * Runs GETRANGE or SUBSTR. Offsets are inclusive and clamped to the string, and negative ones count from the
+ * end.
+ */
 const getRange: Handler = (call) => {
   const { argv, reply } = call;
   let start = parseInteger(argv[2]);
   let end = parseInteger(argv[3]);
   if (start === undefined || end === undefined) return reply.error(Errors.notInteger);
   const text = textIn(call.read(argv[1]));
-  // Redis asks before it cuts: `GETRANGE k -5 -9` is empty, though both would become 0 in a short string.
+  // Redis checks this before clamping: `GETRANGE k -5 -9` is empty, although both offsets would become 0 in a
+  // short string.
   if (start < 0 && end < 0 && start > end) return reply.bulk('');
   if (start < 0) start = Math.max(text.length + start, 0);
   if (end < 0) end = Math.max(text.length + end, 0);
@@ -25,7 +29,7 @@ const getRange: Handler = (call) => {
 
 const RANGE_COMPLEXITY = 'O(N) for N bytes';
 
-/** Reads and writes of parts of a value. */
+/** The commands that read or write part of a string. */
 export const rangeCommands: readonly CommandSpec[] = [
   {
     name: 'getrange',

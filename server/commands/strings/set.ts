@@ -13,12 +13,12 @@ interface SetOptions {
   readonly expiry: ExpiryOption;
   presence: 'NX' | 'XX' | undefined;
   condition: ValueCondition | undefined;
-  /** What the condition compares with. */
+  /** The value or digest that `condition` compares with. */
   expected: string;
   get: boolean;
 }
 
-/** undefined = syntax error. */
+/** Returns the options of SET, or undefined on a syntax error. */
 function parseOptions(argv: readonly string[]): SetOptions | undefined {
   const options: SetOptions = {
     expiry: new ExpiryOption('KEEPTTL'),
@@ -35,7 +35,10 @@ function parseOptions(argv: readonly string[]): SetOptions | undefined {
   return options;
 }
 
-/** How many arguments the condition or GET at `i` takes, 0 when there is none. */
+/**
+ * Parses a condition or GET at `argv[i]` into `options`, and returns the number of arguments consumed.
+ * Returns 0 if it is another word, lacks its argument, or conflicts with an earlier option.
+ */
 function takeOption(options: SetOptions, argv: readonly string[], i: number): number {
   const word = argv[i].toUpperCase();
   if (word === 'GET') {
@@ -48,7 +51,7 @@ function takeOption(options: SetOptions, argv: readonly string[], i: number): nu
     return 1;
   }
   const condition = valueCondition(word);
-  // As in Redis NX and XX may follow a condition on the value, and not the other way round.
+  // As in Redis, NX or XX may follow a value condition such as IFEQ, but may not precede it.
   if (condition === undefined || options.presence !== undefined || i + 1 >= argv.length) return 0;
   if (options.condition !== undefined && options.condition !== condition) return 0;
   options.condition = condition;
@@ -57,8 +60,8 @@ function takeOption(options: SetOptions, argv: readonly string[], i: number): nu
 }
 
 /**
- * Whether the key is to be set, or an error line. A condition on its value needs a string; the others have
- * nothing to do with what it holds.
+ * Returns whether SET's conditions hold, or an error line. A value condition such as IFEQ needs a string,
+ * while NX and XX accept a key of any type.
  */
 function isToBeSet(call: Call, { presence, condition, expected }: SetOptions): boolean | string {
   const key = call.argv[1];
@@ -84,12 +87,18 @@ const setWithOptions: Handler = (call) => {
   if (isSet) writeUntil(call, key, argv[2], expiry.keyword ? KEEP_EXPIRY : expireAt);
 };
 
-/** Without a condition, and without asking for the old value or its time. */
+/**
+ * Returns true if SET has no options other than one expiry time, and so does not depend on the key's old
+ * value or expiry.
+ */
 function isBlindSet(argv: readonly string[]): boolean {
   return argv.length === 3 || (argv.length === 5 && /^(EX|PX|EXAT|PXAT)$/i.test(argv[3]));
 }
 
-/** With a condition, or as GETSET: the reply tells its client what it has replaced. */
+/**
+ * Returns true if SET has a condition or the GET option. Its reply then depends on the old value, so it must
+ * be linearizable.
+ */
 function isConditionalSet(argv: readonly string[]): boolean {
   for (let i = 3; i < argv.length; i++) if (/^(NX|XX|IFD?(EQ|NE)|GET)$/i.test(argv[i])) return true;
   return false;

@@ -3,7 +3,8 @@ import { digestOf } from './digest.js';
 const CONDITIONS = ['IFEQ', 'IFNE', 'IFDEQ', 'IFDNE'] as const;
 
 /**
- * That the key's value is the one that the client has seen, or is another; IFDEQ and IFDNE go by its digest.
+ * A condition that the key's value equals (IFEQ) or differs from (IFNE) a given value. IFDEQ and IFDNE
+ * compare the value's digest instead.
  */
 export type ValueCondition = (typeof CONDITIONS)[number];
 
@@ -12,7 +13,10 @@ export function valueCondition(word: string): ValueCondition | undefined {
   return CONDITIONS.find((one) => one === wanted);
 }
 
-/** Whether it holds, or an error line. `value` undefined: there is none, which is not equal to anything. */
+/**
+ * Returns whether the condition holds, or an error line if the digest has the wrong length. `value` is
+ * undefined for a missing key, which equals nothing.
+ */
 export function holdsFor(
   condition: ValueCondition,
   expected: string,

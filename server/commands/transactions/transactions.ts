@@ -2,7 +2,7 @@ import type { ServerCommandSpec } from '../../execution/call/index.js';
 import { ALL_KEYS, NO_KEYS } from '../../execution/table/index.js';
 
 /**
- * MULTI, EXEC, DISCARD, WATCH, UNWATCH: the rows; what they do is in
+ * MULTI, EXEC, DISCARD, WATCH and UNWATCH. They are implemented in
  * `server/execution/exec/transactions/transaction.ts`.
  */
 export const transactionCommands: readonly ServerCommandSpec[] = [
