@@ -9,13 +9,16 @@ import { newUser, withRules } from './user-rules.js';
 const NOTHING_CHANGED =
   'WARNING: ACL errors detected, no change to the previously active ACL rules was performed';
 
-/** Redis works in its `dir`, so a relative path begins there. */
+/** Returns the path of the ACL file. If `dir` is set, a relative path starts there, as in Redis. */
 function pathOf(settings: Settings): string {
   const { dir, aclfile } = settings.values;
   return settings.isDefault('dir') ? aclfile : resolve(dir, aclfile);
 }
 
-/** The users of `aclfile`, or all that is wrong with it. No rule is quoted: it may be a password. */
+/**
+ * Returns the users in `aclfile`, or a message that lists its errors. The message quotes no rule, because a
+ * rule may contain a password.
+ */
 export function readAclFile(settings: Settings, context: RuleContext): User[] | string {
   const shown = toWire(settings.values.aclfile);
   let text: string;
@@ -43,7 +46,7 @@ export function readAclFile(settings: Settings, context: RuleContext): User[] | 
   return wrong === '' ? [...users.values()] : wrong + NOTHING_CHANGED;
 }
 
-/** Throws what the file system throws. */
+/** Replaces the contents of `aclfile` with these users. File system errors are thrown. */
 export function writeAclFile(settings: Settings, users: readonly User[]): void {
   const text = users.map((user) => `${user.line}\n`).join('');
   replaceFile(pathOf(settings), Buffer.from(text, 'latin1'), () => {});

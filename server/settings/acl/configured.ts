@@ -12,8 +12,8 @@ export function ruleContext({ values }: Settings, table: CommandTable | null): R
 }
 
 /**
- * The users that a node starts with. From here on CONFIG SET refuses `user` lines with wrong rules. Throws
- * SettingError.
+ * Creates the users that a node starts with, and makes CONFIG SET validate `user` lines. Throws SettingError
+ * if a configured user is invalid.
  */
 export function usersOf(settings: Settings, table: CommandTable): Users {
   settings.onSet(['user'], () => void usersOfLines(settings, table));
@@ -21,8 +21,8 @@ export function usersOf(settings: Settings, table: CommandTable): Users {
 }
 
 /**
- * The users of `requirepass`, and of the `user` lines or of `aclfile`; `default` is among them. Throws
- * SettingError.
+ * Returns the users defined by `requirepass`, and by either `user` lines or `aclfile`. The `default` user is
+ * always included. Throws SettingError if a definition is invalid.
  */
 export function configuredUsers(settings: Settings, table: CommandTable): User[] {
   const { aclfile, requirepass } = settings.values;
@@ -30,17 +30,18 @@ export function configuredUsers(settings: Settings, table: CommandTable): User[]
     aclfile === '' ? usersOfLines(settings, table) : readAclFile(settings, ruleContext(settings, table));
   if (typeof users === 'string') throw new SettingError(fromWire(users) ?? users);
   const given = users.find(({ name }) => name === 'default') ?? OPEN_DEFAULT;
-  // Redis would let `nopass` undo `requirepass` without a word.
+  // `requirepass` takes precedence over `nopass`. In Redis, `nopass` would silently remove the password.
   const byDefault = given.login.takesAnyPassword ? withPassword(given, requirepass) : given;
   return [byDefault, ...users.filter((user) => user !== given)];
 }
 
-/** Throws SettingError. */
+/** Returns the users defined by the `user` setting. Throws SettingError if a line is invalid. */
 export function usersOfLines(settings: Settings, table: CommandTable | null): User[] {
   return settings.values.user.flatMap((line) => {
     const user = userOfLine(line, settings, table);
     if (user instanceof User) return user;
-    // Nobody comes in as a user that is off, whatever commands of modules its line names.
+    // Skip an invalid line of a disabled user, which may name unknown module commands. Such a user cannot log
+    // in anyway.
     if (line.name !== 'default' && line.rules[0] === 'off' && !line.rules.includes('on')) return [];
     throw new SettingError(`user ${shownName(line.name)} is wrong: ${user}`);
   });
@@ -60,13 +61,13 @@ function userOfLine(line: UserLine, settings: Settings, table: CommandTable | nu
   return user instanceof User ? user : user.reason;
 }
 
-/** The default user after `requirepass` was set to this. */
+/** Returns a copy of the user with `requirepass` as its only password. An empty string means `nopass`. */
 export function withPassword({ name, login, rights }: User, requirepass: string): User {
   const passwords = requirepass === '' ? [] : [hashOf(toWire(requirepass))];
   return new User(name, { ...login, passwords, takesAnyPassword: requirepass === '' }, rights);
 }
 
-/** The changes that leave these users, and `default`. */
+/** Returns the changes that replace the present users with `users`. The `default` user is never deleted. */
 export function replacing(present: ReadonlyMap<string, User>, users: readonly User[]): UserChanges {
   const changes = new Map<string, User | null>();
   for (const name of present.keys()) if (name !== 'default') changes.set(name, null);
@@ -75,8 +76,9 @@ export function replacing(present: ReadonlyMap<string, User>, users: readonly Us
 }
 
 /**
- * Makes `requirepass` and `user` tell the users as they are, for CONFIG GET and CONFIG REWRITE. A line that
- * still holds stays as it was written. False: some user cannot be written as a line.
+ * Updates the `requirepass` and `user` settings to match the current users, for CONFIG GET and CONFIG
+ * REWRITE. A line that is still accurate keeps its wording. Returns false if some user cannot be written as a
+ * line.
  */
 export function showInSettings(users: Users, settings: Settings): boolean {
   const { values } = settings;
@@ -96,7 +98,10 @@ export function showInSettings(users: Users, settings: Settings): boolean {
   return isTaken && !added.includes(undefined);
 }
 
-/** undefined: it is not text in UTF-8, or its name is what stands between two users. */
+/**
+ * Converts a user to a `user` line. Returns undefined if its name or rules are not valid UTF-8, or if its
+ * name is the separator `;`.
+ */
 function lineOf(user: User): UserLine | undefined {
   const [name, rules] = [fromWire(user.name), fromWire(user.text)?.split(' ')];
   if (name === undefined || rules === undefined || name === ';') return undefined;

@@ -1,11 +1,12 @@
 import { partOf } from '../../../storage/values/index.js';
 
 /**
- * A denial is added to an entry for the same thing among the newest so many, if that is no older than this.
+ * A repeated denial is merged into a matching entry if that is among this many newest entries, and was
+ * updated within `MERGED_WITHIN_MS`.
  */
 const MERGED_AMONG = 10;
 const MERGED_WITHIN_MS = 60_000;
-/** Of a longer key, channel or user name the log keeps only the beginning. */
+/** The log truncates keys, channels and user names to this length. */
 const MAX_CHARS = 4096;
 
 export interface Denied {
@@ -13,23 +14,23 @@ export interface Denied {
   readonly context: 'toplevel' | 'multi' | 'lua';
   readonly object: string;
   readonly userName: string;
-  /** The connection's line of CLIENT LIST. */
+  /** The connection's description, in the format of CLIENT LIST. */
   readonly clientInfo: string;
 }
 
 export interface DenialEntry extends Denied {
   readonly id: number;
   readonly count: number;
-  /** Unix ms. */
+  /** The Unix time of the entry's first denial, in ms. */
   readonly createdMs: number;
   readonly updatedMs: number;
 }
 
-/** ACL LOG, and the counts that INFO shows: what this node has refused. */
+/** Records the commands and logins that this node has denied, for ACL LOG and the counters in INFO. */
 export class DenialLog {
-  /** Newest first. */
+  /** The log's entries, with the most recently updated one first. */
   entries: DenialEntry[] = [];
-  /** As in Redis, CONFIG RESETSTAT leaves them. */
+  /** The number of denials by reason. As in Redis, CONFIG RESETSTAT does not reset them. */
   readonly counts: Record<Denied['reason'], number> = { auth: 0, command: 0, key: 0, channel: 0 };
   private nextId = 0;
 

@@ -1,5 +1,5 @@
-// Users and their rights, as Redis's ACL has them: the rules, the check of a command against them, the
-// users of a node, and the log of what was refused. It knows no connection.
+// Redis-compatible ACLs: rule parsing, permission checks, a node's users, and the log of denials. Nothing
+// here depends on connections.
 
 export { writeAclFile } from './acl-file.js';
 export {

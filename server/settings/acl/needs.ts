@@ -12,7 +12,7 @@ export function accessOf(flags: readonly string[]): number {
   return (flags.includes('access') ? READ : 0) | (writes ? WRITE : 0);
 }
 
-/** The keys of a command, each with the access that it needs. `specs` are the row's. */
+/** Returns the keys of a command, each with the access that it needs. `specs` are the key specs of `row`. */
 export function neededKeys(row: CommandRow, specs: readonly KeySpec[], argv: readonly string[]): NeededKey[] {
   if (row.spec.name === 'migrate') return migratedKeys(argv).map((key) => ({ key, access: READ | WRITE }));
   const needed = specs.flatMap((spec) => {
@@ -21,8 +21,8 @@ export function neededKeys(row: CommandRow, specs: readonly KeySpec[], argv: rea
   });
   const last = specs.at(-1);
   if (last?.behind === undefined) return needed;
-  // A key spec finds the first STORE, and the command obeys the last. The first key is the one that is
-  // searched.
+  // A key spec finds the first STORE option, but the command uses the last one, so add the keys that it
+  // really uses. Skip the first key, which is the source.
   const access = accessOf(last.flags);
   const named = new Set(needed.filter((one) => one.access === access).map(({ key }) => key));
   const used = row.keysOf(argv, 0).slice(row.spec.keys.first > 0 ? 1 : 0);
@@ -39,8 +39,8 @@ function migratedKeys(argv: readonly string[]): readonly string[] {
 }
 
 /**
- * The channels that a command names; those of PSUBSCRIBE are patterns. Unsubscribing needs no right to a
- * channel.
+ * Returns the channels for which a command needs permission; for PSUBSCRIBE these are patterns. Unsubscribing
+ * needs no permission.
  */
 export function neededChannels({ spec }: CommandRow, argv: readonly string[]): readonly string[] {
   if (/^s?publish$/.test(spec.name)) return [argv[1]];
@@ -48,8 +48,8 @@ export function neededChannels({ spec }: CommandRow, argv: readonly string[]): r
 }
 
 /**
- * The first option of a SORT that reads keys which the command does not name. None behind an option that SORT
- * will refuse.
+ * Returns the first SORT option that needs access to all keys (GET, or BY with a `*`), or null if there is
+ * none. Parsing stops at an option that SORT will reject.
  */
 export function patternOption({ spec }: CommandRow, argv: readonly string[]): 'BY' | 'GET' | null {
   for (let i = 2; i < argv.length - 1; i++) {

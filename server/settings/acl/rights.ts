@@ -14,41 +14,52 @@ import {
 } from './selector.js';
 import { emptySelector, lowerCase, type RuleContext, withRule } from './selector-rules.js';
 
-/** For text that a node has printed. */
+/**
+ * The context for parsing rules that a node has already validated and printed. Command names are not checked
+ * again.
+ */
 export const CHECKED: RuleContext = { table: null, allChannels: false };
-/** So many texts are remembered by `rightsFrom`; then all are forgotten. */
+/** The maximum number of entries in the cache of `rightsFrom`. A full cache is cleared. */
 const MAX_CACHED = 1024;
 const ANY: Matcher = () => true;
-/** Of the selectors' objections the one that came furthest is told. */
+/**
+ * If all selectors deny a command, the reason with the highest rank is reported, because its check got
+ * furthest.
+ */
 const RANK = { command: 0, key: 1, channel: 2, pattern: 3 } as const;
 
 /** A selector with its patterns compiled. */
 interface Grant {
   readonly selector: Selector;
-  /** By the access that is needed. */
+  /** The key matchers, indexed by the needed access (a bit mask of `READ` and `WRITE`). */
   readonly keys: readonly Matcher[];
   readonly channel: Matcher;
 }
 
-/** What can be known of a command without its arguments. */
+/**
+ * The part of a command's permission check that does not depend on its arguments. It is cached per command.
+ */
 interface Plan {
   readonly specs: readonly KeySpec[];
-  /** `allowedCalls` of each selector. */
+  /** For each selector, true if it allows the command, or else the first arguments with which it does. */
   readonly calls: readonly (true | readonly string[])[];
-  /** The command is allowed for certain if this likes its first argument. */
+  /**
+   * A fast path: if this matches the command's first argument, the command is allowed. Otherwise, or if it is
+   * null, the full check runs.
+   */
   readonly shortcut: Matcher | null;
 }
 
-/** What a user may do: commands, keys and channels. Immutable. */
+/** The commands, keys and channels that a user may use. Instances are immutable. */
 export class Rights {
-  /** Canonical, without name and passwords: `rightsFrom` reads it back. */
+  /** The rules in canonical form, without user name and passwords. `rightsFrom` parses this text. */
   readonly text: string;
-  /** Nothing is ever denied, so nothing needs to be checked. */
+  /** True if everything is allowed, so that checks can be skipped. */
   readonly isAll: boolean;
   private readonly grants: readonly Grant[];
   private readonly plans = new Map<string, Plan>();
 
-  /** The first selector is the user's own rules, the others stand in parentheses. */
+  /** The first selector holds the user's root rules. The others are those written in parentheses. */
   constructor(readonly selectors: readonly Selector[]) {
     this.text = selectors.map((one, i) => (i === 0 ? selectorText(one) : `(${selectorText(one)})`)).join(' ');
     this.isAll = selectors.some(allowsEverything);
@@ -56,8 +67,8 @@ export class Rights {
   }
 
   /**
-   * Null: the command is allowed. `argv` fits the row's arity. The command inside a KV.AT needs a check of
-   * its own.
+   * Returns why the command is denied, or null if it is allowed. `argv` must satisfy the row's arity. A
+   * command wrapped in KV.AT must be checked separately.
    */
   denial(row: CommandRow, argv: readonly string[]): Denial | null {
     if (this.isAll) return null;
@@ -65,7 +76,10 @@ export class Rights {
     return plan.shortcut?.(argv[1]) ? null : this.denialBy(plan, row, argv);
   }
 
-  /** A pattern is allowed only if a rule has the very same one. */
+  /**
+   * Whether the user may use this channel. A subscription pattern needs an identical rule, unless all
+   * channels are allowed.
+   */
   allowsChannel(name: string, isPattern: boolean): boolean {
     return this.grants.some((grant) => allowsChannel(grant, name, isPattern));
   }
@@ -127,7 +141,10 @@ function allowsChannel(
   return channels === 'all' || (isPattern ? channels.includes(name) : channel(name));
 }
 
-/** Variable flags count as the most that they can be. */
+/**
+ * Returns a matcher for the first argument that proves the command allowed, or null if a full check is always
+ * needed. If a key's access depends on the arguments, the widest access is assumed.
+ */
 function shortcutFor({ keys, channel }: Grant, row: CommandRow, specs: readonly KeySpec[]): Matcher | null {
   if (row.spec.group === 'pubsub') return channel === ANY ? ANY : null;
   if (!row.hasKeys || keys[READ | WRITE] === ANY) return ANY;
@@ -138,11 +155,12 @@ export const ALL_RIGHTS: Rights = new Rights([EVERYTHING]);
 
 const cached = new Map<string, Rights>();
 
-/** The rights whose `text` this is. Throws RuleError for other text. */
+/** Parses `Rights.text`, with caching. Throws RuleError if the text is invalid. */
 export function rightsFrom(text: string): Rights {
   const known = cached.get(text);
   if (known !== undefined) return known;
-  // No word but a selector's first begins with a parenthesis, whereas a pattern may end in one.
+  // Split at opening parentheses: only a selector's first word begins with one, whereas a pattern may end in
+  // `)`.
   const selectors = text
     .split(' (')
     .map((part, i) =>

@@ -2,25 +2,28 @@ import { CATEGORIES, type CommandTable, isAbsent } from '../../execution/table/i
 import { READ, type Selector, WRITE } from './selector.js';
 
 /**
- * A rule that cannot be applied. The message is Redis's, and never quotes the rule, which may hold a
- * password.
+ * The error for an ACL rule that cannot be applied. It uses Redis's message, and never quotes the rule, which
+ * may contain a password.
  */
 export class RuleError extends Error {}
 
-/** What rules depend on, beside the user that they change. */
+/** The command table and the setting that affect how ACL rules are applied. */
 export interface RuleContext {
   /**
-   * The commands that rules may name; null: the rules have been checked before, perhaps by a node that knows
-   * more commands.
+   * The commands that rules may name. Null skips that check, for rules that were validated earlier, perhaps
+   * by a node that knows more commands.
    */
   readonly table: CommandTable | null;
-  /** `acl-pubsub-default allchannels`. */
+  /** True if `acl-pubsub-default` is `allchannels`, so that new selectors allow all channels. */
   readonly allChannels: boolean;
 }
 
 export const SYNTAX = 'Syntax error';
 const UNKNOWN = 'Unknown command or category name in ACL';
-/** The categories of the modules that come with Redis 8 and Valkey, and the commands of any module. */
+/**
+ * Matches the ACL categories of the modules bundled with Redis 8 and Valkey, and dotted module commands such
+ * as `json.get`.
+ */
 const OF_MODULES =
   /^(@(json|search|timeseries|bloom|cuckoo|cms|topk|tdigest|graph)|(?!kv\.)\w+\.[\w.-]+(\|[\w-]+)?)$/;
 /** The commands that only Valkey has. */
@@ -31,12 +34,15 @@ const AFTER_ALL_KEYS =
 const AFTER_ALL_CHANNELS =
   "Adding a pattern after the * pattern (or the 'allchannels' flag) is not valid and does not have any effect. Try 'resetchannels' to start with an empty list of channels";
 
-/** C's `isspace`, and NUL: neither names nor patterns may have them. */
+/**
+ * Whether the text contains whitespace (C's `isspace`) or NUL, which user names and patterns must not
+ * contain.
+ */
 export function hasBlanks(text: string): boolean {
   return /[ \t\n\v\f\r\0]/.test(text);
 }
 
-/** Of ASCII alone: other bytes may be parts of characters. */
+/** Lowercases only ASCII letters, because other bytes may be parts of UTF-8 characters. */
 export function lowerCase(text: string): string {
   return text.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
 }
@@ -46,7 +52,7 @@ export function emptySelector({ allChannels }: RuleContext): Selector {
 }
 
 const WORDS: ReadonlyMap<string, Partial<Selector>> = new Map<string, Partial<Selector>>([
-  // Valkey writes it. Here every user has all databases.
+  // Valkey writes this rule. It has no effect, because every RingKV user may use all databases.
   ['alldbs', {}],
   ['allkeys', { keys: 'all' }],
   ['~*', { keys: 'all' }],
@@ -60,7 +66,7 @@ const WORDS: ReadonlyMap<string, Partial<Selector>> = new Map<string, Partial<Se
   ['-@all', { commands: ['-@all'] }],
 ]);
 
-/** Throws RuleError. */
+/** Returns the selector with one ACL rule applied. Throws RuleError if the rule is invalid. */
 export function withRule(selector: Selector, rule: string, { table }: RuleContext): Selector {
   const word = lowerCase(rule);
   const change = WORDS.get(word);
@@ -90,7 +96,8 @@ function withKeys(selector: Selector, rule: string): Selector {
   const at = keys.findIndex((pattern) => pattern.glob === glob);
   const merged =
     at < 0 ? [...keys, { glob, access }] : keys.with(at, { glob, access: access | keys[at].access });
-  // `%R~* %W~*` is printed as `~*`, behind which no pattern could be read back.
+  // `%R~* %W~*` is printed as `~*`, after which no pattern may follow. Drop the other patterns, so that the
+  // text can be parsed again.
   const every = merged.find((pattern) => pattern.glob === '*' && pattern.access === (READ | WRITE));
   return { ...selector, keys: every === undefined ? merged : [every] };
 }
@@ -102,7 +109,7 @@ function withChannel(selector: Selector, glob: string): Selector {
   return channels.includes(glob) ? selector : { ...selector, channels: [...channels, glob] };
 }
 
-/** A rule replaces the earlier ones about the same name, and about its subcommands. */
+/** Appends a command rule, and drops earlier rules for the same name or its subcommands. */
 function withCommands(selector: Selector, rule: string): Selector {
   const name = rule.slice(1);
   const kept = selector.commands.filter((old) => old.slice(1) !== name && !old.startsWith(`${name}|`, 1));
@@ -110,13 +117,14 @@ function withCommands(selector: Selector, rule: string): Selector {
 }
 
 /**
- * Commands of Redis that RingKV lacks may be named, so that rules written for Redis can be used as they are.
+ * Throws RuleError if a `+` or `-` rule is invalid. Redis commands that RingKV lacks are accepted, so that
+ * rules written for Redis work unchanged.
  */
 function checkCommandRule(rule: string, table: CommandTable): void {
   const name = rule.slice(1);
   const isKnown = (command: string): boolean =>
     /^[\w.:-]+(\|[\w-]+)?$/.test(command) && (table.named(command) !== undefined || isAbsent(command));
-  // `-config.set` is a mistyped `-config|set`, and would deny nothing.
+  // `-config.set` is a typo for `-config|set`. Accepted as a module command, it would deny nothing.
   const isOfModule = OF_MODULES.test(name) && table.named(name.split('.')[0]) === undefined;
   if (CATEGORIES.includes(name) || isKnown(name) || isOfModule || OF_VALKEY.test(name)) return;
   const bar = name.lastIndexOf('|');
@@ -125,6 +133,6 @@ function checkCommandRule(rule: string, table: CommandTable): void {
   if (command.includes('|')) throw new RuleError('Allowing first-arg of a subcommand is not supported');
   if (argument === '') throw new RuleError(SYNTAX);
   if (table.named(command)?.subcommands.length) throw new RuleError(UNKNOWN);
-  // Redis takes these, and then cannot load the file that it saves.
+  // Redis accepts such arguments, but then cannot load the ACL file that it saves.
   if (hasBlanks(argument) || argument.endsWith(')')) throw new RuleError(SYNTAX);
 }

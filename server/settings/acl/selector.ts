@@ -2,8 +2,8 @@ import { type CommandRow, categoriesOf } from '../../execution/table/index.js';
 import { globMatch } from '../../formats/index.js';
 
 /**
- * What a command needs of a key, and what a pattern grants. A command such as EXISTS needs neither, but some
- * pattern must match.
+ * The access bits that a command needs for a key, and that a key pattern grants. A command such as EXISTS
+ * needs neither bit, but a pattern must still match its key.
  */
 export const READ = 1;
 export const WRITE = 2;
@@ -17,7 +17,7 @@ export interface KeyPattern {
  * One set of commands, keys and channels. A command is allowed if a single selector allows all that it needs.
  */
 export interface Selector {
-  /** In lower case and in their order; the first is `+@all` or `-@all`. */
+  /** The command rules, in lower case and in the order of application. The first is `+@all` or `-@all`. */
   readonly commands: readonly string[];
   readonly keys: 'all' | readonly KeyPattern[];
   readonly channels: 'all' | readonly string[];
@@ -29,7 +29,10 @@ export function allowsEverything({ commands, keys, channels }: Selector): boolea
   return keys === 'all' && channels === 'all' && commands.every((rule) => rule.startsWith('+'));
 }
 
-/** True, or the first arguments with which the command is allowed: none if it is not. */
+/**
+ * Returns true if the selector allows the command with any arguments. Otherwise returns the first arguments
+ * with which it is allowed, which may be an empty list.
+ */
 export function allowedCalls({ commands }: Selector, { spec, parent }: CommandRow): true | readonly string[] {
   const names = new Set(['@all', spec.name, ...categoriesOf(spec)]);
   if (parent !== undefined)
@@ -45,7 +48,10 @@ export function allowedCalls({ commands }: Selector, { spec, parent }: CommandRo
 
 export type Matcher = (name: string) => boolean;
 
-/** Most patterns are a prefix and a star, which needs no glob. Most others fail at their plain beginning. */
+/**
+ * Compiles globs into one matcher. It compares each glob's literal prefix first, which decides most cases
+ * without glob matching.
+ */
 export function matcherOf(globs: readonly string[]): Matcher {
   const patterns = globs.map((glob) => {
     const [prefix] = glob.split(/[*?[\\]/, 1);
@@ -58,7 +64,7 @@ export function matcherOf(globs: readonly string[]): Matcher {
   };
 }
 
-/** V8 inlines this, whereas `startsWith` with a prefix that is no constant is a call. */
+/** A faster `startsWith`: V8 inlines this loop, but not `startsWith` with a variable prefix. */
 function beginsWith(name: string, prefix: string): boolean {
   if (name.length < prefix.length) return false;
   for (let i = 0; i < prefix.length; i++) if (name.charCodeAt(i) !== prefix.charCodeAt(i)) return false;
@@ -76,7 +82,7 @@ export function channelsText({ channels }: Selector): string {
   return channels === 'all' ? '&*' : channels.map((glob) => `&${glob}`).join(' ');
 }
 
-/** As ACL LIST prints it. */
+/** Formats a selector as ACL LIST prints it. */
 export function selectorText(selector: Selector): string {
   const reset = selector.channels === 'all' ? '' : 'resetchannels';
   return [keysText(selector), reset, channelsText(selector), ...selector.commands]

@@ -11,9 +11,11 @@ const NO_SUCH_PASSWORD = 'The password you are trying to remove from the user do
 
 /** Why a list of rules was not applied. */
 export interface BadRule {
-  /** For the client that sent the rules: Redis's error, which quotes the rule. */
+  /** Redis's error reply, which quotes the rule. It is meant only for the client that sent the rules. */
   readonly line: string;
-  /** For logs: says which rule by its place, since a mistyped password is a bad rule too. */
+  /**
+   * The message for logs. It identifies the rule by position, because the rule may be a mistyped password.
+   */
   readonly reason: string;
 }
 
@@ -32,12 +34,15 @@ const SWITCHES: ReadonlyMap<string, Partial<Login>> = new Map<string, Partial<Lo
   ['skip-sanitize-payload', { sanitizes: false }],
 ]);
 
-/** A user that is off and may do nothing. */
+/** Creates a disabled user that has no passwords and may run no commands. */
 export function newUser(name: string, context: RuleContext): User {
   return new User(name, NO_LOGIN, new Rights([emptySelector(context)]));
 }
 
-/** The user after all of these rules, in their order. A selector may be spread over several of them. */
+/**
+ * Applies the rules in order, and returns the resulting user or the first error. A selector in parentheses
+ * may span several elements of `rules`.
+ */
 export function withRules(user: User, rules: readonly string[], context: RuleContext): User | BadRule {
   const merged: { rule: string; at: number }[] = [];
   let isOpen = false;
@@ -64,7 +69,7 @@ export function withRules(user: User, rules: readonly string[], context: RuleCon
   return new User(user.name, draft.login, new Rights(draft.selectors));
 }
 
-/** The user whose `text` this is. Throws RuleError for other text. */
+/** Parses `User.text` into a user with this name. Throws RuleError if the text is invalid. */
 export function userFrom(name: string, text: string): User {
   const words = text.split(' ');
   const firstRight = words.findIndex((word) => /^([~%&]|resetchannels$)/.test(word));
@@ -100,7 +105,10 @@ function passwordChange({ passwords }: Login, rule: string): Partial<Login> | un
   return { passwords: passwords.filter((one) => one !== hash) };
 }
 
-/** `read=one`, `write=quorum`: RingKV's own rules. */
+/**
+ * Parses RingKV's consistency level rules, such as `read=one` or `write=quorum`. Returns undefined for other
+ * words.
+ */
 function levelChange(word: string): Partial<Login> | undefined {
   const [, side, name = ''] = /^(read|write)=(\w+)$/.exec(word) ?? [];
   const level = parseLevel(name);

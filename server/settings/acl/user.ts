@@ -2,16 +2,16 @@ import { createHash, timingSafeEqual } from 'node:crypto';
 import { DEFAULT, type Level, levelName } from '../../../cluster/ring/index.js';
 import { ALL_RIGHTS, type Rights } from './rights.js';
 
-/** All about a user but its name and rights. */
+/** A user's properties other than its name and permissions. */
 export interface Login {
   readonly isOn: boolean;
-  /** `nopass`. */
+  /** True if the user has the `nopass` rule. */
   readonly takesAnyPassword: boolean;
-  /** `sanitize-payload`, which is only remembered: RESTORE always checks its payload. */
+  /** The `sanitize-payload` flag. It has no effect, because RESTORE always checks its payload. */
   readonly sanitizes: boolean;
-  /** SHA-256, in hex. */
+  /** The SHA-256 hashes of the passwords, in hex. */
   readonly passwords: readonly string[];
-  /** The levels that its connections begin with. */
+  /** The initial consistency level for reads on this user's connections. `write` is the one for writes. */
   readonly read: Level;
   readonly write: Level;
 }
@@ -25,14 +25,11 @@ export const NO_LOGIN: Login = {
   write: DEFAULT,
 };
 
-/**
- * A user of Redis's ACL. Immutable: a change makes another. Name and rules are latin1 strings, as commands
- * carry them.
- */
+/** An ACL user. Instances are immutable. The name and rules are latin1 strings, like command arguments. */
 export class User {
   /**
-   * Canonical rules, as ACL LIST prints them behind the name: `userFrom` reads them back. Passwords are
-   * hashed.
+   * The user's rules in canonical form, as ACL LIST prints them after the name, with hashed passwords.
+   * `userFrom` parses this text.
    */
   readonly text: string;
 
@@ -44,7 +41,7 @@ export class User {
     this.text = [...this.flags, ...login.passwords.map((hash) => `#${hash}`), rights.text].join(' ');
   }
 
-  /** As it stands in an ACL file. */
+  /** The user's line in an ACL file. */
   get line(): string {
     return `user ${this.name} ${this.text}`;
   }
@@ -62,12 +59,15 @@ export class User {
     ];
   }
 
-  /** Anybody may be this user. */
+  /** True if the user is enabled and needs no password. */
   get isOpen(): boolean {
     return this.login.isOn && this.login.takesAnyPassword;
   }
 
-  /** Tells nothing by its time: digests have one length whatever was sent. */
+  /**
+   * Whether this password logs the user in. It compares fixed-length hashes in constant time, to prevent
+   * timing attacks.
+   */
   admits(password: string): boolean {
     const given = Buffer.from(hashOf(password));
     const isKnown = this.login.passwords.some((hash) => timingSafeEqual(given, Buffer.from(hash)));
@@ -79,7 +79,7 @@ export function hashOf(password: string): string {
   return createHash('sha256').update(password, 'latin1').digest('hex');
 }
 
-/** The default user of a node that nobody has configured. */
+/** The default user of an unconfigured node: enabled, without a password, and with all rights. */
 export const OPEN_DEFAULT: User = new User(
   'default',
   { ...NO_LOGIN, isOn: true, takesAnyPassword: true },

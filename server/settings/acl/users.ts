@@ -1,28 +1,34 @@
 import { OPEN_DEFAULT, type User } from './user.js';
 
-/** By name: the user as it is to be, or null if it is deleted. */
+/** Maps each changed user's name to its new state, or to null if the user is deleted. */
 export type UserChanges = ReadonlyMap<string, User | null>;
 
 /**
- * Works out changes from the users as they are, or gives an error line. It changes nothing itself, and may be
- * called again.
+ * Computes changes from the current users, or returns an error reply. It must have no side effects, because
+ * it may be called more than once.
  */
 export type UserEdit = (users: ReadonlyMap<string, User>) => UserChanges | string;
 
-/** Gets an error line, or null and the nodes that have yet to confirm the change. */
+/**
+ * Called when a change of users ends. `error` is an error reply, or null on success. `unconfirmed` lists the
+ * nodes that have not yet confirmed the change.
+ */
 export type ChangeDone = (error: string | null, unconfirmed: readonly string[]) => void;
 
-/** ACL SETUSER or DELUSER; ACL LOAD; CONFIG SET. */
+/**
+ * The origin of a change of users: `command` is ACL SETUSER or DELUSER, `file` is ACL LOAD, and `setting` is
+ * CONFIG SET.
+ */
 export type ChangeSource = 'command' | 'file' | 'setting';
 
-/** Decides on changes and keeps them. */
+/** Commits and stores changes of users. */
 export interface UserStore {
   /**
-   * Calls `Users.apply` with what is decided, and then `done`. The last call of `edit` is the one that
-   * counts.
+   * Runs `edit`, possibly several times, passes the committed changes to `Users.apply`, and then calls
+   * `done`.
    */
   change(edit: UserEdit, done: ChangeDone, source: ChangeSource): void;
-  /** The users have been written to this node's config or ACL file. */
+  /** Called after the users have been written to this node's config file or ACL file. */
   saved(): void;
 }
 
@@ -31,7 +37,7 @@ export class Users {
   private readonly byName = new Map<string, User>([['default', OPEN_DEFAULT]]);
   private readonly listeners: ((changes: UserChanges) => void)[] = [];
 
-  /** Until another is put here, changes stay in this node's memory. */
+  /** The store that commits changes. The initial one applies them only in this node's memory. */
   store: UserStore = {
     change: (edit, done) => {
       const changes = edit(this.byName);
@@ -42,7 +48,7 @@ export class Users {
     saved: () => {},
   };
 
-  /** `configured`: those of the settings and of the ACL file. */
+  /** `configured` holds the users from the settings or the ACL file. */
   constructor(readonly configured: readonly User[]) {
     for (const user of configured) this.byName.set(user.name, user);
   }
@@ -51,24 +57,27 @@ export class Users {
     return this.byName;
   }
 
-  /** The user that a new connection is. */
+  /** The user as which a new connection starts. */
   get default(): User {
     return this.byName.get('default')!;
   }
 
-  /** In the order of their names. */
+  /** Returns all users, sorted by name. */
   sorted(): User[] {
     return [...this.byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  /** The one way for commands to change users. `done` is called now or later. */
+  /**
+   * Changes users through the store. Commands must use this method, not `apply`. `done` may be called
+   * synchronously.
+   */
   change(edit: UserEdit, done: ChangeDone, source: ChangeSource): void {
     this.store.change(edit, done, source);
   }
 
   /**
-   * For the store: puts changes into force, wherever they were made. Listeners hear only of users that
-   * differ.
+   * Applies committed changes, which may come from any node. Only the store calls it. Listeners are told only
+   * about users that really changed.
    */
   apply(changes: UserChanges): void {
     const made = new Map<string, User | null>();

@@ -1,7 +1,7 @@
 import type { SettingValues } from './table.js';
 
 interface BrokenPromise {
-  /** Why RingKV does not keep it, and what to do instead. */
+  /** Explains why RingKV lacks the protection that the setting asks for, and what to do instead. */
   readonly reason: string;
   isMade(value: string, values: SettingValues): boolean;
 }
@@ -12,8 +12,8 @@ const unless = (harmless: string, reason: string): BrokenPromise => ({
 });
 
 /**
- * Settings without effect of which some values promise safety. CONFIG SET refuses those, and a start warns of
- * them.
+ * Redis settings that have no effect in RingKV, although some of their values ask for protection. CONFIG SET
+ * refuses those values, and at startup they cause a warning.
  */
 export const BROKEN_PROMISES: Readonly<Record<string, BrokenPromise>> = {
   'tls-replication': {
@@ -43,7 +43,10 @@ export const BROKEN_PROMISES: Readonly<Record<string, BrokenPromise>> = {
   ),
 };
 
-/** undefined: this value promises nothing that RingKV does not keep. */
+/**
+ * Returns why RingKV cannot give the protection that this value asks for, or undefined if the value is
+ * harmless.
+ */
 export function brokenPromise(name: string, value: string, values: SettingValues): string | undefined {
   const promise = BROKEN_PROMISES[name];
   return promise?.isMade(value, values) ? promise.reason : undefined;

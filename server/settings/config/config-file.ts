@@ -4,17 +4,20 @@ import { globMatch } from '../../formats/index.js';
 import { type ConfigLine, parseLine } from './config-line.js';
 import { replaceFile } from './replace-file.js';
 
-/** Of Unix, of Windows, also where a program has doubled them, and of old Macs. */
+/** Matches the line endings of Unix (LF), Windows (CRLF, also with repeated CRs) and old Macs (CR). */
 const LINE_END = /\r*\n|\r/;
 const WILDCARD = /[*?[]/;
 export const STANDARD_INPUT = '-';
 
-/** Standard input can be read only once, and CONFIG REWRITE reads the settings again. */
+/**
+ * The cached contents of standard input. It can be read only once, but CONFIG REWRITE loads the settings
+ * again.
+ */
 let input: Buffer | undefined;
 
 /**
- * The lines of a config file, and of those that it includes in their place. What cannot be read is added to
- * `wrong`.
+ * Reads and parses a config file, expanding `include` lines in place. Errors are appended to `wrong`.
+ * `within` lists the including files, to detect cycles.
  */
 export function readConfigFile(path: string, wrong: string[], within: readonly string[] = []): ConfigLine[] {
   const attempt = <T>(read: () => readonly T[]): readonly T[] => {
@@ -46,14 +49,17 @@ function linesOf(path: string, within: readonly string[]): string[] {
   }
 }
 
-/** Without the byte order mark that editors on Windows write. */
+/** Decodes a file as UTF-8 or UTF-16, and drops the byte order mark that Windows editors write. */
 function textOf(file: Buffer): string {
   const mark = file.toString('latin1', 0, 2);
   const encoding = mark === '\xff\xfe' ? 'utf-16le' : mark === '\xfe\xff' ? 'utf-16be' : 'utf-8';
   return new TextDecoder(encoding).decode(file);
 }
 
-/** As glob(3) finds them, in the order of their names; with a wildcard none is no error. */
+/**
+ * Expands wildcards like glob(3), sorted by name. A pattern without wildcards is returned even if the file
+ * does not exist.
+ */
 function filesLike(pattern: string): string[] {
   if (!WILDCARD.test(pattern)) return [pattern];
   const name = basename(pattern);
@@ -66,9 +72,9 @@ function filesLike(pattern: string): string[] {
 }
 
 /**
- * Puts lines into a config file, by the settings that they set: where the file sets one of these (`settingOf`
- * says which a line sets), the new line takes its place, and others go to the end. `check`: see
- * `replaceFile`.
+ * Writes new lines into a config file. `settings` maps each setting's name to its new line, which replaces
+ * the existing line or is appended. `settingOf` names the setting of an existing line. `check` gets the path
+ * of a draft, and may throw to keep the old file.
  */
 export function rewriteConfigFile(
   given: string,
@@ -88,7 +94,7 @@ export function rewriteConfigFile(
     if (!settings.has(name)) return [old];
     const own = left.get(name);
     left.delete(name);
-    // A setting that stands twice is kept once: the last line would have won.
+    // Drop further lines for the same setting, because they would override the new one.
     return own === undefined ? [] : [own];
   });
   replaceFile(path, [...kept, ...left.values(), ''].join(end), check);

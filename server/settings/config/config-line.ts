@@ -2,19 +2,25 @@ import { escaped, plainWordsOf, redisWordsOf } from './words.js';
 
 /** One `name value` line of a config file. */
 export interface ConfigLine {
-  /** In lower case. */
+  /** The setting's name, in lower case. */
   readonly name: string;
-  /** What follows the name, split as Redis splits it. */
+  /** The arguments after the name, split by Redis's quoting rules. */
   readonly words: readonly string[];
-  /** What follows the name as it stands there, but for quotes around all of it. */
+  /** The unsplit text after the name, without any quotes that enclose all of it. */
   readonly whole: string;
-  /** RingKV 0.1.0 took other quotes, and backslashes, for a part of the value. */
+  /**
+   * True if RingKV 0.1.0, which took some quotes and backslashes literally, would have read a different
+   * value.
+   */
   readonly wasReadOtherwise: boolean;
   readonly isLoneWord?: boolean;
   readonly source: string;
 }
 
-/** undefined: a comment, or nothing. Throws where Redis could not read the line either. */
+/**
+ * Parses one line of a config file. Returns undefined for a comment or blank line, and throws if the line is
+ * malformed.
+ */
 export function parseLine(text: string, source: string): ConfigLine | undefined {
   const line = text.trim();
   if (line === '' || line.startsWith('#')) return undefined;
@@ -31,12 +37,12 @@ export function parseLine(text: string, source: string): ConfigLine | undefined 
   return { name: name.toLowerCase(), words, whole, wasReadOtherwise, isLoneWord: !/\s/.test(line), source };
 }
 
-/** The line that `parseLine` reads these words of. */
+/** Formats a config line that `parseLine` reads back as this name and these words. */
 export function printLine(name: string, words: readonly string[]): string {
   return [name, ...words.map(quoted)].join(' ');
 }
 
-/** In quotes that leave the word as it is, where there are some. */
+/** Quotes a word if necessary, preferring a kind of quotes that needs no escapes. */
 function quoted(word: string): string {
   if (/^[^\s"'\p{Cc}\ufffd]+$/u.test(word)) return word;
   if (/^[^"\\\p{Cc}\ufffd]*$/u.test(word)) return `"${word}"`;

@@ -16,7 +16,7 @@ export function hasTcpPort({ port, unixsocket }: SettingValues): boolean {
 
 type Rule = readonly [isBroken: boolean, what: string];
 
-/** What no single setting can know: everything that is wrong with them together. */
+/** Returns an error message for each invalid combination of settings. */
 export function conflictsIn(values: SettingValues): string[] {
   const { replicas, readQuorum, writeQuorum, heartbeatInterval, heartbeatTimeout } = values;
   const { seeds, clusterSecret, conflictPolicy, databases, rebuild, port, busPort } = values;
@@ -71,11 +71,14 @@ export function conflictsIn(values: SettingValues): string[] {
   return rules.filter(([isBroken]) => isBroken).map(([, what]) => what);
 }
 
-/** Redis's protected mode: without a password only this machine may come in, unless told otherwise. */
+/**
+ * Implements Redis's protected mode: returns an error message for each of `host` and `http-host` that would
+ * listen beyond loopback without a password.
+ */
 export function unprotectedHosts(values: SettingValues): string[] {
   const { host, httpHost, httpPort, requirepass, protectedMode } = values;
-  // The ACL file is not read here. If it leaves the default user open, connections from elsewhere are refused
-  // one by one.
+  // The ACL file is not read here. If it leaves the default user open, remote connections are refused as they
+  // arrive.
   if (!protectedMode || requirepass !== '' || values.aclfile !== '' || !leavesDefaultOpen(values.user))
     return [];
   const hosts = { ...(hasTcpPort(values) && { host }), ...(httpPort >= 0 && { 'http-host': httpHost }) };

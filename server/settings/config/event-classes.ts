@@ -2,8 +2,8 @@ import { z } from 'zod';
 import type { Kind } from './kinds.js';
 
 /**
- * Classes of events by their letters in `notify-keyspace-events`, in Redis's order. `A` stands for those that
- * are `true`.
+ * The letters of the event classes in `notify-keyspace-events`, in Redis's order. The alias `A` includes
+ * those marked `true`.
  */
 const CLASSES = {
   g: true,
@@ -27,13 +27,13 @@ export type EventClass = keyof typeof CLASSES;
 const ALL = Object.keys(CLASSES) as EventClass[];
 const IN_A = ALL.filter((one) => CLASSES[one]);
 
-/** The letters, with those that `A` stands for; undefined: one is none. */
+/** Parses event class letters, expanding `A`. Returns undefined if a letter is unknown. */
 export function parseClasses(text: string): ReadonlySet<EventClass> | undefined {
   const letters = [...text].flatMap((letter) => (letter === 'A' ? IN_A : [letter as EventClass]));
   return letters.every((letter) => letter in CLASSES) ? new Set(letters) : undefined;
 }
 
-/** As Redis shows them. */
+/** Formats event classes as Redis's CONFIG GET does. */
 function printClasses(classes: ReadonlySet<EventClass>): string {
   const hasAll = IN_A.every((one) => classes.has(one));
   const rest = ALL.filter((one) => classes.has(one) && !(hasAll && (CLASSES[one] || one === 'n')));
@@ -42,7 +42,7 @@ function printClasses(classes: ReadonlySet<EventClass>): string {
 
 const ALLOWED = 'letters of Ag$lshzxeKEtmdn, as in Redis';
 
-/** The setting `notify-keyspace-events`. */
+/** Returns the parser and printer for the setting `notify-keyspace-events`. */
 export function eventClasses(): Kind<string> {
   return {
     schema: z.string().refine((text) => parseClasses(text) !== undefined, ALLOWED),

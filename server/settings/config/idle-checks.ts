@@ -1,7 +1,10 @@
 import { isIP } from 'node:net';
 import { UNITS } from './kinds.js';
 
-/** Checks the value of a setting as Redis does, and gives it as Redis shows it. Throws with Redis's words. */
+/**
+ * Validates a setting's value as Redis does, and returns it in Redis's canonical form. Throws with Redis's
+ * message if it is invalid.
+ */
 export type Check = (text: string) => string;
 
 export const INT = 2n ** 31n - 1n;
@@ -53,7 +56,7 @@ export function choice(...names: readonly string[]): Check {
     fail(`argument(s) must be one of the following: ${names.join(', ')}`);
 }
 
-/** Several of these, with blanks between them. */
+/** Returns a check that accepts one or more of these names, separated by spaces. */
 export function choices(...names: readonly string[]): Check {
   const one = choice(...names);
   return (text) => text.split(' ').map(one).join(' ');
@@ -66,7 +69,7 @@ export const shutdownFlags: Check = (text) => {
     : flags;
 };
 
-/** Pairs of seconds and changes. */
+/** Checks the `save` setting, which consists of pairs of seconds and numbers of changes. */
 export const savePoints: Check = (text) =>
   /^([1-9]\d* \d+( (?=.)|$))*$/.test(text) ? text : fail('Invalid save parameters');
 

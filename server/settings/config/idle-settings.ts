@@ -20,16 +20,19 @@ import {
 
 /** A setting of Redis 7.0 or 8.8 that has no effect here. Its value is checked, shown and saved. */
 export interface IdleSetting {
-  /** The newest, if it has several. */
+  /** The setting's current name, if it also has an older alias. */
   readonly name: string;
   readonly byDefault: string;
   readonly check: Check;
   readonly mutable: boolean;
-  /** No pattern of CONFIG GET finds it. */
+  /** True if CONFIG GET finds the setting only by its exact name, and not by a pattern. */
   readonly hidden: boolean;
 }
 
-/** `name=default`, with `|` before an old name and commas for the blanks of the default. */
+/**
+ * Settings that share a check. Each is written as `name=default` or `name|oldname=default`. Commas in a
+ * default stand for spaces.
+ */
 type Family = readonly [check: Check, settings: string];
 
 const MUTABLE: readonly Family[] = [
@@ -148,7 +151,7 @@ function named(families: readonly Family[], mutable: boolean, hidden: boolean): 
   );
 }
 
-/** By each of their names. */
+/** The Redis settings that have no effect in RingKV, by name and by old alias. */
 export const IDLE_SETTINGS: ReadonlyMap<string, IdleSetting> = new Map([
   ...named(MUTABLE, true, false),
   ...named(IMMUTABLE, false, false),
@@ -156,7 +159,7 @@ export const IDLE_SETTINGS: ReadonlyMap<string, IdleSetting> = new Map([
   ...named([[onOff, 'lua-enable-deprecated-api=no']], false, true),
 ]);
 
-/** Only a config file can have these: they are of Valkey 9 or of older versions of Redis. */
+/** Settings of Valkey 9 or older Redis versions that are ignored in a config file, and unknown to CONFIG. */
 export const ONLY_IN_FILES: ReadonlySet<string> = new Set(
   `active-defrag-cycle-us availability-zone cluster-announce-client-ipv4 cluster-announce-client-ipv6
    cluster-announce-client-port cluster-announce-client-tls-port cluster-blacklist-ttl
@@ -171,7 +174,7 @@ export const ONLY_IN_FILES: ReadonlySet<string> = new Set(
   ),
 );
 
-/** Settings of the modules that come with Redis 8. */
+/** Matches the settings of the modules bundled with Redis 8. */
 const OF_MODULES = /^(search|ts|bf|cf)-/;
 
 export function hasNoEffect(name: string): boolean {

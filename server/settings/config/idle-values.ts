@@ -4,7 +4,10 @@ import { REDIS_SETTINGS } from './redis-settings.js';
 import type { GivenSetting } from './settings-file.js';
 import type { SettingValues } from './table.js';
 
-/** The values of Redis's settings that have no effect here: tools expect to read what they have set. */
+/**
+ * Stores the values of Redis settings that have no effect in RingKV, because tools expect to read back what
+ * they set.
+ */
 export class IdleValues {
   private readonly texts = new Map<string, string>();
 
@@ -16,7 +19,7 @@ export class IdleValues {
     return this.texts.has(name);
   }
 
-  /** Throws if Redis would refuse the value, or if it promises what RingKV does not do. */
+  /** Stores a value. Throws if Redis would refuse it, or if it asks for behaviour that RingKV cannot give. */
   set(name: string, value: string, values: SettingValues): void {
     const text = IDLE_SETTINGS.get(name)!.check(value);
     REDIS_SETTINGS[name]?.read(text, () => undefined);
@@ -30,8 +33,8 @@ export class IdleValues {
   }
 
   /**
-   * Takes the lines of a config file, and returns what the log should say. No value stops the start, since
-   * Valkey allows others than Redis.
+   * Stores the values from a config file, and returns notes for the log. An invalid value is ignored instead
+   * of failing the start, because Valkey accepts values that Redis does not.
    */
   load(lines: readonly GivenSetting[], values: SettingValues): string[] {
     const names = new Set(lines.map(({ name }) => name));

@@ -5,14 +5,14 @@ import { parseUsers, printUsers, USERS_ALLOWED, type UserLine } from './users.js
 import { printWords } from './words.js';
 
 /**
- * The kinds of settings: text in (from a flag, a file, the environment or CONFIG SET), a typed value out,
- * text back.
+ * The type of a setting: it parses text from a flag, a file, the environment or CONFIG SET into a typed
+ * value, and prints that value.
  */
 export interface Kind<T> {
   readonly schema: z.ZodType<T>;
-  /** What is allowed, for error messages and the reference page. */
+  /** A description of the allowed values, for error messages and the reference page. */
   readonly allowed: string;
-  /** What CONFIG SET says of a text that is not allowed, in Redis's words. */
+  /** Returns the error that CONFIG SET gives for this invalid text, in Redis's words. */
   objection(text: string): string;
   print(value: T): string;
 }
@@ -49,7 +49,7 @@ export function integer(min: number, max: number): Kind<number> {
   return { schema, allowed, objection, print: String };
 }
 
-/** A number with a decimal point, or without. */
+/** A setting that takes a number, with or without a fractional part. */
 export function decimal(min: number, max: number): Kind<number> {
   const allowed = `a number from ${min} to ${max}`;
   const schema = z
@@ -60,7 +60,7 @@ export function decimal(min: number, max: number): Kind<number> {
   return { schema, allowed, objection: mustBe(allowed), print: String };
 }
 
-/** Bytes, with Redis's units: k, kb, m, mb, g, gb. */
+/** A setting that takes a size in bytes, with Redis's optional units: k, kb, m, mb, g, gb. */
 export function memory(min: number, max: number): Kind<number> {
   const allowed = `a size from ${min} to ${max} bytes, such as 512mb`;
   const schema = z
@@ -77,7 +77,7 @@ export function memory(min: number, max: number): Kind<number> {
   return { schema, allowed, objection, print: String };
 }
 
-/** The same, or left to the node. */
+/** A setting that takes a size in bytes, or `auto` to let the node choose. */
 export function memoryOrAuto(min: number, max: number): Kind<number | 'auto'> {
   return orAuto(memory(min, max));
 }
@@ -90,7 +90,7 @@ export function orAuto({ schema, allowed, objection }: Kind<number>): Kind<numbe
   return { schema: auto.or(schema), allowed: `auto, or ${allowed}`, objection, print: String };
 }
 
-/** undefined: no size. */
+/** Parses a size such as `512mb` into bytes. Returns undefined if the text is not a valid size. */
 export function parseBytes(text: string): number | undefined {
   const parts = /^(\d{1,15})([a-z]*)$/.exec(text.toLowerCase());
   const unit = parts === null ? undefined : UNITS[parts[2]];
@@ -107,7 +107,7 @@ export function oneOf<T extends string>(...names: readonly T[]): Kind<T> {
   return { schema, allowed, objection, print: (value) => value };
 }
 
-/** What is allowed of a setting that is on or off. */
+/** The `allowed` text of yes/no settings. Callers compare with it to recognize such settings. */
 export const YES_NO = 'yes, no';
 
 export function yesNo(): Kind<boolean> {
@@ -133,7 +133,7 @@ export function text(allowed = 'any text', pattern = /^/): Kind<string> {
   };
 }
 
-/** Numbers from 0 to 100, separated by spaces. */
+/** A setting that takes numbers from 0 to 100, separated by spaces. */
 export function percentiles(): Kind<readonly number[]> {
   const allowed = 'numbers from 0 to 100, separated by spaces';
   const parse = (list: string): number[] =>
@@ -149,7 +149,7 @@ export function percentiles(): Kind<readonly number[]> {
   return { schema, allowed, objection, print: (all) => all.join(' ') };
 }
 
-/** A number of replicas or a level's name. */
+/** A setting that takes a consistency level, as a name or a number of replicas. */
 export function level(): Kind<string> {
   const allowed = 'one, two, quorum, all or a number of replicas';
   const schema = z
@@ -159,14 +159,14 @@ export function level(): Kind<string> {
   return { schema, allowed, objection: mustBe(allowed), print: (value) => value };
 }
 
-/** Which keys have which conflict policy. */
+/** A setting that takes pairs of a key pattern and a conflict policy. */
 export function policyTable(): Kind<readonly PolicyRule[]> {
   return table(parseRules, RULES_ALLOWED, (rules) =>
     printWords(rules.flatMap(({ pattern, policy }) => [pattern, policy])),
   );
 }
 
-/** The `user` lines. */
+/** A setting that takes the user definitions of `user` lines. */
 export function userTable(): Kind<readonly UserLine[]> {
   return table(parseUsers, USERS_ALLOWED, printUsers);
 }
@@ -187,7 +187,7 @@ function table<T>(
   return { schema, allowed, objection: mustBe(allowed), print };
 }
 
-/** `host:port`, separated by commas. */
+/** A setting that takes `host:port` addresses, separated by commas. */
 export function addresses(): Kind<readonly string[]> {
   const allowed = 'host:port, separated by commas';
   const schema = z

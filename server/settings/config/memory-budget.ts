@@ -7,37 +7,47 @@ import { LEAST_MEMORY_BYTES } from './topics/memory.js';
 const MB = 2 ** 20;
 const GB = 2 ** 30;
 /**
- * What a node under load takes before it caches anything: Node.js, compiled code, young objects, RocksDB's
+ * The memory that a busy node uses without any caches: Node.js, compiled code, young objects and RocksDB's
  * threads.
  */
 const BASE_BYTES = 256 * MB;
-/** More decoded records would make the garbage collector's pauses long; the row cache takes the rest. */
+/**
+ * The upper bound for the default of `cache-size`. More decoded records would lengthen garbage collection
+ * pauses.
+ */
 const MOST_CACHE_BYTES = 512 * MB;
-/** With `max-command-memory auto` a command may take so much, however small the machine is. */
+/** The lower bound for `max-command-memory auto`, however small the machine is. */
 const LEAST_COMMAND_BYTES = 128 * MB;
-/** Of the machine, or what its container may take. */
+/** The machine's memory, or the cgroup (container) limit if that is lower. */
 const MACHINE_BYTES = Math.min(totalmem(), cgroupLimit());
 /**
- * V8 ends the process at this limit, and fixes it before any of our code runs: by default about half of the
- * memory, and 4 GB at most.
+ * V8's heap limit, at which it aborts the process. It is fixed at startup: by default about half of the
+ * memory, and at most 4 GB.
  */
 const HEAP_BYTES = heapLimit();
-/** Of the heap, for the program and its requests. */
+/** The part of the heap that is reserved for the program and its requests, and not for the record cache. */
 const BASE_HEAP_BYTES = 64 * MB;
 
-/** Every cluster takes a step of this many keys, whatever its memory and the versions of its nodes. */
+/**
+ * The number of keys that one linearizable operation may always have, whatever the memory and versions of the
+ * nodes.
+ */
 export const SMALL_STEP_KEYS = 20_000;
 
-/** The memory of a key whose value is long, but not stored in parts. A cluster makes six copies of it. */
+/**
+ * The worst-case memory for a key whose value is not stored in parts: 256 KB, of which a cluster makes six
+ * copies.
+ */
 const LONG_RECORD_BYTES = 6 * 256 * 1024;
 
-/** No Lua interpreter takes more, however high the limit is. */
+/** The upper bound for one Lua interpreter's memory, however high `memory-limit` is. */
 export const MOST_LUA_BYTES = 256 * MB;
 
 type Limit = Pick<SettingValues, 'memoryLimit'>;
 
 /**
- * Where old objects are limited by a flag, V8's figure has up to 192 MB more that only young ones may use.
+ * Returns V8's heap limit in bytes. `--max-old-space-size` is used if it is lower, because V8's figure
+ * includes up to 192 MB that only young objects may use.
  */
 function heapLimit(): number {
   const flags = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ');
@@ -45,12 +55,12 @@ function heapLimit(): number {
   return Math.min(getHeapStatistics().heap_size_limit, Number(given) * MB || Number.POSITIVE_INFINITY);
 }
 
-/** What the process may take, bytes. */
+/** Returns `memory-limit` in bytes. `auto` means the memory of the machine or container. */
 export function memoryLimitOf({ memoryLimit }: Limit): number {
   return memoryLimit === 'auto' ? MACHINE_BYTES : memoryLimit;
 }
 
-/** Defaults of the settings that share the limit. */
+/** Returns the defaults of the settings that scale with the memory limit, which is given in bytes. */
 export function defaultsWithin(limit: number): Partial<Record<SettingName, string>> {
   const spare = limit - BASE_BYTES;
   const size = (bytes: number, most: number): string =>
@@ -64,73 +74,83 @@ export function defaultsWithin(limit: number): Partial<Record<SettingName, strin
 }
 
 /**
- * What the record cache may take: `cache-size`, up to half of the heap's rest. Values may fill V8's pages to
- * two thirds only, and garbage needs room.
+ * Returns the size limit of the record cache: `cache-size`, capped at half of the heap above
+ * `BASE_HEAP_BYTES`. The cap is needed because values may fill V8's pages only to two thirds, and garbage
+ * needs room.
  */
 export function cacheBytes({ cacheSize }: Pick<SettingValues, 'cacheSize'>): number {
   return Math.min(cacheSize, Math.max(MB, (HEAP_BYTES - BASE_HEAP_BYTES) / 2));
 }
 
-/** What one request may take of `memory-limit`. The caches and the other requests share the last third. */
+/**
+ * Returns the memory that one request may use: two thirds of `memory-limit` above `BASE_BYTES`. Caches and
+ * other requests share the last third.
+ */
 export function requestBytes(values: Limit): number {
   return Math.floor(((Math.max(LEAST_MEMORY_BYTES, memoryLimitOf(values)) - BASE_BYTES) * 2) / 3);
 }
 
 /**
- * What one Lua interpreter may take. A script that restarts in another thread has two for a moment, and the
- * values that it reads and writes need room too.
+ * Returns the memory limit of one Lua interpreter, at most half of a request's limit. A script briefly has
+ * two interpreters when it restarts in another thread, and its values need room too.
  */
 export function luaBytes(values: Limit): number {
   return Math.min(MOST_LUA_BYTES, Math.floor(requestBytes(values) / 2 / MB) * MB);
 }
 
-/** The bounds of a Lua interpreter. What a script copies out of it is in memory three times. */
+/**
+ * Returns a Lua interpreter's memory limit, and the limit for data copied out of it, which is held in memory
+ * three times.
+ */
 export function luaLimits(values: Limit): { bytes: number; copiedBytes: number } {
   return { bytes: luaBytes(values), copiedBytes: Math.floor(requestBytes(values) / 3) };
 }
 
 /**
- * The longest string that a node loads from the files of a Redis. The node is both client and server then,
- * and has the string in memory up to eight times, beside the garbage of the one before.
+ * Returns the maximum length of a string loaded from Redis data files. The loading node is both client and
+ * server, so it holds up to eight copies of the string, plus the garbage of the previous one.
  */
 export function loadedStringBytes(values: Limit): number {
   return Math.floor((Math.max(LEAST_MEMORY_BYTES, memoryLimitOf(values)) - BASE_BYTES) / 10);
 }
 
-/** What the heap has left beside the program and the record cache. */
+/** Returns the heap bytes that remain after the program's reserve and a full record cache. */
 export function heapRoomBytes(values: Pick<SettingValues, 'cacheSize'>): number {
   return Math.floor(HEAP_BYTES - BASE_HEAP_BYTES - cacheBytes(values));
 }
 
 /**
- * So many keys fit into one request even if their values are long. The values of more keys are measured
- * before they are loaded together.
+ * Returns how many keys one request may load without checking their sizes, because they fit even with long
+ * values.
  */
 export function unmeasuredKeys(values: Limit): number {
   return Math.min(SMALL_STEP_KEYS, Math.floor(requestBytes(values) / LONG_RECORD_BYTES));
 }
 
-/** What the keys and elements of one command, script or transaction may take. */
+/**
+ * Returns the memory limit for the keys and elements of one command, script or transaction
+ * (`max-command-memory`).
+ */
 export function commandBytes(values: Limit & Pick<SettingValues, 'cacheSize' | 'maxCommandMemory'>): number {
   if (values.maxCommandMemory !== 'auto') return values.maxCommandMemory;
   const inHeap = (heapRoomBytes(values) * 2) / 3;
   return Math.floor(Math.max(LEAST_COMMAND_BYTES, Math.min(requestBytes(values), inHeap)));
 }
 
-/** What the row cache may take. A node needs the first GB for everything else. */
+/** Returns the size limit of the row cache. `auto` gives it an eighth of the memory limit above 1 GB. */
 export function rowCacheBytes(values: Limit & Pick<SettingValues, 'rowCacheSize'>): number {
   return values.rowCacheSize === 'auto' ? Math.max(0, memoryLimitOf(values) - GB) / 8 : values.rowCacheSize;
 }
 
 /**
- * By how much the heap may grow before its garbage is collected, percent; undefined: V8's own choice fits,
- * which is up to 300.
+ * Returns the percentage by which the heap may grow between garbage collections. Returns undefined for a
+ * limit of 4 GB or more, where V8's default of up to 300 % fits.
  */
 export function heapGrowthWithin(limit: number): number | undefined {
   return limit >= 4 * GB ? undefined : Math.round((60 * limit) / GB);
 }
 
-/** Notes for the log where the caches leave no room for the node itself, in the heap or in the limit. */
+/** Returns warnings for the log if the configured caches are too large for the heap or for `memory-limit`. */
 export function overBudget(values: Limit & Pick<SettingValues, 'cacheSize' | 'rowCacheSize'>): string[] {
   const { cacheSize } = values;
   const limit = memoryLimitOf(values);

@@ -2,7 +2,8 @@ import { z } from 'zod';
 import { type Kind, parseBytes } from './kinds.js';
 
 /**
- * Bytes that a client may leave unread: `hard` at no time, `soft` for no longer than `seconds`; 0 = no limit.
+ * Limits on a client's unread output, in bytes. `hard` must never be exceeded, and `soft` not for longer than
+ * `seconds`. A size of 0 means no limit.
  */
 export interface OutputLimit {
   readonly hard: number;
@@ -11,7 +12,8 @@ export interface OutputLimit {
 }
 
 /**
- * By Redis's classes of clients. There are no replicas among them here: what is set for these has no effect.
+ * The output limits for each of Redis's client classes. `slave` has no effect, because RingKV's replicas are
+ * not clients.
  */
 export interface OutputLimits {
   readonly normal: OutputLimit;
@@ -32,8 +34,8 @@ const WRONG_CLASS = 'Invalid client class specified in buffer limit configuratio
 const WRONG_LIMIT = 'Error in hard, soft or soft_seconds setting in buffer limit configuration.';
 
 /**
- * The limits, of several for one class the last; or what is wrong, in Redis's words. One size alone is the
- * hard limit of normal clients.
+ * Parses `client-output-buffer-limit`, or returns Redis's error message. The last entry for a class wins. A
+ * size without a class is the hard limit for normal clients.
  */
 function parse(text: string): OutputLimits | string {
   const words = text.split(/\s+/).filter((word) => word !== '');

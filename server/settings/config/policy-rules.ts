@@ -1,23 +1,20 @@
 import { toWire } from '../../connections/resp/index.js';
 import { wordsOf } from './words.js';
 
-/** The policies that need no operator's module. */
+/** The built-in conflict policies. */
 const POLICIES = ['lww', 'siblings', 'max', 'min', 'union'] as const;
 export type PolicyName = (typeof POLICIES)[number];
 
-/**
- * One line of the table of conflict policies: which keys it is for, and what is done about their concurrent
- * versions.
- */
+/** One rule of `conflict-policy`: the keys that it matches, and the policy for their concurrent versions. */
 export interface PolicyRule {
-  /** The database as clients number it; null: every one. */
+  /** The database number as clients see it, or null for all databases. */
   readonly db: number | null;
-  /** A key (latin1 bytes), or with `isPrefix` the beginning of keys. */
+  /** The key to match, or a key prefix if `isPrefix` is set, as a latin1 string. */
   readonly key: string;
   readonly isPrefix: boolean;
-  /** A policy's name, or `module:` and the path of an ES module. */
+  /** The name of a built-in policy, or `module:` followed by the path of an ES module. */
   readonly policy: PolicyName | `module:${string}`;
-  /** As it was written. */
+  /** The key pattern as it was written in the setting. */
   readonly pattern: string;
 }
 
@@ -25,8 +22,8 @@ export const RULES_ALLOWED =
   'pairs of pattern and policy, such as: cart:* union @3 siblings; a pattern is a key, a prefix ending in *, @db or @db/pattern, a policy is lww, siblings, max, min, union or module:/path.mjs';
 
 /**
- * undefined when the text is no table of policies. Words stand between blanks; one with blanks in it stands
- * in double quotes.
+ * Parses pairs of pattern and policy, or returns undefined if the text is invalid. Words are separated by
+ * spaces, and may be quoted.
  */
 export function parseRules(text: string): PolicyRule[] | undefined {
   const words = wordsOf(text);
@@ -61,7 +58,7 @@ function isPolicy(text: string): text is PolicyRule['policy'] {
   return (POLICIES as readonly string[]).includes(text) || /^module:./.test(text);
 }
 
-/** Whether the rule is for this key. */
+/** Whether the rule matches this key in this database. */
 export function isFor(rule: PolicyRule, db: number, key: string): boolean {
   if (rule.db !== null && rule.db !== db) return false;
   return rule.isPrefix ? key.startsWith(rule.key) : key === rule.key;

@@ -3,21 +3,21 @@ import type { SettingName, SettingValues } from './table.js';
 import { passwordRule } from './users.js';
 import { wordsOf } from './words.js';
 
-/** What a setting of Redis or Valkey means to RingKV. */
+/** Describes how RingKV translates or refuses a setting of Redis or Valkey. */
 export interface RedisSetting {
-  /** The setting that it is here; undefined: there is none. */
+  /** The equivalent RingKV setting, or undefined if there is none. */
   readonly as?: SettingName;
-  /** For the reference page. */
+  /** The description for the reference page. */
   readonly doc: string;
   /**
-   * The text for that setting; undefined: nothing has to be done. Some mean something only together, so
-   * `given` tells the others of the file. Throws with what to do instead when the data, or who may have it,
-   * would fare otherwise than with Redis.
+   * Translates the value for the RingKV setting, or returns undefined if nothing needs to be set. `given`
+   * looks up other settings of the same file. Throws with advice if RingKV would treat the data, or access to
+   * it, differently from Redis.
    */
   read(value: string, given: (name: string) => string | undefined): string | undefined;
   /**
-   * Of another name for a setting: its value as Redis would show it. CONFIG GET and CONFIG SET know only the
-   * names that have this.
+   * Formats the RingKV setting's value as Redis would show it. Only aliases that have this method work in
+   * CONFIG GET and CONFIG SET.
    */
   show?(text: string, values: SettingValues): string;
 }
@@ -32,7 +32,9 @@ function oldName(as: SettingName): RedisSetting {
   return { ...same(as), show: (text) => text };
 }
 
-/** `isHarmless`: the value asks for nothing that RingKV does not do. */
+/**
+ * Describes a Redis setting that is refused with the advice `instead`, unless `isHarmless` accepts its value.
+ */
 function refused(instead: string, isHarmless: (...line: Parameters<Read>) => boolean): RedisSetting {
   return {
     doc: `refused: ${instead}`,
@@ -44,8 +46,8 @@ function refused(instead: string, isHarmless: (...line: Parameters<Read>) => boo
 }
 
 /**
- * CONFIG REWRITE of Redis writes a line for the default user that only repeats `requirepass`. It must not
- * undo one from the environment.
+ * Drops a `user default` line that only repeats `requirepass`. Redis's CONFIG REWRITE writes such a line, and
+ * it must not override a password from the environment.
  */
 const readUser: Read = (value, given) => {
   const [name, ...rules] = wordsOf(value) ?? [];

@@ -17,14 +17,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 /**
- * The folder may not be written; or the file is mounted by itself, as containers have it, and no other can
- * take its place.
+ * The error codes that mean that a file cannot be replaced by a rename: its folder is not writable, or the
+ * file is a mount point, as in containers.
  */
 const NOT_BESIDE = new Set(['EACCES', 'EPERM', 'EROFS', 'EBUSY', 'EXDEV']);
 
 /**
- * Gives a config file a new text. `check` is called with the path of a draft before: if it throws, the file
- * stays as it is. Atomic where the folder may be written; who may read the file, may read the new one.
+ * Replaces a config file's contents, and keeps its permissions. `check` first gets the path of a draft, and
+ * may throw to leave the file unchanged. The file is replaced by an atomic rename if possible, and otherwise
+ * overwritten in place.
  */
 export function replaceFile(path: string, text: string | Buffer, check: (path: string) => void): void {
   try {
@@ -50,7 +51,7 @@ function renameFresh(path: string, text: string | Buffer, check: (path: string) 
   try {
     writeFileSync(fresh, text, { mode: 0o600, flush: true });
     check(fresh);
-    // Only root may give a file away.
+    // Only root may change a file's owner.
     if (process.getuid?.() === 0) chownSync(fresh, uid, gid);
     chmodSync(fresh, mode & 0o777);
     renameSync(fresh, path);
@@ -61,8 +62,8 @@ function renameFresh(path: string, text: string | Buffer, check: (path: string) 
 }
 
 /**
- * As Redis did up to version 6: in one write, so that the file is whole at any moment. What may be left of a
- * longer text is a comment until it is cut off.
+ * Overwrites the file in place with a single write, as Redis did up to version 6. A shorter text is padded
+ * with `#`, so that the file stays valid until it is truncated.
  */
 function overwrite(path: string, text: string | Buffer): void {
   const old = readFileSync(path);

@@ -1,9 +1,9 @@
 import type { Settings } from './settings.js';
 
 /**
- * What INFO and HELLO call the server. Some libraries choose by it what they do (StackExchange.Redis refuses
- * databases and commands on several slots in a `cluster`): only where every client has to know of the slots
- * is it one.
+ * Returns the mode that INFO and HELLO report. It is `cluster` only if all clients get redirects, because
+ * some libraries restrict themselves in that mode: StackExchange.Redis refuses databases and cross-slot
+ * commands.
  */
 export function serverMode({ values }: Settings): 'standalone' | 'cluster' {
   return values.clusterRedirects === 'yes' ? 'cluster' : 'standalone';

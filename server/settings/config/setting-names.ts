@@ -7,7 +7,7 @@ export function camelCase(name: string): string {
 
 const SECRETS_OF_REDIS = /^((master|primary)(auth|user)|tls-(client-)?key-file-pass)$/i;
 
-/** Whether a setting holds passwords, whatever the case of its name. */
+/** Whether a setting's value is secret, such as a password. The name is case-insensitive. */
 export function isSecret(name: string): boolean {
   const rows: Readonly<Record<string, SettingRow>> = SETTINGS;
   return rows[name.toLowerCase()]?.secret === true || SECRETS_OF_REDIS.test(name);

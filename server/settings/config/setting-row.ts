@@ -2,18 +2,21 @@ import type { Kind } from './kinds.js';
 
 export interface SettingRow<T = unknown> {
   readonly kind: Kind<T>;
-  /** As it would be written in a file. */
+  /** The default value, as it would be written in a config file. */
   readonly byDefault: string;
-  /** May be changed by CONFIG SET while the node runs. */
+  /** True if CONFIG SET may change the setting while the node runs. */
   readonly mutable: boolean;
-  /** Must be the same on all nodes: compared when two nodes meet. */
+  /** True if the setting must be the same on all nodes. This flag only marks it in the reference page. */
   readonly shared: boolean;
   readonly unit?: string;
-  /** A table: several lines of a config file add up, with this between them. */
+  /**
+   * If set, repeated lines for this setting add up instead of overriding each other. This text separates
+   * their values.
+   */
   readonly lines?: string;
-  /** Who sets it names only what is to change: the rest stays. */
+  /** If true, a new value changes only the parts that it names, and the other parts are kept. */
   readonly inParts?: true;
-  /** Is not to be read in logs and errors. */
+  /** If true, the value must not appear in logs or error messages. */
   readonly secret?: true;
   readonly doc: string;
 }

@@ -8,7 +8,7 @@ import { printWords, wordsOf } from './words.js';
 
 const ROWS = SETTINGS as Readonly<Record<string, SettingRow>>;
 
-/** The text of a setting, and where it was given. */
+/** A setting's unparsed value, and a description of where it was given. */
 export interface GivenSetting {
   readonly name: string;
   readonly value: string;
@@ -17,11 +17,11 @@ export interface GivenSetting {
 
 export interface SettingsFile {
   readonly settings: readonly GivenSetting[];
-  /** What is wrong with the file, each with its line. */
+  /** The error messages for the file and its lines. */
   readonly wrong: readonly string[];
-  /** Redis's settings in it that mean nothing to RingKV. */
+  /** The Redis settings in the file that have no effect in RingKV. */
   readonly idle: readonly GivenSetting[];
-  /** Lines that may have been meant otherwise than they are read. */
+  /** Warnings about lines that RingKV 0.1.0 would have read differently. */
   readonly notes: readonly string[];
 }
 
@@ -31,8 +31,8 @@ export function isOnlyOfRedis(name: string): boolean {
 }
 
 /**
- * Reads a config file of RingKV, Redis or Valkey, if there is a path, and as Redis does `flags` as its last
- * lines.
+ * Reads a config file of RingKV, Redis or Valkey. An empty `path` means no file. As in Redis, `flags` are
+ * treated as the file's last lines.
  */
 export function readSettingsFile(path: string, flags: readonly GivenSetting[]): SettingsFile {
   const wrong: string[] = [];
@@ -48,7 +48,7 @@ export function readSettingsFile(path: string, flags: readonly GivenSetting[]): 
     const { name, source } = line;
     const redis = REDIS_SETTINGS[name];
     if (redis === undefined && ROWS[name] === undefined) {
-      // A lone word may be a password that has slipped onto a line of its own.
+      // Do not print a lone word: it may be a password that slipped onto its own line.
       if (!hasNoEffect(name))
         wrong.push(`unknown setting ${line.isLoneWord ? '' : `'${name}' `}in ${source}`);
       return [];
@@ -77,8 +77,8 @@ export function readSettingsFile(path: string, flags: readonly GivenSetting[]): 
 }
 
 /**
- * `port 0` beside a `tls-port` becomes that port with `tls yes`. So a `port` that overrides it speaks TLS
- * too.
+ * Rewrites `port 0` with `tls-port N` as `port N` with `tls yes`. A later `port` that overrides it then uses
+ * TLS too.
  */
 export function withOnlyTls(settings: readonly GivenSetting[]): readonly GivenSetting[] {
   const [port, tlsPort] = ['port', 'tls-port'].map((name) => settings.findLast((one) => one.name === name));
@@ -95,19 +95,23 @@ function linesOf({ name, value, source }: GivenSetting, wrong: string[]): Config
   return [{ name, words: [value], whole: value, wasReadOtherwise: false, source }];
 }
 
-/** The one name of a setting that has several. */
+/** Returns the canonical name for a setting's alias. Other names are returned unchanged. */
 export function ownName(name: string): string {
   return REDIS_SETTINGS[name]?.as ?? IDLE_SETTINGS.get(name)?.name ?? name;
 }
 
-/** A setting that takes one value takes all of the line for it, blanks included. */
+/**
+ * Returns a line's value as one text. A single-valued RingKV setting gets the whole rest of the line,
+ * including spaces.
+ */
 function textOf({ name, words, whole }: ConfigLine): string {
   if (words.length === 1) return words[0];
   return ROWS[name] !== undefined && ROWS[name].lines === undefined ? whole : printWords(words);
 }
 
 /**
- * The lines of a table as one, where its last stands; if they are none together, those that are wrong alone.
+ * Merges the lines of each multi-line setting into one value, at the position of its last line. If that value
+ * is invalid, the individually invalid lines are returned instead, so that errors can name them.
  */
 function wholeTables(settings: readonly GivenSetting[]): GivenSetting[] {
   return settings.flatMap((one, i) => {

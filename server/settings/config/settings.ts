@@ -15,15 +15,12 @@ import { SETTINGS, type SettingName, type SettingValues } from './table.js';
 import { readingsOf } from './users.js';
 import { wordsOf } from './words.js';
 
-/**
- * Settings that cannot be taken, each on a line: names the setting, the value, where it came from and what is
- * allowed.
- */
+/** The error for invalid settings. Its message has one line per problem. */
 export class SettingError extends Error {}
 
 const FLAG = 'the flag --';
 const ROWS = SETTINGS as Readonly<Record<string, SettingRow>>;
-/** What CONFIG GET and CONFIG SET know. */
+/** The setting names that CONFIG GET and CONFIG SET accept. */
 const NAMES: ReadonlySet<string> = new Set(
   [
     ...Object.keys(ROWS).filter((name) => name !== 'rename-command'),
@@ -33,12 +30,15 @@ const NAMES: ReadonlySet<string> = new Set(
 );
 
 export interface SettingInputs {
-  /** From the command line, by setting name. */
+  /** The command-line values, by setting name. */
   readonly flags: Readonly<Record<string, string>>;
   readonly env: Readonly<Record<string, string | undefined>>;
 }
 
-/** All settings of a node: flags before environment before file before defaults, checked in one place. */
+/**
+ * Holds and validates all settings of a node. The order of precedence is flags, environment, config file,
+ * defaults.
+ */
 export class Settings {
   readonly values: SettingValues;
   private readonly texts = new Map<string, string>();
@@ -48,7 +48,7 @@ export class Settings {
   private readonly listeners = new Map<string, (() => void)[]>();
   private readonly takers: { names: ReadonlySet<string>; take: () => void }[] = [];
   private isProtected = false;
-  /** What the operator should know of how the config file was read. */
+  /** Warnings from loading the settings, for the log. */
   readonly notes: string[] = [];
 
   private constructor(private readonly inputs: SettingInputs) {
@@ -56,13 +56,13 @@ export class Settings {
     for (const [name, row] of Object.entries(ROWS)) this.put(name, row.byDefault);
   }
 
-  /** Throws SettingError. */
+  /** Loads the settings from flags, environment and config file. Throws SettingError if any are invalid. */
   static load(inputs: SettingInputs): Settings {
     const { flags, env } = inputs;
     const settings = new Settings(inputs);
     const wrong: string[] = [];
     const given = Object.entries(flags).map(([name, value]) => ({ name, value, source: `${FLAG}${name}` }));
-    // Beside a `tls-port`, port 0 means what it means to Redis.
+    // With `--tls-port`, both port flags are read by Redis's rules, where port 0 disables the plain port.
     const ofRedis = given.filter(
       ({ name }) => isOnlyOfRedis(name) || (/^(tls-)?port$/.test(name) && 'tls-port' in flags),
     );
@@ -105,8 +105,8 @@ export class Settings {
   }
 
   /**
-   * `REDIS_PASSWORD` counts only where the node would refuse to start. Elsewhere it may be meant for another
-   * server.
+   * Uses `REDIS_PASSWORD` as `requirepass`, but only if protected mode would otherwise refuse the start,
+   * because the variable may be meant for another server. Returns any errors.
    */
   private takeImagePassword(): string[] {
     if (unprotectedHosts(this.values).length === 0) return [];
@@ -118,21 +118,27 @@ export class Settings {
     }
   }
 
-  /** The files that the settings name. A new data folder may hold them. */
+  /** The paths of the files that the settings name. A new data folder is allowed to contain them. */
   get files(): string[] {
     return this.get((name) => /^(config|unixsocket|tls-ca-cert-dir)$|file$/.test(name)).flatMap(
       ([, path]) => path || [],
     );
   }
 
-  /** Before anything is set: what is given by name counts more. */
+  /**
+   * Scales the defaults to the memory limit. It runs before explicit settings are applied, so that those
+   * override it.
+   */
   private fitDefaults(limit: string): void {
     this.put('memory-limit', limit);
     for (const [name, value] of Object.entries(defaultsWithin(memoryLimitOf(this.values))))
       this.put(name, value);
   }
 
-  /** A wrong value of such a setting does not stop the start. */
+  /**
+   * Whether this is an eviction setting that is unused because of `noeviction`. An invalid value then does
+   * not fail the start.
+   */
   private isWithoutEffect(name: string): boolean {
     const { maxmemoryPolicy, maxmemoryEnforce } = this.values;
     return (
@@ -141,8 +147,8 @@ export class Settings {
   }
 
   /**
-   * The `maxmemory` of a Redis that never evicted tells the size of its machine, which the data may outgrow
-   * here.
+   * Ignores `maxmemory` under `noeviction`, unless `maxmemory-enforce` is set. In such a Redis config it only
+   * reflects the machine's RAM, which RingKV's data on disk may outgrow.
    */
   private dropIdleBound(): void {
     const { maxmemory, maxmemoryPolicy, maxmemoryEnforce } = this.values;
@@ -153,7 +159,10 @@ export class Settings {
     );
   }
 
-  /** So that the next start has the bound that holds, whatever `dropIdleBound` made of the file. */
+  /**
+   * Makes CONFIG REWRITE save the `maxmemory` that is in force, with `maxmemory-enforce` if the next start
+   * would otherwise ignore it.
+   */
   private keepBound(): void {
     if (!this.changed.has('maxmemory') && !this.changed.has('maxmemory-policy')) return;
     this.changed.add('maxmemory');
@@ -163,8 +172,8 @@ export class Settings {
   }
 
   /**
-   * Without a password only this machine may come in, unless told otherwise (Redis's protected mode): from
-   * here on. Throws SettingError.
+   * Starts enforcing `protected-mode`, also for later CONFIG SETs. Throws SettingError if the node would
+   * listen beyond loopback without a password.
    */
   protect(): void {
     this.isProtected = true;
@@ -173,8 +182,8 @@ export class Settings {
   }
 
   /**
-   * All settings whose name `matches`, as text, in the order of their names. A hidden one matches only by its
-   * whole name.
+   * Returns the name and text of each setting that `matches` accepts, sorted by name. `isHidden` marks
+   * settings that should match only by their exact name.
    */
   get(matches: (name: string, isHidden: boolean) => boolean): [name: string, value: string][] {
     return [...NAMES]
@@ -186,13 +195,16 @@ export class Settings {
     if (name === 'cluster-enabled') return this.values.clusterRedirects === 'yes' ? 'yes' : 'no';
     if (name === 'tls-port' && this.values.tls !== 'no')
       return String(this.values.tlsPort || this.values.port);
-    // Backup scripts look for `dbfilename` there.
+    // Show an absolute path, because backup scripts use it to find `dbfilename`.
     if (name === 'dir') return resolve(this.values.dir);
     const text = this.text(ownName(name));
     return REDIS_SETTINGS[name]?.show?.(text, this.values) ?? text;
   }
 
-  /** CONFIG SET: all or none. Returns null or what is wrong, as Redis words it. */
+  /**
+   * Runs CONFIG SET, applying all values or none. Returns null on success, or an error reply in Redis's
+   * words.
+   */
   set(pairs: readonly (readonly [name: string, value: string | undefined])[]): string | null {
     const changes = new Map<string, string>();
     for (const [given, value] of pairs) {
@@ -222,7 +234,7 @@ export class Settings {
     return null;
   }
 
-  /** Of CONFIG SET, by any of the setting's names. Throws with what is wrong. */
+  /** Applies one value of a CONFIG SET. `name` may be an alias. Throws if the value is invalid. */
   private change(name: string, value: string): void {
     const own = ownName(name);
     const redis = REDIS_SETTINGS[name];
@@ -231,10 +243,13 @@ export class Settings {
     if (!this.put(own, text)) throw new Error(ROWS[own].kind.objection(text));
   }
 
-  /** Null or what is wrong; some may be put by then. */
+  /**
+   * Applies and validates the values of a CONFIG SET. Returns null on success, or an error reply, after which
+   * the caller must restore the old values.
+   */
   private putAll(changes: ReadonlyMap<string, string>, names: ReadonlySet<string>): string | null {
-    // The ring may have lowered `replicas` below a quorum of the config file. That must not block other
-    // settings.
+    // Ignore existing conflicts: a ring change may have lowered `replicas` below a configured quorum, and
+    // that must not block other settings.
     const known = conflictsIn(this.values);
     for (const [name, value] of changes) {
       try {
@@ -261,27 +276,30 @@ export class Settings {
   }
 
   /**
-   * Calls `take` once for each CONFIG SET that names any of these settings, also if they stay the same. All
-   * of its values are there by then, and taken back if it throws.
+   * Calls `take` once for each CONFIG SET that names any of these settings, even with unchanged values.
+   * `take` sees all the new values, and they are rolled back if it throws.
    */
   onSet(names: readonly SettingName[], take: () => void): void {
     this.takers.push({ names: new Set(names), take });
   }
 
-  /** Calls back after CONFIG SET has changed the setting. */
+  /** Calls `listener` after each successful CONFIG SET of this setting. */
   onChange(name: SettingName, listener: () => void): void {
     const all = this.listeners.get(name) ?? [];
     all.push(listener);
     this.listeners.set(name, all);
   }
 
-  /** CONFIG REWRITE: what CONFIG SET has changed goes to the config file. Null or an error text. */
+  /**
+   * Runs CONFIG REWRITE, saving the settings changed at runtime to the config file. Returns null on success,
+   * or an error reply.
+   */
   rewrite(): string | null {
     const { config } = this.values;
     if (config === '') return 'ERR The server is running without a config file';
     this.keepBound();
     const lines = new Map([...this.changed].map((name) => [name, this.line(name)]));
-    // A line for the default user that was read as a repetition of `requirepass` goes with that.
+    // A `user default` line that only repeats `requirepass` is replaced together with that setting.
     const isRepetition = ({ name, words }: ConfigLine): boolean =>
       name === 'user' &&
       words[0] === 'default' &&
@@ -292,7 +310,8 @@ export class Settings {
     try {
       rewriteConfigFile(config, lines, ofLine, (path) => {
         const next = Settings.load({ ...this.inputs, flags: { ...this.inputs.flags, config: path } });
-        // The ring overrules `replicas` at each start.
+        // Find changes that the next start would override. `replicas` is exempt, because its value comes from
+        // the ring.
         undone = [...this.changed].filter(
           (name) => name !== 'replicas' && next.text(name) !== this.text(name),
         );
@@ -305,30 +324,33 @@ export class Settings {
   }
 
   /**
-   * A command other than CONFIG SET has changed what the setting stands for. False: it may not have this
-   * value.
+   * Records a value that was changed by something other than CONFIG SET, so that CONFIG REWRITE saves it.
+   * Returns false if the value is invalid.
    */
   adopt(name: SettingName, value: string): boolean {
     this.changed.add(name);
     return this.put(name, value);
   }
 
-  /** It has this value unless somebody has set it. */
+  /** Changes the setting's value, unless it was set explicitly. */
   changeDefault(name: SettingName, value: string): void {
     if (this.isDefault(name)) this.put(name, value);
   }
 
-  /** `appendonly`, which says only which files a new node loads; undefined: nobody has set it. */
+  /**
+   * The value of `appendonly`, or undefined if it was not set. It only decides which Redis files a new node
+   * loads.
+   */
   get appendOnly(): boolean | undefined {
     return this.idle.isSet('appendonly') ? this.idle.get('appendonly') === 'yes' : undefined;
   }
 
-  /** Whether nobody has set it. */
+  /** Whether the setting was neither given at startup nor changed at runtime. */
   isDefault(name: SettingName): boolean {
     return !this.given.has(name) && !this.changed.has(name);
   }
 
-  /** The setting as it would be written in a file. */
+  /** Returns the setting's current value as text. */
   print(name: SettingName): string {
     return this.text(name);
   }
@@ -338,14 +360,14 @@ export class Settings {
     return ROWS[name].kind.print((this.values as Record<string, unknown>)[camelCase(name)]);
   }
 
-  /** The line of a config file that sets it. */
+  /** Returns the config file line for the setting's current value. */
   private line(name: string): string {
     const text = this.text(name);
     const isTable = ROWS[name]?.lines !== undefined && text !== '';
     return printLine(name, (isTable ? wordsOf(text) : undefined) ?? [text]);
   }
 
-  /** Puts the setting, or tells what is wrong with it. */
+  /** Applies a setting given at startup. Returns its error messages, or an empty list on success. */
   private take({ name, value, source }: GivenSetting): string[] {
     if (ROWS[name] === undefined) return [`unknown setting '${name}' in ${source}`];
     this.given.add(name);
@@ -354,7 +376,7 @@ export class Settings {
     return [`${name} is ${secret ? 'wrong' : `'${value}'`} in ${source}; allowed: ${kind.allowed}`];
   }
 
-  /** False: it may not have this value. */
+  /** Parses and stores a value. Returns false, and changes nothing, if the value is invalid. */
   private put(name: string, value: string): boolean {
     const { kind, inParts } = ROWS[name];
     const parsed = kind.schema.safeParse(inParts ? `${this.texts.get(name) ?? ''} ${value}` : value);
@@ -365,7 +387,7 @@ export class Settings {
   }
 }
 
-/** `RINGKV_BUS_PORT` for `bus-port`. */
+/** Returns a setting's environment variable, such as `RINGKV_BUS_PORT` for `bus-port`. */
 export function envName(name: string): string {
   return `RINGKV_${name.toUpperCase().replaceAll('-', '_')}`;
 }
@@ -380,7 +402,10 @@ function readEnvironment(env: SettingInputs['env'], wrong: string[]): GivenSetti
   });
 }
 
-/** An image may set variables that its user has never seen. */
+/**
+ * Returns a warning for each environment variable that overrides the config file, because a container image
+ * may set variables that its user does not know about.
+ */
 function overrides(inFile: readonly GivenSetting[], environment: readonly GivenSetting[]): string[] {
   return environment.flatMap(({ name, value, source }) => {
     const line = inFile.findLast((one) => one.name === name);

@@ -10,7 +10,10 @@ import { OBSERVING } from './topics/observing.js';
 import { REPLICATION } from './topics/replication.js';
 import { SECURITY } from './topics/security.js';
 
-/** Every setting there is. Each is a flag, a line of a config file and a RINGKV_ variable. */
+/**
+ * The table of all RingKV settings. Each can be given as a flag, a config file line or a `RINGKV_`
+ * environment variable.
+ */
 export const SETTINGS = {
   ...NODE,
   ...CLUSTER,
@@ -31,7 +34,7 @@ type Camel<S extends string> = S extends `${infer Head}-${infer Tail}`
   : S;
 type ValueOf<R> = R extends SettingRow<infer T> ? T : never;
 
-/** All settings by their name in camel case, typed from the table. */
+/** The parsed values of all settings, by camelCase name. The types are derived from the table. */
 export type SettingValues = {
   -readonly [Name in SettingName as Camel<Name>]: ValueOf<(typeof SETTINGS)[Name]>;
 };

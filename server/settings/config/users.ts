@@ -4,23 +4,26 @@ import { printWords, wordsOf } from './words.js';
 /** One `user` line. Its rules are checked by server/settings/acl, which knows the commands. */
 export interface UserLine {
   readonly name: string;
-  /** What is printed behind the name. */
+  /** The words after the user's name, as they are printed in the setting. */
   readonly words: readonly string[];
-  /** What that means, in rules of ACL SETUSER. */
+  /** The line's meaning, as rules of ACL SETUSER. */
   readonly rules: readonly string[];
   /**
-   * One password, all keys and all commands. Such a user has all channels too, unless a rule or
-   * `acl-pubsub-default` says otherwise.
+   * True if the user has all keys and commands, and a single password or `nopass`. Such a user also gets all
+   * channels, unless a rule or `acl-pubsub-default` says otherwise.
    */
   readonly hasAllRights: boolean;
 }
 
-/** Stands between two users. */
+/** The word that separates two users in the `user` setting. */
 export const BETWEEN = ';';
 
 export const USERS_ALLOWED =
   'a name and rules of ACL SETUSER, such as: app on >s3cret ~app:* +@read; or, for all rights, a name and a password, optionally followed by read LEVEL and write LEVEL, such as: reports s3cret read one; separate two users with a ; that stands alone';
-/** The forms of rules. Taken for a password, such a word would give all rights to anybody who guesses it. */
+/**
+ * Patterns that match ACL rules. A matching word is never read as the password of a `user NAME PASSWORD`
+ * line, because that would give all rights to an easily guessed password.
+ */
 const RULES = [
   /^(on|off|nopass|reset(pass|keys|channels|dbs)?|all(keys|channels|dbs)|(all|no)commands|clearselectors)$/i,
   /^((skip-)?sanitize-payload|(read|write|db)=[\w,]+|[#!][0-9a-f]{64}|\(.*\))$/is,
@@ -28,10 +31,10 @@ const RULES = [
 ];
 const ALL_RIGHTS = [/^on$/i, /^(~\*|allkeys)$/i, /^(\+@all|allcommands)$/i];
 const OTHER_RULES = /^(&\*|(all|reset)channels|(skip-)?sanitize-payload)$/i;
-/** Valkey writes it, and here every user has all databases. */
+/** Matches Valkey's `alldbs` rule, which is ignored because every RingKV user may use all databases. */
 const ALL_DATABASES = /^alldbs$/i;
 
-/** undefined when the text is no table of users, or names one twice. */
+/** Parses the `user` setting. Returns undefined if the quotes do not balance or a user is named twice. */
 export function parseUsers(text: string): readonly UserLine[] | undefined {
   const words = wordsOf(text);
   if (words === undefined) return undefined;
@@ -48,7 +51,10 @@ function partsOf(words: readonly string[]): string[][] {
   return parts.filter((part) => part.length > 0);
 }
 
-/** `reports s3cret read one`. */
+/**
+ * Parses the short form of a user with all rights: name, password and optional levels, as in
+ * `reports s3cret read one`. Returns undefined for any other form.
+ */
 function shortLine([name, password, ...rest]: readonly string[]): UserLine | undefined {
   if (password === undefined || name === 'default' || RULES.some((form) => form.test(password)))
     return undefined;
@@ -71,12 +77,12 @@ function redisLine([name, ...words]: readonly string[]): UserLine {
   return { name, words, rules, hasAllRights: passwordRule(rules) !== undefined };
 }
 
-/** A user's name for a message, without a password that a missing blank has joined to it. */
+/** Returns a user's name for messages, masking any password that a missing space has joined to it. */
 export function shownName(name: string): string {
   return name.replace(/[<>#:=].*/s, '***');
 }
 
-/** For the log: how the lines were read that could be meant as a password or as a rule. */
+/** Returns log warnings for `user` lines whose second word could be meant as either a password or a rule. */
 export function readingsOf(lines: readonly UserLine[]): string[] {
   return lines.flatMap(({ name, words }) => {
     if (shortLine([name, ...words]) !== undefined)
@@ -87,8 +93,8 @@ export function readingsOf(lines: readonly UserLine[]): string[] {
 }
 
 /**
- * The rule that gives its password to a user with all keys and commands. undefined: it has limits, or several
- * passwords.
+ * Returns the password rule (or `nopass`) of a user with all keys and commands. Returns undefined if the user
+ * has other rules, such as restrictions or several passwords.
  */
 export function passwordRule(rules: readonly string[]): string | undefined {
   const counted = rules.filter((rule) => !OTHER_RULES.test(rule) && !ALL_DATABASES.test(rule));
@@ -97,7 +103,7 @@ export function passwordRule(rules: readonly string[]): string | undefined {
   return hasAll && left.length === 1 && /^([>#]|nopass$)/.test(left[0]) ? left[0] : undefined;
 }
 
-/** Whether the `user` lines leave the default user on and without a password of its own. */
+/** Whether the `user` lines leave the default user enabled and without a password. */
 export function leavesDefaultOpen(lines: readonly UserLine[]): boolean {
   const rules = lines.find(({ name }) => name === 'default')?.rules ?? ['on', 'nopass'];
   const last = (kind: RegExp): string | undefined => rules.findLast((rule) => kind.test(rule))?.toLowerCase();

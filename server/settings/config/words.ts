@@ -1,15 +1,17 @@
 import { fromWire, splitArguments, toWire } from '../../connections/resp/index.js';
 
 /**
- * Words stand between blanks; one with blanks in it, or none at all, stands in double quotes. Text that is
- * not of this form is split as Redis splits the lines of its config file. undefined: the quotes do not
- * balance.
+ * Splits text into words at whitespace, keeping double-quoted words whole. Text that does not fit this simple
+ * form is split by Redis's config file rules. Returns undefined if that fails too.
  */
 export function wordsOf(text: string): string[] | undefined {
   return plainWordsOf(text) ?? redisWordsOf(text);
 }
 
-/** Single quotes and backslashes are characters as any other. undefined: a quote too many. */
+/**
+ * Splits text into words, treating only double quotes as special. Returns undefined if a double quote is
+ * misplaced.
+ */
 export function plainWordsOf(text: string): string[] | undefined {
   const words: string[] = [];
   const rest = text.replace(/\s*(?:"([^"]*)"|([^\s"]+))(?=\s|$)/g, (_, quoted?: string, plain?: string) => {
@@ -19,16 +21,19 @@ export function plainWordsOf(text: string): string[] | undefined {
   return rest.trim() === '' ? words : undefined;
 }
 
-/** undefined: the quotes do not balance, or an escape gives what is no text in UTF-8. */
+/**
+ * Splits text by Redis's config file rules. Returns undefined if the quotes do not balance, or if an escape
+ * produces invalid UTF-8.
+ */
 export function redisWordsOf(text: string): string[] | undefined {
   const words = splitArguments(toWire(text))?.map(fromWire);
   return words?.every((word) => word !== undefined) ? words : undefined;
 }
 
-/** The text that `wordsOf` reads these words of. */
+/** Joins words into a text that `wordsOf` splits into the same words. */
 export function printWords(words: readonly string[]): string {
-  // A plain reader stops at a quote with a backslash in front of it, so that the text is not taken for plain
-  // words.
+  // If any word contains a double quote, escape all words. `plainWordsOf` then fails, so `wordsOf` uses
+  // Redis's rules.
   const print = words.some((word) => word.includes('"')) ? escaped : printWord;
   return words.map(print).join(' ');
 }
@@ -37,7 +42,7 @@ function printWord(word: string): string {
   return word === '' || /\s/.test(word) ? `"${word}"` : word;
 }
 
-/** In double quotes, for Redis. */
+/** Puts a word in double quotes, with Redis's backslash escapes. */
 export function escaped(word: string): string {
   const marked = word.replace(/["\\]/g, '\\$&');
   return `"${marked.replace(/[\p{Cc}\ufffd]/gu, (one) => toWire(one).replace(/./gs, hexEscape))}"`;

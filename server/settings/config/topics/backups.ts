@@ -3,7 +3,10 @@ import { mutable, row } from '../setting-row.js';
 
 const YEAR_S = 365 * 86_400;
 
-/** Where and when a node writes backups. No client may choose a path, or it could write anywhere. */
+/**
+ * The settings for backups. Paths cannot be changed at runtime, because a client could then write files
+ * anywhere.
+ */
 export const BACKUPS = {
   dbfilename: row(
     text(),

@@ -2,7 +2,7 @@ import { GB, integer, MB, memory } from '../kinds.js';
 import { outputLimits } from '../output-limits.js';
 import { mutable, mutableBytes, mutableMs, row } from '../setting-row.js';
 
-/** Bounds on connections and their commands. */
+/** The settings that limit client connections and their commands. */
 export const CLIENTS = {
   maxclients: row(
     integer(1, 1_000_000),

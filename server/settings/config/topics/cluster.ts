@@ -6,7 +6,7 @@ import { addresses, decimal, GB, integer, MB, memory, oneOf, text, yesNo } from 
 import { mutable, mutableBytes, mutableMs, row } from '../setting-row.js';
 import { ringName } from './node.js';
 
-/** The members of a cluster, and how they share the keys. */
+/** The settings for cluster membership, key placement and failure detection. */
 export const CLUSTER = {
   'node-id': row(
     text('32 hex digits or empty', /^([0-9a-f]{32})?$/),

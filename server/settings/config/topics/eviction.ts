@@ -4,7 +4,7 @@ import { mutable, mutableBytes, row } from '../setting-row.js';
 
 const INT_MAX = 2 ** 31 - 1;
 
-/** The bound on a node's data, and which keys go when it is reached. */
+/** The settings that limit the size of a node's data, and choose the keys to evict. */
 export const EVICTION = {
   maxmemory: row(
     memory(0, Number.MAX_SAFE_INTEGER),

@@ -1,7 +1,10 @@
 import { text, yesNo } from '../kinds.js';
 import { mutable, row } from '../setting-row.js';
 
-/** Which files of a Redis a new node loads. `dbfilename` and `appendonly` have a say too. */
+/**
+ * The settings for loading Redis data files into a new node. `dbfilename` and `appendonly` also affect which
+ * file is loaded.
+ */
 export const LOADING = {
   'load-from': row(
     text(),

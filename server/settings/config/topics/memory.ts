@@ -3,7 +3,7 @@ import { mutableBytes, mutableMs, row } from '../setting-row.js';
 
 export const LEAST_MEMORY_BYTES = 384 * MB;
 
-/** The memory of a node, and its caches. */
+/** The settings for a node's memory limits and caches. */
 export const MEMORY = {
   'memory-limit': row(
     memoryOrAuto(LEAST_MEMORY_BYTES, 65_536 * GB),

@@ -1,16 +1,16 @@
 import { integer, oneOf, text, yesNo } from '../kinds.js';
 import { mutable, row } from '../setting-row.js';
 
-/** From the port for clients to the one for other nodes, as in Redis Cluster. */
+/** The default bus port is the client port plus this offset, as in Redis Cluster. */
 export const BUS_PORT_OFFSET = 10_000;
 
 /**
- * What a node is known by in the ring: a ring with longer texts would be formed, and read by nobody when the
- * nodes start again (`ring-json.ts`).
+ * The type of settings that are stored in the ring, such as the rack. `ring-json.ts` rejects longer texts, so
+ * a ring with one could not be read after a restart.
  */
 export const ringName = text('up to 255 characters', /^.{0,255}$/);
 
-/** Where a node listens, keeps its files and logs. */
+/** The settings for a node's addresses, files and logging. */
 export const NODE = {
   host: row(
     text('addresses to listen on, separated by spaces', /^\S+( +\S+)*$/),

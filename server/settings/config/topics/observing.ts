@@ -2,7 +2,7 @@ import { eventClasses } from '../event-classes.js';
 import { integer, percentiles, yesNo } from '../kinds.js';
 import { mutable, mutableMs, row } from '../setting-row.js';
 
-/** What a node records and reports of its work. */
+/** The settings for the slow log, latency statistics and keyspace events. */
 export const OBSERVING = {
   'slowlog-log-slower-than': row(
     integer(-1, 1_000_000_000_000),

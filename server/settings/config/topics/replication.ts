@@ -1,7 +1,7 @@
 import { GB, integer, level, memory, oneOf, orAuto, policyTable, yesNo } from '../kinds.js';
 import { mutable, mutableBytes, mutableMs, row } from '../setting-row.js';
 
-/** When a write counts as done, and how replicas come to agree. */
+/** The settings for quorums, durability, conflicts, hints and repair. */
 export const REPLICATION = {
   'read-quorum': row(level(), 'quorum', 'R: replicas that must answer a read.', mutable),
   'write-quorum': row(

@@ -2,7 +2,7 @@ import { addresses, integer, oneOf, renameTable, text, userTable, yesNo } from '
 import { mutable, row, secret } from '../setting-row.js';
 import { BETWEEN } from '../users.js';
 
-/** Passwords, users and TLS. */
+/** The settings for passwords, users, restricted commands and TLS. */
 export const SECURITY = {
   requirepass: row(text(), '', 'Password of the default user, for AUTH or HELLO; empty = none.', {
     ...mutable,
