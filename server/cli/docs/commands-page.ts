@@ -22,7 +22,7 @@ const TITLES: Readonly<Record<CommandGroup, string>> = {
   cluster: 'Cluster',
 };
 
-/** The reference page of commands, from their table. */
+/** Generates the Markdown of `docs/commands.md` from the command table. */
 export function commandsPage(): string {
   const { rows } = commandTable();
   const parts = [
@@ -78,7 +78,10 @@ function absentCommands(): string[] {
   ];
 }
 
-/** A container stands for nothing itself. */
+/**
+ * Returns the rows to list for a command. A command with subcommands is itself listed only if it can run
+ * without one.
+ */
 function withSubcommands(row: CommandRow): readonly CommandRow[] {
   if (row.subcommands.length === 0) return [row];
   return row.spec.arity === -1 ? [row, ...row.subcommands] : row.subcommands;
@@ -106,8 +109,8 @@ function places(row: CommandRow): string {
   const { arity, counted, flags, keys, keysOf, name, reaches } = row.spec;
   if (keys.first > 0 && keys.first === keys.last && keysOf === undefined && !reaches && counted === undefined)
     return 'one key';
-  // These wait on each key by itself. BLMOVE, whose arity is fixed, writes two keys at once; XREADGROUP has a
-  // note.
+  // These blocking commands wait on each key separately. BLMOVE (fixed arity) is excluded because it writes
+  // two keys at once, and XREADGROUP has its own note.
   if (flags.includes('blocking') && arity < 0 && name !== 'xreadgroup') return 'any slots';
   if (!row.isWrite && row.fetchesKeys) return 'any slots';
   return row.spec.fanout === undefined ? 'one slot' : 'per key';

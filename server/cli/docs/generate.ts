@@ -2,13 +2,15 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { commandsPage } from './commands-page.js';
 import { settingsPage } from './settings-page.js';
 
-/** `npm run docs`: writes the reference pages from the tables; a test holds them to being fresh. */
+/**
+ * The reference pages that `npm run docs` generates, by path. A test checks that the files are up to date.
+ */
 export const PAGES: Readonly<Record<string, () => string>> = {
   'docs/commands.md': commandsPage,
   'docs/settings.md': settingsPage,
 };
 
-/** Writes all pages below the current folder. */
+/** Writes all generated pages, at paths relative to the current directory. */
 export function writePages(): void {
   mkdirSync('docs', { recursive: true });
   for (const [path, page] of Object.entries(PAGES)) writeFileSync(path, page());

@@ -8,7 +8,7 @@ import {
   type SettingRow,
 } from '../../settings/config/index.js';
 
-/** The reference page of settings, from their table. */
+/** Generates the Markdown of `docs/settings.md` from the settings table. */
 export function settingsPage(): string {
   const parts = [
     '# Settings',

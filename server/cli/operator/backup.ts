@@ -7,22 +7,25 @@ import { type Answer, type NodeAddress, NodeLink } from './node-link.js';
 import { Progress } from './progress.js';
 
 const CHECKSUM_BYTES = 8;
-/** The shell's codes for a program that these end. */
+/** The signals that abort a backup, each with the exit code that shells use for it (128 + signal number). */
 const SIGNALS = { SIGHUP: 129, SIGINT: 130, SIGTERM: 143 } as const;
 
-/** Where a backup goes. */
+/** The destination of a backup: a file, or a stream such as standard output. */
 type Target = Pick<WholeFile, 'write' | 'commit' | 'discard'>;
 
-/** The reply to KV.BACKUP NEXT. */
+/** The reply to KV.BACKUP NEXT. `notes` is null in every piece but the last. */
 type Piece = readonly [bytes: string, keys: number, percent: number, notes: readonly string[] | null];
 
 export interface BackupOptions {
-  /** The default is the node's `backup-format`. */
+  /** The file format. If undefined, the node uses its `backup-format` setting. */
   readonly format?: string;
   readonly minority?: boolean;
 }
 
-/** `ringkv backup FILE|-`. Rejects unless all of it is stored. */
+/**
+ * Runs `ringkv backup`, writing to `path`, or to standard output for `-`. Rejects unless the whole backup was
+ * written.
+ */
 export async function backUp(
   address: NodeAddress,
   path: string,
@@ -38,7 +41,7 @@ export async function backUp(
   try {
     const [bytes, keys, notes] = await copy(link, target, progress);
     await target.commit();
-    // It only lets the node count the backup.
+    // END only updates the node's record of backups, so its failure is ignored.
     await link.command('KV.BACKUP', 'END').catch(() => {});
     progress.clear();
     for (const note of notes) process.stderr.write(Buffer.from(`ringkv: the backup has ${note}\n`, 'latin1'));
@@ -70,7 +73,7 @@ async function copy(
     const [text, keys, percent, notes] = answer as unknown as Piece;
     if (notes === null) asked = ask();
     const bytes = Buffer.from(text, 'latin1');
-    // This kind of sum is 0 over any bytes that are followed by their own sum.
+    // The file ends with its own CRC-64, so the checksum over an intact file is 0.
     checksum = crc64(bytes, checksum);
     total += bytes.length;
     if (notes !== null && (total <= CHECKSUM_BYTES || checksum.some((byte) => byte !== 0)))
@@ -85,13 +88,14 @@ async function targetAt(path: string): Promise<Target> {
   if (path === '-') {
     if (process.stdout.isTTY)
       throw new Error('a backup cannot be written to a terminal: name a file, or use a pipe');
-    // `process.stdout` takes no notice when only a part fits on the disk.
+    // For a file, avoid `process.stdout`, which does not report a partial write on a full disk.
     return streamTarget(fstatSync(1).isFile() ? createWriteStream('', { fd: 1 }) : process.stdout);
   }
   const found = statSync(path, { throwIfNoEntry: false });
   if (found?.isDirectory() || path.endsWith('/'))
     throw new Error(`${path} is a folder: name a file to write the backup to`);
-  // No file may take the place of a device, a pipe or a link.
+  // Write directly to a device or pipe, and resolve symbolic links, so that the final rename replaces none of
+  // them.
   if (found?.isFile() === false) return streamTarget(createWriteStream(path));
   return WholeFile.begin(found === undefined ? path : realpathSync(path)).catch((error) => {
     throw new Error(`${path} cannot be written: ${error.code ?? error.message}`);
@@ -99,7 +103,7 @@ async function targetAt(path: string): Promise<Target> {
 }
 
 function streamTarget(out: Writable): Target {
-  // Each write is told.
+  // Ignore the event, because each write's callback receives the error.
   out.on('error', () => {});
   return {
     write: (bytes) =>

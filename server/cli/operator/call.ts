@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 
-/** The files redis-cli is given by its options of the same names; undefined: none. */
+/** Paths of the TLS files, named like the options of redis-cli. A path is undefined if it was not given. */
 export interface TlsFiles {
   readonly cacert: string | undefined;
   readonly cert: string | undefined;
@@ -12,18 +12,18 @@ export interface TlsFiles {
 export interface NodePort {
   readonly host: string;
   readonly port: number;
-  /** undefined: without TLS. */
+  /** The files for a TLS connection, or undefined to connect without TLS. */
   readonly tls?: TlsFiles | undefined;
 }
 
-/** A host with a slash is the path of a Unix socket. */
+/** Returns the options for `net.connect`. A host that contains a slash is the path of a Unix socket. */
 export function endpointOf({ host, port }: NodePort): { path: string } | { host: string; port: number } {
   return host.includes('/') ? { path: host } : { host, port };
 }
 
 /**
- * Calls a node's port for clients; `ready` runs when it may be written to. `verify`: see `tlsOptions`. Throws
- * when a file cannot be read.
+ * Connects to a node's client port, and calls `ready` once connected. With TLS, `verify` says whether to
+ * check the node's certificate. Throws if a TLS file cannot be read.
  */
 export function call(node: NodePort, verify: boolean, ready: () => void): Socket {
   const { host, port, tls } = node;
@@ -32,8 +32,9 @@ export function call(node: NodePort, verify: boolean, ready: () => void): Socket
 }
 
 /**
- * With `verify` a node's certificate has to be signed by an authority of `cacert`, or by one the system
- * knows; as with redis-cli, whatever its name. Throws when a file cannot be read.
+ * Builds the options for a TLS connection. With `verify`, the node's certificate must be signed by a CA in
+ * `cacert`, or by a default CA if there is no such file. As in redis-cli, the host name is not checked.
+ * Throws if a file cannot be read.
  */
 export function tlsOptions(tls: TlsFiles, verify: boolean): ConnectionOptions {
   const read = (path: string | undefined): Buffer | undefined =>

@@ -1,4 +1,4 @@
-/** A command as RESP has it: an array of bulk strings. */
+/** Encodes a command in RESP, as an array of bulk strings. */
 export function commandBytes(argv: readonly (string | Buffer)[]): Buffer {
   const parts = argv.flatMap((one) => {
     const bytes = Buffer.from(one);
@@ -7,10 +7,13 @@ export function commandBytes(argv: readonly (string | Buffer)[]): Buffer {
   return Buffer.concat([Buffer.from(`*${argv.length}\r\n`), ...parts]);
 }
 
-/** A longer argument is not joined with others: together they could exceed V8's longest string. */
+/**
+ * The size up to which arguments are joined into one string. Joining without a limit could exceed V8's
+ * maximum string length.
+ */
 const JOINED_BYTES = 1 << 20;
 
-/** The same for many commands whose arguments are latin1 strings, in a few buffers. */
+/** Encodes several commands in RESP, into a few buffers. The arguments are latin1 strings. */
 export function pipelineBytes(commands: readonly (readonly string[])[]): Buffer[] {
   const buffers: Buffer[] = [];
   let text = '';

@@ -15,7 +15,7 @@ import {
 } from './operator.js';
 import { addLoginOptions, addressOf, type LoginGiven } from './port-options.js';
 
-/** The operator's commands: each asks a running node. */
+/** Adds the CLI commands that operate on a running node, such as `status`, `leave` and `backup`. */
 export function addOperatorCommands(program: Command, port: (text: string) => number): void {
   const asking = (usage: string, description: string): Command =>
     addLoginOptions(program.command(usage).description(description), port);

@@ -1,4 +1,4 @@
-// What `ringkv export` asks of a server beside dumps.
+// The queries that `ringkv export` sends to the exported server, other than SCAN and DUMP.
 import { type Redis, ReplyError } from 'ioredis';
 import { HASH, LIST, SET, SORTED_SET } from '../../../storage/values/index.js';
 import { isPlainDefaultUser } from '../../formats/index.js';
@@ -10,7 +10,10 @@ import type { PlainValue } from './restore-commands.js';
 const UNKNOWN_COMMAND = /^ERR unknown command/;
 const SLOTS = 16_384;
 
-/** The reply, or the error with which the server refuses the command. */
+/**
+ * Returns the reply or the server's error reply, after retrying transient errors. Connection errors are
+ * thrown.
+ */
 async function replyOrRefusal<T>(ask: () => Promise<T>): Promise<T | Error> {
   try {
     return await patiently(ask);
@@ -20,10 +23,13 @@ async function replyOrRefusal<T>(ask: () => Promise<T>): Promise<T | Error> {
   }
 }
 
-/** Why the keys of this Redis are not all that its clients have, however well they are copied. */
+/**
+ * Returns the reasons why this Redis may hold only part of the data: it is a disconnected replica, or one
+ * shard of a cluster.
+ */
 export async function whatIsMissing(redis: Redis): Promise<readonly string[]> {
   const info = await replyOrRefusal(() => redis.info());
-  // Any node of RingKV walks its whole cluster.
+  // On any RingKV node, SCAN covers the whole cluster.
   if (info instanceof Error || /^ringkv_version:/m.test(info)) return [];
   const missing: string[] = [];
   if (/^master_link_status:down/m.test(info))
@@ -40,7 +46,10 @@ async function hasAllSlots(redis: Redis): Promise<boolean> {
   return !(nodes instanceof Error) && String(nodes).includes(` 0-${SLOTS - 1}`);
 }
 
-/** The commands that load the server's function libraries. `lacks` is told of those that cannot be read. */
+/**
+ * Returns the commands that load the server's function libraries. Calls `lacks` if the libraries cannot be
+ * read.
+ */
 export async function libraryCommands(
   redis: Redis,
   lacks: (what: string) => void,
@@ -48,7 +57,7 @@ export async function libraryCommands(
   const libraries = await replyOrRefusal(() => redis.callBuffer('FUNCTION', 'LIST', 'WITHCODE'));
   if (libraries instanceof Error) {
     const missing = missingCommand(libraries.message);
-    // Redis has functions since 7.0.
+    // Redis before 7.0 has no functions, so an unknown FUNCTION command means that nothing is missing.
     const isOld = /^redis_version:[1-6]\./m.test(String(await replyOrRefusal(() => redis.info('server'))));
     if (missing === undefined || !isOld)
       lacks(`function libraries are left out: ${missing ?? libraries.message}`);
@@ -61,15 +70,17 @@ export async function libraryCommands(
 }
 
 /**
- * The commands that make the server's users, with hashed passwords. `isWanted` undefined: only those of a
- * RingKV, since a Redis may have its provider's users. `lacks` is told if they cannot be read.
+ * Returns the commands that recreate the server's ACL users, with hashed passwords. If `isWanted` is
+ * undefined, users are exported only from RingKV, because a hosted Redis may have its provider's users. Calls
+ * `lacks` if the users cannot be read.
  */
 export async function userCommands(
   redis: Redis,
   isWanted: boolean | undefined,
   lacks: (what: string) => void,
 ): Promise<readonly Buffer[]> {
-  // INFO may be forbidden, but an unknown command is reported before a missing right.
+  // Probe with a RingKV command, because INFO may be forbidden. NOPERM also proves that the command exists,
+  // since servers report an unknown command first.
   const isRingKv = async (): Promise<boolean> => {
     const reply = await replyOrRefusal(() => redis.call('KV.CONSISTENCY'));
     return !(reply instanceof Error) || reply.message.startsWith('NOPERM');
@@ -95,8 +106,8 @@ export async function userCommands(
 }
 
 /**
- * A value by the commands that read its type, whatever its encoding; undefined: it is gone. `foreign`: its
- * type, which no such command reads with all that it knows.
+ * Reads a value with ordinary commands such as GET or HGETALL instead of DUMP. Returns undefined if the key
+ * does not exist, and `foreign` with the type's name if these commands cannot read that type completely.
  */
 export async function readPlainly(
   redis: Redis,
@@ -138,7 +149,7 @@ async function withExpiries(
   const names = fields.map(([name]) => Buffer.from(name, 'latin1'));
   try {
     const times = (await redis.call('HPEXPIRETIME', [key, 'FIELDS', names.length, ...names])) as number[];
-    // -1: it does not expire, -2: it is gone by now.
+    // HPEXPIRETIME returns -1 for a field without expiry, and -2 for a field that no longer exists.
     return fields.flatMap(([name, value], i) =>
       times[i] === -2 ? [] : [[name, value, Math.max(0, times[i])] as const],
     );

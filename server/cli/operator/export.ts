@@ -9,27 +9,33 @@ import { isPassing, patiently } from './patience.js';
 import { plainCommands, restoreCommand, restoreCommands } from './restore-commands.js';
 
 const KEYS_AT_ONCE = 200;
-/** The default of `databases`. The target of an export is not known, and may have no more. */
+/**
+ * Only databases below this number are exported. It is the default of `databases`, and the server that
+ * imports the export may have no more.
+ */
 const USUAL_DATABASES = 16;
-/** Of values under way, if they are as long as those before. */
+/**
+ * The target size of one batch of dumps, in bytes. It is estimated from the average size of the keys exported
+ * so far.
+ */
 const BYTES_AT_ONCE = 16 << 20;
-/** What PTTL and PEXPIRETIME say of keys that do not expire, and of those that are not there. */
+/** PTTL and PEXPIRETIME return -1 for a key without expiry, and -2 for a missing key. */
 const FOR_EVER = -1;
 const GONE = -2;
 
 type Reply = [error: Error | null, result: unknown];
 
-/** Who is told of what does not simply come along. Keys are as `shownKey` has them. */
+/** Callbacks that report problems of an export. Keys are formatted for display by `shownKey`. */
 export interface ExportNotes {
-  /** It is left out: the server has an error for it, or nobody could bring it back. */
+  /** Reports a key that is not exported, because reading it failed or its database number is too high. */
   leftOut(key: string, why: string): void;
-  /** It is written, for a Redis: RingKV cannot read its dump. */
+  /** Reports a key that is exported but that only Redis can load, because RingKV cannot read its dump. */
   foreign(key: string, type: string): void;
-  /** The export lacks something else than single keys. */
+  /** Reports a gap other than a single key, such as unreadable users or function libraries. */
   lacks(what: string): void;
 }
 
-/** How much was written. */
+/** The numbers of items that an export has written. */
 export interface Exported {
   readonly keys: number;
   readonly libraries: number;
@@ -37,10 +43,9 @@ export interface Exported {
 }
 
 /**
- * `ringkv export`: writes function libraries, the keys of all databases and users to `out`, as the commands
- * that bring them back (in RESP), for `redis-cli --pipe`. It is what a client sees while it walks: keys that
- * are written meanwhile are in it as they were before or as they are after. Reads any server that speaks the
- * protocol. Rejects when it cannot go on.
+ * Runs `ringkv export`: writes function libraries, keys and users to `out` as RESP commands for
+ * `redis-cli --pipe`. The export is not a snapshot: a key that changes meanwhile may have its old or its new
+ * value. The source may be any server that speaks the Redis protocol. Rejects if the export cannot continue.
  */
 export async function exportKeys(
   address: NodeAddress,
@@ -52,7 +57,7 @@ export async function exportKeys(
   const redis = new Redis({
     ...endpointOf(address),
     lazyConnect: true,
-    // What is missing in the middle must not look like a whole copy.
+    // Never reconnect: an export with a gap must not look complete.
     retryStrategy: () => null,
     ...(password === '' ? {} : { password }),
     ...(user === undefined ? {} : { username: user }),
@@ -73,12 +78,13 @@ export async function exportKeys(
     const libraries = await libraryCommands(redis, notes.lacks);
     for (const command of libraries) out.write(command);
     for (let db = 0; await selects(redis, db); db++) await exporter.database(db);
-    // Last, because they may take rights from the importing user.
+    // Users come last, because they may take rights away from the user who runs the import.
     const users = await userCommands(redis, withUsers, notes.lacks);
     for (const command of users) out.write(command);
     return { keys: exporter.keys, libraries: libraries.length, users: users.length };
   } catch (error) {
-    // A node with a Sentinel port closes the connection behind NOQUORUM.
+    // A node with a Sentinel port closes the connection after NOQUORUM. Report that error, not the lost
+    // connection.
     throw (redis.status === 'end' ? refusal : undefined) ?? lost ?? error;
   } finally {
     redis.disconnect();
@@ -86,8 +92,9 @@ export async function exportKeys(
 }
 
 /**
- * PTTL is for Redis before 7.0 alone: an expiry that is worked out from it is late by the reply's way, and
- * goes by this machine's clock.
+ * Chooses the command for reading expiry times. PTTL is used only if PEXPIRETIME is unknown (Redis before
+ * 7.0) or forbidden, because a time computed from PTTL is late by the reply's latency and depends on the
+ * local clock.
  */
 function expiryCommand(redis: Redis, refused: (error: Error) => void): Promise<'pexpiretime' | 'pttl'> {
   return redis.pexpiretime('').then(
@@ -99,7 +106,7 @@ function expiryCommand(redis: Redis, refused: (error: Error) => void): Promise<'
   );
 }
 
-/** False: there are no more databases. */
+/** Selects a database. Resolves with false if the server has no database with this number. */
 function selects(redis: Redis, db: number): Promise<boolean> {
   return redis.select(db).then(
     () => true,
@@ -113,7 +120,10 @@ function selects(redis: Redis, db: number): Promise<boolean> {
 class Exporter {
   keys = 0;
   private bytes = 0;
-  /** Whoever reads the commands may have fewer databases: only those with keys are named. */
+  /**
+   * The database that the output has selected. SELECT is written only for databases with keys, because the
+   * importing server may have fewer databases.
+   */
   private selected = 0;
 
   constructor(
@@ -139,7 +149,8 @@ class Exporter {
 
   private async take(db: number, keys: readonly Buffer[]): Promise<void> {
     if (db < USUAL_DATABASES) return this.write(db, keys);
-    // Where SELECT fails, what follows would overwrite keys of the database before.
+    // If SELECT failed during the import, these keys would overwrite keys of the previously selected
+    // database.
     const why = `it is in database ${db}, and an export holds only databases 0 to ${USUAL_DATABASES - 1}: use ringkv backup instead`;
     for (const key of keys) this.notes.leftOut(shownKey(key), why);
   }
@@ -165,7 +176,9 @@ class Exporter {
     if (!this.out.write(Buffer.concat(commands))) await once(this.out, 'drain');
   }
 
-  /** The commands for a key whose dump RingKV cannot read; undefined: it is gone by now. */
+  /**
+   * Returns the commands for a key whose dump RingKV cannot read, or undefined if the key no longer exists.
+   */
   private async unreadable(key: Buffer, dump: Buffer, expireAt: number): Promise<Buffer | undefined> {
     const found = await patiently(() => readPlainly(this.redis, key));
     if (found === undefined) return undefined;
@@ -174,7 +187,9 @@ class Exporter {
     return restoreCommand(key, dump, expireAt);
   }
 
-  /** Expiry and DUMP of each. Rejects with an error that is not of a key. */
+  /**
+   * Returns two replies per key: its expiry and its dump. Rejects on errors that are not specific to one key.
+   */
   private async read(keys: readonly Buffer[]): Promise<Reply[]> {
     const pipeline = this.redis.pipeline();
     for (const key of keys) pipeline[this.expiry](key).dumpBuffer(key);
@@ -192,7 +207,10 @@ class Exporter {
     return replies;
   }
 
-  /** Outside a pipeline a RingKV sends the dump in parts, whatever its size. */
+  /**
+   * Dumps one key outside a pipeline. RingKV then sends the dump in parts, so `max-command-memory` does not
+   * limit it.
+   */
   private dumpAlone(key: Buffer): Promise<Reply> {
     return this.redis.dumpBuffer(key).then(
       (dump) => [null, dump],

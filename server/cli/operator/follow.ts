@@ -4,17 +4,19 @@ import { type RingView, ringView } from './ring-view.js';
 import { progressLine } from './tables.js';
 
 const LOOK_EVERY_MS = 500;
-/** Where lines cannot be overwritten: one when the phase changes, and so often. */
+/**
+ * The interval of progress lines when the output is JSON or not a terminal. A new phase is printed at once.
+ */
 const LINE_EVERY_MS = 5000;
-/** So long no member at all may answer, ms. */
+/** How long `RingWatch.look` keeps retrying while no member can answer. */
 const SILENCE_MS = 60_000;
 
-/** Somebody to tell how it goes on. */
+/** A callback that receives each polled state of the ring, to show progress. */
 export type Watcher = (view: RingView) => void;
 
 /**
- * Looks at the ring through one node, and through any other one when that is gone: it may be the one that
- * leaves. What an earlier state of the ring looked like is not shown again by a node that is behind.
+ * Polls the state of the ring from one node, and switches to another member if that node goes away, as a
+ * leaving node does. A view with an older epoch than one already seen is ignored.
  */
 export class RingWatch {
   private link: NodeLink | undefined;
@@ -36,7 +38,10 @@ export class RingWatch {
     }
   }
 
-  /** Until no change is under way, or `isOver` says that the one under way is a later one. */
+  /**
+   * Polls until no ring change is in progress, or until `isOver` says that the running change is a later one.
+   * Returns the last view.
+   */
   async untilStable(watcher: Watcher, isOver?: (view: RingView) => boolean): Promise<RingView> {
     for (;;) {
       const view = await this.look();
@@ -80,7 +85,7 @@ export class RingWatch {
   }
 }
 
-/** Nodes before 0.16.0 lack the option. */
+/** Sends KV.RING VOTES, and falls back to plain KV.RING for nodes before 0.16.0, which lack that option. */
 function askRing(link: NodeLink): Promise<Reply> {
   return link.command('KV.RING', 'VOTES').catch((error: Error) => {
     if (!error.message.startsWith('ERR syntax')) throw error;
@@ -88,14 +93,14 @@ function askRing(link: NodeLink): Promise<Reply> {
   });
 }
 
-/** Another node may answer, or this one later. */
+/** Whether the error is transient, so that a retry or another node may succeed. */
 function isPassing(error: unknown): boolean {
   return error instanceof Unreachable || /^CLUSTERDOWN|^LOADING/.test((error as Error).message);
 }
 
 /**
- * Shows progress: a line that is overwritten on a terminal, lines elsewhere, a JSON object a line for
- * machines.
+ * Returns a watcher that prints progress: one JSON object per line if `asJson` is set, otherwise a line that
+ * is overwritten on a terminal, or successive lines elsewhere.
  */
 export function progressTo(out: NodeJS.WriteStream, asJson: boolean): Watcher {
   let shownMs = 0;

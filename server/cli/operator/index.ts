@@ -1,4 +1,5 @@
-// A client of a running node, for `ringkv status`, `leave`, `export` and the probes.
+// The client side of CLI commands that talk to a running node, such as `status`, `leave`, `export` and
+// `health`.
 
 export { call, type NodePort } from './call.js';
 export { commandBytes } from './command-bytes.js';

@@ -1,6 +1,6 @@
 /**
- * What a tool says of an error reply that means that a command of its own is gone; undefined: the error is
- * another.
+ * Turns an "unknown command" error into a message that suggests checking `rename-command`. Returns undefined
+ * for any other error.
  */
 export function missingCommand(error: string): string | undefined {
   const name = /^ERR unknown command ['`](.*?)['`]/.exec(error)?.[1];

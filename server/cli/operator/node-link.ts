@@ -6,35 +6,37 @@ import { call, type NodePort } from './call.js';
 import { commandBytes, pipelineBytes } from './command-bytes.js';
 
 /**
- * A node that does not answer for so long is taken for gone, ms: a change of the ring is decided within 15 s,
- * or it is not.
+ * How long to wait for a reply before treating the node as unreachable. It exceeds the 15 s that a node may
+ * take to decide a ring change.
  */
 const PATIENCE_MS = 20_000;
 const CONNECT_PATIENCE_MS = 3000;
 const CLOSED = 'the connection was closed';
 
-/** Where a node is, and how to be let in. */
+/** A node's address, and the credentials for logging in. */
 export interface NodeAddress extends NodePort {
-  /** undefined: the default user. */
+  /** The user to log in as, or undefined for the default user. */
   readonly user?: string | undefined;
-  /** It is no error if the node needs no password. */
+  /** If true, the login also succeeds when the node rejects AUTH because it has no password. */
   readonly mayBeOpen?: boolean;
-  /** Empty: none. */
+  /** The password, or an empty string if there is none. */
   readonly password: string;
-  /** For an import: the node's `rename-command` lines. */
+  /** The node's `rename-command` pairs. Only imports use them. */
   readonly renames?: readonly (readonly [from: string, to: string])[];
 }
 
-/** A reply in the shape of RESP2; an error reply is thrown. */
+/** A successful RESP2 reply. Error replies are represented as `Error` objects instead. */
 export type Reply = string | number | null | readonly Reply[];
 
-/** The node cannot be reached, or went away; an error reply is an ordinary Error. */
+/**
+ * The error for a node that cannot be reached, or whose connection was lost. Error replies use other classes.
+ */
 export class Unreachable extends Error {}
 
-/** A reply, the error that the node answered with, or `Unreachable` if the answer never came. */
+/** The outcome of one command: its reply, the node's error reply, or `Unreachable` if no reply arrived. */
 export type Answer = Reply | Error;
 
-/** Commands that were written together. */
+/** A batch of commands that was sent and is waiting for its replies. */
 interface Sent {
   readonly count: number;
   readonly encoding: 'utf8' | 'latin1';
@@ -42,11 +44,11 @@ interface Sent {
   readonly done: (answers: readonly Answer[]) => void;
 }
 
-/** A connection to one node. */
+/** A client connection to one node. */
 export class NodeLink {
   private readonly sent: Sent[] = [];
 
-  /** `socket` leads to a node that asks for no password, or `open` has made it. */
+  /** Wraps a connected socket without logging in. Use `open` to connect and log in. */
   constructor(private readonly socket: Duplex) {
     const parser = new RedisParser({
       returnBuffers: true,
@@ -54,7 +56,8 @@ export class NodeLink {
       returnError: (error: Error) => this.take(error),
       returnFatalError: () => socket.destroy(new Error('it does not speak the Redis protocol')),
     });
-    // A node that turns somebody away for TLS cannot say so.
+    // A node that rejects a connection because of TLS sends no error reply, so suggest that cause until data
+    // arrives.
     let hint =
       socket instanceof TLSSocket
         ? ': does the node trust the certificate of --cert and --key?'
@@ -75,7 +78,7 @@ export class NodeLink {
     });
   }
 
-  /** Rejects with `Unreachable`, or with what the node says to the password. */
+  /** Connects and logs in. Rejects with `Unreachable`, or with the node's error reply to AUTH. */
   static async open(address: NodeAddress): Promise<NodeLink> {
     const link = new NodeLink(await reach(address));
     const { user, password } = address;
@@ -86,7 +89,7 @@ export class NodeLink {
     } catch (error) {
       if (address.mayBeOpen && /without any password/.test((error as Error).message)) return link;
       link.close();
-      // A server without AUTH repeats the arguments.
+      // An "unknown command" error repeats the arguments. Remove them, because they include the password.
       (error as Error).message = (error as Error).message.replace(/, with args beginning with:.*/s, '');
       throw error;
     }
@@ -96,7 +99,10 @@ export class NodeLink {
     return this.socket.destroyed;
   }
 
-  /** Arguments and replies are text. */
+  /**
+   * Sends one command and resolves with its reply, both in UTF-8. Rejects on an error reply or a lost
+   * connection.
+   */
   async command(...argv: string[]): Promise<Reply> {
     const [answer] = await this.send([commandBytes(argv)], 1, 'utf8');
     if (answer instanceof Error) throw answer;
@@ -104,7 +110,8 @@ export class NodeLink {
   }
 
   /**
-   * Arguments and replies are latin1 strings. It never rejects, and may be called again before it resolves.
+   * Sends several commands, and resolves with a reply or an error for each. Arguments and replies are latin1
+   * strings. It never rejects, and calls may overlap.
    */
   pipeline(commands: readonly (readonly string[])[]): Promise<readonly Answer[]> {
     return this.send(pipelineBytes(commands), commands.length, 'latin1');
@@ -140,14 +147,16 @@ function decoded(answer: unknown, encoding: Sent['encoding']): Answer {
   return (Array.isArray(answer) ? answer.map((one) => decoded(one, encoding)) : answer) as Answer;
 }
 
-/** Another member, `host:port`, with the same login. */
+/**
+ * Returns the address of another member, given as `host:port`, with the credentials and TLS files of `first`.
+ */
 export function addressOfMember(first: NodeAddress, member: string): NodeAddress {
   const colon = member.lastIndexOf(':');
   const host = member.slice(0, colon).replace(/^\[|\]$/g, '');
   return { ...first, host, port: Number(member.slice(colon + 1)) };
 }
 
-/** Rejects with `Unreachable`. */
+/** Connects to the node. Rejects with `Unreachable` if the connection fails or times out. */
 function reach(address: NodeAddress): Promise<Socket> {
   return new Promise((resolve, reject) => {
     const failed = (error: NodeJS.ErrnoException): void =>

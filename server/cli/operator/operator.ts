@@ -9,46 +9,52 @@ import type { RingView } from './ring-view.js';
 import { shardCheck, shardCheckText } from './shard-check.js';
 import { ringText, statusText, toleranceText } from './tables.js';
 
-/** Of `ringkv shard --check`, when a sharded cluster would refuse something. */
+/**
+ * The exit code of `ringkv shard --check` when clients have sent commands that a sharded cluster would
+ * refuse.
+ */
 const EXIT_WOULD_REFUSE = 3;
 
 const TAKEN_BACK = 'an operator rolled the change back';
 
-/** Which node is asked, and how answers are shown. */
+/** The options of an operator command: the node to contact, the output format, and whether to wait. */
 export interface OperatorOptions extends NodeAddress {
-  /** JSON instead of words. */
+  /** If true, the command prints JSON instead of text. */
   readonly json: boolean;
-  /** Until slots have moved. */
+  /** If true, a command that changes the ring waits until the change has finished. */
   readonly wait: boolean;
 }
 
 /**
- * A change of the ring: the command, what it is, and whether it has come about; undefined: the ring does not
- * tell.
+ * A requested ring change. `command` starts it, `title` is printed on success, and `holds` tests whether it
+ * has taken effect. `holds` is undefined if the ring's state cannot show that.
  */
 interface Wanted {
   readonly command: readonly string[];
   readonly title: string;
   readonly holds: ((view: RingView) => boolean) | undefined;
-  /** It is over, though another change is under way. */
+  /** Returns true if this change has finished, even though a later change is already in progress. */
   readonly isOver?: (view: RingView) => boolean;
-  /** Why it may not have come about. */
+  /** The explanation to print if the change ends without taking effect. */
   readonly undone?: string;
-  /** What it will mean. Said as soon as the change has begun, when there is time to take it back. */
+  /**
+   * Describes the consequences of the change. The text is printed as soon as the change begins, while it can
+   * still be rolled back.
+   */
   readonly effect?: (view: RingView) => string;
 }
 
-/** `ringkv status`. */
+/** Runs `ringkv status`. */
 export function showStatus(options: OperatorOptions): Promise<void> {
   return show(options, statusText);
 }
 
-/** `ringkv ring`. */
+/** Runs `ringkv ring`. */
 export function showRing(options: OperatorOptions): Promise<void> {
   return show(options, ringText);
 }
 
-/** `ringkv leave [node]`: the node that is asked, or another one that is up. */
+/** Runs `ringkv leave`. If `node` is undefined, the contacted node itself leaves. */
 export function leave(options: OperatorOptions, node: string | undefined): Promise<void> {
   return change(options, (view) => {
     const member = node === undefined ? view.members.find(({ self }) => self) : memberOf(view, node);
@@ -56,12 +62,12 @@ export function leave(options: OperatorOptions, node: string | undefined): Promi
   });
 }
 
-/** `ringkv remove node`. */
+/** Runs `ringkv remove`, which removes a dead member from the ring. */
 export function remove(options: OperatorOptions, node: string): Promise<void> {
   return change(options, (view) => gone(memberOf(view, node)?.bus, ['KV.REMOVE', node], 'is removed'));
 }
 
-/** `ringkv weight node w`. */
+/** Runs `ringkv weight`, which changes a member's share of the data. */
 export function setWeight(options: OperatorOptions, node: string, weight: string): Promise<void> {
   return change(options, (view) => {
     const bus = memberOf(view, node)?.bus;
@@ -73,7 +79,7 @@ export function setWeight(options: OperatorOptions, node: string, weight: string
   });
 }
 
-/** `ringkv replicas n`. */
+/** Runs `ringkv replicas`, which changes the number of copies of each key. */
 export function setReplicas(options: OperatorOptions, count: string): Promise<void> {
   const replicas = Number(count);
   return change(options, () => ({
@@ -81,13 +87,14 @@ export function setReplicas(options: OperatorOptions, count: string): Promise<vo
     title: `replicas is ${replicas}`,
     effect: ({ members }) => toleranceText(replicas, members.length),
     holds: (view) => view.replicas === replicas,
-    // A node that has waited for it joins at once.
+    // The ring may not become stable in between: a node that was waiting for this change starts joining at
+    // once.
     isOver: (view) => view.replicas === replicas && view.phase !== 'clearing',
     undone: 'the change was rolled back, by an operator or because a member was down',
   }));
 }
 
-/** `ringkv rollback`. */
+/** Runs `ringkv rollback`, which cancels the ring change in progress. */
 export function rollBack(options: OperatorOptions): Promise<void> {
   return change(options, () => ({
     command: ['KV.ROLLBACK'],
@@ -96,19 +103,20 @@ export function rollBack(options: OperatorOptions): Promise<void> {
   }));
 }
 
-/** `ringkv shard` and `ringkv unshard`. */
+/** Runs `ringkv shard` or `ringkv unshard`. */
 export function setMode(options: OperatorOptions, mode: 'sharded' | 'unsharded'): Promise<void> {
   return change(options, () => ({
     command: [mode === 'sharded' ? 'KV.SHARD' : 'KV.UNSHARD'],
     title: `the cluster is ${mode}`,
     holds: (view) => view.mode === mode,
-    // A node that has waited for it joins at once.
+    // The ring may not become stable in between: a node that was waiting for this change starts joining at
+    // once.
     isOver: (view) => view.mode === mode && view.phase !== 'clearing',
     undone: 'the change was rolled back, since a member was down or took too long; try again',
   }));
 }
 
-/** `ringkv shard --check`. */
+/** Runs `ringkv shard --check`, which lists the commands seen so far that a sharded cluster would refuse. */
 export function checkSharding(options: OperatorOptions): Promise<void> {
   return told(async () => {
     const link = await NodeLink.open(options);
@@ -119,19 +127,19 @@ export function checkSharding(options: OperatorOptions): Promise<void> {
   });
 }
 
-/** `ringkv backup`. */
+/** Runs `ringkv backup`. */
 export function backUpTo(options: OperatorOptions, path: string, how: BackupOptions): Promise<void> {
   return told(async () => (await import('./backup.js')).backUp(options, path, how));
 }
 
-/** `ringkv export`. `withUsers`: see `userCommands`. */
+/** Runs `ringkv export`. If `withUsers` is undefined, ACL users are exported only from a RingKV server. */
 export function exportAll(options: OperatorOptions, withUsers: boolean | undefined): Promise<void> {
   return told(async () => {
     if (process.stdout.isTTY)
       throw new Error('an export cannot be written to a terminal; redirect it: ringkv export > backup.resp');
-    // `process.stdout` takes no notice when only a part fits on the disk.
+    // For a file, avoid `process.stdout`, which does not report a partial write on a full disk.
     const out = fstatSync(1).isFile() ? createWriteStream('', { fd: 1 }) : process.stdout;
-    // Nobody else needs a client library.
+    // Import lazily, so that other commands do not load the Redis client library.
     const { exportKeys } = await import('./export.js');
     const closed = once(out, 'error').then(([error]) => Promise.reject(error));
     const wrong: string[] = [];
@@ -153,8 +161,8 @@ export function exportAll(options: OperatorOptions, withUsers: boolean | undefin
     const exported = await Promise.race([exporting, closed]);
     if (left > 0) wrong.push(`${left} keys are left out`);
     const lacking = wrong.join('; ');
-    // A pipe ends with the exit code of its last program, and a file is read long after: the import has to
-    // fail too.
+    // End an incomplete export with a failing command, so that its import fails too. This process's exit code
+    // is not enough: a pipe hides it, and a file is imported later.
     const last = lacking === '' ? '' : failingCommand(`ERR this export is incomplete: ${lacking}`);
     await Promise.race([new Promise<void>((done) => out.write(last, (error) => error || done())), closed]);
     if (exported !== undefined) {
@@ -170,7 +178,7 @@ export function exportAll(options: OperatorOptions, withUsers: boolean | undefin
   });
 }
 
-/** A command to which any server answers with this error. */
+/** Returns a command that makes the server reply with this error. */
 function failingCommand(error: string): Buffer {
   return commandBytes(['EVAL', 'return redis.error_reply(ARGV[1])', '0', error]);
 }
@@ -186,7 +194,7 @@ function gone(bus: string | undefined, command: readonly string[], what: string)
 function memberOf(view: RingView, text: string): RingView['members'][number] | undefined {
   const digits = text.toLowerCase();
   return view.members.find(
-    // CLUSTER NODES writes more digits behind those of the id.
+    // CLUSTER NODES pads ids with extra digits, so `text` may also be longer than the id.
     ({ id, bus, address }) =>
       bus === text || address === text || id.startsWith(digits) || digits.startsWith(id),
   );
@@ -201,7 +209,10 @@ async function show(options: OperatorOptions, text: (view: RingView) => string):
   });
 }
 
-/** Asks for the change, again when another one was under way, and shows how it goes until it is over. */
+/**
+ * Requests a ring change, and exits the process. With `options.wait`, it first waits for any other change,
+ * and then shows progress until its own change ends.
+ */
 async function change(options: OperatorOptions, wanted: (view: RingView) => Wanted): Promise<void> {
   await told(async () => {
     const watch = new RingWatch(options);
@@ -213,7 +224,8 @@ async function change(options: OperatorOptions, wanted: (view: RingView) => Want
         say(
           'another change of the ring is under way: this command waits for it to finish, and then continues',
         );
-      // It may have been this very one: who has left cannot be asked again.
+      // The running change may have been the requested one. Do not repeat it then: a node that has left
+      // cannot be contacted.
       isSo = holds?.(await watch.untilStable(progress)) === true;
     }
     if (effect !== undefined && !options.json) say(effect(await watch.look()));
@@ -226,12 +238,15 @@ async function change(options: OperatorOptions, wanted: (view: RingView) => Want
   });
 }
 
-/** False: it has to wait for another change, and may. */
+/**
+ * Sends the command that starts a ring change. Returns false if the node answers TRYAGAIN and `options.wait`
+ * allows a retry.
+ */
 async function ask(options: OperatorOptions, command: readonly string[]): Promise<boolean> {
   const link = await NodeLink.open(options);
   try {
     const reply = await link.command(...command);
-    // What whoever asked should know.
+    // A reply other than OK is a notice for the operator.
     if (reply !== 'OK' && !options.json) say(String(reply));
     return true;
   } catch (error) {
@@ -242,7 +257,7 @@ async function ask(options: OperatorOptions, command: readonly string[]): Promis
   }
 }
 
-/** Says what is wrong in one line, and ends with 1 then. */
+/** Runs `work`, and exits with code 0. If it fails, prints the error and exits with code 1. */
 async function told(work: () => Promise<void>): Promise<void> {
   try {
     await work();

@@ -1,6 +1,6 @@
 import { setTimeout as wait } from 'node:timers/promises';
 
-/** What a server says that cannot answer now, and may soon. */
+/** Matches the error replies of a server that is temporarily unable to answer. */
 const PASSES = /^(OVERLOADED|NOQUORUM|TRYAGAIN|CLUSTERDOWN|LOADING|BUSY) /;
 const PATIENCE_MS = 60_000;
 const FIRST_PAUSE_MS = 20;
@@ -10,7 +10,10 @@ export function isPassing({ message }: Error): boolean {
   return PASSES.test(message);
 }
 
-/** Tries again, for a minute, what fails for a reason that `passes`. */
+/**
+ * Runs `work`, and retries with backoff for up to a minute while it fails with errors that `passes` accepts
+ * as transient.
+ */
 export async function patiently<T>(work: () => Promise<T>, passes = isPassing): Promise<T> {
   let deadline: number | undefined;
   for (let pause = FIRST_PAUSE_MS; ; pause = Math.min(2 * pause, LONGEST_PAUSE_MS)) {

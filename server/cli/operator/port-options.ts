@@ -15,7 +15,8 @@ export interface PortGiven {
 }
 
 /**
- * Options that say which node is asked, and how; without them what the environment says of the node itself.
+ * Adds the options for a node's host, port and TLS files. Their defaults come from the `RINGKV_` environment
+ * variables of a local node.
  */
 export function addPortOptions(command: Command, port: (text: string) => number): Command {
   const { env } = process;
@@ -51,7 +52,7 @@ export interface LoginGiven extends PortGiven {
   readonly password?: string;
 }
 
-/** The same, and as whom. */
+/** Adds the options for host, port and TLS, and also `--user` and `--password`. */
 export function addLoginOptions(command: Command, port: (text: string) => number): Command {
   return addPortOptions(command, port)
     .option('--user <name>', 'user to log in as, if not the default user')
@@ -67,14 +68,17 @@ export function addressOf({ user, password, ...given }: LoginGiven): NodeAddress
   return withImagePassword({ ...portOf(given), user, password: password ?? known ?? '' });
 }
 
-/** A node in the same container may have taken its password from `REDIS_PASSWORD`. */
+/**
+ * If the address has no user or password, adds the container image's password (`REDIS_PASSWORD`), which a
+ * node in the same container may be using.
+ */
 export function withImagePassword(address: NodeAddress): NodeAddress {
   if (address.password !== '' || address.user !== undefined) return address;
   try {
     const password = imagePassword();
     return password === undefined ? address : { ...address, password, mayBeOpen: true };
   } catch {
-    // The node may need none. If it does, it says so.
+    // Continue without a password. If the node needs one, its reply says so.
     return address;
   }
 }

@@ -1,8 +1,8 @@
-/** Progress is shown so often on a terminal, and elsewhere, ms. */
+/** The minimum interval between progress updates on a terminal. `LINE_EVERY_MS` applies to other outputs. */
 const TERMINAL_EVERY_MS = 200;
 const LINE_EVERY_MS = 5000;
 
-/** A line that is overwritten on a terminal, and lines elsewhere. */
+/** Prints rate-limited progress: one overwritten line on a terminal, or successive lines elsewhere. */
 export class Progress {
   private shownMs = performance.now();
 

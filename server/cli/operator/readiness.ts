@@ -1,27 +1,28 @@
 /**
- * So long after a restart names may still stand for the addresses of before: Kubernetes's DNS keeps them for
- * 30 s, caches in front of it for as long again.
+ * For this many seconds after a restart, host names may still resolve to old addresses. Kubernetes DNS keeps
+ * them for 30 s, and caches in front of it for another 30 s.
  */
 const NAMES_CHANGE_WITHIN_S = 90;
 
-/** A member as the node sees it that was asked. */
+/** A member's state, as seen by the node that was queried. */
 export interface SeenMember {
   readonly state: string;
-  /** Its disk is new, and has yet to get what is the member's. */
+  /** True if the member has a new disk and is still copying its data from other nodes. */
   readonly filling: boolean;
   readonly self: boolean;
 }
 
 /**
- * Whether the cluster can do without another node: this one's disk is not one that has yet to be filled by
- * others, and after a restart it has met all whom others hear. Later, only `Availability` judges whether too
- * many others are away.
+ * Whether the queried node has recovered enough for another node to be restarted. It has not if it is still
+ * copying its data while a complete peer is up. During its first 90 s it must also see a peer up and none
+ * suspect. After that, only `Availability` judges whether too many peers are away.
  */
 export function isFit(members: readonly SeenMember[], uptimeS: number): boolean {
   const others = members.filter(({ self }) => !self);
   const isFilling = members.some(({ self, filling }) => self && filling);
   if (isFilling && others.some(({ state, filling }) => state === 'up' && !filling)) return false;
   if (uptimeS >= NAMES_CHANGE_WITHIN_S || others.length === 0) return true;
-  // A member that nobody hears is down. To a node that hears nobody all are.
+  // A member that no node hears is `down`, and does not block readiness. Require one peer that is up, because
+  // an isolated node sees all peers as down.
   return others.some(({ state }) => state === 'up') && others.every(({ state }) => state !== 'suspect');
 }

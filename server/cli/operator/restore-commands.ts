@@ -16,17 +16,20 @@ import {
 } from '../../transfer/rdb/index.js';
 import { commandBytes, pipelineBytes } from './command-bytes.js';
 
-/** What the dump of a string begins with. */
+/** The RDB type byte at the start of a string's dump. */
 const STRING = 0;
-/** However well it is packed, a shorter dump holds no more than one RESTORE takes. */
+/** A dump of up to this size is small enough for one RESTORE, however well it is compressed. */
 const SHORT_DUMP_BYTES = 32 * 1024;
-/** Few, since `redis-cli --pipe` has a thousand commands under way, and other clients wait behind them. */
+/**
+ * The number of elements per command when a collection is written in pieces. It is small because
+ * `redis-cli --pipe` has about a thousand commands in flight, and other clients wait behind them.
+ */
 const ELEMENTS_AT_ONCE = 8;
 
 /**
- * Follows the commands that bring a key back piece by piece, since a pipe goes on after an error: a part must
- * not pass for the whole. Its arguments: the command that counts elements, how many there must be, and the
- * key as an error shows it.
+ * A Lua script that deletes a key, and fails, if the key has too few elements. It follows the commands that
+ * write a key in pieces, because a pipe continues after errors. Its arguments are the command that counts
+ * elements, the expected count, and the key's name for the error message.
  */
 const WHOLE_OR_NOTHING = `local count = redis.call(ARGV[1], KEYS[1])
 if count >= tonumber(ARGV[2]) then return count end
@@ -37,15 +40,16 @@ return redis.error_reply('ERR ' .. ARGV[3] .. ' is not imported: only ' .. count
 export type PlainValue = { readonly text: Buffer } | DumpedCollection;
 
 /**
- * The commands that bring a dumped key back; undefined: RingKV cannot read this dump. A large collection
- * takes many: one RESTORE would hold a node up for seconds, or be refused.
+ * Returns the commands that recreate a dumped key, or undefined if RingKV cannot read the dump. A large
+ * collection is split into many commands, because one RESTORE would block a node for seconds or be refused.
  */
 export function restoreCommands(key: Buffer, dump: Buffer, expireAt: number): Buffer | undefined {
   if (dump[0] === STRING) return restoreCommand(key, dump, expireAt);
   if (STREAM_TYPES.has(dump[0])) return streamCommands(key, dump, expireAt);
   const collection = collectionOf(dump.subarray(0, -FOOTER_BYTES), constants.MAX_LENGTH);
   if (collection === 'other') return undefined;
-  // Redis and Valkey refuse each other's dumps of fields that expire, and have the same commands for them.
+  // Redis and Valkey reject each other's dumps of hashes with field expiry, but accept the same commands for
+  // them.
   const isWhole = dump.length <= SHORT_DUMP_BYTES && !hasFieldExpiry(dump[0]);
   return isWhole ? restoreCommand(key, dump, expireAt) : plainCommands(key, collection, expireAt);
 }
@@ -54,7 +58,7 @@ export function restoreCommand(key: Buffer, dump: Buffer, expireAt: number): Buf
   return commandBytes(['RESTORE', key, String(expireAt), dump, 'REPLACE', 'ABSTTL']);
 }
 
-/** The commands that write a value without RESTORE. */
+/** Returns the commands that write a value without RESTORE. An `expireAt` of 0 means no expiry. */
 export function plainCommands(key: Buffer, value: PlainValue, expireAt: number): Buffer {
   if ('text' in value)
     return commandBytes(['SET', key, value.text, ...(expireAt === 0 ? [] : ['PXAT', String(expireAt)])]);
@@ -63,15 +67,16 @@ export function plainCommands(key: Buffer, value: PlainValue, expireAt: number):
   const commands = [commandOn(key, 'DEL', [])];
   for (let at = 0; at < elements.length; at += ELEMENTS_AT_ONCE)
     commands.push(commandOn(key, add, elements.slice(at, at + ELEMENTS_AT_ONCE).flatMap(argumentsOf)));
-  // Before any field can expire.
+  // Check the element count before setting field expiries, which could remove fields.
   if (elements.length > ELEMENTS_AT_ONCE) commands.push(wholeOrNothing(key, count, elements.length));
   const expiries = pipelineBytes(fieldExpiryCommands(key.latin1Slice(), elements));
   return Buffer.concat([...commands, ...expiries, ...expiring(key, expireAt)]);
 }
 
 /**
- * Only RESTORE brings back all that a stream knows of its groups and producers; the entries of a long one
- * follow one by one.
+ * Returns the commands that recreate a stream, or undefined if its dump cannot be read. Only RESTORE
+ * preserves all state of consumer groups and producers. A long stream is restored without entries, which
+ * follow as XADD commands.
  */
 function streamCommands(key: Buffer, dump: Buffer, expireAt: number): Buffer | undefined {
   const end = dump.length - FOOTER_BYTES;
@@ -82,8 +87,8 @@ function streamCommands(key: Buffer, dump: Buffer, expireAt: number): Buffer | u
   const first = isWhole ? dump : Buffer.from(framed(groups, dump.readUInt16LE(end)), 'latin1');
   const commands = [restoreCommand(key, first, 0)];
   if (memory !== undefined) {
-    // A server that knows no producers refuses that dump. It keeps the stream of this one, and its error for
-    // XCFGSET names the key.
+    // A server without idempotent producers rejects the full dump, so first restore a dump without them. Such
+    // a server keeps that version, and its error for XCFGSET names the key.
     const older = withoutProducers(new Reader(first.subarray(0, -FOOTER_BYTES), constants.MAX_LENGTH));
     commands.unshift(restoreCommand(key, Buffer.from(framed(...older), 'latin1'), 0));
     commands.push(commandOn(key, 'XCFGSET', ['IDMP-DURATION', String(memory.seconds)]));

@@ -7,30 +7,33 @@ export interface MemberRow {
   readonly bus: string;
   readonly rack: string;
   readonly weight: string;
-  /** `up`, `suspect` or `down`, as the node sees it that was asked. */
+  /** `up`, `suspect` or `down`, as seen by the queried node. */
   readonly state: string;
-  /** By how much its clock is off, ms, if it is more than allowed. */
+  /**
+   * The offset of the member's clock in ms. It is 0 unless the clock is judged to be beyond the allowed
+   * drift.
+   */
   readonly clockOffBy: number;
-  /** Its disk is new, and has yet to get what is the node's. */
+  /** True if the member has a new disk and is still copying its data from other nodes. */
   readonly filling: boolean;
-  /** False while a new or restored disk has yet to catch up. */
+  /** False if the member cannot vote in Paxos, as when its new or restored disk has not caught up. */
   readonly votes?: boolean;
   readonly role: string;
   readonly slots: number;
-  /** Of all copies of slots. */
+  /** The member's share of all slot replicas in the cluster, in percent. */
   readonly percent: string;
   readonly slotsToGet: number;
   readonly slotsToClear: number;
-  /** -1: it did not say. */
+  /** The number of keys on the member, or -1 if it did not report one. */
   readonly keys: number;
   readonly diskBytes: number;
   readonly slotsLeft: number;
   readonly slotsTotal: number;
   readonly bytes: number;
   readonly done: boolean;
-  /** It is the node that was asked. */
+  /** True for the member that answered the query. */
   readonly self: boolean;
-  /** Of RingKV; '': it has yet to say. */
+  /** The member's RingKV version, or an empty string if it is not known yet. */
   readonly version: string;
 }
 
@@ -40,27 +43,33 @@ export interface RingView {
   readonly phase: string;
   /** `sharded` or `unsharded`. */
   readonly mode: string;
-  /** N, which changes on entering `clearing`; undefined: the node is of a version that does not tell. */
+  /**
+   * The number of replicas of each key (N). A new value appears when its ring change enters the `clearing`
+   * phase. Undefined if the node is too old to report it.
+   */
   readonly replicas?: number;
-  /** In words; empty: no change is under way. */
+  /** A description of the ring change in progress, or an empty string if there is none. */
   readonly change: string;
   readonly slotsLeft: number;
   readonly slotsTotal: number;
   readonly bytes: number;
   readonly bytesPerSecond: number;
-  /** null: nobody can say. */
+  /** The estimated time until the current phase ends, or null if there is no estimate. */
   readonly secondsLeft: number | null;
   readonly waitingFor: readonly string[];
-  /** Why no node can join, and what to do; undefined: one can. */
+  /** The reason why no node can join, with advice. Undefined if nodes can join. */
   readonly joinObjection?: string;
   /**
-   * The leader's address; empty if the cluster is sharded, or has no majority. Only `KV.RING VOTES` tells
-   * these three.
+   * The leader's address, or an empty string if the cluster is sharded or has no majority. Only
+   * `KV.RING VOTES` reports this field, `canLose` and `votingTrouble`.
    */
   readonly leader?: string;
-  /** How many more nodes may fail; negative if too many have. */
+  /**
+   * How many more nodes can fail without losing a majority. If negative, that many voters are missing for a
+   * majority.
+   */
   readonly canLose?: number;
-  /** Which nodes cannot vote, and what to do; empty if all can. */
+  /** A message that names the nodes that cannot vote, with advice. It is empty if all can vote. */
   readonly votingTrouble?: string;
   readonly members: readonly MemberRow[];
 }
@@ -122,7 +131,7 @@ function memberRow(reply: Reply, voteless: readonly string[]): MemberRow {
   };
 }
 
-/** A map is a flat list of names and values in RESP2. */
+/** Converts a RESP2 map reply, a flat list of alternating names and values, to a `Map`. */
 export function fieldsOf(reply: Reply): ReadonlyMap<string, Reply> {
   const list = reply as readonly Reply[];
   return new Map(

@@ -5,9 +5,12 @@ import { columns } from './tables.js';
 /** The reply of KV.SHARD CHECK. */
 export interface ShardCheck {
   readonly mode: string;
-  /** `prefix`: the pattern of `slot-prefixes` that would prevent the refusal; '': none would. */
+  /**
+   * The commands that a sharded cluster would refuse. `prefix` is a `slot-prefixes` pattern that would
+   * prevent the refusal, or empty if none would.
+   */
   readonly refused: readonly { readonly command: string; readonly keys: string; readonly prefix: string }[];
-  /** False: the list is full, and there may be more. */
+  /** False if the `refused` list reached its size limit, so that more commands may be affected. */
   readonly complete: boolean;
   readonly slotPrefixes: string;
 }
@@ -27,7 +30,7 @@ export function shardCheck(reply: Reply): ShardCheck {
   };
 }
 
-/** `ringkv shard --check`. */
+/** Formats the output of `ringkv shard --check`. */
 export function shardCheckText({ mode, refused, complete, slotPrefixes }: ShardCheck): string {
   if (mode === 'sharded') return 'the cluster is sharded already';
   if (refused.length === 0) return 'no client has sent a command that a sharded cluster would refuse';

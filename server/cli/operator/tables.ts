@@ -5,7 +5,9 @@ const PHASES = ['copying', 'joint', 'sealed', 'clearing'];
 const BAR_WIDTH = 24;
 const SHOWN_ID = 8;
 
-/** `ringkv status`: is all well, and what is going on. */
+/**
+ * Formats the output of `ringkv status`: a summary of the cluster, any ring change, and a table of members.
+ */
 export function statusText(view: RingView): string {
   const up = view.members.filter(({ state }) => state === 'up').length;
   const rows = view.members.map((one) => [
@@ -32,7 +34,9 @@ export function statusText(view: RingView): string {
   ].join('\n');
 }
 
-/** A line of its own: scripts compare the first one. */
+/**
+ * Returns the line about replicas. It is separate from the first line of the status, which scripts compare.
+ */
 function copiesLines({ replicas, members }: RingView): string[] {
   if (replicas === undefined) return [];
   const copies = Math.min(replicas, members.filter(({ slots }) => slots > 0).length);
@@ -54,7 +58,10 @@ function stateOf({ state, clockOffBy, filling, votes = true, self }: MemberRow):
   return `${state}${clock}${filling ? ', filling' : ''}${votes ? '' : ', cannot vote'}${self ? ' (asked)' : ''}`;
 }
 
-/** `ringkv ring`: who owns how much, and what each node has still to do. */
+/**
+ * Formats the output of `ringkv ring`: each member's share of the slots, and its remaining work in a ring
+ * change.
+ */
 export function ringText(view: RingView): string {
   const head = ['node', 'bus', ...NUMBERS, 'part', 'done'];
   const rows = view.members.map((one) => [
@@ -74,7 +81,10 @@ export function ringText(view: RingView): string {
   return [first, ...changeLines(view), '', ...columns(head, rows)].join('\n');
 }
 
-/** What so many members survive with N replicas, at the default quorums. */
+/**
+ * Describes which failures a cluster with these numbers of replicas and members survives at the default
+ * quorums.
+ */
 export function toleranceText(replicas: number, members: number): string {
   const copies = Math.min(replicas, members);
   if (copies === 1)
@@ -85,7 +95,7 @@ export function toleranceText(replicas: number, members: number): string {
   return `${start} the failure of ${failures} ${failures === 1 ? 'node' : 'nodes'}`;
 }
 
-/** One line on how far a change is. */
+/** Formats the progress of a ring change as one line. */
 export function progressLine(view: RingView): string {
   const step = PHASES.indexOf(view.phase) + 1;
   if (step === 0) return `ring ${view.epoch} (${view.phase})`;
@@ -103,12 +113,15 @@ function changeLines(view: RingView): string[] {
   return [`change: ${view.change}`, progressLine(view), ...waiting, ...stuckLines(view)];
 }
 
-/** Mostly nothing but a person ends this. */
+/**
+ * Returns advice if the ring change is waiting for members that are down, which usually needs an operator.
+ */
 function stuckLines({ members, phase, change, waitingFor }: RingView): string[] {
   const down = members.filter(({ state, bus }) => state === 'down' && waitingFor.includes(bus));
   if (down.length === 0) return [];
   const names = down.map(({ bus }) => bus).join(', ');
-  // Nobody can be taken out in a later phase, nor while N changes.
+  // A member can be removed or replaced only in the `copying` phase, and not while the number of replicas
+  // changes.
   const start =
     phase === 'copying' && !change.startsWith('replicas from')
       ? 'start, remove or replace each node that is down'
@@ -132,7 +145,8 @@ function count(keys: number): string {
 }
 
 /**
- * These columns hold numbers, and are set to the right: by what they are, for an id may look like a number.
+ * The titles of the numeric columns, which are right-aligned. They are listed by title because a node id can
+ * look like a number.
  */
 const NUMBERS: readonly string[] = ['weight', 'slots', 'share', 'keys', 'disk', 'to get', 'to clear'];
 

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { planText } from './plan-text.js';
 import { type Answers, assumptions, KEYS, planned, QUESTIONS } from './request.js';
 
-/** `ringkv plan`: needs no node. */
+/** Adds `ringkv plan`, which needs no running node. `wrongSettings` is the exit code for invalid options. */
 export function addPlanCommand(program: Command, wrongSettings: number): void {
   const command = program
     .command('plan')

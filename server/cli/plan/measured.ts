@@ -1,30 +1,32 @@
 /**
- * What one request, one key and one node cost: everything the planner knows of the program. The processor's
- * part is that of the rows `GET` and `SET, forwarded` with three sharded nodes in `bench/RESULTS.md`, where
- * it counts on all nodes together; a test holds them within a quarter of each other.
+ * The measured costs of a request, a key and a node, on which the capacity planner is based. The CPU times
+ * are totals over all nodes, from the rows `GET` and `SET, forwarded` for three sharded nodes in
+ * `bench/RESULTS.md`. A test checks that they stay within 25 % of those rows.
  */
 export const MEASURED = {
-  /** µs of one core for a read and a write of 100 bytes, */
+  /** The CPU time for reading a 100-byte value, in µs. `writeUs` is the time for writing one. */
   readUs: 35,
   writeUs: 174,
-  /** and for each KB more (`redis-benchmark -d 4000` beside `-d 100`). */
+  /**
+   * The extra CPU time of a read per further KB of value, in µs (`redis-benchmark -d 4000` against `-d 100`).
+   */
   readUsPerKb: 3,
   writeUsPerKb: 50,
   /**
-   * So many times as much it is where the node that was asked has no copy of the key: what a request cost
-   * when three nodes became six.
+   * The factor by which a request's CPU time grows if the contacted node has no copy of the key. It was
+   * measured by going from three nodes to six.
    */
   awayTimes: 3,
-  /** What a record takes on the disk beside its key and value, bytes. */
+  /** The disk overhead of a record, in addition to its key and value. */
   recordBytes: 60,
-  /** And a message on the wire. */
+  /** The network overhead of a message, in addition to its key and value. */
   messageBytes: 60,
-  /** A node's own memory, its cache of records included, */
+  /** The base memory of one node, including its record cache. */
   nodeBytes: 450 * 1024 ** 2,
-  /** and that of RocksDB's index for each key. */
+  /** The memory that RocksDB's index needs per key. */
   indexBytes: 1.5,
-  /** `stream-throttle`: so fast a node takes in its share. */
+  /** The rate at which a new node receives its data, which is the default of `stream-throttle`. */
   fillBytesPerSecond: 24 * 1024 ** 2,
-  /** So many nodes the ring was tried with. */
+  /** The largest number of nodes with which the ring has been tested. */
   nodes: 1000,
 } as const;

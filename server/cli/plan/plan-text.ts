@@ -18,7 +18,7 @@ export function boundText({ boundBy }: Plan): string {
     : `The ${boundBy} decides how many machines are needed.`;
 }
 
-/** What one machine less would mean. */
+/** Explains why a cluster with one machine fewer than planned would not be enough. */
 export function oneLessText({ oneLess, machines }: Plan): string {
   if (oneLess === null) return 'One machine less: each key would have one copy less.';
   const over = RESOURCES.filter((one) => oneLess[one] > LIMITS[one]);
@@ -65,7 +65,7 @@ function assumedLines(assumed: readonly Assumption[]): string[] {
   ];
 }
 
-/** `ringkv plan`. */
+/** Formats the output of `ringkv plan`. */
 export function planText(plan: Plan, assumed: readonly Assumption[]): string {
   const head = ['each machine', '', 'in use', 'one down', 'at most'];
   const cells = (loads: Loads, resource: Resource): string => percent(loads[resource]);

@@ -1,19 +1,19 @@
 import { MEASURED } from './measured.js';
 
-/** What the cluster is for. Sizes in bytes, shares from 0 to 1. */
+/** The workload to plan for. Sizes are in bytes, and shares are fractions (0.05 means 5 %). */
 export interface Work {
   readonly keys: number;
   readonly keyBytes: number;
   readonly valueBytes: number;
-  /** A second. */
+  /** Reads per second. `writes` is per second too. */
   readonly reads: number;
   readonly writes: number;
-  /** N. */
+  /** The number of copies of each key. */
   readonly replicas: number;
-  /** By how much data and requests grow in a month, for so many months. */
+  /** The monthly growth of keys and requests, as a fraction. It is compounded over `months`. */
   readonly growth: number;
   readonly months: number;
-  /** The part of the data that nearly all requests ask for: it should be in memory. */
+  /** The fraction of the data that gets nearly all requests, and so should fit in memory. */
   readonly hot: number;
 }
 
@@ -21,7 +21,7 @@ export interface Machine {
   readonly cores: number;
   readonly memory: number;
   readonly disk: number;
-  /** Bytes a second each way. */
+  /** The network bandwidth in each direction, in bytes per second. */
   readonly network: number;
 }
 
@@ -29,8 +29,8 @@ export const RESOURCES = ['processor', 'memory', 'disk', 'network'] as const;
 export type Resource = (typeof RESOURCES)[number];
 
 /**
- * How full each may get while one machine is down: above that requests wait, and the database has no room to
- * compact.
+ * The highest allowed utilization of each resource while one machine is down. Above it, requests queue or the
+ * database lacks room to compact.
  */
 export const LIMITS: Readonly<Record<Resource, number>> = {
   processor: 0.7,
@@ -39,40 +39,49 @@ export const LIMITS: Readonly<Record<Resource, number>> = {
   network: 0.6,
 };
 
-/** What each machine has to do: shares of what it has. */
+/** The utilization of each resource of one machine, where 1 means fully used. */
 export type Loads = Readonly<Record<Resource, number>>;
 
 export interface Plan {
   readonly machines: number;
-  /** Processes on each: one keeps about one core busy. */
+  /** The number of RingKV processes per machine. One process uses about one core. */
   readonly nodesEach: number;
-  /** `copies`: it takes so many machines for N copies, whatever they do. */
+  /**
+   * The resource that determines the number of machines, or `copies` if one machine per replica is already
+   * enough.
+   */
   readonly boundBy: Resource | 'copies';
   readonly loads: Loads;
   readonly oneDown: Loads;
-  /** With one machine less, while one of them is down; null: there would be fewer than N. */
+  /**
+   * The utilization if the cluster had one machine fewer and another one were down. Null if that cluster
+   * would have fewer machines than replicas.
+   */
   readonly oneLess: Loads | null;
   readonly perMachine: {
     readonly disk: number;
     readonly memory: number;
-    /** Bytes a second. */
+    /** The network traffic of one machine, in bytes per second. */
     readonly network: number;
   };
   readonly repair: {
-    /** What a machine misses that is away for an hour, bytes. */
+    /** The bytes of writes that a machine misses while it is down for an hour. */
     readonly missedInAnHour: number;
-    /** What a new one in the place of a dead one gets, and how long it takes. */
+    /** The bytes that a replacement machine must receive. `refillSeconds` is the time that takes. */
     readonly refill: number;
     readonly refillSeconds: number;
   };
-  /** How each figure comes about, with the numbers of this plan. */
+  /** The formula for each resource, as text for display. */
   readonly formulas: readonly (readonly [what: string, formula: string])[];
 }
 
-/** More machines than that are none that anybody has. */
+/** The planner gives up if this many machines are not enough. */
 const MOST_MACHINES = 1e6;
 
-/** The fewest machines on which all limits hold while one of them is down; or why there is no such number. */
+/**
+ * Plans the fewest machines that stay within `LIMITS` while one of them is down. Returns an error message if
+ * no number is enough.
+ */
 export function planFor(today: Work, machine: Machine): Plan | string {
   const work = grown(today);
   const fits = (machines: number): boolean => isWithin(loadsOf(work, machine, Math.max(1, machines - 1)));
@@ -124,7 +133,7 @@ export function grown({ growth, months, ...work }: Work): Work {
   };
 }
 
-/** What each of so many machines has to do that are up. */
+/** Returns the utilization of each machine when `machines` of them are up. */
 function loadsOf(work: Work, machine: Machine, machines: number): Loads {
   const share = held(work, machines);
   const data = work.keys * recordBytes(work) * share;
@@ -138,7 +147,7 @@ function loadsOf(work: Work, machine: Machine, machines: number): Loads {
   };
 }
 
-/** The part of all keys of which a machine has a copy. */
+/** Returns the fraction of all keys that one machine stores. */
 const held = ({ replicas }: Work, machines: number): number => Math.min(replicas, machines) / machines;
 const recordBytes = ({ keyBytes, valueBytes }: Work): number => keyBytes + valueBytes + MEASURED.recordBytes;
 const isWithin = (loads: Loads): boolean => RESOURCES.every((one) => loads[one] <= LIMITS[one]);
@@ -151,7 +160,7 @@ function costUs({ valueBytes }: Work): { read: number; write: number } {
   };
 }
 
-/** All machines together. */
+/** Returns the number of CPU cores that the workload keeps busy, summed over all machines. */
 function coresOf(work: Work, machines: number): number {
   const { read, write } = costUs(work);
   const away = 1 - held(work, machines);
@@ -163,8 +172,8 @@ function nodesOn(work: Work, { cores }: Machine, machines: number): number {
 }
 
 /**
- * Sent by all machines: a read comes from a replica and goes to the client; a write goes to its coordinator
- * and to the other replicas.
+ * Returns the bytes per second that all machines send together. A read travels from a replica and then to the
+ * client. A write travels to its coordinator and then to the other replicas.
  */
 function wireBytes({ reads, writes, replicas, keyBytes, valueBytes }: Work, machines: number): number {
   const message = keyBytes + valueBytes + MEASURED.messageBytes;

@@ -1,14 +1,14 @@
 import { type Machine, type Plan, planFor, type Work } from './plan.js';
 import { countOf, rateOf, shareOf, sizeOf } from './quantity.js';
 
-/** What the planner asks, on the command line and on the page: one row per question. */
+/** One input of the capacity planner, used both on the command line and on the web page. */
 export interface Question {
   readonly name: string;
   readonly title: string;
   readonly byDefault: string;
-  /** undefined: it is not understood, */
+  /** Parses an answer. Returns undefined if the text is not valid. */
   readonly read: (text: string) => number | undefined;
-  /** and that would be. */
+  /** A valid answer, shown in the error message for an invalid one. */
   readonly example: string;
   readonly least: number;
 }
@@ -43,7 +43,10 @@ export const KEYS = row('keys', 'how many keys there are, in place of --data', '
 
 export type Answers = Readonly<Record<string, string | undefined>>;
 
-/** What was understood, and the plan; or what is wrong with the answers. */
+/**
+ * Parses the answers, and returns the workload, the machine and the plan. Returns an error message if an
+ * answer is invalid or no plan exists.
+ */
 export function planned(answers: Answers): { work: Work; machine: Machine; plan: Plan } | string {
   const values: Record<string, number> = {};
   for (const question of [...QUESTIONS, KEYS]) {
@@ -75,7 +78,7 @@ export function planned(answers: Answers): { work: Work; machine: Machine; plan:
   return typeof plan === 'string' ? plan : { work, machine, plan };
 }
 
-/** A question that nobody has answered, and the value that the plan has for it. */
+/** A planner input that the user did not give, with the default that is used instead. */
 export type Assumption = Pick<Question, 'name' | 'title' | 'byDefault'>;
 
 export function assumptions(answers: Answers): readonly Assumption[] {
