@@ -37,11 +37,14 @@ const TAKEN_OUT = 'this node was removed from its cluster; to join again, start 
 const SYNC_EVERY_MS = 1000;
 const SAMPLE_EVERY_MS = 100;
 
-/** What is open, read and checked before the parts are made. */
+/**
+ * The resources and saved state that `startServer` opens, reads and checks before it builds the server's
+ * parts.
+ */
 export interface Opened {
   readonly settings: Settings;
   readonly log: Log;
-  /** See `startServer`. */
+  /** Stops the node and ends the process with this exit code. */
   readonly exit: (code: number, reason: string) => void;
   readonly restart: (reason: string) => void;
   readonly database: OpenDatabase;
@@ -52,7 +55,7 @@ export interface Opened {
   readonly bus: Bus;
 }
 
-/** A server's parts, made and joined: the cluster below, clients above. */
+/** Builds and connects the parts of one server: the cluster node, the frontend for clients, and the ports. */
 export class ServerAssembly {
   private readonly turn = new Turn(systemClock, process.nextTick);
   private readonly limitedLog: RateLimitedLog;
@@ -64,7 +67,7 @@ export class ServerAssembly {
   private clientPort: number;
   private http: HttpPort | undefined;
   private firstLoad: { stop(): void } | undefined;
-  /** Resolves when this node has loaded the files of a Redis, or has none to load. */
+  /** Resolves when this node has loaded its Redis data files (RDB or AOF), or has decided not to load any. */
   loaded = Promise.resolve();
 
   constructor(private readonly opened: Opened) {
@@ -88,13 +91,13 @@ export class ServerAssembly {
     this.frontend.backups.onSaved = async () => folder.markDump(dumpStamp(settings.values));
   }
 
-  /** Lets clients in, and talks to the others. Resolves with the port for clients. */
+  /** Opens the ports for clients and starts talking to other nodes. Resolves with the client port. */
   async start(): Promise<number> {
     const { values } = this.opened.settings;
     const { remote, server } = this.frontend;
     const load = await this.prepareLoad();
-    // Before the node talks to others: from then on nothing may fail, or dots would have been issued by a
-    // start that failed.
+    // Open the ports before contacting other nodes. If listening failed later, a failed start could already
+    // have issued version ids (dots).
     await this.sentinel?.listen();
     this.clientPort = await this.ports.listen();
     this.cluster.start(
@@ -111,7 +114,10 @@ export class ServerAssembly {
     return this.clientPort;
   }
 
-  /** What loads the files of a Redis, if this node may have to. Its code is loaded only then. */
+  /**
+   * Returns a function that loads Redis data files, or undefined if no load is pending. The loader's module
+   * is imported only when needed.
+   */
   private async prepareLoad(): Promise<(() => Promise<void>) | undefined> {
     const { settings, database, log, exit } = this.opened;
     const { server, listener } = this.frontend;
@@ -128,7 +134,7 @@ export class ServerAssembly {
     return () => firstLoad.run();
   }
 
-  /** Its code is loaded only where it is asked for. */
+  /** Opens the HTTP port. Its module is imported here, so nodes without that port never load it. */
   private async openHttp(): Promise<void> {
     const { tls, settings } = this.opened;
     const { values } = settings;
@@ -144,20 +150,21 @@ export class ServerAssembly {
     this.opened.log.info({ host: values.httpHost, port }, 'HTTP is served');
   }
 
-  /** Answers what is under way, syncs, closes. */
+  /** Shuts down gracefully: finishes the requests in progress, syncs the data, and closes the database. */
   async stop(): Promise<void> {
     const { cluster, opened } = this;
     const { folder, engine } = opened.database;
     const { node, store } = cluster;
     this.firstLoad?.stop();
-    // The others first: what own clients still ask is best done without them turning to this node.
+    // Tell the peers first, so that they send no new work while this node finishes its own clients' requests.
     this.frontend.blocking.stop();
     const backupsEnded = this.frontend.backups.stop();
     this.frontend.server.scripts.long.stop();
-    // A node that was taken out while it started has held its clients until now.
+    // Wake clients that are still held, as they are if the node was removed from the cluster during its
+    // start.
     this.frontend.listener.wakeAll();
     const retired = new Promise<void>((resolve) => cluster.retire(resolve));
-    // Clients hear of the next node before this one ends their connections.
+    // Announce the next master to Sentinel clients before this node closes their connections.
     this.sentinel?.monitor.retire();
     const elsewhere = (): string | null =>
       node.ready ? otherNode(node.topology, systemRandom.next()) : null;
@@ -168,9 +175,9 @@ export class ServerAssembly {
       this.frontend.listener.drain(this.ports, patienceMs, elsewhere),
     ]);
     this.sentinel?.close();
-    // A busy peer may have sent a command late, before it read that this node stops.
+    // Retire again: a busy peer may have forwarded a command before it learned that this node is stopping.
     await new Promise<void>((resolve) => cluster.retire(resolve));
-    // Not before: until then clients write, and may rely on the sync of every second.
+    // Stop the timers only after the clients are gone, because their writes rely on the sync once per second.
     for (const timer of this.timers) clearInterval(timer);
     cluster.stop();
     await backupsEnded;
@@ -212,7 +219,8 @@ export class ServerAssembly {
       replaces: values.replace,
       outlived: (by) => {
         folder.outlive(by);
-        // With a fixed `node-id`, only this tells an emptied member from a founder.
+        // Peers know an earlier run of this node, so it must not load Redis files as a founder would. With a
+        // fixed `node-id`, nothing else distinguishes a member with an emptied folder from a founder.
         if (folder.load === 'due') folder.markLoad(undefined).catch(() => {});
         restart(
           'the data folder is older than what other nodes have seen from this node (was it restored from a copy?): the node restarts and catches up from them by itself',
@@ -262,7 +270,8 @@ export class ServerAssembly {
 
   private listenerOptions(): SocketListenerOptions {
     return {
-      // After a restart all clients come at once, and each is to be let in.
+      // After a restart all clients reconnect at once, so allow as many handshakes as there are free client
+      // slots.
       maxWaiting: () => Math.max(this.opened.settings.values.tcpBacklog, this.frontend.listener.room),
       refused: (from, reason) =>
         this.limitedLog.warn('tls', { from, reason }, 'a client could not connect by TLS'),
@@ -348,7 +357,8 @@ export class ServerAssembly {
 }
 
 /**
- * Each is as large as the database was: who lets broken ones be rebuilt would have a full disk after a few.
+ * Deletes the damaged databases that rebuilds have moved aside, except the latest. Each is a full-size copy,
+ * so a few of them would fill the disk.
  */
 function dropOldBroken(folder: OpenDatabase['folder'], log: Log): void {
   folder.dropOldBroken().then(

@@ -3,17 +3,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { runServer } from './run-server.js';
 
-/** The first and only message from `startNode`: settings by their names. */
+/** The only message that `startNode` sends to this process: setting values by setting name. */
 type Flags = Record<string, string>;
 
 process.once('message', async (flags: Flags) => {
   const dir = flags['dir'] ?? temporaryFolder();
   await runServer({ ...flags, dir }, (port) => process.send?.({ port, dir }));
-  // A wrong setting: the connection to the other program would keep this one alive.
+  // The start failed, for example on a wrong setting. Exit explicitly, because the IPC channel keeps the
+  // process alive.
   if (process.exitCode !== undefined) process.exit();
 });
 
-// `close` disconnects, and so does the end of the program that has started this node, however it came about.
+// The IPC channel closes when the parent calls `close`, or ends for any reason. The node then shuts down.
 process.on('disconnect', () => {
   if (!process.emit('SIGTERM', 'SIGTERM')) process.exit();
 });

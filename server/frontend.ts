@@ -39,11 +39,12 @@ import { DenialLog, usersOf } from './settings/acl/index.js';
 import { luaLimits } from './settings/config/index.js';
 import { Backups } from './transfer/backup/index.js';
 
-/** Nobody could be asked for a script. */
+/** The delay before asking peers for a script again, after none of them answered. */
 const LATER_MS = 50;
 
 /**
- * What a frontend stands on: real in `assembly.ts`, simulated in `compat-tests/sim/commands/sim-server.ts`.
+ * The dependencies of a `Frontend`. They are real in `assembly.ts`, and simulated in
+ * `compat-tests/sim/commands/sim-server.ts`.
  */
 export interface FrontendHost
   extends Pick<ServerContext, 'settings' | 'runId' | 'infoSections' | 'links' | 'shutdown'>,
@@ -52,7 +53,7 @@ export interface FrontendHost
   readonly blocking: Blocking;
   readonly transport: Transport;
   readonly turn: Turn;
-  /** Its functions are handed on without it. */
+  /** The clock's methods are passed around unbound, so they must not use `this`. */
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -63,8 +64,8 @@ export interface FrontendHost
 }
 
 /**
- * The Redis side of a node, made and joined: all between a client's socket and the cluster. The simulator
- * runs it too.
+ * Builds and connects the Redis side of a node: everything between a client's socket and the cluster. The
+ * simulator runs it too.
  */
 export class Frontend {
   readonly keyspace: Databases;
@@ -116,7 +117,7 @@ export class Frontend {
     node.addPart(followReplicas(settings, () => node.topology, host.log));
   }
 
-  /** To be called ten times a second. */
+  /** Samples the statistics and updates the hot keys. Call it ten times a second. */
   sample(): void {
     this.server.stats.sample(this.server.table);
     this.hotKeys.tick(this.host.clock.elapsed());
@@ -194,7 +195,7 @@ export class Frontend {
       elapsedMs: clock.elapsed,
     });
     cluster.changes.onFlushed.push(() => hotReads.clear());
-    // While it is off nobody tells it of writes.
+    // Writes do not invalidate the cache while it is disabled, so its entries could be stale.
     settings.onChange('hot-key-cache-ms', () => hotReads.clear());
     return hotReads;
   }
@@ -249,8 +250,8 @@ export class Frontend {
           ? 'an import with --follow is copying writes from a Redis'
           : 'the import with --follow has ended',
       );
-      // What an earlier importer has sent, and this node has yet to run, must not land among the writes of
-      // the next.
+      // Disconnect the previous importer, so that its pending commands cannot run among the next importer's
+      // writes.
       for (const client of this.listener.clients.values()) if (client.followRun !== 0) client.kill();
     };
     return followed;

@@ -22,24 +22,24 @@ import { type OpenDatabase, openBus, openDatabase, systemClock, wayOut } from '.
 import { configuredUsers } from './settings/acl/index.js';
 import { commandBytes, SettingError, type Settings } from './settings/config/index.js';
 
-/** A node that runs. */
+/** A handle to a node that runs in this process. */
 export interface RunningServer {
   readonly port: number;
-  /** 0 for a node alone: it does not listen for others. */
+  /** The port for other nodes, or 0 for a single node, which does not listen for them. */
   readonly busPort: number;
   readonly node: Node;
   /** How long the start took. */
   readonly seconds: number;
-  /** See `ServerAssembly.loaded`. */
+  /** Resolves when the node has loaded its Redis data files, or has decided not to load any. */
   readonly loaded: Promise<void>;
-  /** Answers what is under way, syncs, closes. */
+  /** Shuts down gracefully: finishes the requests in progress, syncs the data, and closes the database. */
   stop(): Promise<void>;
 }
 
 /**
- * The composition root: builds a node out of its parts and starts it. `exit` is called when a client asks for
- * SHUTDOWN, when the node is no member of its cluster any more, or when it cannot go on, `restart` when it
- * can only go on after a stop and another start.
+ * Builds a node from its parts and starts it. The node calls `exit` on SHUTDOWN, when it is no longer a
+ * member of its cluster, or when it cannot continue. It calls `restart` when it must be stopped and started
+ * again.
  */
 export async function startServer(
   settings: Settings,
@@ -51,7 +51,7 @@ export async function startServer(
   const beganAt = performance.now();
   settings.protect();
   boundExpiredFields(() => commandBytes(settings.values));
-  // A wrong user ends the start before anything is opened.
+  // Validate the users first, so that a wrong rule fails the start before anything is opened.
   configuredUsers(settings, commandTable());
   const wrong = wrongRenames(values.renameCommand);
   if (wrong.length > 0) throw new SettingError(wrong.join('; '));
@@ -70,20 +70,20 @@ export async function startServer(
     const isDamaged = error instanceof DamagedRow && !isLost;
     await engine.close();
     if (isDamaged) await folder.markDamaged(error.message);
-    // Nothing was served, so the next start need not think that something was lost.
+    // Nothing was served, so the next start need not assume that writes were lost.
     if (!isLost) await folder.markClean();
     await folder.close();
     if (isLost)
       log.error(
         `${error.message}; only that timestamp was discarded, so no rebuild or other action is needed. The node is starting again, and treating recent writes on this disk as possibly lost, as a precaution`,
       );
-    // The next time it is rebuilt, or goes by what is noted now.
+    // Start again: a damaged database is then rebuilt, and a lost clock reading leads to a new incarnation.
     if (isLost || (isDamaged && values.rebuild)) return startServer(settings, log, exit, restart);
     throw isDamaged ? new Error(`${error.message}; ${wayOut(values.seeds.length === 0)}`) : error;
   }
 }
 
-/** Reads and checks what the node was and is to be, then makes its parts and starts them. */
+/** Reads the node's saved state and checks it against the settings, then builds and starts the server. */
 async function assemble(
   settings: Settings,
   log: Log,

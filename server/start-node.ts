@@ -2,35 +2,35 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
 export interface NodeOptions {
-  /** For clients, on 127.0.0.1. Default: any free one. */
+  /** The client port on 127.0.0.1. The default is any free port. */
   readonly port?: number;
-  /** Its data folder. Default: a temporary one, which is deleted when the node ends. */
+  /** The data folder. The default is a temporary folder, which is deleted when the node ends. */
   readonly dir?: string;
   /**
    * Other settings, by their names in docs/settings.md: `{ requirepass: 'secret', 'cache-size': '64mb',
    * sloppy: false }`.
    */
   readonly settings?: Readonly<Record<string, string | number | boolean>>;
-  /** Gets each line of the node's log: warnings and errors, unless the setting `log-level` says otherwise. */
+  /** Receives each line of the node's log. Only warnings and errors are logged, unless `log-level` is set. */
   readonly onLog?: (line: string) => void;
 }
 
-/** A node that runs. */
+/** A handle to a node that runs in a child process. */
 export interface RunningNode {
   readonly port: number;
   readonly dir: string;
-  /** For clients: `redis://127.0.0.1:port`, with the password if there is one. */
+  /** The URL for clients, `redis://127.0.0.1:port`. It includes the password if `requirepass` was given. */
   readonly url: string;
-  /** Settles when the node has ended: by `close`, by a client's SHUTDOWN, or because it could not go on. */
+  /** Resolves when the node's process has exited, whether by `close`, SHUTDOWN or a failure. */
   readonly ended: Promise<void>;
-  /** Lets the node finish its requests, and ends it. May be called more than once. */
+  /** Lets the node finish its requests, and stops it. It may be called more than once. */
   close(): Promise<void>;
 }
 
 /**
- * Starts a node for a test or an application; rejects with the reason when it cannot start. The node is a
- * process of its own: it neither holds up the caller's event loop nor touches its signals, any number of them
- * may run, and each ends with the program that has started it.
+ * Starts a node for a test or an application, and rejects with the reason if the start fails. The node runs
+ * in a child process, so it does not affect the caller's event loop or signal handlers. Several nodes may run
+ * at once, and each ends when the calling program does.
  */
 export async function startNode(options: NodeOptions = {}): Promise<RunningNode> {
   const { port = 0, dir, settings = {}, onLog } = options;
@@ -54,7 +54,7 @@ export async function startNode(options: NodeOptions = {}): Promise<RunningNode>
   const started = await new Promise<{ port: number; dir: string }>((resolve, reject) => {
     child.once('message', resolve as (message: unknown) => void);
     child.once('error', reject);
-    // Not 'exit': its last words may still be on their way then.
+    // Wait for 'close', because at 'exit' the last log lines may not have been read yet.
     child.once('close', () => reject(new Error(`the node did not start: ${last()}`)));
   });
   const password = flags['requirepass'] ? `:${encodeURIComponent(flags['requirepass'])}@` : '';
@@ -69,7 +69,7 @@ export async function startNode(options: NodeOptions = {}): Promise<RunningNode>
   };
 }
 
-/** As they would stand in a config file. */
+/** Converts setting values to the text of a config file. Booleans become `yes` or `no`. */
 function texts(settings: Readonly<Record<string, string | number | boolean>>): Record<string, string> {
   return Object.fromEntries(
     Object.entries(settings).map(([name, value]) => [
@@ -79,7 +79,7 @@ function texts(settings: Readonly<Record<string, string | number | boolean>>): R
   );
 }
 
-/** Passes the lines on. Returns what tells the text of the last one. */
+/** Passes each line of the child's output to `onLog`. Returns a getter for the message of the latest line. */
 function followLog(child: ChildProcess, onLog: NodeOptions['onLog']): () => string {
   let last = '';
   for (const output of [child.stdout!, child.stderr!]) {

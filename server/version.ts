@@ -1,10 +1,10 @@
 import { createRequire } from 'node:module';
 
-/** RingKV's own version: package.json is the only place that has the number. */
+/** RingKV's version. It is defined only in package.json. */
 export const VERSION: string = createRequire(import.meta.url)('ringkv/package.json').version;
 
 /**
- * What HELLO and INFO say, for clients that choose by it what they send: redis-py and Jedis cache nothing
- * below 7.4, though all that they need for it has been there since 6.0.
+ * The Redis version that HELLO and INFO report. Clients choose features by it: redis-py and Jedis refuse
+ * client-side caching below 7.4, although Redis has supported it since 6.0.
  */
 export const REDIS_VERSION = '7.4.0';

@@ -1,7 +1,7 @@
 import type { NodePort } from '../cli/operator/index.js';
 
 export interface Actions {
-  /** `flags` by setting name, as given. */
+  /** Runs a node. `flags` holds the unparsed command-line values by setting name. */
   server(flags: Record<string, string>): Promise<void>;
   cluster(
     options: { nodes: number; port: number; dir: string },

@@ -1,7 +1,10 @@
 import { type CpuInfo, cpus } from 'node:os';
 import { performance } from 'node:perf_hooks';
 
-/** How busy all processors of the machine were since the last call. Those that wait for the disk are not. */
+/**
+ * Measures the utilization of all CPUs between two calls of `read`, from 0 to 1. Time spent waiting for the
+ * disk does not count as busy.
+ */
 class ProcessorMeter {
   private before = { idle: 0, all: 0 };
 
@@ -21,9 +24,9 @@ class ProcessorMeter {
 }
 
 /**
- * How much of the time between two calls there was nothing left of: 0 to 1. A node has one thread for all
- * that it decides, so that may be full while the machine has time; and a machine may be full of others while
- * the thread still rests now and then.
+ * Returns a function that reports how busy the node has been since its previous call, from 0 to 1. The result
+ * is the higher of event loop utilization and machine CPU utilization, because either can be saturated while
+ * the other is not.
  */
 export function busyMeter(look: () => readonly Pick<CpuInfo, 'times'>[] = cpus): () => number {
   const processors = new ProcessorMeter(look);

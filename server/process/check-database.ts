@@ -9,34 +9,34 @@ import { isStoppedCleanly } from '../../storage/folder/index.js';
 import { lossIn } from './disk-health.js';
 
 const KEYS_AT_ONCE = 1024;
-/** Values are some megabytes at times, and all of these are in memory together. */
+/** The number of rows read at once. It is small because a row can take several megabytes. */
 const ROWS_AT_ONCE = 16;
 const NOTHING = Buffer.alloc(0);
 const BEYOND_ALL = Buffer.alloc(1, 0xff);
 
-/** How `ringkv check` ends the process, unless RocksDB does it. */
+/** The exit code of `ringkv check` for an intact database. */
 const EXIT_WHOLE = 0;
 const EXIT_DAMAGED = 3;
 const EXIT_NOT_READ = 2;
 /**
- * What is there can be read, and some is gone. The next start of the node finds that too, and makes up for
- * it.
+ * The exit code for a database that is readable but has lost part of its write-ahead log. The node's next
+ * start detects and handles that loss too.
  */
 const EXIT_LOST_SOME = 4;
 
 /**
- * RocksDB ends the process so when it meets certain damage; who is stopped from outside, or has no memory
- * left, proves nothing.
+ * The signals with which RocksDB crashes on some kinds of damage. Other signals, such as a kill from outside,
+ * are no evidence of damage.
  */
 const BY_DAMAGE = new Set<NodeJS.Signals | null>(['SIGSEGV', 'SIGBUS', 'SIGABRT', 'SIGILL', 'SIGFPE']);
 const NO_MEMORY = /out of memory|bad_alloc|allocation failed/i;
-/** Said once the database is open: what ends the process earlier is not its rows. */
+/** Printed once the database is open. A crash before this line is not blamed on damaged rows. */
 const READING = 'reading ...\n';
 const MOST_SAID = 10_000;
 
-/** `ringkv check`: reads the whole database of a stopped node, and ends the process. */
+/** Runs `ringkv check`: reads the whole database of a stopped node, and exits the process. */
 export async function runCheck({ dir }: { dir: string }): Promise<void> {
-  // The node that wanted to know is gone, and its next process needs the database.
+  // Exit if the node that forked this check has died, because its next start needs to open the database.
   process.on('disconnect', () => process.exit(EXIT_NOT_READ));
   const path = join(dir, 'db');
   try {
@@ -56,7 +56,10 @@ export async function runCheck({ dir }: { dir: string }): Promise<void> {
   }
 }
 
-/** Opening a database makes new files, which the node has to be able to read. */
+/**
+ * Throws unless the file exists and belongs to the current user. Opening a database creates files, which the
+ * node's user must be able to read.
+ */
 export function expectOwn(file: string): void {
   const owner = statSync(file, { throwIfNoEntry: false })?.uid;
   if (owner === undefined) throw new Error('it does not exist');
@@ -65,16 +68,16 @@ export function expectOwn(file: string): void {
     throw new Error(`it belongs to user ${owner}, not to ${user}: run this command as user ${owner}`);
 }
 
-/** What reading all of a database has come to, when not to its end. */
+/** The result of a database check that did not finish successfully. */
 export interface Trouble {
-  /** The database is damaged; false: it is not known, as it could not be read. */
+  /** True if the database is damaged. False if the check failed without showing whether it is. */
   readonly isDamage: boolean;
   readonly reason: string;
 }
 
 /**
- * What is wrong with the database of a node that does not run; null: it can be read. In a process of its own,
- * since RocksDB ends the process at certain damage.
+ * Checks the database of a stopped node, and resolves with the problem, or with null if all rows are
+ * readable. The check runs in a child process, because some damage crashes RocksDB.
  */
 export function troubleOf(dir: string): Promise<Trouble | null> {
   const main = fileURLToPath(new URL('../main.js', import.meta.url));
@@ -102,8 +105,8 @@ export function troubleOf(dir: string): Promise<Trouble | null> {
 }
 
 /**
- * Each row is found by a walk and read by its key, which also tests filters and indexes. Returns how many
- * there are.
+ * Iterates over all keys and reads each row by its key, which also tests filters and indexes. Returns the
+ * number of rows.
  */
 async function readAll(engine: DiskEngine): Promise<number> {
   const walk = engine.iterate({ from: NOTHING, to: BEYOND_ALL, keysOnly: true });

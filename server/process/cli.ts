@@ -6,8 +6,8 @@ import type { Actions } from './actions.js';
 import { EXIT_SETTINGS } from './exit-codes.js';
 
 /**
- * Probes run these every few seconds. The commands that take settings are left out, for the table of settings
- * takes longer to load than all the rest.
+ * The commands that must start quickly, because probes run them every few seconds. They skip loading the
+ * settings table, which takes longer than everything else.
  */
 const QUICK: ReadonlySet<string | undefined> = new Set(['health', '--version', '-V']);
 
@@ -20,7 +20,10 @@ export async function runCommandLine(actions: Actions, given: readonly string[])
   await (await commandLine({ ...actions, server }, asked)).parseAsync(rest, { from: 'user' });
 }
 
-/** Containers are given the command line of redis-server, with or without the program's name. */
+/**
+ * Inserts the `server` command if the arguments are those of redis-server. Containers pass such arguments,
+ * with or without the program's name.
+ */
 function withCommand(given: readonly string[]): readonly string[] {
   const [first = ''] = given;
   const isNamed = /^server$|(^|\/)(redis|valkey)-server$/.test(first);
@@ -29,7 +32,9 @@ function withCommand(given: readonly string[]): readonly string[] {
   return isNamed || /^--(?!help$|version$).|^-$|\.conf$/.test(first) ? ['server', ...args] : given;
 }
 
-/** The program's commands, of which `asked` is to be run. */
+/**
+ * Builds the command-line parser. `asked` is the command to run; quick ones skip loading some other commands.
+ */
 async function commandLine(actions: Actions, asked: string | undefined): Promise<Command> {
   const program = new Command('ringkv')
     .description('A replicated key-value store that speaks the Redis protocol')

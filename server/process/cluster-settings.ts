@@ -3,9 +3,7 @@ import type { ClusterSettings } from '../../cluster/settings.js';
 import { cacheBytes, rowCacheBytes, type SettingName, type Settings } from '../settings/config/index.js';
 import { VERSION } from '../version.js';
 
-/**
- * The settings that concern replicas. `policies` names the rules by which clients see concurrent versions.
- */
+/** Extracts the settings that the cluster layer needs. `policies` identifies the node's conflict policies. */
 export function clusterSettings(settings: Settings, policies: string | undefined): ClusterSettings {
   const { values } = settings;
   return {
@@ -47,7 +45,10 @@ export function clusterSettings(settings: Settings, policies: string | undefined
   };
 }
 
-/** A level that is asked for with every command: parsed only when it was changed. */
+/**
+ * Returns a getter for a consistency level setting. Every command reads it, so the text is parsed only when
+ * it changes.
+ */
 function levelSetting(settings: Settings, name: SettingName, text: () => string): () => Level {
   let level = parseLevel(text()) ?? DEFAULT;
   settings.onChange(name, () => {

@@ -4,7 +4,7 @@ import type { DiskEngine } from '../../storage/engine/engine-disk.js';
 import { DATABASES, dataKeyFrom } from '../../storage/records/index.js';
 import { SLOTS } from '../../storage/values/index.js';
 
-/** The records are merged in so many parts. */
+/** A full compaction splits the records into this many slot ranges. */
 const PARTS = 2;
 
 export function compactorOf({ records, store }: Assembly, engine: DiskEngine): Compactor {

@@ -4,38 +4,47 @@ import type { EngineHealth, EngineWatch } from '../../storage/engine/engine-rock
 
 export interface DiskHealthEffects {
   readonly log: { error(text: string): void; fatal(text: string): void };
-  /** ms, going on evenly. */
+  /** Returns monotonic time in ms. */
   elapsed(): number;
-  /** Remembers it for the next start. */
+  /** Records the damage in the data folder, for the next start. */
   damaged(what: string): void;
-  /** The node cannot go on: the process ends, whatever its threads wait for. */
+  /** Kills the process at once, without waiting for its threads. */
   end(): void;
 }
 
-/** How often the same thing is said. */
+/** The minimum interval between two reports of database damage. */
 const SAY_EVERY_MS = 60_000;
-/** Writes that are stopped while for so long one merge after the other fails will not go on. */
+/** The node exits once writes have been stopped for this long while compactions keep failing. */
 const STOPPED_FOR_MS = 10_000;
 
-/** With so much room, and for so long, it is not for the lack of it that tables cannot be merged. */
+/**
+ * A failed compaction counts as damage only if the disk has had more than this much free space for
+ * `ROOM_FOR_MS`.
+ */
 const ROOM_TO_MERGE_BYTES = 512 << 20;
 const ROOM_FOR_MS = 10_000;
-/** RocksDB that has not closed by then never will: see `RocksEngine`. */
+/**
+ * If RocksDB has not closed after this time, it is considered hung and the process is killed. See
+ * `RocksEngine`.
+ */
 const CLOSES_WITHIN_MS = 10_000;
 
-/** What an operator can do about a database that is damaged. */
+/** Returns advice for an operator whose database is damaged. `alone` is true for a node without a cluster. */
 export function wayOut(alone: boolean): string {
   return alone
     ? 'stop the node if it is running, and restore the data folder from a backup'
     : 'restart this node with --rebuild yes, which moves the database aside and copies the data from the other nodes';
 }
 
-/** Of a log that was damaged. */
+/** Describes the data lost from a damaged write-ahead log. */
 export function lossIn(folder: string, { bytes, reason }: DroppedLog): string {
   return `the log of the database in ${folder} was damaged (${reason}): ${bytes} bytes of it are lost, which may have held acknowledged writes`;
 }
 
-/** What becomes of these writes. */
+/**
+ * Describes what happens to writes lost from a damaged write-ahead log. `alone` is true for a node without a
+ * cluster.
+ */
 export function wayBack(alone: boolean): string {
   return alone
     ? 'the database is opened without them; if those writes matter, restore the data folder from a backup'
@@ -43,14 +52,17 @@ export function wayBack(alone: boolean): string {
 }
 
 /**
- * Tells damage from a disk that is full, or was a moment ago: tables cannot be merged, and there has been
- * room for it.
+ * Distinguishes compactions that fail because of damage from those that fail because the disk is, or recently
+ * was, full.
  */
 export class Merges {
   private known = 0;
   private roomSince: number | undefined;
 
-  /** Whether one has failed since the last look that should not have. */
+  /**
+   * Whether a compaction has failed since the previous call, although the disk has had enough free space for
+   * `ROOM_FOR_MS`.
+   */
   fail({ backgroundErrors, roomBytes }: EngineHealth, now: number): boolean {
     const isNew = backgroundErrors > this.known;
     this.known = backgroundErrors;
@@ -61,9 +73,9 @@ export class Merges {
 }
 
 /**
- * Says so when the database itself is damaged, and ends the node when it can no longer write for that:
- * RocksDB holds writes back for ever once damaged tables keep it from merging the others, and tells nobody.
- * It ends the node too when the database does not close.
+ * Reports database damage, and kills the node if the damage blocks writes: when damaged tables prevent
+ * compaction, RocksDB stalls writes forever without an error. It also kills the node if the database hangs
+ * while closing.
  */
 export class DiskHealth implements EngineWatch {
   private saidAt = Number.NEGATIVE_INFINITY;
@@ -76,18 +88,24 @@ export class DiskHealth implements EngineWatch {
     private readonly effects: DiskHealthEffects,
   ) {}
 
-  /** The engine could not read something. */
+  /** Handles a read error of the engine. Only corruption is reported. */
   failed(error: Error): void {
     if (isCorruption(error)) this.say(error.message);
   }
 
-  /** Nobody above would know: the next start makes up for it. */
+  /**
+   * Exits the node when the engine has lost part of its log while running. The layers above would not notice
+   * the loss, but the next start handles it.
+   */
   lostSome(dropped: DroppedLog): void {
     this.effects.log.fatal(`${lossIn(this.folder, dropped)}; the node exits: start it again`);
     this.effects.end();
   }
 
-  /** The engine begins to close, perhaps to be opened anew; returns what is to be run when it has. */
+  /**
+   * Starts a timer that kills the process if the engine hangs while closing. Returns the function to call
+   * once the engine has closed.
+   */
   closing(): () => void {
     const timer = setTimeout(() => {
       this.effects.log.fatal(
@@ -98,7 +116,9 @@ export class DiskHealth implements EngineWatch {
     return () => clearTimeout(timer);
   }
 
-  /** To be called about once a second. */
+  /**
+   * Reports failing compactions, and kills the node if they keep writes stopped. Call it about once a second.
+   */
   check(health: EngineHealth): void {
     const now = this.effects.elapsed();
     if (!health.writesStopped) this.stoppedSince = undefined;

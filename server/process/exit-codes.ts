@@ -1,10 +1,10 @@
-// How a node ends, for whoever supervises it (docs/deploying.md). 0: it was stopped or has left the cluster;
-// 3: it was taken out.
+// The exit codes of a node, for its supervisor (docs/deploying.md). Code 0 means that the node was stopped,
+// or has left the cluster on request.
 
-/** It could not start or go on. */
+/** The exit code of a node that could not start or continue. */
 export const EXIT_FAILED = 1;
-/** A wrong setting: starting again does not mend it. */
+/** The exit code for a wrong setting, which a restart will not fix. */
 export const EXIT_SETTINGS = 2;
 
-/** The exit code of a node that is no member of its cluster any more, and did not leave by itself. */
+/** The exit code of a node that was removed from its cluster without having asked to leave. */
 export const EXIT_REMOVED = 3;

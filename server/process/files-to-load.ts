@@ -6,26 +6,27 @@ import { type Choice, isOwnBackup, refuseOrphans, savedIn, younger } from '../tr
 export const loadFolder = ({ loadFrom, dir }: SettingValues): string => loadFrom || dir;
 
 /**
- * Whether an entry of the data folder is a server's config, log or the like, or leads to a file that a
- * setting names.
+ * Whether an entry of the data folder is an ordinary server file, such as a config or log, or is on the path
+ * of a file that a setting names.
  */
 export function belongsToServer(name: string, { values: { dir }, files }: Settings): boolean {
   if (/\.(conf|acl|log|out|pid|sock|socket)([.~-]|$)|^conf\.d$|^\.(gitkeep|gitignore|DS_Store)$/.test(name))
     return true;
-  // Redis takes relative paths from its data folder.
+  // Also resolve relative paths against the data folder, as Redis does.
   const paths = files.flatMap((file) => [resolve(file), resolve(dir, file)]);
   return paths.some((path) => relative(dir, path).split(sep)[0] === name);
 }
 
-/** The paths in this folder under which Redis, with these settings, keeps its data. */
+/** Returns the paths of the Redis data files (RDB file, AOF folder, AOF file) that exist in this folder. */
 export function redisFilesIn(folder: string, values: SettingValues): string[] {
   const names = [values.dbfilename, values.appenddirname, values.appendfilename];
   return names.flatMap((name) => (name !== '' && existsSync(join(folder, name)) ? join(folder, name) : []));
 }
 
 /**
- * What a new node loads, as Redis does: the AOF with `appendonly yes`, and the RDB file with `no`. Where
- * Redis would start empty beside an RDB file, that is loaded. A string says why nothing is.
+ * Chooses the file that a new node loads, or returns a string that explains why there is none. As in Redis,
+ * `appendonly yes` selects the AOF, and `no` the RDB file. Unlike in Redis, an RDB file is always loaded if
+ * there is no AOF.
  */
 export async function fileToLoad({ values, appendOnly }: Settings): Promise<Choice | string> {
   const folder = loadFolder(values);
@@ -40,7 +41,8 @@ export async function fileToLoad({ values, appendOnly }: Settings): Promise<Choi
       ? `appendonly is no, so ${aof} is not loaded; to load it, run ringkv import on it (a restart with appendonly yes will not load it)`
       : { path: rdb, why: 'appendonly is no' };
   if (rdb === undefined) return { path: aof };
-  // RingKV writes no AOF: beside its backup lies the one from which it was once filled.
+  // RingKV writes no AOF, so an AOF beside a RingKV backup may be left from the first load. Compare their
+  // ages then.
   return appendOnly && !(await isOwnBackup(rdb))
     ? { path: aof, why: 'appendonly is yes' }
     : younger(
@@ -52,7 +54,10 @@ export async function fileToLoad({ values, appendOnly }: Settings): Promise<Choi
       );
 }
 
-/** Changes whenever `dbfilename` in the data folder is written or replaced; undefined: there is none. */
+/**
+ * Returns the size and modification time of `dbfilename` in the data folder, to detect changes. Returns
+ * undefined if there is no such file.
+ */
 export function dumpStamp({ dir, dbfilename }: SettingValues): string | undefined {
   const path = join(dir, dbfilename);
   const file = existsSync(path) ? statSync(path) : undefined;
@@ -60,8 +65,9 @@ export function dumpStamp({ dir, dbfilename }: SettingValues): string | undefine
 }
 
 /**
- * For a used folder: what somebody should know who has put files there. `knownDump`: see `DataFolder`.
- * `wasLoaded`: the cluster began with files of a Redis, which stay where they were.
+ * Returns a warning about Redis data files that a node will not load because it has run before, or undefined
+ * if none is needed. `knownDump` identifies the RDB file that the node already knows. `wasLoaded` is true if
+ * the cluster began with Redis files, whose presence is then expected.
  */
 export async function unloadedNote(
   values: SettingValues,
@@ -76,7 +82,7 @@ export async function unloadedNote(
   const [path] = stamp === undefined || stamp === knownDump ? paths : [dump];
   if (path === undefined) return undefined;
   const isBackup = await isOwnBackup(path).catch(() => false);
-  // RingKV 0.11 has not noted the file that it loaded.
+  // RingKV 0.11 did not record which file it loaded, so this is probably that file.
   if (wasLoaded && knownDump === undefined && !isBackup) return undefined;
   const wayIn = isBackup
     ? 'use ringkv restore to load it'

@@ -25,11 +25,17 @@ import { openSaved, type SavedData } from '../transfer/rdb/index.js';
 import { EXIT_FAILED, EXIT_SETTINGS } from './exit-codes.js';
 import { dumpStamp, fileToLoad, loadFolder } from './files-to-load.js';
 
-/** Of `max-command-memory`, for the elements that the load holds. */
+/**
+ * The fraction of `max-command-memory` that the load may use for the collection elements that it holds at
+ * once.
+ */
 const PART_SHARE = 1 / 8;
 const LOOK_EVERY_MS = 50;
 const PROGRESS_EVERY_MS = 5000;
-/** So many things that cannot be taken are named, unless they are left out. */
+/**
+ * The maximum number of unloadable items that the error message lists. With `load-partial`, all are logged
+ * instead.
+ */
 const MOST_NAMED = 20;
 
 export interface FirstLoadHost {
@@ -42,11 +48,11 @@ export interface FirstLoadHost {
 }
 
 /**
- * Loads the files of a Redis into the cluster that a new node has helped to found, through a connection
- * inside the process. It only reads them.
+ * Loads Redis data files (RDB or AOF) into the cluster that this new node has helped to found. It uses an
+ * in-process connection, and never modifies the files.
  *
- * Promise: they are loaded whole and once, by one member, before any client is served (`Origin`), and never
- * into a cluster that has been in use.
+ * One member loads the files, completely and once, before any client is served (see `Origin`). They are never
+ * loaded into a cluster that has been in use.
  */
 export class FirstLoad {
   private target: Target | undefined;
@@ -54,7 +60,10 @@ export class FirstLoad {
 
   constructor(private readonly host: FirstLoadHost) {}
 
-  /** Resolves when the node's own part is over. After a failure it ends the node, and never resolves. */
+  /**
+   * Resolves once this node has loaded its files or decided not to. On failure it stops the node, and never
+   * resolves.
+   */
   run(): Promise<void> {
     const { log, exit, server } = this.host;
     return this.decideAndLoad().catch((error: Error) => {
@@ -84,7 +93,7 @@ export class FirstLoad {
     if (objection === undefined) {
       this.target = await Target.open(() => this.connect());
       const isStandalone = await this.load(this.target).finally(() => this.target?.close());
-      // The write is synced, and with it all before it.
+      // This write is synced, which also makes all loaded data before it durable.
       await this.announce({ isLoaded: true, isStandalone });
     } else if (settings.isDefault('load-from') || !origin.fact.value.loaders.includes(node.id)) {
       const files = `the files in ${loadFolder(settings.values)}`;
@@ -98,13 +107,14 @@ export class FirstLoad {
     origin.isUndecided = false;
   }
 
-  /** Why this node does not load; undefined: it does. */
+  /** Returns the reason why this node must not load its files, or undefined if it should load them. */
   private async objection(): Promise<string | undefined> {
     const { server, node } = this.host;
     const { origin } = server;
-    // `Origin.formed` has put every founder with files among them.
+    // `Origin.formed` adds every founding member that has files to `loaders`.
     if (!origin.fact.value.loaders.includes(node.id)) return 'this node is joining an existing cluster';
-    // Then no member serves, and all founders with files are known.
+    // Compare with every peer first. After that no member serves clients, and all founders with files are
+    // known.
     for (const peer of node.topology.peers)
       await this.until(
         () => new Promise((done) => origin.compareWith(peer, done)),
@@ -117,7 +127,10 @@ export class FirstLoad {
       : `node ${loaders[0].slice(0, 8)} loads its own files into the cluster`;
   }
 
-  /** Resolves with whether it has loaded data of a Redis without cluster support. */
+  /**
+   * Loads the files if the cluster is empty. Resolves with true if it loaded data from a Redis without
+   * cluster support.
+   */
   private async load(target: Target): Promise<boolean> {
     const { server, folder, log } = this.host;
     const beganAt = performance.now();
@@ -160,7 +173,8 @@ export class FirstLoad {
         progress: this.progressOf('loading', data),
       },
     );
-    // Nothing is evicted during the load, so the size that an AOF comes to is known here.
+    // Check `maxmemory` again: an AOF's final size is known only after the load, during which nothing is
+    // evicted.
     await this.refuseShortage(target, 0);
     const evicted = await evictions.news();
     if (evicted !== undefined) log.warn({}, evicted);
@@ -188,7 +202,10 @@ export class FirstLoad {
       );
   }
 
-  /** Rejects if the data may be a part of the files that nobody has yet accepted. */
+  /**
+   * Logs that the cluster keeps its existing data. Rejects instead if that data may come from an interrupted
+   * load whose files are still present.
+   */
   private async keepData(): Promise<void> {
     const { server, folder, log } = this.host;
     if (folder.load !== 'mixed')
@@ -260,7 +277,10 @@ export class FirstLoad {
     return near;
   }
 
-  /** `need` is logged if it takes long. */
+  /**
+   * Polls until `isSo` returns true, and rejects if the node stops. If the wait is long, `need` is logged
+   * once as its reason.
+   */
   private async until(isSo: () => boolean | Promise<boolean>, need?: string): Promise<void> {
     let warnAt = performance.now() + PROGRESS_EVERY_MS;
     for (this.expectRunning(); !(await isSo()); this.expectRunning()) {
@@ -276,7 +296,9 @@ export class FirstLoad {
   }
 }
 
-/** An AOF has commands by the names that `rename-command` gave them. */
+/**
+ * Translates the commands of an AOF from the names given by `rename-command` back to their original names.
+ */
 function withOwnNames(data: SavedData, { table: { names } }: ServerContext): SavedData {
   if (names.renames.length === 0) return data;
   const read = data.read.bind(data);
@@ -290,7 +312,10 @@ function withOwnNames(data: SavedData, { table: { names } }: ServerContext): Sav
   return data;
 }
 
-/** Reports a string that does not fit into `memory-limit` without reading it into memory. */
+/**
+ * Limits the length of loaded strings, so that one too long for `memory-limit` is reported without being read
+ * into memory.
+ */
 function withinMemory(data: SavedData, { settings: { values } }: ServerContext): SavedData {
   const maxStringBytes = loadedStringBytes(values);
   if (maxStringBytes >= constants.MAX_STRING_LENGTH) return data;

@@ -9,7 +9,7 @@ import { expectOwn } from './check-database.js';
 import { EXIT_FAILED } from './exit-codes.js';
 import { openDatabase } from './open-database.js';
 
-/** `ringkv force-new-cluster`: makes a stopped member a cluster of its own, and ends the process. */
+/** Runs `ringkv force-new-cluster`: turns a stopped member into a one-node cluster, and exits the process. */
 export async function forceNewCluster({
   dir,
   dryRun = false,
@@ -39,7 +39,7 @@ async function rewrite(dir: string, dryRun: boolean): Promise<Survivor> {
     if (!dryRun) await promisify(writeNewCluster)(engine, survivor, randomBytes(8).toString('hex'));
     return survivor;
   } finally {
-    // The folder is not marked clean, so the node's next versions have a new incarnation.
+    // The folder is deliberately not marked clean, so that the node's next start uses a new incarnation.
     await engine.close();
     await folder.forgetQuickEnds();
     await folder.close();

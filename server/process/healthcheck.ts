@@ -13,9 +13,9 @@ import {
 const PATIENCE_MS = 2000;
 
 /**
- * `ringkv health --ready`: whether clients may be sent to the node, and the next one be restarted: it is
- * alone, or a member of a cluster that has formed, loads no files, is in service, and `isFit`. Ends the
- * process with 0 or 1.
+ * Runs `ringkv health --ready`. Exits with 0 if the node can take clients and another node may be restarted,
+ * and otherwise with 1. The node must be alone or in a formed cluster, not loading, in service, and pass
+ * `isFit`.
  */
 export async function checkReady(node: NodePort, password: string, user?: string): Promise<never> {
   setTimeout(() => process.exit(1), PATIENCE_MS);
@@ -28,7 +28,8 @@ export async function checkReady(node: NodePort, password: string, user?: string
 }
 
 /**
- * Rejects when the node cannot be asked, or is not a member yet. It answers by itself: others may be slow.
+ * Whether the node is ready. Rejects if it is unreachable or not yet a member. Only commands that the node
+ * answers locally are used, because its peers may be slow.
  */
 async function isReady(node: NodePort, password: string, user?: string): Promise<boolean> {
   const link = await NodeLink.open(withImagePassword({ ...node, user, password }));
@@ -48,12 +49,12 @@ function sightOf(reply: Reply): SeenMember {
 }
 
 /**
- * `ringkv health`: asks a node for PING; one that wants a password, forbids or has renamed PING or cannot
- * serve yet is alive too. Ends the process with 0 or 1.
+ * Runs `ringkv health`: sends PING, and exits with 0 if the node is alive, or else with 1. A node also counts
+ * as alive if it needs a password, forbids or has renamed PING, or is still loading.
  */
 export function checkHealth(node: NodePort): Promise<void> {
   return new Promise(() => {
-    // It tells the node nothing, so whoever answers may.
+    // The probe sends no secrets, so the node's certificate is not verified.
     const socket = call(node, false, () => socket.write('PING\r\n'));
     socket.setTimeout(PATIENCE_MS, () => process.exit(1));
     socket.on('error', () => process.exit(1));

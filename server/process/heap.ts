@@ -2,8 +2,8 @@ import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 
 /**
- * The most that Node.js 20 gives young objects, both halves together. Node.js 24 gives them several times as
- * much on a large machine.
+ * The size at which V8's young generation (both semi-spaces) stops growing. It equals the limit of Node.js
+ * 20; Node.js 24 allows several times more on a large machine.
  */
 const YOUNG_BYTES = 32 << 20;
 
@@ -13,7 +13,8 @@ const YOUNG_BYTES = 32 << 20;
  */
 export function keepHeapSmall(growthPercent: number): void {
   setFlagsFromString(`--heap-growing-percent=${growthPercent}`);
-  // V8 fixes the young generation's limit before our code runs, but reads this factor whenever it would grow.
+  // V8 fixes the young generation's limit at startup, but reads the growth factor each time it grows that
+  // space.
   let mayGrow = true;
   new PerformanceObserver(() => {
     const young = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
@@ -24,8 +25,8 @@ export function keepHeapSmall(growthPercent: number): void {
 }
 
 /**
- * Collects all garbage and gives the free pages back. On Node.js 20 `gc()` would not compact them. Rejects
- * where Node.js is built without an inspector.
+ * Collects all garbage and returns free pages to the operating system. It uses the inspector, because `gc()`
+ * does not compact pages on Node.js 20. Rejects if Node.js was built without an inspector.
  */
 export async function shrinkHeap(): Promise<void> {
   const session = new (await import('node:inspector/promises')).Session();

@@ -14,7 +14,10 @@ interface Given extends LoginGiven, SourceGiven {
   readonly users?: boolean;
 }
 
-/** `ringkv import`, `ringkv switch` and `ringkv restore`. Their code is loaded when one of them runs. */
+/**
+ * Adds `ringkv import`, `ringkv switch` and `ringkv restore`. Their modules are loaded only when one of them
+ * runs.
+ */
 export function addImportCommands(program: Command, wholeNumber: (text: string) => number): void {
   const loading = (usage: string, description: string): Command =>
     addLoginOptions(program.command(usage).description(description), wholeNumber)

@@ -1,4 +1,5 @@
-// What a node needs of its machine: the opened disk and bus, clock and chance, exit codes.
+// A node's interface to its machine: opening the database and the bus, the real clock and randomness, and
+// exit codes.
 
 export { busyMeter } from './busy-meter.js';
 export { clusterSettings } from './cluster-settings.js';

@@ -3,8 +3,8 @@ import { SETTINGS, type SettingRow, YES_NO } from '../settings/config/index.js';
 import type { Actions } from './actions.js';
 
 /**
- * The commands that run nodes, or read a node's folder. Every setting is a flag of `server`, made from the
- * table of settings.
+ * Adds the CLI commands that run nodes or work on a stopped node's data folder. Each row of the settings
+ * table becomes a flag of `server`.
  */
 export function addNodeCommands(
   program: Command,
@@ -69,7 +69,7 @@ function addSettings(command: Command, without: ReadonlySet<string>): Command {
     const unit = row.unit === undefined ? '' : ` (${row.unit})`;
     const byDefault = row.byDefault === '' ? '' : `; default ${row.byDefault}`;
     const doc = `${row.doc}${unit} ${row.kind.allowed}${byDefault}`;
-    // `--rebuild` alone is `--rebuild yes`.
+    // A yes/no flag without a value means yes: `--rebuild` is `--rebuild yes`.
     const isYesNo = row.kind.allowed === YES_NO;
     const option = new Option(`--${name} ${isYesNo ? '[value]' : '<value>'}`, doc);
     command.addOption(isYesNo ? option.preset('yes') : option);
@@ -77,7 +77,7 @@ function addSettings(command: Command, without: ReadonlySet<string>): Command {
   return command;
 }
 
-/** commander's camel case back to names. */
+/** Converts commander's camelCase option names back to hyphenated setting names. */
 function flagsOf(options: object): Record<string, string> {
   return Object.fromEntries(
     Object.entries(options).map(([name, value]) => [

@@ -11,21 +11,23 @@ import { SettingError, type SettingValues } from '../settings/config/index.js';
 import { announcedHost, busPortOf } from './own-address.js';
 import { systemClock, systemRandom } from './system.js';
 
-/** How this node is reached by others, and reaches them. */
+/** The node-to-node network: the transport, the heartbeat thread, and this node's address. */
 export interface Bus {
   readonly transport: TcpTransport;
   readonly pulses: PulseThread;
-  /** It has met nobody and was told of nobody: it does not listen for others. */
+  /**
+   * True if the node has no seeds and has never been in a cluster. It then does not listen for other nodes.
+   */
   readonly alone: boolean;
-  /** The host by which others and clients know it. */
+  /** The host name or address that this node announces to peers and clients. */
   readonly host: string;
-  /** 0 for a node alone. */
+  /** The port for other nodes, or 0 if this node is alone and does not listen. */
   readonly port: number;
 }
 
 /**
- * Listens for other nodes, if there are to be any. Rejects where this node runs already on a copy of its data
- * folder.
+ * Creates the transport, and listens for other nodes unless this node is alone. Rejects if a node with the
+ * same id is already running on a copy of the data folder.
  */
 export async function openBus(
   values: SettingValues,
@@ -48,7 +50,7 @@ export async function openBus(
     tls,
   };
   const transport = new TcpTransport(options);
-  // What others know it by it goes on listening to, whatever seeds are given now.
+  // A node whose saved ring has bus ports keeps listening, even if it is restarted without seeds.
   const hasMet = ring?.members.some(({ busAddress }) => !busAddress.endsWith(':0')) === true;
   const alone = values.seeds.length === 0 && !hasMet;
   if (!alone && values.clusterSecret === '')

@@ -18,25 +18,30 @@ export interface OpenDatabase {
   readonly health: DiskHealth;
 }
 
-/** RocksDB may take a moment to merge what an unclean stop has left, before it takes writes. */
+/**
+ * How long the start waits for RocksDB to accept writes. After an unclean stop it may need to compact first.
+ */
 const WRITABLE_WITHIN_MS = 20_000;
 const LOOK_EVERY_MS = 100;
-/** After so many short runs in a row it is looked whether the database itself is what ends them. */
+/** After this many consecutive crashes soon after starting, the node checks the whole database for damage. */
 const SUSPICIOUS = 5;
-/** What RocksDB says of a database that another attempt will not open either. */
+/** Matches the errors of a database that is damaged or incomplete, so that a retry will not open it. */
 const BROKEN = /Corruption|No such file or directory|Invalid argument|is gone|is damaged/;
-/** The database may be whole. RocksDB wraps these in words of the kind above. */
+/**
+ * Matches permission and resource errors, which do not indicate damage, although RocksDB may wrap them in
+ * text that matches `BROKEN`.
+ */
 const NOT_REACHED =
   /Permission denied|Operation not permitted|EACCES|EPERM|Too many open files|No space left|Cannot allocate memory/;
 
-/** Whether an empty database would be better than this one. */
+/** Whether this error from opening the database means damage, so that a rebuild is justified. */
 export function isBroken(message: string): boolean {
   return BROKEN.test(message) && !NOT_REACHED.test(message);
 }
 
 /**
- * Opens the node's data folder and the database in it. One that is broken is an error that names the way out,
- * or is rebuilt.
+ * Opens the node's data folder and its database. A damaged database is rebuilt if `rebuild` is set. Otherwise
+ * it causes an error that says how to recover.
  */
 export async function openDatabase(settings: Settings, log: Logger): Promise<OpenDatabase> {
   const { values } = settings;
@@ -68,7 +73,7 @@ export async function openDatabase(settings: Settings, log: Logger): Promise<Ope
     await folder.close();
     throw broken ? new Error(`${message}; ${wayOut(alone)}`) : error;
   }
-  // Not marked clean: it goes on under a new incarnation.
+  // Log data was lost. Reopen without marking the folder clean, so that the node gets a new incarnation.
   await folder.close();
   return openDatabase(settings, log);
 }
@@ -88,8 +93,8 @@ async function openLoadingPorts(values: SettingValues): Promise<() => void> {
 }
 
 /**
- * Whether more of the log was lost than an unclean stop may leave unfinished. Then the database is closed,
- * and knows it.
+ * Whether the write-ahead log has lost more than the incomplete last write of a crash. If so, it prepares the
+ * database for recovery and closes it.
  */
 async function hasLost({ folder, engine }: OpenDatabase, alone: boolean, log: Logger): Promise<boolean> {
   const { dropped } = engine;
@@ -109,7 +114,10 @@ async function hasLost({ folder, engine }: OpenDatabase, alone: boolean, log: Lo
   return false;
 }
 
-/** Some damage ends the process as soon as it is met, before a word can be said. */
+/**
+ * Checks the whole database in a child process, and throws if it is damaged. Some damage crashes RocksDB
+ * before the node can log anything.
+ */
 async function expectWhole(dir: string, folder: DataFolder, log: Logger): Promise<void> {
   log.warn(
     `the last ${folder.quickEnds} runs ended soon after the start, without a clean stop: the node checks the whole database for damage, and continues to start unless it finds any`,
@@ -156,7 +164,7 @@ async function openEngine(folder: DataFolder, values: SettingValues, log: Logger
           ),
         );
     },
-    // `process.exit` waits for every thread that is in RocksDB.
+    // Use SIGKILL, because `process.exit` waits for every thread that is inside RocksDB.
     end: () => process.kill(process.pid, 'SIGKILL'),
   });
   const engine = new DiskEngine(databasePath, rocksOptionsFor(memoryLimitOf(values)), health);

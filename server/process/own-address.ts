@@ -1,7 +1,10 @@
 import { isLoopback, listenAddresses } from '../../cluster/transport/index.js';
 import { BUS_PORT_OFFSET, SettingError, type SettingValues } from '../settings/config/index.js';
 
-/** How others reach this node. Throws SettingError: it is not alone, and nothing says where it is. */
+/**
+ * Returns the host that this node announces to others. Throws SettingError if a cluster member would announce
+ * a wildcard address such as 0.0.0.0.
+ */
 export function announcedHost({ host, announceHost }: SettingValues, alone: boolean): string {
   if (announceHost !== '') return bracketed(announceHost);
   const all = listenAddresses(host).map((one) => one.host);
@@ -13,12 +16,12 @@ export function announcedHost({ host, announceHost }: SettingValues, alone: bool
   return bracketed(own);
 }
 
-/** An IPv6 address, as it stands in front of a port. */
+/** Puts brackets around an IPv6 address, so that a port can follow it. */
 function bracketed(host: string): string {
   return host.includes(':') && !host.startsWith('[') ? `[${host}]` : host;
 }
 
-/** The port for other nodes; 0: any free one. */
+/** Returns the port on which to listen for other nodes. 0 means any free port. */
 export function busPortOf({ busPort, port }: SettingValues): number {
   if (busPort !== -1) return busPort;
   return port === 0 ? 0 : port + BUS_PORT_OFFSET;

@@ -9,16 +9,19 @@ import {
 } from '../settings/config/index.js';
 
 const ROWS = SETTINGS as Readonly<Record<string, SettingRow>>;
-/** Own settings, beside tables, whose value may be several arguments. */
+/**
+ * The RingKV settings whose value may span several arguments, in addition to those with the `lines` option.
+ */
 const LISTS: ReadonlySet<string> = new Set([
   'client-output-buffer-limit',
   'latency-tracking-info-percentiles',
 ]);
 
 /**
- * Takes out of a command line what only redis-server would understand. There a flag has any case, and all
- * words up to the next flag (`--save 60 1`). One argument may hold several words (`--save "60 1"`,
- * `"--port 6380"`), flags of a table add up, and `-` reads a config from standard input.
+ * Splits a command line into `flags` that need redis-server's syntax, and the `rest` for commander. In that
+ * syntax, flag names ignore case, and a flag takes all words up to the next flag (`--save 60 1`). One
+ * argument may hold several words (`--save "60 1"`, `"--port 6380"`). Repeated flags of a multi-line setting
+ * add up, and `-` reads a config from standard input.
  */
 export function takeRedisFlags(given: readonly string[]): { flags: Record<string, string>; rest: string[] } {
   const flags: Record<string, string> = {};
@@ -35,16 +38,17 @@ export function takeRedisFlags(given: readonly string[]): { flags: Record<string
       add(flags, name, takeWords(args, name, words));
     else if (row === undefined) rest.push(arg);
     else if (between !== undefined) rest.push(`--${name}=${words.length === 1 ? words[0] : attached}`);
-    // The value of a flag of ours may look like a flag: a password, say.
+    // Take the next argument as the value even if it looks like a flag, as a password may.
     else rest.push(`--${name}`, ...args.splice(0, row.kind.allowed === YES_NO ? 0 : 1));
   }
   return { flags, rest };
 }
 
 function takeWords(args: string[], name: string, words: string[]): string[] {
-  // Only `--save` and `--sentinel` go without a value.
+  // Only `--save` and `--sentinel` may appear without a value.
   if (words.length === 0 && name !== 'save' && name !== 'sentinel') words.push(...args.splice(0, 1));
-  // The path of a config file may follow an own setting that is whole in one argument.
+  // Stop early for a RingKV setting if one argument held its whole value, or if a config file's path comes
+  // next.
   if (!isOnlyOfRedis(name) && (/^$|\s/.test(words[0]) || /\.conf$/.test(args[0]))) return words;
   while (args.length > 0 && !/^(--|-$)/.test(args[0])) words.push(args.shift()!);
   return words;

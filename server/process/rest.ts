@@ -1,20 +1,27 @@
 import type { RecordStore } from '../../storage/records/index.js';
 
 /**
- * A node rests after so many seconds in a row with fewer look-ups of keys. Probes and monitoring make some.
+ * A node counts as idle after this many consecutive seconds with fewer than `QUIET_LOOKUPS` key lookups each.
+ * Probes and monitoring cause a few lookups.
  */
 const QUIET_SECONDS = 20;
 const QUIET_LOOKUPS = 50;
-/** It gives memory back once the heap has grown by so much since it last did. */
+/**
+ * An idle node releases memory only if its heap has grown this much above its smallest size since the last
+ * release.
+ */
 const GROWN_BYTES = 128 << 20;
-/** With more in the cache a collection would take so long that peers might miss the node. */
+/**
+ * An idle node forces no garbage collection if its record cache is larger than this, because the pause could
+ * make peers suspect the node.
+ */
 const MOST_CACHED_BYTES = 32 << 20;
-/** Entries that are looked at in one turn, which takes about 10 ms. */
+/** The number of cache entries processed in one turn of the event loop, which takes about 10 ms. */
 const PACKED_AT_ONCE = 5000;
 
 interface RestHost {
   readonly store: Pick<RecordStore, 'cache' | 'cachedBytes' | 'counters' | 'rows'>;
-  /** The row cache's bound; 0: records are to stay where they are. */
+  /** Returns the size up to which the row cache may be filled. 0 means that no records are moved into it. */
   rowBytes(): number;
   heapBytes(): number;
   collect(): void;
@@ -22,8 +29,9 @@ interface RestHost {
 }
 
 /**
- * Gives memory back while nobody uses the node. Short records move into the row cache, where they take less
- * than half, and then the garbage is collected: V8 does that only while objects are made.
+ * Releases memory while the node is idle. It moves short records into the row cache, where they need less
+ * than half the space. It then forces a garbage collection, because V8 collects only while objects are being
+ * allocated.
  */
 export class Rest {
   private lookups = 0;

@@ -2,8 +2,8 @@ import { performance } from 'node:perf_hooks';
 import type { Clock, Random } from '../../cluster/environment.js';
 
 /**
- * The real clock and the real dice: the only place where the program reaches for them on behalf of the
- * protocol core.
+ * The real clock and timers. Protocol code gets time and randomness only from this file, so that the
+ * simulator can replace them.
  */
 export const systemClock: Clock = {
   now: () => Date.now(),
