@@ -14,7 +14,7 @@ import { ringStepFaults } from './ring-step-faults.js';
 import { roundFaults } from './round-faults.js';
 import { sicknessFaults } from './sickness-faults.js';
 
-/** The faults that strike at any time, by their names. */
+/** Network, process, disk and clock faults, which can strike at any time, by name. */
 export const FAULTS: ReadonlyMap<string, Fault> = byName([
   ...networkFaults,
   ...processFaults,
@@ -22,40 +22,40 @@ export const FAULTS: ReadonlyMap<string, Fault> = byName([
   ...clockFaults,
 ]);
 
-/** What is done to the ring. */
+/** Changes of the ring's membership, by name. They are injected like faults. */
 export const RING_CHANGES: ReadonlyMap<string, Fault> = byName(ringChanges);
 
-/** The other changes of the ring: its members stay. */
+/** Ring changes that keep the members: switching the sharding, and changing the number of replicas. */
 export const MODE_CHANGES: ReadonlyMap<string, Fault> = byName([modeChange, replicasChange]);
 
-/** What strikes in the middle of that: while the ring does not change it never comes. */
+/** Faults that strike during a ring change. They have no effect while the ring is stable. */
 export const RING_STEP_FAULTS: ReadonlyMap<string, Fault> = byName(ringStepFaults);
 
-/** What strikes a rack: where machines stand in none they never come. */
+/** Faults that strike a whole rack. They have no effect if the nodes have no racks. */
 export const RACK_FAULTS: ReadonlyMap<string, Fault> = byName(rackFaults);
 
-/** Those that strike the commit log. */
+/** Faults that damage the commit log. */
 export const LOG_FAULTS: ReadonlyMap<string, Fault> = byName(logFaults);
 
-/** Those that make a node slow for everybody. */
+/** Faults that make one node slow for all its peers. */
 export const SICKNESS_FAULTS: ReadonlyMap<string, Fault> = byName(sicknessFaults);
 
-/** Those that strike in the middle of a register's round: without registers they never come. */
+/** Faults that strike during a Paxos round of a register. They have no effect if no register is used. */
 export const ROUND_FAULTS: ReadonlyMap<string, Fault> = byName(roundFaults);
 
-/** Those in which a node takes slots over from their coordinators, or gives them back. */
+/** Faults that make a node take slots over from their coordinators, or give them back. */
 export const HANDOVER_FAULTS: ReadonlyMap<string, Fault> = byName(handoverFaults);
 
-/** Those that strike right after a command was forwarded. */
+/** Faults that strike right after a command was forwarded. */
 export const FORWARD_FAULTS: ReadonlyMap<string, Fault> = byName(forwardFaults);
 
-/** Those that strike the coordinator of an unsharded cluster while all other nodes are healthy. */
+/** Faults that strike the coordinator of an unsharded cluster while all other nodes are healthy. */
 export const COORDINATOR_FAULTS: ReadonlyMap<string, Fault> = byName(coordinatorFaults);
 
-/** Those that keep main threads busy. */
+/** Faults that keep the main threads of nodes busy. */
 export const BUSY_FAULTS: ReadonlyMap<string, Fault> = byName(busyFaults);
 
-/** Those that a run may have in which service is judged. */
+/** Outages for runs that check availability. Each reports itself to the `ServiceWatch`. */
 export const OUTAGE_FAULTS: ReadonlyMap<string, Fault> = byName(outageFaults);
 
 function byName(faults: readonly Fault[]): ReadonlyMap<string, Fault> {

@@ -8,7 +8,7 @@ const LONGEST_MS = 9000;
 /** Nodes that become busy together do so within this time, in ms. */
 const SPREAD_MS = 500;
 
-/** Long tasks on the main thread. They excuse no error. */
+/** Faults that block a node's main thread with a long task. Clients may wait, but must get no error. */
 export const busyFaults: readonly Fault[] = [
   { name: 'busy node', strike: (world) => occupy(world, world.random.pick(world.nodes)) },
   {

@@ -2,11 +2,11 @@ import type { SimNode } from '../world/sim-node.js';
 import type { SimWorld } from '../world/sim-world.js';
 import { type Fault, later } from './fault.js';
 
-/** A little off is within every bound; far off is beyond `max-clock-drift`. */
+/** Largest small clock offset, in ms, which the cluster must tolerate. `FAR_MS` exceeds `max-clock-drift`. */
 const LITTLE_MS = 200;
 const FAR_MS = 20_000;
 
-/** What clocks do. */
+/** Faults that skew, jump or stop a node's wall clock. */
 export const clockFaults: readonly Fault[] = [
   {
     name: 'clock a little off',
@@ -50,7 +50,7 @@ function set(world: SimWorld, node: SimNode, ms: number): void {
   if (2 * ahead.length > world.nodes.length) world.mostAheadMs = Math.max(world.mostAheadMs, ...ahead);
 }
 
-/** Its clock is set wrong, and right again some time later. */
+/** Offsets a random node's clock by `ms`, and corrects it some time later. */
 function jump(world: SimWorld, ms: number): boolean {
   const node = world.random.pick(world.nodes);
   set(world, node, ms);

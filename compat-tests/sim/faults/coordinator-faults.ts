@@ -4,11 +4,13 @@ import type { SimWorld } from '../world/sim-world.js';
 import { type Fault, later } from './fault.js';
 import { inRound } from './round-faults.js';
 
-/** A node counts as healthy when it has run undisturbed for so long, ms. */
+/** A node counts as healthy after it has run undisturbed for this long, in ms. */
 export const RECOVERS_MS = 3000;
 const DOWN_MS = 5000;
 
-/** What happens to the coordinator of an unsharded cluster in a round, while all other nodes are healthy. */
+/**
+ * Faults that strike the coordinator of an unsharded cluster during a Paxos round, if all nodes are healthy.
+ */
 export const coordinatorFaults: readonly Fault[] = [
   fault('coordinator dies', (node) => node.crash()),
   fault('coordinator loses power', (node, world) => node.crash(world.mayForget(node))),

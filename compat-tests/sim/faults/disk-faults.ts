@@ -5,7 +5,7 @@ import { type Fault, later, runningNode } from './fault.js';
 
 const OLD_BACKUP_MS = 15_000;
 
-/** What disks do, and who looks after them. */
+/** Faults that fill, slow down, corrupt or lose a disk, or restore it from a backup. */
 export const diskFaults: readonly Fault[] = [
   {
     name: 'full disk',
@@ -71,7 +71,7 @@ export const diskFaults: readonly Fault[] = [
     strike(world) {
       const node = runningNode(world);
       if (node === undefined) return false;
-      // A copy from before the last heal is older than tombstones that were forgotten meanwhile.
+      // Restore an old backup if there is one: it may predate tombstones that have since been purged.
       if (world.settings.gcGraceMs === AUTO_GRACE && node.backupAgeMs > OLD_BACKUP_MS) restore(world, node);
       if (!node.running) return true;
       world.tell(`the data folder of ${node.address} is copied`);
@@ -82,7 +82,7 @@ export const diskFaults: readonly Fault[] = [
   },
 ];
 
-/** What befalls the commit log, where nodes keep one. */
+/** Faults that damage the commit log, on nodes that have one. */
 export const logFaults: readonly Fault[] = [
   {
     name: 'rotten log',
@@ -104,9 +104,11 @@ function loser(world: SimWorld): SimNode | undefined {
 }
 
 /**
- * Not in the process in which it was copied, where votes matter: a node that does not know that it has
- * forgotten some must be started with an empty folder. Not when it is older than a grace that the operator
- * has chosen: then the node does not wait long for the replicas that know what was deleted since.
+ * Restores the node's data folder from its backup, unless the cluster promises nothing for that case:
+ * - Paxos votes matter and the backup was taken since the node's last start. The node would not notice its
+ *   lost votes, and must be started with an empty folder instead.
+ * - The backup is older than a grace period that the operator has set. The node would not wait long for the
+ *   replicas that know what was deleted since.
  */
 function restore(world: SimWorld, node: SimNode): void {
   const { gcGraceMs } = world.settings;

@@ -1,12 +1,12 @@
 import type { SimNode } from '../world/sim-node.js';
 import type { SimWorld } from '../world/sim-world.js';
 
-/** One way in which the world can be bad. */
+/** A kind of failure that the simulator can inject. */
 export interface Fault {
   readonly name: string;
   /**
-   * Begins it, and plans its end. False: it could not be now (nobody to strike, or more would be lost than is
-   * promised to be kept).
+   * Starts the fault and schedules its end. Returns false if it cannot strike, because it has no target or
+   * would lose more data than the cluster promises to survive.
    */
   strike(world: SimWorld): boolean;
 }
@@ -15,7 +15,7 @@ export function later(world: SimWorld, fromMs: number, toMs: number, run: () => 
   world.queue.after(world.random.between(fromMs, toMs) * world.faultLength, run);
 }
 
-/** A node that has something to lose: its process runs. */
+/** Returns a random node whose process is running, or undefined if there is none. */
 export function runningNode({ random, nodes }: SimWorld): SimNode | undefined {
   const running = nodes.filter((node) => node.running);
   return running.length === 0 ? undefined : random.pick(running);

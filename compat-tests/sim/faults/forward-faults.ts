@@ -6,14 +6,14 @@ import type { SimNode } from '../world/sim-node.js';
 import type { SimWorld } from '../world/sim-world.js';
 import { type Fault, later } from './fault.js';
 
-/** From the message to the misfortune, ms: less than a round trip or two. */
+/** Longest delay between a forwarded command and the fault, in ms: less than a round trip or two. */
 const SOON_MS = 2;
-/** Less than it takes to be held dead, ms. */
+/** Longest stall of the coordinator, in ms. It is too short for peers to declare the node dead. */
 const STALL_MS = 900;
 
 /**
- * What happens to a coordinator right after a command was forwarded to it, while the rest of the pipeline is
- * on its way.
+ * Faults that strike a coordinator right after a command was forwarded to it, while the rest of the pipeline
+ * is still in transit.
  */
 export const forwardFaults: readonly Fault[] = [
   {

@@ -1,10 +1,16 @@
 import { type Fault, runningNode } from './fault.js';
 
-/** So soon after a handover has begun its node is struck, ms at most: in one of its steps. */
+/**
+ * Longest delay between the start of a handover and the fault, in ms, so that the fault interrupts the
+ * handover.
+ */
 const MIDDLE_MS = 10;
 const STANDS_STILL_MS = 2000;
 
-/** Handovers whatever the traffic is: simulated clients are too few to bring many about. */
+/**
+ * Faults that force a handover, and may then crash or freeze its node. Simulated clients cause too little
+ * traffic to trigger many handovers.
+ */
 export const handoverFaults: readonly Fault[] = (['', 'dies', 'stands still'] as const).map((then) => ({
   name: then === '' ? 'handover' : `handover whose node ${then}`,
   strike(world) {
@@ -14,7 +20,7 @@ export const handoverFaults: readonly Fault[] = (['', 'dies', 'stands still'] as
     const { instance } = node;
     const { handover } = instance.assembly.followTraffic;
     world.tell(`${node.address} is to ${handover.isAnnounced ? 'give back' : 'take over'} slots`);
-    // As its own process does it, which may stand still.
+    // Start the handover inside the node's process, so that it waits if the process is frozen.
     node.serve(
       (_, __, served) => {
         served({ failure: null, dots: [], sights: [] });

@@ -7,7 +7,7 @@ const SHORTEST_MS = 200;
 const LONGEST_MS = 12_000;
 const FLAPS = 6;
 
-/** What wires do. */
+/** Faults that cut, reset or slow down connections, or lose, delay and duplicate messages. */
 export const networkFaults: readonly Fault[] = [
   {
     name: 'partition',

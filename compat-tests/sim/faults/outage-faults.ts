@@ -7,13 +7,17 @@ import { inRound } from './round-faults.js';
 const SHORTEST_MS = 50;
 const LONGEST_MS = 9000;
 const LOOK_MS = 100;
-/** An outage is over when all nodes have seen each other for so long with none of them busy, in ms. */
+/**
+ * An outage ends after all nodes have seen each other for this long, in ms, not counting time in which a node
+ * is busy.
+ */
 const REJOINED_MS = 500;
 
 type Harm = (node: SimNode, world: SimWorld) => void;
 
 /**
- * Faults that tell the `ServiceWatch` whose clients may get errors. One outage ends before the next begins.
+ * Faults that tell the `ServiceWatch` which nodes' clients may get errors. One outage ends before the next
+ * begins.
  */
 export const outageFaults: readonly Fault[] = [
   outage('minority dies', (node) => node.crash()),
@@ -24,7 +28,10 @@ export const outageFaults: readonly Fault[] = [
   outage('all are cut off', isolate, ({ nodes }) => [...nodes]),
 ];
 
-/** It strikes at once, or a proposer or an acceptor in the middle of a round. */
+/**
+ * Creates an outage fault. It strikes either at once, or during a Paxos round with the proposer or an
+ * acceptor as its first victim.
+ */
 function outage(name: string, harm: Harm, victimsOf: typeof minorityWith = minorityWith): Fault {
   const begin = (world: SimWorld, first: SimNode): void => {
     if (!mayBegin(world) || !world.nodes.includes(first)) return;
@@ -60,7 +67,10 @@ function isHealthy({ whole, nodes }: SimWorld): boolean {
   return whole && nodes.every(({ instance }) => instance!.assembly.voteRecovery.complete);
 }
 
-/** How many nodes every key can do without, on both sides of a ring change. */
+/**
+ * Returns how many nodes may fail while every key keeps a majority, both before and after a running ring
+ * change.
+ */
 function spare({ rings, settings }: SimWorld): number {
   const { current, other } = rings.latest!;
   const replicas = Math.min(settings.replicas, current.length, (other ?? current).length);

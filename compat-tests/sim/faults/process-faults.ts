@@ -3,7 +3,7 @@ import { type Fault, later, runningNode } from './fault.js';
 const DOWN_AT_LEAST_MS = 50;
 const DOWN_AT_MOST_MS = 12_000;
 
-/** What processes and the machines under them do. */
+/** Faults that crash, stop or pause processes, or cut the power of their machines. */
 export const processFaults: readonly Fault[] = [
   {
     name: 'crash',

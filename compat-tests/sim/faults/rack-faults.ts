@@ -6,18 +6,18 @@ import type { SimNode } from '../world/sim-node.js';
 import type { SimWorld } from '../world/sim-world.js';
 import { type Fault, later } from './fault.js';
 
-/** Power and switch of a rack are seen to within this, ms; its machines then start one by one. */
+/** Shortest time for which a lost rack stays down, in ms. Its machines then start one by one. */
 const DARK_AT_LEAST_MS = 500;
 const DARK_AT_MOST_MS = 8000;
 const STARTS_WITHIN_MS = 2000;
 
-/** What machines that stand together suffer together. */
+/** Faults that strike all machines of a rack together. */
 export const rackFaults: readonly Fault[] = [
   {
     name: 'rack lost',
     /**
-     * Everything in one rack dies in one moment and keeps its disks, where there are racks enough for every
-     * replica of a key to be in one of its own.
+     * Crashes all nodes of one rack at once; their disks survive. It strikes only if there are enough racks
+     * to place each replica of a key in a different one.
      */
     strike(world) {
       const { random, rings, settings, nodes } = world;
@@ -44,7 +44,9 @@ function startsAgain(world: SimWorld, node: SimNode): void {
   later(world, 0, STARTS_WITHIN_MS, () => node.start());
 }
 
-/** So that a rack that is lost costs no key more than one of its replicas, hence no quorum. */
+/**
+ * Checks that the rack holds at most one replica of any slot, so that its loss costs no key more than one.
+ */
 function holdsOneReplica(
   { settings, checker }: SimWorld,
   members: readonly Member[],

@@ -1,7 +1,7 @@
 import type { Plan } from '../simulation.js';
 import type { SimRandom } from '../world/sim-random.js';
 
-/** Most leave out N = 1, with which no disk may be lost. */
+/** Sets of replica counts (N) between which a seed may switch. Most omit N = 1, which allows no disk loss. */
 const REPLICA_COUNTS = [
   [3, 5],
   [3, 4, 5],
@@ -10,7 +10,10 @@ const REPLICA_COUNTS = [
   [1, 2, 3, 5],
 ];
 
-/** Only in a sharded cluster does a change of N move data, so half of the seeds with steps begin sharded. */
+/**
+ * Adds changes of the replica count to a plan. They move data only in a sharded cluster, so half of the plans
+ * with step clients start sharded.
+ */
 export function withReplicaChanges(plan: Plan, random: SimRandom): Plan {
   const { troubles, steps, ringChanges } = plan;
   const changes = Array.from({ length: 1 + troubles!.faults.length / 3 }, () => 'replicas changed');

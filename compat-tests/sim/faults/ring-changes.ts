@@ -4,12 +4,12 @@ import type { SimNode } from '../world/sim-node.js';
 import type { SimWorld } from '../world/sim-world.js';
 import { type Fault, later, runningNode } from './fault.js';
 
-/** Machines there are at most. */
+/** No node joins once the simulation has this many machines. */
 const MOST_MEMBERS = 8;
 const NEW_MACHINE_MS = 10_000;
 const WEIGHTS = [1, 2, 3];
 
-/** What operators want of the ring. It is no fault of theirs that it comes at bad times. */
+/** Membership and weight changes that the simulated operator requests. They are injected like faults. */
 export const ringChanges: readonly Fault[] = [
   { name: 'node joins', strike: joins },
   { name: 'node leaves', strike: leaves },
@@ -56,7 +56,7 @@ export const ringChanges: readonly Fault[] = [
   },
 ];
 
-/** The operator asks one node, once, to shard the cluster or to unshard it. */
+/** The operator asks one node, once, to switch the cluster between sharded and unsharded. */
 export const modeChange: Fault = {
   name: 'mode changed',
   strike(world) {
@@ -86,7 +86,10 @@ export const replicasChange: Fault = {
   },
 };
 
-/** Where N changes, an unsharded cluster grows only as far as it stays unsharded. */
+/**
+ * Returns the most members that the ring may have. In runs that change the replica count, an unsharded
+ * cluster grows only as far as it can stay unsharded.
+ */
 function mostMembers({ rings, settings, replicaCounts, mostMembers }: SimWorld): number {
   const ring = rings.latest!;
   if (replicaCounts.length === 0 || !ring.unsharded) return mostMembers;
@@ -101,7 +104,10 @@ function joins(world: SimWorld): boolean {
   return true;
 }
 
-/** The most members that the ring may come to have by what has happened so far. */
+/**
+ * Returns an upper bound on the ring's future size: all members before and after the running change, plus
+ * machines that have yet to join.
+ */
 function seats({ nodes, rings }: SimWorld): number {
   const { current, other } = rings.latest!;
   const names = [...current, ...(other ?? [])].map(({ name }) => name);
@@ -116,7 +122,10 @@ function leaves(world: SimWorld): boolean {
   return true;
 }
 
-/** A machine that runs is gone for good, as far as that is borne. */
+/**
+ * Destroys a running machine permanently and returns it. Returns undefined if the cluster cannot tolerate
+ * that.
+ */
 function lose(world: SimWorld): SimNode | undefined {
   if (!world.founded) return undefined;
   const node = settled(world).find((one) => one.running && canDecideWithout(world, one));
@@ -127,8 +136,8 @@ function lose(world: SimWorld): SimNode | undefined {
 }
 
 /**
- * Most of those who vote on the ring, now and when the present change is done, are left: else nothing could
- * be done about the loss.
+ * Returns true if a majority of the ring's voters remains without `node`, both before and after the running
+ * change. Otherwise the cluster could not decide to remove or replace the node.
  */
 function canDecideWithout({ nodes, rings }: SimWorld, node: SimNode): boolean {
   const { current, other } = rings.latest!;
@@ -138,7 +147,7 @@ function canDecideWithout({ nodes, rings }: SimWorld, node: SimNode): boolean {
   );
 }
 
-/** Members of whom nothing is wanted, in no order. */
+/** Returns the ring members for which the operator has no pending request, in random order. */
 function settled({ nodes, rings, operator, random }: SimWorld): SimNode[] {
   const names = rings.latest!.current.map(({ name }) => name);
   const those = nodes.filter((node) => names.includes(node.address) && !operator.isConcernedWith(node));

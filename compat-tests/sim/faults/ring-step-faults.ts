@@ -5,15 +5,18 @@ import type { SimWorld } from '../world/sim-world.js';
 import { type Fault, later } from './fault.js';
 
 const PHASES: readonly Phase[] = ['copying', 'joint', 'sealed', 'clearing', 'stable'];
-/** From the step to the misfortune, ms: before all have heard of it, or well into what it asks of them. */
+/**
+ * Longest short delay between a ring transition and the fault, in ms, so that it strikes before all nodes
+ * know. With `LATER_MS` it strikes during the work of the new phase.
+ */
 const SOON_MS = 5;
 const LATER_MS = 2000;
 const DOWN_MS = 12_000;
-/** A node that misses steps is let in again after so long at the latest, ms. */
+/** Longest isolation of a node that is meant to miss ring transitions, in ms. */
 const MISSING_MS = 40_000;
 const SLOW_DISK_MS = 3000;
 
-/** What happens in the very middle of a change of the ring. */
+/** Faults that strike during a ring change. */
 export const ringStepFaults: readonly Fault[] = [
   {
     name: 'crash in a step of the ring',
@@ -43,7 +46,7 @@ export const ringStepFaults: readonly Fault[] = [
       inStep(world, (ring, seer) => {
         const side = victims(world, ring, seer);
         const others = world.nodes.filter((node) => !side.includes(node));
-        // One that still hears both sides, and can carry what the others do not tell each other.
+        // Optionally keep one node connected to both sides, so that it can relay between them.
         const spared = world.random.chance(0.5) ? world.random.pick(world.nodes) : undefined;
         cut(world, side, others, spared, (mend) => later(world, 200, DOWN_MS, mend));
       }),
@@ -64,7 +67,7 @@ export const ringStepFaults: readonly Fault[] = [
           const over = (): void => {
             if (!rings.listeners.delete(listener)) return;
             mend();
-            // Seed 8411644: the disk became slow when all was to be well.
+            // Do not slow the disk after faults have ended (seed 8411644).
             if (random.chance(0.5) && !world.calm) takeTimeToLearn(world, node);
           };
           const listener: RingListener = ({ epoch }) => {
@@ -87,8 +90,8 @@ export const ringStepFaults: readonly Fault[] = [
 ];
 
 /**
- * It hears at once what it has missed, but its disk is in no haste to keep it: until then it lives in the
- * past.
+ * Slows the node's disk. The node learns the missed ring states at once, but uses its old ring until they are
+ * stored.
  */
 function takeTimeToLearn(world: SimWorld, node: SimNode): void {
   node.disk.slowMs = SLOW_DISK_MS;
@@ -97,7 +100,10 @@ function takeTimeToLearn(world: SimWorld, node: SimNode): void {
   });
 }
 
-/** Waits until a node has taken the next step into some phase, and strikes soon after. */
+/**
+ * Waits until a node adopts a new ring state in a randomly chosen phase, and calls `strike` soon after.
+ * `seer` is that node.
+ */
 function inStep(world: SimWorld, strike: (ring: RingState, seer: SimNode) => void): boolean {
   const { random, rings, queue } = world;
   const phase = random.pick(PHASES);
@@ -115,7 +121,10 @@ function inStep(world: SimWorld, strike: (ring: RingState, seer: SimNode) => voi
   return true;
 }
 
-/** One or two of those whom the change is about, or who drive it, or any. */
+/**
+ * Picks one or two nodes to strike: the first to adopt the ring state (`seer`), the first member, a joining
+ * or leaving node, or any node.
+ */
 function victims({ random, nodes }: SimWorld, ring: RingState, seer: SimNode): SimNode[] {
   const { current, other } = ring;
   const at = (names: readonly string[]): SimNode[] => nodes.filter(({ address }) => names.includes(address));
@@ -133,7 +142,10 @@ function victims({ random, nodes }: SimWorld, ring: RingState, seer: SimNode): S
   return first === second || random.chance(0.7) ? [first] : [first, second];
 }
 
-/** Nothing gets from one side to the other, but by way of who is spared; `plan` says when that is over. */
+/**
+ * Cuts the network between two groups of nodes, except for the links of `spared`. `plan` gets the function
+ * that repairs the cut, and schedules it.
+ */
 function cut(
   world: SimWorld,
   side: readonly SimNode[],

@@ -5,16 +5,16 @@ import type { SimNode } from '../world/sim-node.js';
 import type { SimWorld } from '../world/sim-world.js';
 import { type Fault, later } from './fault.js';
 
-/** The messages of a register's round, in their order: those of the proposer, and those to it. */
+/** The message types that a proposer sends in a Paxos round, in order. `TO_PROPOSER` has the answers. */
 const FROM_PROPOSER: readonly number[] = [Message.Prepare, Message.Accept];
 const TO_PROPOSER: readonly number[] = [Message.Promise, Message.Accepted];
-/** From the message to the misfortune, ms. */
+/** Longest delay between the triggering message and the fault, in ms. */
 const SOON_MS = 4;
 const DOWN_MS = 10_000;
 
 /**
- * What happens in the very middle of a register's round, or one thing just after the other, where chance
- * alone would seldom strike.
+ * Faults timed to strike during a register's Paxos round, and fault sequences that would rarely occur by
+ * chance.
  */
 export const roundFaults: readonly Fault[] = [
   {
@@ -80,7 +80,8 @@ export const roundFaults: readonly Fault[] = [
       later(world, 1500, 4000, () => {
         mend(world, [missing], [loser, ...others]);
         if (world.calm || !loser.running || !world.mayForget(loser, 'disk')) return;
-        // Or all records on it, which it finds out one by one, while it remembers its votes.
+        // Alternatively damage all its records. The node then keeps its votes, and finds the damage record by
+        // record.
         const isLost = random.chance(0.5);
         world.tell(`${loser.address} has lost its disk${isLost ? '' : ': every record on it is damaged'}`);
         if (!isLost) loser.rot(1);
@@ -107,17 +108,14 @@ function die(world: SimWorld, node: SimNode, withMachine: boolean): void {
   later(world, 50, DOWN_MS, () => node.start());
 }
 
-/**
- * Waits for the next message of some round, of a kind that chance decides, and strikes soon after it has
- * come.
- */
+/** Waits for the next Paxos message of a randomly chosen type, and calls `strike` soon after it arrives. */
 export function inRound(
   world: SimWorld,
   strike: (round: { readonly proposer: SimNode; readonly acceptor: SimNode }) => void,
 ): boolean {
   const { random, watchers, queue } = world;
   const type = random.pick([...FROM_PROPOSER, ...TO_PROPOSER]);
-  // The last messages of one that has left may still be on their way.
+  // Include retired machines, because their last messages may still be in transit.
   const machines = (): SimNode[] => [...world.nodes, ...world.gone];
   const nodeAt = (address: string): SimNode => machines().find((node) => node.address === address)!;
   const watch: NetworkObserver = (from, to, parcel) => {
@@ -133,7 +131,7 @@ export function inRound(
   return true;
 }
 
-/** Whether one of the frame's messages is of this type. */
+/** Returns true if the frame contains a message of this type. */
 function carries(frame: Buffer, type: number): boolean {
   for (let at = 0; at < frame.length; at += LENGTH_BYTES + frame.readUInt32BE(at))
     if (frame[at + LENGTH_BYTES] === type) return true;

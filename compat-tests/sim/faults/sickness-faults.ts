@@ -3,7 +3,7 @@ import { type Fault, later } from './fault.js';
 const SHORTEST_MS = 1000;
 const LONGEST_MS = 30_000;
 
-/** What leaves a node neither up nor down. */
+/** Faults that leave a node running but degraded: packet loss and CPU starvation. */
 export const sicknessFaults: readonly Fault[] = [
   {
     name: 'lossy node',

@@ -29,7 +29,9 @@ const TOLD: ReadonlySet<number> = new Set([
   Message.TombstoneAnswer,
 ]);
 
-/** Commands and hints are numbered apart from shipments and reads. */
+/**
+ * Prefixes for message types with their own sequence of request numbers, to tell them from writes and reads.
+ */
 const SERIES: ReadonlyMap<number, string> = new Map<number, string>([
   [Message.Forward, 'command '],
   [Message.ForwardReply, 'command '],
@@ -39,29 +41,32 @@ const SERIES: ReadonlyMap<number, string> = new Map<number, string>([
   [Message.TombstoneAnswer, 'tombstone '],
 ]);
 
-/** A message in words, and the keys it is about as far as they are known. */
+/** A readable description of a message, and the keys that it concerns, as far as they are known. */
 export interface Described {
   readonly text: string;
   readonly keys: readonly string[];
 }
 
-/** Of a forwarded request; of one of the server's commands all words, among which its keys are. */
+/**
+ * Returns the keys of a forwarded simulator request. For a server command it returns all arguments, which
+ * include the keys.
+ */
 function keysIn(payload: string): string[] {
   return payload.startsWith('{') ? (JSON.parse(payload) as { keys: string[] }).keys : unpackStrings(payload)!;
 }
 
 /**
- * Says messages and records in words. Readings of clocks become small numbers, in the order they are first
- * met.
+ * Describes messages and records as text. Clock readings are replaced by small numbers, in order of first
+ * appearance.
  */
 export class Describer {
   private readonly writers = new WriterTable();
   private readonly reader = new FrameReader();
   private readonly readings = new Map<number, number>();
-  /** Which keys a request or a shipment was about: its answer does not say. */
+  /** The keys of each request seen, because its answer does not repeat them. */
   private readonly keysOf = new Map<string, string[]>();
 
-  /** One for each message of a frame that is about records or commands. */
+  /** Describes each message in the frame that concerns records or commands. */
   frame(from: string, to: string, bytes: Buffer): Described[] {
     const told: Described[] = [];
     for (let at = 0; at < bytes.length; ) {
@@ -154,7 +159,7 @@ export class Describer {
         return { text: `${id} ${keys.map((key, i) => `${key} ${verdicts[i] === 1 ? 'yes' : 'no'}`)}`, keys };
       }
       case Message.Forward: {
-        // When it was sent, and its budget.
+        // Skip the send time and the time budget.
         body.u32();
         body.u32();
         const keys = keysIn(body.latin1());
@@ -192,7 +197,7 @@ export class Describer {
     return record === CORRUPT ? `${key} damaged` : `${key} = ${this.sight(sightOf(record, this.writers))}`;
   }
 
-  /** `n2.0/5`: node 2 in its incarnation 0, fifth reading met. */
+  /** Formats a dot. `n2.0/5` means node 2, incarnation 0, and the fifth distinct clock reading seen. */
   private dot(writer: string, hlc: number): string {
     if (!this.readings.has(hlc)) this.readings.set(hlc, this.readings.size + 1);
     const [id, incarnation] = writer.split('-');

@@ -17,14 +17,14 @@ interface Travelling {
 }
 
 /**
- * Many nodes that do nothing but gossip and listen for each other: the very core, without transport and
- * storage. Everybody is linked with everybody; each message and each heartbeat is lost by chance, and none is
- * repeated (over TCP it would come late instead). Messages travel within the tick in which they are sent.
+ * Simulates many nodes that run only gossip and failure detection, without transport or storage. All nodes
+ * are linked. Each message and heartbeat may be lost at random and is not resent, whereas TCP would deliver
+ * it late. Messages arrive within the tick in which they are sent.
  */
 export class GossipWorld {
   now = WORLD_BEGINS;
   readonly nodes: Gossip[];
-  /** How often a node stopped using one that lives, and held down one that lives. */
+  /** Number of times that a node stopped using a live peer. `falseDowns` counts live peers declared down. */
   falseSuspicions = 0;
   falseDowns = 0;
   readonly random: SimRandom;
@@ -32,11 +32,11 @@ export class GossipWorld {
   private readonly count: number;
   private readonly alive: Uint8Array;
   private readonly muted: Uint8Array;
-  /** Per sender: heartbeats, which go to everybody. */
+  /** Number of heartbeats that each node has sent. Every heartbeat goes to all nodes. */
   private readonly beats: Float64Array;
   /**
-   * Per receiver and sender: messages that came, less heartbeats that did not. With `beats` the signs of
-   * life.
+   * For each receiver and sender, messages received minus heartbeats lost. Adding `beats` gives the signs of
+   * life that the receiver has seen.
    */
   private readonly beyondBeats: Int32Array;
   private readonly losses: Losses;
@@ -47,9 +47,9 @@ export class GossipWorld {
   constructor(
     seed: number | string,
     count: number,
-    /** Of each message and each heartbeat. */
+    /** Probability that a message or heartbeat is lost. */
     loss: number,
-    /** The first so many are the ring; the others are there, and no members. */
+    /** Number of nodes, from the first, that are ring members. The rest run but are not members. */
     members = count,
   ) {
     this.random = new SimRandom(seed);
@@ -66,12 +66,12 @@ export class GossipWorld {
     this.linkAll();
   }
 
-  /** It falls silent. */
+  /** Stops a node without notifying its peers. */
   kill(node: PeerId): void {
     this.alive[node] = 0;
   }
 
-  /** Nothing but its heartbeats gets through, in either direction. */
+  /** Drops all gossip messages to and from a node. Heartbeats still get through. */
   mute(node: PeerId): void {
     this.muted[node] = 1;
   }
@@ -80,7 +80,10 @@ export class GossipWorld {
     for (const end = this.now + ms; this.now < end; ) this.tick();
   }
 
-  /** ms until it holds; infinite when it does not in time. */
+  /**
+   * Runs until the condition holds, and returns the elapsed ms. Returns `Infinity` if it does not hold in
+   * time.
+   */
   timeUntil(holds: () => boolean, withinMs: number): number {
     const begin = this.now;
     while (!holds()) {
@@ -90,12 +93,12 @@ export class GossipWorld {
     return this.now - begin;
   }
 
-  /** Living nodes except one. */
+  /** Returns all live nodes except `than`. */
   others(than: PeerId): Gossip[] {
     return this.nodes.filter((_, node) => node !== than && this.alive[node] === 1);
   }
 
-  /** These are the ring from now on, as far as this node knows. */
+  /** Sets one node's view of the ring's members. */
   tellRing(node: PeerId, members: readonly PeerId[]): void {
     const gossip = this.nodes[node];
     const before = gossip.table.members;
@@ -138,7 +141,7 @@ export class GossipWorld {
     return gossip;
   }
 
-  /** The nodes have been together for long: all are linked, and all know all. */
+  /** Links all nodes and gives each the state of all others, as in a cluster that has run for a long time. */
   private linkAll(): void {
     const states = this.nodes.map(({ table }, node) => table.state(node));
     for (const node of this.nodes) {
@@ -186,11 +189,12 @@ export class GossipWorld {
 }
 
 /**
- * Which of many are lost, each by the same chance: told by the gaps between the lost, which costs a random
- * number per loss instead of one each. A simulated day has more heartbeats than the generator has numbers.
+ * Decides which messages are lost, each with the same probability. It draws the gaps between losses, which
+ * costs one random number per loss instead of one per message. A simulated day has more heartbeats than the
+ * generator's period.
  */
 class Losses {
-  /** So many come through before the next is lost. */
+  /** Number of messages that get through before the next loss. */
   private untilNext: number;
   private readonly logOfSuccess: number;
 
@@ -202,12 +206,15 @@ class Losses {
     this.untilNext = this.gap();
   }
 
-  /** The first lost one of the next `count`, from 0; `count` or more: none is. */
+  /**
+   * Returns the index of the first lost message among the next `count`. A result of `count` or more means
+   * none.
+   */
   first(count: number): number {
     return this.next(-1, count);
   }
 
-  /** The one lost after `at` of `count`; `count` or more: none is. */
+  /** Returns the index of the next lost message after index `at`. A result of `count` or more means none. */
   next(at: number, count: number): number {
     const lost = at + 1 + this.untilNext;
     if (lost < count) this.untilNext = this.gap();
@@ -215,7 +222,9 @@ class Losses {
     return lost;
   }
 
-  /** Geometric, by inversion. */
+  /**
+   * Draws the number of messages before the next loss from a geometric distribution, by inverse transform.
+   */
   private gap(): number {
     return Math.floor(Math.log(1 - this.random.next()) / this.logOfSuccess);
   }

@@ -1,24 +1,29 @@
 import type { StorageEngine, WriteBatch } from '../../../storage/engine/engine.js';
 
-/** What a heavy command costs a node, each time, in whole ms. */
+/** The simulated CPU time that a heavy value costs a node at each stage, in whole ms. */
 export interface Costs {
-  /** To run the command. */
+  /** Time to run the command, in ms. */
   readonly run: number;
-  /** To read a message that carries its value: a forward, a proposal, a copy. */
+  /** Time to read a message that carries the value, such as a forwarded command or a proposal, in ms. */
   readonly receive: number;
-  /** To write a row that holds its value: when it accepts a proposal, and when it applies one. */
+  /**
+   * Time to write a row that holds the value, in ms. It applies both on accepting and on applying a proposal.
+   */
   readonly store: number;
 }
 
 const MARK = '<heavy ';
 const COSTS = /<heavy (?<run>\d+) (?<receive>\d+) (?<store>\d+)>/;
 
-/** A short value that stands for a huge one. Its costs fall on whichever node handles it. */
+/**
+ * Returns a short value that stands for a huge one. It encodes the CPU time that each node spends handling
+ * it.
+ */
 export function heavyValue({ run, receive, store }: Costs): string {
   return `${MARK}${run} ${receive} ${store}>`;
 }
 
-/** Charges one process for the heavy values that it handles. */
+/** Makes one process spend simulated CPU time on the heavy values that it handles. */
 export class HeavyWork {
   constructor(private readonly spend: (ms: number, what: string) => void) {}
 

@@ -1,18 +1,18 @@
 /**
- * How many machines may forget what they once said was safe (a lost disk, a log cut at its last sync, an old
- * backup) between two moments at which every replica has everything: fewer than the copies an acknowledged
- * write has. Beyond that nothing is promised.
+ * Limits how many machines may lose acknowledged data (by a lost disk, an unsynced log or an old backup)
+ * between two full repairs. The limit must be below the number of copies of an acknowledged write; beyond
+ * that the cluster guarantees nothing.
  */
 export class LossBudget {
   private readonly forgetful = new Set<string>();
   private isWhole = true;
 
-  /** `most` machines. */
+  /** `most` is the number of machines that may lose data between two full repairs. */
   constructor(private most: number) {}
 
   /**
-   * Takes note of one that is about to forget, and to go on, unless it is gone for good. False: that would be
-   * one too many.
+   * Records that a machine is about to lose data. `goesOn` is false if it never returns. Returns false, and
+   * records nothing, if the limit would be exceeded.
    */
   take(address: string, goesOn: boolean): boolean {
     if (!this.forgetful.has(address) && this.forgetful.size >= this.most) return false;
@@ -21,12 +21,12 @@ export class LossBudget {
     return true;
   }
 
-  /** Nobody who answers has forgotten anything. */
+  /** True if no machine that remains in the cluster has lost data since the last renewal. */
   get whole(): boolean {
     return this.isWhole;
   }
 
-  /** Every replica has everything again. */
+  /** Resets the budget, after every replica has been fully repaired. */
   renew(most = this.most): void {
     this.most = most;
     this.forgetful.clear();

@@ -7,7 +7,7 @@ import type { WishFor } from './wish.js';
 
 export type Wish = WishFor<SimNode>;
 
-/** What the operator sees of the world, and does to it. */
+/** The part of the simulated world that the operator observes and controls. */
 interface Site {
   readonly queue: EventQueue;
   readonly random: SimRandom;
@@ -19,15 +19,17 @@ interface Site {
   tell(text: string): void;
 }
 
-/** From one look at the cluster to the next, ms. */
+/** Shortest interval between the operator's checks of the cluster, in ms. */
 const LOOK_FROM_MS = 500;
 const LOOK_TO_MS = 4000;
-/** A change of which nothing is seen for so long is taken back, ms. */
+/** The operator rolls back a ring change whose epoch has not advanced for this long, in ms. */
 const STUCK_MS = 40_000;
-/** A change is only taken back if that can be done at once. */
+/** The operator abandons a requested rollback after this long, in ms. */
 const BACK_WITHIN_MS = 5000;
 
-/** Another N is asked for so long, ms. It may be one that the cluster cannot have. */
+/**
+ * The operator abandons a change of the replica count after this long, in ms, because it may be impossible.
+ */
 const REPLICAS_WITHIN_MS = 10_000;
 
 const RETURNS_MS = 10_000;
@@ -37,7 +39,7 @@ interface Task {
   readonly since: number;
 }
 
-/** Wants machines to join and to leave, and asks some node for it again and again until it has come true. */
+/** A simulated operator. It repeats each requested ring change until the change is complete or abandoned. */
 export class Operator {
   private tasks: Task[] = [];
   private looks = false;
@@ -46,12 +48,12 @@ export class Operator {
 
   constructor(private readonly world: Site) {}
 
-  /** Everything has come true. */
+  /** True if no requested change is pending. */
   get idle(): boolean {
     return this.tasks.length === 0;
   }
 
-  /** What has not come true yet, in words. */
+  /** Descriptions of the pending changes. */
   get wishes(): readonly string[] {
     return this.tasks.map(({ wish }) => wishText(wish));
   }
@@ -63,13 +65,13 @@ export class Operator {
     this.look();
   }
 
-  /** Members there would be if everything came true. */
+  /** Number of members that the ring will have once all pending changes are complete. */
   get members(): number {
     const going = this.tasks.filter(({ wish }) => wish.what === 'leave');
     return this.world.nodes.length - going.length;
   }
 
-  /** Something is wanted of it. */
+  /** Returns true if a pending change involves this node. */
   isConcernedWith(node: SimNode): boolean {
     return this.tasks.some(
       ({ wish }) => ('node' in wish && wish.node === node) || (wish.what === 'replace' && wish.by === node),
@@ -106,13 +108,16 @@ export class Operator {
     const spare = this.spare(ring);
     let leaving = 0;
     for (const { wish } of open) {
-      // Nobody takes members away before there are enough others.
+      // Do not let a member leave until enough others remain.
       if (wish.what === 'leave' && ++leaving > spare) continue;
       if (wish.what !== 'remove' || spare >= 0) this.ask(wish);
     }
   }
 
-  /** Members that run, more than there have to be, when all that has begun is done. */
+  /**
+   * Returns by how many the remaining members will exceed `leastMembers` once the running change is complete.
+   * Returns 0 in the `joint`, `sealed` and `clearing` phases.
+   */
   private spare({ phase, current, other }: RingState): number {
     const { nodes, leastMembers } = this.world;
     if (phase !== 'stable' && phase !== 'copying') return 0;
@@ -159,8 +164,8 @@ export class Operator {
   }
 
   /**
-   * A machine that joins, or takes the place of another, asks for it itself. After a change that was taken
-   * back it has to begin anew; if those that it was told of have gone meanwhile, it is told of others.
+   * Starts a machine that joins or replaces another; it requests the change itself. After a rollback it
+   * starts with an empty disk. If all its seeds have left, it gets new ones.
    */
   private begin(node: SimNode): void {
     if (node.takenOut && !node.running) node.loseDisk();

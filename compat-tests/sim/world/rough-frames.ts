@@ -2,23 +2,23 @@ import { LENGTH_BYTES } from '../../../cluster/rpc/frame-writer.js';
 import { Message } from '../../../cluster/rpc/messages.js';
 import type { SimRandom } from './sim-random.js';
 
-/** What becomes of single messages on their way: chances, 0 to 1. */
+/** Probabilities of faults for individual messages, each from 0 to 1. */
 export interface Roughness {
-  /** It never comes. */
+  /** Probability that a message is lost. */
   readonly lose: number;
-  /** It comes a second time, later. */
+  /** Probability that a message arrives a second time, later. */
   readonly twice: number;
-  /** It comes later than what was sent after it. */
+  /** Probability that a message is delayed, so that later ones can overtake it. */
   readonly late: number;
 }
 
 /**
- * A forwarded command runs when it comes: twice would be two commands. TCP promises at most once, and nothing
- * in the protocol sends it again, so it is the one message that may rely on it.
+ * Message types that are never duplicated. A duplicate of a forwarded command would run twice; it is the only
+ * message that may rely on TCP's at-most-once delivery.
  */
 const NEVER_TWICE: ReadonlySet<number> = new Set([Message.Forward]);
 
-/** Each with its length before it. */
+/** Yields the messages of a frame, each with its length prefix. */
 export function* messagesOf(frame: Buffer): Generator<Buffer> {
   for (let at = 0, end = 0; at < frame.length; at = end) {
     end = at + LENGTH_BYTES + frame.readUInt32BE(at);
@@ -26,7 +26,10 @@ export function* messagesOf(frame: Buffer): Generator<Buffer> {
   }
 }
 
-/** Takes some messages out of a frame; `stray` gets each that is to come out of its order, or once more. */
+/**
+ * Returns the frame without its lost and delayed messages. `stray` gets each message to be delivered late or
+ * a second time.
+ */
 export function roughen(
   frame: Buffer,
   { lose, twice, late }: Roughness,

@@ -1,15 +1,15 @@
-/** What its operator says of a machine when he sets it up. */
+/** The configuration that the operator gives one machine. */
 export interface Setup {
   readonly seeds: readonly string[];
-  /** '': none. */
+  /** The machine's rack, or '' for none. */
   readonly rack: string;
-  /** The version of RingKV that it tells others; undefined: one that tells none. */
+  /** The RingKV version that the node announces to its peers. If undefined, it announces none. */
   readonly release?: string;
-  /** The highest cluster level that its build supports; undefined: it runs this build. */
+  /** The highest cluster level that the node's build supports. If undefined, it runs the current build. */
   readonly supportedLevel?: number | undefined;
-  /** The setting; undefined: that of the founders. */
+  /** The node's `replicas` setting. If undefined, it uses that of the cluster's initial nodes. */
   readonly replicas?: number | undefined;
   readonly weight: number;
-  /** The address of the dead node whose place it takes; '': none. */
+  /** The address of the dead node that this one replaces, or '' for none. */
   readonly replaces: string;
 }

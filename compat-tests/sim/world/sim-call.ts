@@ -29,8 +29,8 @@ import { type Step, takeStep } from '../linearizability/step.js';
 type FullAnswer = Required<Omit<Answer, 'connection'>>;
 
 /**
- * What a client may ask for. `flush`, `scan` and `size` are about the whole keyspace, the others about their
- * keys.
+ * The kinds of request that a simulated client can send. `flush`, `scan` and `size` apply to the whole
+ * keyspace, and the others to the request's keys.
  */
 export type RequestKind =
   | 'get'
@@ -49,66 +49,69 @@ export type RequestKind =
   | 'scan'
   | 'size';
 
-/** What a simulated client asks for; as JSON it goes to the coordinator. */
+/** A simulated client's request. It is forwarded to the coordinator as JSON. */
 export interface Request {
   readonly kind: RequestKind;
-  /** All in one slot when there are several. */
+  /** The request's keys. They must all be in one slot. */
   readonly keys: readonly string[];
-  /** Of a `get`; by default 0. */
+  /** The database that a `get` reads. The default is 0. */
   readonly db?: number;
   readonly value: string;
   readonly level: Level;
-  /** Of an `expiring` value, ms. */
+  /** Time to live for an `expiring` request, in ms. */
   readonly ttlMs?: number;
-  /** What the client has seen of the key that it wants to `put` or to `forget`; undefined: nothing. */
+  /**
+   * For `put` and `forget`, the client's last read of the key, used as causal context. Undefined if it has
+   * read nothing.
+   */
   readonly seen?: Sight;
-  /** Where a `scan` begins. */
+  /** The cursor at which a `scan` starts. */
   readonly cursor?: number;
-  /** What a `step` does to its keys. */
+  /** The operation that a `step` request runs on its keys. */
   readonly step?: Step;
-  /** A script takes the step, and names so many of the keys beforehand. */
+  /** If set, a script runs the step and declares this many of its keys. */
   readonly declared?: number;
   /**
-   * Of a `take`, on its way to the coordinator; and how long its client waits for somebody to be in the set,
-   * ms (0: for ever).
+   * Set on each attempt that a blocked `take` sends to the coordinator. `timeoutMs` is how long the client
+   * waits for a member in all, or 0 for no limit.
    */
   readonly visit?: Visit;
   readonly timeoutMs?: number;
 }
 
-/** Where clients wait that `take`. */
+/** The wait queues in which a blocking `take` request waits. */
 export interface SimQueue {
   readonly queues: WaitQueues;
-  /** The client's node. */
+  /** The node to which the waiting client is connected. */
   readonly peer: PeerId;
 }
 
-/** Whether it is known only to look; a script may write. */
+/** Returns true if the request is known to be read-only. A script never counts, because it may write. */
 export function isRead({ kind, step, declared, visit }: Request): boolean {
   if (declared !== undefined) return false;
   return kind === 'get' || step?.do === 'get' || visit?.takes === false;
 }
 
 export interface Outcome {
-  /** A whole error line, or null. */
+  /** The complete error line, or null on success. */
   readonly failure: string | null;
-  /** Dots written, one per key written. */
+  /** The dots of the written versions, one per written key. */
   readonly dots: readonly string[];
-  /** What was read, one per key. */
+  /** The records that were read, one per key. */
   readonly sights: readonly Sight[];
-  /** What a scan found. */
+  /** The keys that a scan found. */
   readonly scanned?: readonly string[];
-  /** Where the scan goes on; 0: it is over. */
+  /** The cursor at which the scan continues, or 0 if it is complete. */
   readonly next?: number;
-  /** How many keys there are. */
+  /** The number of keys, in reply to a `size` request. */
   readonly size?: number;
-  /** The keys a step changed, beside `dots`: it may leave some of its keys alone. */
+  /** The keys that were changed, in the same order as `dots`. A step may leave some of its keys unchanged. */
   readonly changed?: readonly string[];
-  /** What came of a step. */
+  /** The result of a `step` request. */
   readonly answer?: FullAnswer;
-  /** Whom the set held that was read or changed, before; of a `take`, who was taken. */
+  /** The set's members before the request. For a `take`, the member that was taken. */
   readonly members?: readonly string[];
-  /** A `take` has taken nobody, and its client waits. */
+  /** The client's ticket in the wait queue. It is set if a `take` attempt took nothing. */
   readonly ticket?: number;
 }
 
@@ -116,14 +119,14 @@ export function failed(failure: string): Outcome {
   return { failure, dots: [], sights: [] };
 }
 
-/** What a node runs for a client. */
+/** An operation that a node runs for a simulated client. */
 export interface SimOperation extends KeyRequest {
   start(): void;
 }
 
 const DAY_MS = 86_400_000;
 
-/** One request under way on the node that coordinates it: the simulator's counterpart of a command. */
+/** A request running on a node's coordinator. It is the simulator's counterpart of a server command. */
 export class SimCall implements SimOperation {
   readonly keys = new RequestKeys();
   readonly isWrite: boolean;
@@ -145,7 +148,7 @@ export class SimCall implements SimOperation {
     private readonly coordinatorOfRecords: Coordinator,
     private readonly checker: Checker,
     private readonly request: Request,
-    /** Of the node, Unix ms. */
+    /** Returns the node's time, in Unix ms. */
     private readonly clock: () => number,
     private readonly done: (outcome: Outcome) => void,
     private readonly queue: SimQueue,
@@ -173,7 +176,10 @@ export class SimCall implements SimOperation {
     else this.runStep(this.request.step);
   }
 
-  /** The coordinator's short way, which the server's commands take too. */
+  /**
+   * Completes a read with a record that the coordinator already has. The server's commands use this fast path
+   * too.
+   */
   readAtOnce(record: KeyRecord | null): void {
     const operation = new Operation(this, this.coordinatorOfRecords);
     operation.places[0].found = record;
@@ -216,12 +222,15 @@ export class SimCall implements SimOperation {
     }
   }
 
-  /** One of the teams is a sorted set. */
+  /** Returns true for the key `team1`, which is a sorted set. The other member keys are plain sets. */
   private isRanked(index: number): boolean {
     return this.keys.at(index).key === 'team1';
   }
 
-  /** As the server's `BlockingAttempt`. */
+  /**
+   * Takes one member if it is this client's turn, or else joins the wait queue. It mirrors the server's
+   * `BlockingAttempt`.
+   */
   private take({ id, slot, takes, ticket }: Visit): void {
     const { queues, peer } = this.queue;
     const place: AwaitedKey = { db: 0, slot, key: this.request.keys[0], type: SET };
@@ -234,7 +243,7 @@ export class SimCall implements SimOperation {
     } else this.ticket = queues.join(place, this.operation.record(0), { peer, id }, ticket);
   }
 
-  /** Puts, or deletes, in the place of what the client has seen. */
+  /** Writes a value or tombstone that supersedes only the versions that the client has seen. */
   private writeSeen(index: number): void {
     const { kind, value, seen = NOTHING_SEEN } = this.request;
     const coordinator = this.coordinatorOfRecords;
@@ -265,7 +274,10 @@ export class SimCall implements SimOperation {
     });
   }
 
-  /** Undefined: it asks for none. */
+  /**
+   * Returns whether the key still has the version that a `cas` expects. Returns undefined if the step names
+   * no version.
+   */
   private findsVersion(step: Step): boolean | undefined {
     if (step.do !== 'cas' || step.version === undefined) return undefined;
     const shown = this.visible(0);
@@ -297,7 +309,7 @@ export class SimCall implements SimOperation {
     this.make(index, 0, () => this.coordinatorOfRecords.increment(this.operation, index, 1));
   }
 
-  /** `how` makes a new version of the key. */
+  /** Calls `how`, which must create a new version of the key, and reports that version to the checker. */
   private make(index: number, expireAt: number, how: () => void): void {
     const before = this.sight(index);
     how();
@@ -307,7 +319,7 @@ export class SimCall implements SimOperation {
     this.changed.push(this.keys.at(index).key);
   }
 
-  /** As EXPIRE does, with a time far away. */
+  /** Sets the key's expiry to one day ahead, as `EXPIRE` would. */
   private keep(index: number): void {
     const coordinator = this.coordinatorOfRecords;
     const until = this.now + DAY_MS;

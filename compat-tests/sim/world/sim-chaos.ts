@@ -16,23 +16,23 @@ import {
 import type { Fault } from '../faults/fault.js';
 import type { SimWorld } from './sim-world.js';
 
-/** Names of faults (`faults/all.ts`) and how often one of them strikes. */
+/** The faults of a run, by their names in `faults/all.ts`, and how often one strikes. */
 export interface Troubles {
   readonly faults: readonly string[];
-  /** From one to the next, ms, on the average. */
+  /** Average time between two faults, in ms. */
   readonly everyMs: number;
   /**
-   * Faults last so many times as long as usual. With long ones a small cluster is without a majority most of
-   * the time.
+   * Factor for the duration of faults; the default is 1. With long faults a small cluster lacks a majority
+   * most of the time.
    */
   readonly length?: number;
-  /** One of `faults` that strikes at the very beginning. */
+  /** The name of one of `faults` that strikes as soon as fault injection starts. */
   readonly first?: string;
 }
 
-/** Makes trouble at random until it is stopped. */
+/** Injects random faults until it is stopped. */
 export class SimChaos {
-  /** Counts the starts: what was planned before a stop does not happen after it. */
+  /** A generation number, incremented by each start and stop. It cancels faults scheduled before a stop. */
   private run = 0;
   private readonly faults: readonly Fault[];
 

@@ -7,8 +7,8 @@ interface Event {
 }
 
 /**
- * The one queue of the simulated world: what happens next is what has the earliest time, and of equals what
- * was planned first. Times are ms since the beginning, with fractions.
+ * The simulation's only event queue. Events run in order of time, and ties in the order of scheduling. Times
+ * are fractional ms since the start of the simulation.
  */
 export class EventQueue {
   now = 0;
@@ -34,12 +34,12 @@ export class EventQueue {
     return this.at(this.now + ms, run);
   }
 
-  /** Runs at this very instant, after the event that is being handled. */
+  /** Schedules `run` at the current simulated time, after the current event. */
   defer(run: () => void): void {
     this.deferred.push(run);
   }
 
-  /** Lets the world go on until `time`. */
+  /** Runs all events up to `time`, and advances the clock to it. */
   runUntil(time: number): void {
     this.runDeferred();
     while (this.heap.length > 0 && this.heap[0].at <= time) {
@@ -83,7 +83,7 @@ function before(a: Event, b: Event): boolean {
   return a.at < b.at || (a.at === b.at && a.order < b.order);
 }
 
-/** Unix ms at which every simulated world begins. */
+/** The wall-clock time at which every simulation starts, in Unix ms. */
 export const WORLD_BEGINS = Date.UTC(2026, 0, 1);
 
 interface Timer {
@@ -91,27 +91,35 @@ interface Timer {
 }
 
 /**
- * The clock of one run of one process, and the door by which everything comes into it. It may go wrong by
- * `skewMs`; a process that is frozen gets what happened meanwhile all at once; nothing it planned happens
- * once it is dead.
+ * The clock of one process, through which all its callbacks run. Its wall time may be off by `skewMs`.
+ * Callbacks are held while the process is frozen, and dropped once it is dead.
  */
 export class ProcessClock implements Clock {
   dead = false;
-  /** Time spent in long tasks, and time spent stopped, ms. */
+  /** Total time spent in long tasks, in ms. `stoppedMs` is the total time spent frozen. */
   processorMs = 0;
   stoppedMs = 0;
-  /** The main thread is in a long task, and the pulse thread runs. */
+  /**
+   * True while the main thread is in a long task. The pulse thread still signals to peers that the process is
+   * alive.
+   */
   isWorking = false;
-  /** The world's time at which the running task ends. The rest of that task already reads this time. */
+  /**
+   * Simulated time at which the latest long task ends. Code that runs in the rest of that task already sees
+   * this time.
+   */
   taskEndsAt = 0;
   private heldSince = 0;
   private held: Timer[] | null = null;
 
   constructor(
     private readonly queue: EventQueue,
-    /** Asked each time: a clock may be set while the process runs. */
+    /**
+     * Returns the wall clock's offset, in ms. It is a function because the offset may change while the
+     * process runs.
+     */
     private readonly skewMs: () => number,
-    /** Something in the process has thrown what nobody caught: it ends. */
+    /** Called when a callback throws an uncaught exception, which ends the process. */
     private readonly failed: (error: unknown) => void,
   ) {}
 
@@ -141,12 +149,12 @@ export class ProcessClock implements Clock {
     if (timer !== undefined) (timer as Timer).run = null;
   }
 
-  /** Something happens to the process: now, or when it goes on. */
+  /** Runs a callback in the process: at once, or when the process resumes if it is frozen. */
   enter(run: () => void): void {
     this.due({ run });
   }
 
-  /** The process gets no time any more: a pause of its garbage collector, or of its machine. */
+  /** Suspends the whole process, as a pause of its garbage collector or machine would. */
   freeze(): void {
     this.hold(false);
   }
@@ -167,7 +175,7 @@ export class ProcessClock implements Clock {
     this.heldSince = this.queue.now;
   }
 
-  /** `before` happens ahead of everything it had planned itself. */
+  /** Resumes the process. `before` runs ahead of the callbacks that were held. */
   thaw(before: () => void = () => {}): void {
     this.account();
     this.isWorking = false;

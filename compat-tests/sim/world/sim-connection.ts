@@ -1,21 +1,23 @@
 import type { NodeIdHex } from '../../../cluster/rpc/transport.js';
 
-/** What takes longer holds others up, ms. */
+/** A message whose transmission takes longer than this counts as holding up its connection, in ms. */
 const LONG_MS = 10;
 
-/** What travels: a frame of messages, or a step of the handshake or the end of the connection. */
+/**
+ * One item sent over a connection: a frame of messages, a handshake message, or the end of the connection.
+ */
 export type Parcel =
   | { readonly kind: 'frame'; readonly bytes: Buffer }
-  /** The listener's greeting, to the dialler. */
+  /** The listener's greeting to the dialler. */
   | { readonly kind: 'welcome'; readonly hello: Buffer }
-  /** The dialler is up. */
+  /** The dialler's confirmation that it has accepted the greeting and the connection is up. */
   | { readonly kind: 'accept' }
   | { readonly kind: 'refuse'; readonly reason: string }
   | { readonly kind: 'end' };
 
 interface Travelling {
   readonly at: number;
-  /** Its bytes alone, ms. */
+  /** Transmission time due to the parcel's size alone, without latency, in ms. */
   readonly takesMs: number;
   readonly parcel: Parcel;
 }
@@ -26,19 +28,21 @@ export interface Endpoint {
   readonly nodeId: NodeIdHex;
   readonly dead: boolean;
   readonly frozen: boolean;
-  /** The world's time at which its last long task ends. */
+  /** Simulated time at which the process's latest long task ends. */
   readonly busyUntil: number;
-  /** Whether its pulse thread is sending to that address. */
+  /**
+   * Returns true if the process is in a long task and its pulse thread sends signs of life to that address.
+   */
   pulsesTo(address: string): boolean;
-  /** A pulse has arrived at one of its ends. */
+  /** Called when a sign of life from a busy peer's pulse thread arrives at `end`. */
   pulsed(end: End): void;
   hello(): Buffer;
-  /** Somebody introduces itself; why it is turned away, or null. */
+  /** Handles a peer's greeting. Returns the reason for rejecting the peer, or null to accept it. */
   greeted(end: End, nodeId: NodeIdHex, hello: Buffer): string | null;
-  /** It has dialled a node to which it has a connection already. */
+  /** Called when this endpoint has dialled a node with which it already has a connection. */
   duplicate(address: string, nodeId: NodeIdHex): void;
   receive(connection: Connection, end: End, nodeId: NodeIdHex, parcel: Parcel): void;
-  /** One of its ends was closed. */
+  /** Called when one of this endpoint's connection ends has been closed. */
   ended(end: End, reason: string): void;
 }
 
@@ -49,39 +53,44 @@ export class End {
   closed = false;
   paused = false;
   refused = false;
-  /** When something last came from the other side, heartbeats included. */
+  /** Simulated time at which anything last arrived from the other side, including heartbeats. */
   heardAt: number;
-  /** Rises with everything that comes, heartbeats included. */
+  /** Count of arrivals from the other side, including heartbeats. */
   signs = 0;
-  /** Nothing comes before what was lost on its way is sent again. */
+  /**
+   * Simulated time until which this end receives no heartbeats, because a lost packet awaits retransmission.
+   */
   stalledUntil = 0;
-  /** On the way to this end, in order. */
+  /** Parcels in transit to this end, in order of arrival. */
   inbox: Travelling[] = [];
 
   constructor(
     readonly transport: Endpoint,
     readonly dialler: boolean,
-    /** The address that was dialled. */
+    /** The address that this end dialled, or '' on the listener's side. */
     readonly dialled: string,
     readonly bornAt: number,
   ) {
     this.heardAt = bornAt;
   }
 
-  /** The process at this end lives and holds the connection. */
+  /** True if this end is not closed and its process is alive. */
   get open(): boolean {
     return !this.closed && !this.transport.dead;
   }
 }
 
-/** A TCP connection: in order both ways, and what is under way when it ends may be lost. */
+/**
+ * A simulated TCP connection. It delivers in order in both directions, and may lose data in transit when it
+ * ends.
+ */
 export class Connection {
   constructor(
     readonly dialler: End,
     readonly listener: End,
   ) {}
 
-  /** Something long is on its way. */
+  /** True if a message with a long transmission time is in transit, in either direction. */
   get isHeldUp(): boolean {
     return this.ends.some(({ inbox }) => inbox.some(({ takesMs }) => takesMs > LONG_MS));
   }

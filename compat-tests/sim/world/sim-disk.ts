@@ -15,41 +15,45 @@ import type { ProcessClock } from './sim-clock.js';
 import { type FileDisk, SimLogFile } from './sim-log-file.js';
 import type { SimRandom } from './sim-random.js';
 
-/** Changes what an engine does with a batch: how a test makes a node lie. */
+/** Wraps a write batch, so that a test can make a node's storage misbehave. */
 export type BatchFilter = (batch: WriteBatch) => WriteBatch;
 
-/** What is on a disk: the database, and the two files of the log in front of it. */
+/** The contents of a disk: the database, and the two commit log files. */
 export interface DiskCopy {
   readonly database: MemoryDisk;
   readonly log: readonly Buffer[];
 }
 
 const EMPTY: DiskCopy = { database: { batches: [], synced: 0 }, log: [] };
-/** The chance that a full disk has no room for one more append, or fails a sync. */
+/** Probability that a log append or sync fails while the disk is full. */
 const NO_ROOM = 0.7;
-/** First byte of the rows that carry checksums and may be damaged. */
+/** First key byte of record rows, which carry checksums and may be damaged. */
 const DATA = 0x64;
 
-/** A simulated machine's disk: it outlives the processes that use it, without what their deaths lose. */
+/** A simulated machine's disk. It outlives the node's processes, but a crash may lose recent writes. */
 export class SimDisk {
   private left = EMPTY.database;
   private engine: MemoryEngine | undefined;
-  /** Undefined: no process has kept a log on it. */
+  /** The two commit log files, or undefined if no process has used a commit log on this disk. */
   private files: readonly [SimLogFile, SimLogFile] | undefined;
-  /** Of the process that keeps the log, and how long that has waited for appends, ms. */
+  /**
+   * The clock of the process that has the commit log open. `stalledMs` is the total time blocked in appends.
+   */
   private clock: ProcessClock | undefined;
   private stalledMs = 0;
-  /** Values that read otherwise than they were written, until they are written anew. */
+  /** Maps stored values to the corrupted bytes that reads return. Rewriting a row ends its damage. */
   private readonly damaged = new Map<Buffer, Buffer>();
   filter: BatchFilter = (batch) => batch;
-  /** Writes fail; whether they reach the log all the same is chance. Reads go on. */
+  /**
+   * If true, database writes report an error but may still be stored, and log writes often fail. Reads work.
+   */
   full = false;
-  /** The chance that a value comes damaged from a disk that holds it sound. */
+  /** Probability that a read of a record row returns corrupted bytes, although the stored value is intact. */
   misreads = 0;
-  /** Every access takes up to so much longer, ms. */
+  /** Most extra latency of each disk access, in ms. */
   slowMs = 0;
 
-  /** How long one access takes, ms. */
+  /** Returns the base latency of one disk access, in ms. */
   delay: () => number = () => usualDelay(this.random);
 
   constructor(
@@ -57,7 +61,7 @@ export class SimDisk {
     private readonly tearsAtPages = false,
   ) {}
 
-  /** A new process opens it. */
+  /** Opens the database for a new process. */
   open(clock: ProcessClock): StorageEngine {
     const inner = new MemoryEngine((run) => void clock.setTimer(this.wait(), run), this.left);
     void inner.open();
@@ -79,13 +83,15 @@ export class SimDisk {
     };
   }
 
-  /** The same, with the real commit log in front. It is yet to be started. */
+  /**
+   * Opens the database with the real commit log in front of it. The caller must start the returned engine.
+   */
   openLogged(clock: ProcessClock, options: CommitLogOptions): LoggedEngine {
     this.clock = clock;
     this.files ??= this.filesOf([]);
     const { files } = this;
-    // The world stands still during an append. The log alone finds that time has passed, and leaves a slow
-    // disk to another thread.
+    // Simulated time stands still during an append. Only the log's clock includes the stalls, so that the log
+    // detects a slow disk and moves its appends to another thread.
     const time: LogClock = {
       elapsed: () => clock.elapsed() + this.stalledMs,
       defer: (run) => clock.defer(run),
@@ -108,13 +114,13 @@ export class SimDisk {
     return [new SimLogFile(disk, a), new SimLogFile(disk, b)];
   }
 
-  /** One bit of the log is another from now on. */
+  /** Flips one random bit in the commit log. */
   rotLog(): void {
     const files = this.files?.filter(({ size }) => size > 0) ?? [];
     if (files.length > 0) this.random.pick(files).rot();
   }
 
-  /** The rows of records, as a process that reads them would find them. */
+  /** Returns the record rows, including any lasting damage to their values. */
   dataRows(): { readonly key: Buffer; readonly value: Buffer }[] {
     return rowsOf(this.replayed)
       .filter(({ key }) => isData(key))
@@ -125,7 +131,7 @@ export class SimDisk {
     return rowsOf(this.replayed);
   }
 
-  /** The keys of all rows that begin with this byte, also of a machine that is off. */
+  /** Returns the keys of all rows that begin with this byte. It also works while the machine is off. */
   rowsOfKind(kind: number): Buffer[] {
     return rowsOf(this.replayed).flatMap(({ key }) => (key[0] === kind ? [key] : []));
   }
@@ -134,7 +140,9 @@ export class SimDisk {
     return this.engine?.disk(Number.POSITIVE_INFINITY) ?? this.left;
   }
 
-  /** With the rows that are in the log and on their way to the database (elastic seed 6, with the log). */
+  /**
+   * The database's contents, plus rows that are so far only in the commit log (elastic seed 6, with the log).
+   */
   private get replayed(): MemoryDisk {
     if (this.files === undefined) return this.present;
     const disk = folded(this.present);
@@ -147,7 +155,7 @@ export class SimDisk {
     return database.disk(Number.POSITIVE_INFINITY);
   }
 
-  /** Some of the values on it are damaged from now on. */
+  /** Corrupts each row that `isOpen` selects with probability `share`. By default it selects record rows. */
   rot(share: number, isOpen: (key: Buffer) => boolean = isData): void {
     const { engine, random } = this;
     if (engine === undefined) return;
@@ -155,12 +163,15 @@ export class SimDisk {
       if (isOpen(key) && random.chance(share)) this.damaged.set(value, flipped(value, random));
   }
 
-  /** The same for the pages and journals of large collections. */
+  /** Corrupts each page and journal row of large values with probability `share`. */
   rotPages(share: number): void {
     this.rot(share, (key) => key[0] === 'e'.charCodeAt(0));
   }
 
-  /** The process is gone; of what nobody was told is safe, a part chosen by chance remains. */
+  /**
+   * Applies a crash to the disk. A random part of the unconfirmed writes survives, or of the unsynced writes
+   * if the machine lost power.
+   */
   processDied(withMachine: boolean): void {
     const { engine, random } = this;
     if (engine === undefined) return;
@@ -171,8 +182,8 @@ export class SimDisk {
   }
 
   /**
-   * Of what the database had not synced, a part in the middle may be lost too: that is made up for where the
-   * log has it all.
+   * Returns the database's contents after a power loss. If the commit log survives whole, unsynced batches
+   * may also be missing from the middle, because replaying the log restores them.
    */
   private withoutPower(engine: MemoryEngine): MemoryDisk {
     const { files, random } = this;
@@ -185,18 +196,18 @@ export class SimDisk {
     return { ...disk, batches: disk.batches.filter((_, i) => !isLucky || i < safe || random.chance(0.7)) };
   }
 
-  /** After a clean stop. */
+  /** Keeps all writes, as after a clean stop of the process. */
   closed(): void {
     if (this.engine !== undefined) this.left = folded(this.engine.disk(Number.POSITIVE_INFINITY));
     this.engine = undefined;
   }
 
-  /** What is on it now, as a snapshot of the file system would have it. */
+  /** Returns the disk's current contents, as a file system snapshot would. */
   copy(): DiskCopy {
     return { database: folded(this.present), log: this.files?.map((file) => file.read(0, file.size)) ?? [] };
   }
 
-  /** The process is down, and something else is put in the place of what it has left. */
+  /** Replaces the disk's contents with a copy, or erases them. The process must be down. */
   replace({ database, log }: DiskCopy = EMPTY): void {
     this.left = database;
     this.files &&= this.filesOf(log);
@@ -251,7 +262,10 @@ function usualDelay(random: SimRandom): number {
   return luck < 0.998 ? random.between(1, 20) : random.between(20, 500);
 }
 
-/** One batch that leaves the same rows: what a disk remembers need not grow with its history. */
+/**
+ * Merges all batches into one with the same resulting rows, so that memory use does not grow with the write
+ * history.
+ */
 function folded(disk: MemoryDisk): MemoryDisk {
   const rows = new Map<string, Buffer>();
   for (const batch of disk.batches)
@@ -271,7 +285,7 @@ function isData(key: Buffer): boolean {
   return key[0] === DATA;
 }
 
-/** With one bit the other way. */
+/** Returns a copy of the value with one random bit flipped. */
 function flipped(value: Buffer, random: SimRandom): Buffer {
   const bytes = Buffer.from(value);
   if (bytes.length > 0) bytes[random.below(bytes.length)] ^= 1 << random.below(8);

@@ -3,7 +3,7 @@ import { slotOf } from '../../../cluster/ring/slot.js';
 import { Failure, ForwardedRequest } from '../../../cluster/rpc/index.js';
 import { failed, isRead, type Outcome, type Request, type SimOperation } from './sim-call.js';
 
-/** A simulated client's write on its way to its coordinator. */
+/** A simulated client's request that is being forwarded to the key's coordinator. */
 export class SimForward extends ForwardedRequest {
   constructor(
     private readonly request: Request,

@@ -34,16 +34,19 @@ import type { SimTransport } from './sim-transport.js';
 import type { WishFor } from './wish.js';
 
 const SYNC_EVERY_MS = 1000;
-/** Clients of a node that stops go on for so long at most, ms. */
+/** Longest time for which a stopping node still serves clients, in ms. */
 const DRAIN_MS = 1000;
-/** A node is busy for so long, then for as long it is not. */
+/** Length of the alternating periods in which a node reports full load and half load, in ms. */
 const BUSY_MS = 5000;
 const SCAN_COUNT = 50;
 const SCAN_STEPS = 100;
 const REQUESTS_OF_A_PROCESS = 1_000_000;
 const PENDING_BYTES = 1 << 20;
 const QUARANTINE_BYTES = 1 << 20;
-/** Entries that were in use at last are hot still: the cache lets them go when it is used next. */
+/**
+ * Bytes by which an idle cache may exceed its size. It evicts recently used entries only when it is next
+ * used.
+ */
 const HOT_BYTES = 1 << 16;
 
 export interface SimSettings {
@@ -62,30 +65,30 @@ export interface SimSettings {
   readonly cacheBytes: number;
   readonly rowCacheBytes: number;
   readonly turnWriteBytes: number;
-  /** `AUTO_GRACE` leaves it to the nodes. */
+  /** Time for which tombstones are kept, in ms. With `AUTO_GRACE` the nodes decide. */
   readonly gcGraceMs: number;
   /** See `ClusterSettings`. */
   readonly hurryAt?: number;
   readonly hintThrottle: number;
   readonly hintWindowSeconds: number;
   readonly maxHintsBytes: number;
-  /** 0: never by itself. */
+  /** Interval of automatic repair, in seconds. 0 disables it. */
   readonly repairIntervalSeconds: number;
   readonly repairThrottle: number;
   readonly streamThrottle: number;
   readonly handoverMinWrites: number;
   /**
-   * A rolling upgrade: founders may begin with a build of the oldest cluster level, and be upgraded at any
-   * start.
+   * If true, simulates a rolling upgrade. Initial nodes may start with a build of the oldest cluster level,
+   * and any restart may upgrade them.
    */
   readonly mixedVersions: boolean;
-  /** The commit log in front of each database; null: nodes write to their databases themselves. */
+  /** Options of each node's commit log. If null, nodes write directly to their databases. */
   readonly commitLog: CommitLogOptions | null;
   /** See `FileDisk`. */
   readonly tearsAtPages?: boolean;
-  /** Nodes run the server's sessions and commands too: see `commands/`. */
+  /** If true, nodes also run the real server's sessions and commands. See `commands/`. */
   readonly servesCommands: boolean;
-  /** While service is judged, a `heavyValue` takes time. */
+  /** If true, handling a `heavyValue` costs simulated CPU time while the availability checks are on. */
   readonly hasHeavyValues?: boolean;
 }
 
@@ -119,7 +122,7 @@ export const USUAL: SimSettings = {
   servesCommands: false,
 };
 
-/** The time of a `take` is up. */
+/** The outcome of a `take` request that timed out. */
 const NOBODY_TAKEN: Outcome = { failure: null, dots: [], sights: [], members: [] };
 
 export interface ProcessParts {
@@ -155,12 +158,12 @@ function vitalsOf({ clock, transport }: ProcessParts): Vitals {
   };
 }
 
-/** One run of a node: the real parts, put together as the server does it. */
+/** One process of a simulated node: the real cluster components, assembled as the server does it. */
 export class SimInstance {
   readonly assembly: Assembly;
   readonly blocking: Blocking;
   readonly server: SimServer | undefined;
-  /** It takes no more from clients. */
+  /** True once the process is stopping and accepts no more client requests. */
   closed = false;
 
   private constructor(
@@ -213,12 +216,13 @@ export class SimInstance {
       },
       turn,
       vitals: vitalsOf(parts),
-      // At times there is none left for slots that move, at times there is.
+      // Alternate between full and half load, so that rebalancing runs both with and without spare time.
       busy: () => (Math.floor(clock.elapsed() / BUSY_MS) % 2 === 0 ? 1 : 0.5),
       nodeId: transport.nodeId,
       busAddress: transport.address,
       clientAddress: () => transport.address,
-      // A late answer to an earlier process is not taken for one to this: the server leaves that to chance.
+      // Give each process its own request numbers, so that it never accepts a late answer meant for an
+      // earlier one. The real server relies on a random start.
       firstRequest: 1 + parts.startNumber * REQUESTS_OF_A_PROCESS,
       saved,
     });
@@ -242,7 +246,7 @@ export class SimInstance {
     return new SimServer({ ...parts, cluster, blocking, turn }, runId, parts.settings.requestTimeoutMs);
   }
 
-  /** Asks for what the operator wants of the ring; he looks for himself what comes of it. */
+  /** Requests a ring change without waiting for it. The operator watches the ring for the result. */
   changeRing(wish: WishFor<{ readonly address: string }>): void {
     const { control } = this.assembly;
     const { rings, transport, settings } = this.parts;
@@ -257,7 +261,10 @@ export class SimInstance {
     else if (wish.what === 'roll back') control.rollback(done);
   }
 
-  /** As the operator does who reads that a further node waits for `ringkv shard`. */
+  /**
+   * Shards the cluster if automatic sharding objects, as an operator would run `ringkv shard` for a waiting
+   * node.
+   */
   shardForNewcomer(): void {
     const { autoSharding, control, node } = this.assembly;
     if (node.ready && autoSharding.objection !== null) control.regroup(false, () => {});
@@ -267,8 +274,8 @@ export class SimInstance {
     const { rings, votes, transport } = this.parts;
     const { ring, keeps } = this.node.topology;
     rings.sees(transport.address, ring);
-    // It may forget what it promised there; should the slot come back to it, it asks those who had it
-    // meanwhile.
+    // The node may forget its promises for slots that it no longer keeps. If a slot returns, the node asks
+    // the interim replicas.
     votes.keepsOnly(transport.nodeId, keeps);
   }
 
@@ -280,25 +287,25 @@ export class SimInstance {
     return this.assembly.store;
   }
 
-  /** Whether versions up to this reading are void. */
+  /** Returns true if a flush of database 0 known to this node removes versions with this clock reading. */
   hasFlushed(hlc: number): boolean {
     const version = { writer: 0, hlc, type: STRING, expireAt: 0, payload: '' } as const;
     return this.store.admit(0, { context: [0, hlc], siblings: [version] }) === null;
   }
 
-  /** What its hybrid clock shows, Unix ms. */
+  /** The latest reading of the node's hybrid clock, in Unix ms. */
   get latestMs(): number {
     return hlcToMs(this.assembly.records.hlc.latest);
   }
 
-  /** How much of everything it holds now. */
+  /** Returns the node's current resource use, by gauge name. */
   gauges(): Readonly<Record<string, number>> {
     const { node, store, hints, repair, damaged, records } = this.assembly;
     return {
       'requests under way': node.coordinator.inFlight,
       'commands forwarded': node.forwardsUnderWay,
       'shipments coming in': node.replica.openShipments,
-      // Those that wait for their next write, having failed to reach the disk, are not in use.
+      // Records that failed to reach the disk stay pinned until their next write, but do not count as in use.
       'records in use': store.count((entry) => entry.pins > 0 && !isUnwritten(entry)),
       'bytes for the disk': store.gatheringBytes,
       hints: hints.count,
@@ -310,14 +317,14 @@ export class SimInstance {
     };
   }
 
-  /** The most there may ever be of some of it: what is in use is bounded by the requests. */
+  /** Upper bounds that gauges must never exceed. Unlisted gauges are not checked against a bound. */
   get bounds(): Readonly<Record<string, number>> {
     return {
       'bytes kept in quarantine': QUARANTINE_BYTES,
     };
   }
 
-  /** What may be there when nothing is under way; of all else, nothing. */
+  /** The most that each gauge may show on an idle node. Unlisted gauges must be 0. */
   get keeps(): Readonly<Record<string, number>> {
     const cacheBytes = this.parts.settings.cacheBytes + HOT_BYTES;
     return {
@@ -327,14 +334,14 @@ export class SimInstance {
     };
   }
 
-  /** Reads what the node kept about itself, then starts it; undefined: the disk does not let it. */
+  /** Reads the node's saved state and starts the node. `done` gets undefined if the state cannot be read. */
   static boot(parts: ProcessParts, done: (instance: SimInstance | undefined) => void): void {
     readFacts(parts.engine, Number.POSITIVE_INFINITY, (_, facts) =>
       done(facts && new SimInstance(parts, facts)),
     );
   }
 
-  /** A client of this node asks; `done` is called once, perhaps before this returns. */
+  /** Handles a client's request. `done` is called once, possibly before this method returns. */
   ask(request: Request, done: (outcome: Outcome) => void): void {
     const { node } = this;
     if (!node.ready) return done(failed('CLUSTERDOWN'));
@@ -352,8 +359,8 @@ export class SimInstance {
   }
 
   /**
-   * A clean stop, during which clients go on for a while; `done` once everything is on disk, or false: it
-   * could not be written.
+   * Stops the node cleanly, serving clients for a short while first. `done` gets true if everything is on
+   * disk, and false if a write failed.
    */
   stop(done: (clean: boolean) => void): void {
     const { store, parts } = this;
@@ -374,7 +381,7 @@ export class SimInstance {
     this.assembly.keyspace.size(0, (failure, size) => done({ failure, dots: [], sights: [], size }));
   }
 
-  /** Walks a part of the keyspace: all of it is thousands of steps. */
+  /** Scans from `cursor` with at most `steps` requests, because a full scan takes thousands. */
   private scan(
     cursor: number,
     steps: number,
@@ -393,7 +400,7 @@ export class SimInstance {
     this.callFor(request, done).start();
   }
 
-  /** Waits until there is somebody to take. */
+  /** Blocks until a member can be taken from the set, or the request times out. */
   private take(request: Request, done: (outcome: Outcome) => void): void {
     const { timeoutMs = 0, keys } = request;
     let last = NOBODY_TAKEN;
@@ -429,7 +436,7 @@ export class SimInstance {
 
   private forwarded(incoming: IncomingCall): void {
     const { payload, from } = incoming;
-    // The requests of other clients travel as JSON.
+    // Simulator requests are forwarded as JSON. Any other payload is a command for the real server.
     if (!payload.startsWith('{')) return this.server!.forwarded(incoming);
     const answer = (outcome: Outcome): void => incoming.reply(JSON.stringify(outcome));
     const call = this.callFor(JSON.parse(payload) as Request, answer, from);

@@ -6,33 +6,33 @@ const EMPTY = Buffer.alloc(0);
 const PAGE_BYTES = 4096;
 const SECTOR_BYTES = 512;
 
-/** What a file has of the disk that it lies on. */
+/** The disk behaviour that a simulated log file depends on. */
 export interface FileDisk {
   readonly random: SimRandom;
-  /** Runs after one access, unless the process is gone by then. */
+  /** Calls `run` after the latency of one disk access, unless the process has died by then. */
   later(run: () => void): void;
-  /** The process waits for one. */
+  /** Accounts for the time that the process blocks in a synchronous append. */
   stall(): void;
-  /** Whether this append, or this sync, fails. */
+  /** Returns true if the current append or sync should fail. */
   fails(): boolean;
   /**
-   * Zeros that a loss of power leaves begin with a page. Otherwise a torn frame may look like a rotten one,
-   * and cost its node its votes.
+   * If true, the zeros that a power loss leaves in an append start at a page boundary, or where synced data
+   * ends. Otherwise a torn frame may look like corruption, and cost the node its votes.
    */
   readonly tearsAtPages: boolean;
 }
 
-/** A file on a simulated disk, of which a loss of power takes what was not synced. */
+/** A file on a simulated disk. A power loss may destroy data that was not synced. */
 export class SimLogFile implements LogFile {
-  /** What a loss of power leaves at least. */
+  /** The synced contents, which survive a power loss. */
   private safe: Buffer;
-  /** It has been cut below what is safe, and that is not synced. */
+  /** True if the file was truncated below its synced length, and the truncation is not synced yet. */
   private isCut = false;
-  /** Where the zeros end that were written ahead. */
+  /** End offset of the space that was preallocated with zeros. */
   private zerosEnd = 0;
-  /** Syncs under way, and how much of the file as it was is still in it. */
+  /** Syncs in progress, each with the file length that it covers. Truncation lowers that length. */
   private readonly syncing = new Set<{ size: number }>();
-  /** What the system takes for written after a sync that failed, and is not. */
+  /** Byte ranges that a failed sync did not write, although the operating system treats them as written. */
   private holes: { readonly from: number; to: number }[] = [];
 
   constructor(
@@ -112,18 +112,20 @@ export class SimLogFile implements LogFile {
     this.holes = [];
   }
 
-  /** Nothing is left of a sync that failed: what was appended can all be on the disk. */
+  /** True if no failed sync has left a gap, so that all appended data can be on the disk. */
   get isSound(): boolean {
     return this.holes.length === 0;
   }
 
-  /** By luck all of it was on the disk. */
+  /** Simulates a power loss at which all unsynced data happened to be on the disk. */
   luckilyKept(): void {
     this.safe = this.bytes;
     this.isCut = false;
   }
 
-  /** Of what was not synced a part remains, and zeros where the disk had only made room. */
+  /**
+   * Simulates a power loss. A random part of the unsynced data survives, and other parts may read as zeros.
+   */
   powerLost(): void {
     const { safe, bytes } = this;
     const { random } = this.disk;
@@ -145,7 +147,10 @@ export class SimLogFile implements LogFile {
     this.isCut = false;
   }
 
-  /** Sectors that are written over zeros reach the disk in any order. */
+  /**
+   * Returns the contents with random unsynced sectors zeroed. Writes to preallocated space reach the disk in
+   * any order.
+   */
   private withoutSomeSectors(): Buffer {
     const found = Buffer.concat([this.onDisk(this.bytes)], this.zerosEnd);
     for (let at = this.safe.length; at < this.size; ) {
@@ -163,7 +168,7 @@ export class SimLogFile implements LogFile {
     return found;
   }
 
-  /** One bit is another. */
+  /** Flips one random bit of the file. */
   rot(): void {
     if (this.size === 0) return;
     this.bytes = Buffer.from(this.bytes);

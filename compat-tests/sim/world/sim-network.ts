@@ -3,51 +3,58 @@ import type { EventQueue } from './sim-clock.js';
 import { Connection, End, type Endpoint, type Parcel } from './sim-connection.js';
 import type { SimRandom } from './sim-random.js';
 
-/** A slow wire takes so long at most, ms. */
+/** Most latency that the 'slow wire' fault adds to a link, in ms. */
 export const SLOWEST_WIRE_MS = 3000;
 
 export const HEARTBEAT_MS = 200;
 const SILENCE_MS = 5000;
 const HANDSHAKE_MS = 3000;
-/** TCP sends again after so long what was not confirmed, ms, after twice as long the next time, and so on. */
+/** TCP's first retransmission timeout, in ms. It doubles with each retry. */
 const RESENT_MS = 200;
 const MOST_RESENT = 5;
 
-/** Hears of everything that reaches a node, for transcripts. */
+/** Called for every parcel that reaches a node. */
 export type NetworkObserver = (from: Endpoint, to: Endpoint, parcel: Parcel) => void;
 
-/** How long after its time a message comes that was held up or repeated on its way, ms. */
+/** Most extra delay of a reordered or duplicated message, in ms. */
 const STRAY_MS = 3000;
 
 /**
- * The wires between simulated nodes. Frames of one connection arrive in order; a cut wire holds them up (TCP
- * would repeat them) until it is mended or one end gives up; what is under way when a connection ends is lost
- * from some point on. Worse than TCP, and only when asked for: single messages of a live connection are lost,
- * repeated or overtaken.
+ * The network between simulated nodes. Frames of one connection arrive in order. A cut link holds them back,
+ * as TCP would retransmit them, until it is repaired or one end gives up. When a connection ends, a random
+ * tail of the data in transit is lost.
+ *
+ * With `roughness` set, it behaves worse than TCP: single messages are lost, duplicated or reordered.
  */
 export class SimNetwork {
   observe: NetworkObserver = () => {};
-  /** A node closes a connection over a message that makes no sense: never happens between sound nodes. */
+  /**
+   * Called when a node closes a connection because of a malformed message. Correct nodes never cause this on
+   * a reliable connection.
+   */
   nonsense: (peer: number, to: Endpoint, type: number) => void = () => {};
-  /** Changes frames on their way: a test's means to make nodes lie. */
+  /** Rewrites each frame as it is sent, so that tests can drop or alter messages. */
   meddle: (frame: Buffer) => Buffer = (frame) => frame;
-  /** One way in ms; by default mostly quick, at times slow. */
+  /** Returns the one-way latency of a parcel, in ms. By default it is usually short and occasionally long. */
   delay: () => number = () => this.usualDelay();
-  /** Bytes per ms that a wire carries from one address to another. */
+  /** Returns the bandwidth from one address to another, in bytes per ms. */
   bandwidth: (from: string, to: string) => number = () => Number.POSITIVE_INFINITY;
-  /** What happens to single messages; null: nothing, as TCP promises. */
+  /**
+   * Probabilities of losing, duplicating or reordering single messages. If null, the network keeps TCP's
+   * guarantees.
+   */
   roughness: Roughness | null = null;
   /**
-   * When a message last went astray, against what TCP promises: until a while later a node may rightly find
-   * no sense in one.
+   * Simulated time at which a message was last lost, duplicated or reordered. For a while afterwards a node
+   * may rightly reject a message as malformed.
    */
   strayedAt = Number.NEGATIVE_INFINITY;
   private readonly processes = new Map<string, Endpoint>();
   private readonly connections = new Set<Connection>();
   private readonly cuts = new Set<string>();
-  /** Wires that take longer, by so many ms. */
+  /** Extra latency of slow links in ms, keyed by `from>to`. */
   private readonly lags = new Map<string, number>();
-  /** The share of packets that never get to an address. */
+  /** For each address, the share of packets to it that are lost and must be retransmitted. */
   private readonly losses = new Map<string, number>();
 
   constructor(
@@ -57,7 +64,7 @@ export class SimNetwork {
     this.armTick();
   }
 
-  /** A process begins to listen. */
+  /** Registers a process as listening on its address. */
   plug(transport: Endpoint): void {
     this.processes.set(transport.address, transport);
   }
@@ -69,7 +76,7 @@ export class SimNetwork {
 
   // --- what can go wrong ---
 
-  /** Nothing gets from one address to another any more. */
+  /** Blocks all traffic from one address to another, in that direction only. */
   cut(from: string, to: string): void {
     this.cuts.add(`${from}>${to}`);
   }
@@ -79,14 +86,14 @@ export class SimNetwork {
     this.cut(b, a);
   }
 
-  /** Everything sent from one address to another takes so much longer. */
+  /** Adds `ms` of latency to everything sent from one address to another. */
   lag(from: string, to: string, ms: number): void {
     this.lags.set(`${from}>${to}`, ms);
   }
 
   /**
-   * So large a share of the packets to the address is lost from now on; 0: none. TCP sends them again, and
-   * what is behind them waits.
+   * Sets the share of packets to this address that are lost; 0 ends the loss. TCP retransmits them, which
+   * delays the data behind them.
    */
   lose(to: string, share: number): void {
     if (share > 0) this.losses.set(to, share);
@@ -100,8 +107,8 @@ export class SimNetwork {
   }
 
   /**
-   * How long it takes until all that is under way has come, ms: a packet that was lost again and again takes
-   * longer than any wire.
+   * Time until everything in transit is due to arrive, in ms. Repeated packet loss can make this longer than
+   * any link's latency.
    */
   get drainsInMs(): number {
     const ends = [...this.connections].flatMap(({ ends }) => ends);
@@ -116,7 +123,7 @@ export class SimNetwork {
     this.pumpAll();
   }
 
-  /** A frozen process goes on: what came for it meanwhile is there. */
+  /** Delivers all parcels that are due, for example after a link is repaired or a frozen process resumes. */
   pumpAll(): void {
     for (const connection of [...this.connections])
       for (const end of connection.ends) this.pump(connection, end);
@@ -126,7 +133,10 @@ export class SimNetwork {
     return this.cuts.size > 0 && this.cuts.has(`${from}>${to}`);
   }
 
-  /** A connection breaks: both ends are told, each after what happened to get through. */
+  /**
+   * Breaks the connections between two addresses. Each end receives part of the data in transit, and then the
+   * close.
+   */
   reset(a: string, b: string): void {
     for (const connection of this.connections) {
       const [one, two] = connection.ends;
@@ -139,7 +149,7 @@ export class SimNetwork {
     }
   }
 
-  /** The process is gone. With its machine it ends in silence; alone, the machine closes its connections. */
+  /** Closes a dead process's connections. Its peers are notified, unless the whole machine has failed. */
   died(transport: Endpoint, withMachine: boolean): void {
     for (const connection of this.connections) {
       for (const end of connection.ends) {
@@ -153,7 +163,10 @@ export class SimNetwork {
 
   // --- connections ---
 
-  /** The dialler's greeting arrives at the listener, if it does; `done` says how the attempt went on. */
+  /**
+   * Starts a connection attempt with the greeting `hello`. `failed` is called if no process listens or the
+   * handshake times out.
+   */
   dial(from: Endpoint, to: string, hello: Buffer, failed: (reason: string) => void): void {
     const arrive = (patienceMs: number): void => {
       const target = this.at(to);
@@ -193,7 +206,7 @@ export class SimNetwork {
     const bandwidth = this.bandwidth(from.transport.address, to.transport.address);
     if (parcel.kind !== 'frame' || bandwidth === Number.POSITIVE_INFINITY)
       return this.carry(connection, to, parcel, arrives, 0);
-    // The first messages of a long frame come long before the last.
+    // Deliver the messages separately, because the first ones of a long frame arrive well before the last.
     for (const bytes of messagesOf(parcel.bytes))
       this.carry(connection, to, { kind: 'frame', bytes }, arrives, bytes.length / bandwidth);
   }
@@ -204,7 +217,7 @@ export class SimNetwork {
     this.queue.at(at, () => this.pump(connection, to));
   }
 
-  /** A message out of order: it comes at some time, if the connection is still there. */
+  /** Delivers a message out of order after a random delay, if the connection is still up and not cut. */
   private sendStray(connection: Connection, to: End, bytes: Buffer): void {
     this.queue.after(this.delay() + this.random.between(0, STRAY_MS), () => {
       const from = connection.other(to);
@@ -214,7 +227,7 @@ export class SimNetwork {
     });
   }
 
-  /** Ends one side; the other hears of it after what gets through before. */
+  /** Closes one end. The other end receives part of the data in transit, and then the close. */
   close(connection: Connection, end: End, reason: string): void {
     if (end.closed) return;
     end.closed = true;
@@ -249,7 +262,10 @@ export class SimNetwork {
     }
   }
 
-  /** The connection two processes have, up or coming up, as far as neither has given it up. */
+  /**
+   * Returns the connection between two processes whose ends are both open, even if its handshake is
+   * incomplete.
+   */
   private between(a: Endpoint, b: Endpoint): Connection | undefined {
     for (const connection of this.connections) {
       const [one, two] = connection.ends;
@@ -286,7 +302,7 @@ export class SimNetwork {
     return this.lags.get(`${from.transport.address}>${to.transport.address}`) ?? 0;
   }
 
-  /** How long it takes until a packet gets through, ms. */
+  /** Draws the delay that retransmissions add to one packet, in ms. */
   private resentFor({ transport }: End): number {
     const share = this.losses.get(transport.address) ?? 0;
     let times = 0;
@@ -294,7 +310,7 @@ export class SimNetwork {
     return RESENT_MS * (2 ** times - 1);
   }
 
-  /** Of what is on the way to this end only a first part gets through. */
+  /** Drops a random tail of the parcels in transit to this end. */
   private loseTail(to: End): void {
     to.inbox.length = this.random.below(to.inbox.length + 1);
   }

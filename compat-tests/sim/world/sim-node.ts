@@ -21,12 +21,12 @@ import type { SimNetwork } from './sim-network.js';
 import type { SimRandom } from './sim-random.js';
 import { SimTransport } from './sim-transport.js';
 
-/** Who has left the ring looks so often whether its clients have their answers, ms. */
+/** Interval at which a node that has left the ring checks whether all its clients are answered, in ms. */
 const FAREWELL_MS = 20;
-/** A process that ends itself is started again so soon. */
+/** Delay before a process that has exited by itself is restarted, in ms. */
 const RESTART_MS = 100;
 
-/** What all nodes of a simulated world have in common. */
+/** The state that all nodes of a simulated world share. */
 export interface Surroundings {
   readonly queue: EventQueue;
   readonly random: SimRandom;
@@ -37,14 +37,14 @@ export interface Surroundings {
   readonly rings: RingWatch;
   readonly service: ServiceWatch;
   readonly log: Log;
-  /** Says what happens, for the timeline. */
+  /** Records an event for the timeline. */
   readonly tell: (text: string) => void;
 }
 
-/** A clock that is off by so much or less is as good as right. */
+/** Largest clock offset that still counts as correct, in ms. */
 export const LITTLE_OFF_MS = 250;
 
-/** What a copy of a data folder holds. */
+/** A copy of a node's data folder. */
 interface Backup {
   readonly takenAt: number;
   readonly disk: DiskCopy;
@@ -52,23 +52,23 @@ interface Backup {
   readonly folder: FolderStart;
 }
 
-/** An empty one, before its first start. */
+/** The state of an empty data folder before its first start. */
 const NEW_FOLDER: FolderStart = { life: -1, incarnation: 0, cleanShutdown: true };
 
-/** What a node's process does for a client. */
+/** Work that runs inside a node's process on behalf of a client. It calls `answered` with the outcome. */
 export type Service = (
   instance: SimInstance,
   clock: ProcessClock,
   answered: (outcome: Outcome) => void,
 ) => void;
 
-/** A machine of the cluster: its disk and its clock go on through the starts and deaths of its process. */
+/** A simulated machine. Its disk and wall clock persist across restarts of its process. */
 export class SimNode {
   readonly disk: SimDisk;
-  /** Present from the end of its start to its death. */
+  /** The running process, or undefined while the node is down or still starting. */
   instance: SimInstance | undefined;
   skewMs = 0;
-  /** Its operator may change these while it runs. */
+  /** The eviction settings. Tests may change them while the node runs. */
   readonly eviction: { -readonly [Name in keyof EvictionSettings]: EvictionSettings[Name] } = {
     maxmemory: 0,
     maxmemoryPolicy: 'noeviction',
@@ -76,25 +76,29 @@ export class SimNode {
     lfuLogFactor: 10,
     lfuDecayTime: 1,
   };
-  /** Its clock was far ahead at some time: versions on its disk, and so its hybrid clock, may be. */
+  /**
+   * True if the wall clock was ever far ahead. The node's stored versions and hybrid clock may then be ahead
+   * too.
+   */
   clockWasOff = false;
   /**
-   * The world's time since which its process has run without a stop or a pause; `Infinity` while it does not.
+   * Simulated time since which the process has run without a stop or freeze. It is `Infinity` while the
+   * process is down or frozen.
    */
   wellSince = Number.POSITIVE_INFINITY;
-  /** It is switched off for good. */
+  /** True if the machine is switched off permanently, so that `start` does nothing. */
   retired = false;
-  /** It was told that it is in the ring no longer: that stays so, as long as it has its disk. */
+  /** True if the node was told that it is no longer in the ring. It stays true until the disk is erased. */
   takenOut = false;
-  /** What its data folder says of its starts. */
+  /** The start count, incarnation and clean-shutdown flag that the data folder records. */
   folder = NEW_FOLDER;
   private clock: ProcessClock | undefined;
   private transport: SimTransport | undefined;
   private logged: LoggedEngine | undefined;
   private stopping = false;
-  /** It was to be started while it was still stopping: it is once that is over. */
+  /** True if `start` was called during a clean stop. The node starts again when the stop completes. */
   private startsAgain = false;
-  /** The world's time at which its clock stands still. */
+  /** Simulated time at which the wall clock stopped, or undefined while it runs. */
   private clockStoppedAt: number | undefined;
   private backup: Backup | undefined;
   private disksLost = 0;
@@ -172,13 +176,19 @@ export class SimNode {
     );
   }
 
-  /** Only a founder begins with an older build, and no node goes back to one: the cluster might refuse it. */
+  /**
+   * Sets the build that the node runs. Only an initial node's first start may use an older build, because the
+   * cluster might refuse a downgrade.
+   */
   private installBuild(supportedLevel: number | undefined): void {
     const mayBeOlder = this.world.rings.latest === undefined && this.folder.life === 0;
     if (mayBeOlder || supportedLevel === undefined) this.setup = { ...this.setup, supportedLevel };
   }
 
-  /** As the server does it: a node whose log has lost something forgets its facts, and starts again. */
+  /**
+   * Opens the storage engine. As in the server, a node whose commit log has lost data discards its saved
+   * cluster state and restarts.
+   */
   private openDisk(
     clock: ProcessClock,
     isAfterCleanStop: boolean,
@@ -205,7 +215,10 @@ export class SimNode {
     });
   }
 
-  /** The process dies at once; with the machine, it takes what was not synced along and nobody is told. */
+  /**
+   * Kills the process at once. With `withMachine` the power fails too: unsynced writes may be lost, and peers
+   * are not notified.
+   */
   crash(withMachine = false): void {
     if (!this.running) return;
     this.world.tell(`${this.address} ${withMachine ? 'loses power' : 'dies'}`);
@@ -214,34 +227,37 @@ export class SimNode {
     this.disk.processDied(withMachine);
   }
 
-  /** Others have seen a later start than this disk knows of: it goes on as a later one still. */
+  /**
+   * Handles the news that peers have seen a later start than this data folder records. The node restarts with
+   * a later one.
+   */
   private outlived(by: Outlived): void {
     this.world.tell(`${this.address} is told that its data folder is old`);
     this.folder = folderStarts.outlive(this.folder, by);
     this.restart();
   }
 
-  /** It is in the ring no longer: the process ends, and nobody starts it again. */
+  /** Ends the process because the node is no longer in the ring. It is not restarted automatically. */
   private removed(left: boolean): void {
     this.takenOut = true;
     this.world.tell(`${this.address} ${left ? 'has left' : 'was taken out of'} the ring`);
     const { clock, world } = this;
     const end = (): void => {
       if (this.clock !== clock) return;
-      // As the server does: who has left answers its clients first.
+      // As in the server, a node that has left voluntarily answers its clients first.
       if (left && this.waiting.size > 0) world.queue.after(FAREWELL_MS, end);
       else this.crash();
     };
     world.queue.after(0, end);
   }
 
-  /** The process has ended itself, and whoever looks after it starts it again. */
+  /** Ends the process and starts it again shortly after, as a supervisor would. */
   private restart(): void {
     this.crash();
     this.world.queue.after(RESTART_MS, () => this.start());
   }
 
-  /** A clean stop; it takes a little while. */
+  /** Begins a clean stop, which takes some simulated time. */
   stop(): void {
     const { instance, clock, logged } = this;
     if (instance === undefined || this.stopping || this.frozen) return;
@@ -258,15 +274,15 @@ export class SimNode {
     instance.stop((clean) => (logged === undefined ? stopped(clean) : logged.stop(() => stopped(clean))));
   }
 
-  /** The process gets no time until it is thawed. */
+  /** Suspends the process until `thaw` is called. */
   freeze(): void {
     this.clock?.freeze();
     this.wellSince = Number.POSITIVE_INFINITY;
   }
 
   /**
-   * Its main thread is in one task for this long, after any task that it is in. The process may call this
-   * itself. Its pulses end after `hang-timeout`.
+   * Keeps the main thread busy for `ms`, after any task that it is already in. The process may call this
+   * itself. After `hang-timeout` its pulse thread stops signalling that it is alive.
    */
   work(ms: number, what = 'with a long task'): void {
     const { clock, wellSince } = this;
@@ -285,7 +301,7 @@ export class SimNode {
     });
   }
 
-  /** The pulse thread has given up on the main thread. */
+  /** Freezes the process for `ms`, because its pulse thread has given up on the main thread. */
   private hang(ms: number): void {
     this.freeze();
     this.world.queue.after(ms, () => this.thaw());
@@ -294,7 +310,7 @@ export class SimNode {
   thaw(): void {
     if (!this.frozen) return;
     if (this.clock!.taskEndsAt > this.world.queue.now) return this.clock!.work();
-    // What the sockets hold comes before or after the timers that are due, as it happens.
+    // Choose at random whether pending socket data is handled before or after the due timers.
     const { random, network, queue } = this.world;
     this.wellSince = queue.now;
     this.clock!.thaw(random.chance(0.5) ? () => network.pumpAll() : undefined);
@@ -307,14 +323,14 @@ export class SimNode {
     this.clockStoppedAt ??= this.world.queue.now;
   }
 
-  /** Its clock goes again, behind by as long as it stood. */
+  /** Restarts a stopped wall clock. It stays behind by the time for which it was stopped. */
   startClock(): void {
     if (this.clockStoppedAt === undefined) return;
     this.skewMs += this.clockStoppedAt - this.world.queue.now;
     this.clockStoppedAt = undefined;
   }
 
-  /** Everything that is wrong with the machine comes right; what is damaged or lost on its disk stays so. */
+  /** Ends all faults of this machine. Data that was damaged or lost on its disk stays so. */
   heal(): void {
     this.clockStoppedAt = undefined;
     this.skewMs = 0;
@@ -333,26 +349,26 @@ export class SimNode {
 
   // --- its data folder ---
 
-  /** Copies the data folder as it is now. */
+  /** Takes a backup of the data folder, replacing any earlier backup. */
   takeBackup(): void {
     const { disk, nodeId, folder } = this;
     this.backup = { takenAt: this.world.queue.now, disk: disk.copy(), nodeId, folder };
   }
 
-  /** How long ago the data folder was copied; 0: never. */
+  /** Age of the backup in ms, or 0 if there is none. */
   get backupAgeMs(): number {
     return this.backup === undefined ? 0 : this.world.queue.now - this.backup.takenAt;
   }
 
   /**
-   * The folder was copied in the very process that goes on: put back, it looks as after any crash, and nobody
-   * can tell.
+   * True if the backup was taken since the node's last start. Restoring it would look like an ordinary crash,
+   * so no node could detect the lost data.
    */
   get backupOfThisProcess(): boolean {
     return this.backup!.folder.life === this.folder.life;
   }
 
-  /** The process is down: the data folder becomes what it was when it was copied. */
+  /** Restores the data folder from the backup. The process must be down. */
   restoreBackup(): void {
     const { disk, takenAt: _, ...facts } = this.backup!;
     this.world.votes.forget(this.nodeId);
@@ -361,13 +377,13 @@ export class SimNode {
     Object.assign(this, facts);
   }
 
-  /** So large a part of the values on its disk is damaged: what it promised may be among them. */
+  /** Corrupts about this share of the record rows on the disk. The node's Paxos promises may be lost too. */
   rot(part: number): void {
     this.world.votes.doubt(this.nodeId);
     this.disk.rot(part);
   }
 
-  /** The process is down, and its log is damaged: it may lose what it wrote last. */
+  /** Corrupts the commit log, so that the node may lose its latest writes. The process must be down. */
   rotLog(): void {
     this.world.votes.forget(this.nodeId);
     this.world.rings.forget(this.address);
@@ -375,7 +391,8 @@ export class SimNode {
   }
 
   /**
-   * The process is down: the data folder is empty, and the next start makes a new node at the old address.
+   * Erases the data folder, so that the next start creates a new node at the old address. The process must be
+   * down.
    */
   loseDisk(): void {
     this.disk.replace();
@@ -386,12 +403,18 @@ export class SimNode {
     this.folder = NEW_FOLDER;
   }
 
-  /** A client of this node; `done` comes once, with the loss of the connection at the latest. */
+  /**
+   * Sends a client request to this node. `done` is called once, with a failure if the process is down or dies
+   * first.
+   */
   ask(request: Request, done: (outcome: Outcome) => void): void {
     this.serve((instance, _, answered) => instance.ask(request, answered), done);
   }
 
-  /** The same for whatever the node's process is to do for a client. */
+  /**
+   * Runs `service` in the node's process for a client. `done` is called once, with a failure if the process
+   * is down or dies first.
+   */
   serve(service: Service, done: (outcome: Outcome) => void): void {
     if (this.instance === undefined || this.instance.closed) return done(failed('connection refused'));
     this.waiting.add(done);
@@ -416,7 +439,10 @@ export class SimNode {
     for (const done of waiting) done(failed('connection lost'));
   }
 
-  /** No message and no disk may bring a node down. */
+  /**
+   * Reports an uncaught exception as a violation and kills the process. No message or disk fault may cause
+   * one.
+   */
   private threw(error: unknown): void {
     this.world.checker.violation(`${this.address} died of ${(error as Error).stack ?? error}`);
     this.crash();

@@ -1,7 +1,7 @@
 import type { Random } from '../../../cluster/environment.js';
 import { fnv1a } from '../../../storage/values/writers.js';
 
-/** Chance from a seed (mulberry32): the same seed, the same sequence. */
+/** A seeded random number generator (mulberry32). The same seed gives the same sequence. */
 export class SimRandom implements Random {
   private state: number;
 
@@ -16,7 +16,7 @@ export class SimRandom implements Random {
     return ((t ^ (t >>> 14)) >>> 0) / 4294967296;
   }
 
-  /** Whole, in [0, below). */
+  /** Returns a random integer in [0, below). */
   below(below: number): number {
     return Math.floor(this.next() * below);
   }

@@ -15,14 +15,14 @@ export interface ScriptSetup {
   readonly coordinator: Coordinator;
   readonly checker: Checker;
   readonly request: Request;
-  /** Of the node, Unix ms. */
+  /** Returns the node's time, in Unix ms. */
   readonly clock: () => number;
   readonly done: (outcome: Outcome) => void;
 }
 
 /**
- * A script on the node that runs it, as the server's `ExecRun` has it. It comes to know some of its keys only
- * while it runs.
+ * A simulated script on the node that runs it, modelled on the server's `ExecRun`. It discovers undeclared
+ * keys only while it runs.
  */
 export class SimScript implements SimOperation, ScriptKeys {
   readonly keys = new RequestKeys();
@@ -34,16 +34,18 @@ export class SimScript implements SimOperation, ScriptKeys {
   deadline = 0;
   private operation!: Operation;
   private outcome: Outcome | NotAtHand | null = null;
-  /** What its keys held when it looked at them first, in the order of the step's keys. */
+  /** The record that each key held when the script first read it, in the order of the request's keys. */
   private sights: Sight[] = [];
   private saw: (string | null)[] = [];
-  /** By the places of the keys that this run has changed. */
+  /**
+   * The keys that this run has changed, by index in `keys`, with their earlier records and new expiry times.
+   */
   private readonly changes = new Map<number, { readonly before: Sight; readonly expireAt: number }>();
   private finished = false;
 
   constructor(
     private readonly setup: ScriptSetup,
-    /** Keys that earlier runs turned out to need. */
+    /** Undeclared keys that earlier runs of the script turned out to need. */
     private readonly needs: string[] = [],
   ) {
     const { keys, declared, level } = setup.request;
@@ -74,7 +76,10 @@ export class SimScript implements SimOperation, ScriptKeys {
     });
   }
 
-  /** The versions it has made, which are drafts still. */
+  /**
+   * Reports the script's new versions to the checker, and returns their dots and keys. They are not yet
+   * committed.
+   */
   private made(): { readonly dots: readonly string[]; readonly changed: readonly string[] } {
     const dots: string[] = [];
     const changed: string[] = [];

@@ -28,7 +28,7 @@ interface Target {
   dialling: boolean;
 }
 
-/** One process's end of the simulated network: see `transport.ts` for what it promises. */
+/** One process's transport on the simulated network. See `transport.ts` for its guarantees. */
 export class SimTransport implements Transport, Endpoint {
   dead = false;
   /** See `Vitals.pulseTo`. */
@@ -42,7 +42,10 @@ export class SimTransport implements Transport, Endpoint {
     private readonly network: SimNetwork,
     readonly address: string,
     readonly nodeId: NodeIdHex,
-    /** The process it belongs to: everything that comes in comes in through it. */
+    /**
+     * The clock of the owning process. Incoming events run through it, so that they wait while the process is
+     * frozen.
+     */
     private readonly owner: ProcessClock,
     private readonly heavy?: HeavyWork,
   ) {}
@@ -138,13 +141,13 @@ export class SimTransport implements Transport, Endpoint {
     this.targets.delete(address);
   }
 
-  /** The process ends. Nothing is sent any more, nothing reaches it. */
+  /** Ends the transport abruptly because its process has died. It sends and receives nothing more. */
   die(withMachine: boolean): void {
     this.dead = true;
     this.network.died(this, withMachine);
   }
 
-  /** A clean stop: what is gathered still goes out. */
+  /** Closes the transport cleanly, after sending the buffered messages. */
   close(): void {
     this.flush();
     for (const link of this.links) {
@@ -158,7 +161,7 @@ export class SimTransport implements Transport, Endpoint {
     this.dead = true;
   }
 
-  // --- what the network tells ---
+  // --- calls from the network ---
 
   pulsesTo(address: string): boolean {
     return this.owner.isWorking && this.pulseTargets.includes(address);
@@ -172,7 +175,7 @@ export class SimTransport implements Transport, Endpoint {
     return this.handlers.hello();
   }
 
-  /** Somebody introduces itself; why it is turned away, or null. */
+  /** Handles a peer's greeting. Returns the reason for rejecting the peer, or null to accept it. */
   greeted(end: End, nodeId: NodeIdHex, hello: Buffer): string | null {
     const verdict = this.handlers.onHello(nodeId, hello);
     if (!verdict.accept) return verdict.reason;
@@ -185,7 +188,7 @@ export class SimTransport implements Transport, Endpoint {
   }
 
   private take(connection: Connection, end: End, nodeId: NodeIdHex, parcel: Parcel): void {
-    // Frozen while it came: the connection may have ended since.
+    // The connection may have closed while the process was frozen and the parcel was held.
     if (end.closed) return;
     if (parcel.kind === 'frame') this.deliver(connection, end, parcel.bytes);
     else if (parcel.kind === 'welcome') this.welcomed(connection, end, nodeId, parcel.hello);
@@ -194,7 +197,7 @@ export class SimTransport implements Transport, Endpoint {
     else this.network.close(connection, end, 'closed by the other side');
   }
 
-  /** One of our ends was closed. */
+  /** Called when one of this transport's connection ends has been closed. */
   ended(end: End, reason: string): void {
     this.owner.enter(() => this.lost(end, reason));
   }
@@ -225,7 +228,7 @@ export class SimTransport implements Transport, Endpoint {
   }
 
   private raise(connection: Connection, end: End): void {
-    // The other side has given up the one we still hold.
+    // Drop any older connection to this peer, which has already abandoned it.
     this.drop(end.peer, 'replaced by a new connection');
     end.up = true;
     const out = new FrameWriter(MAX_MESSAGE_BYTES);
@@ -270,7 +273,7 @@ export class SimTransport implements Transport, Endpoint {
 
   private dial(address: string, target: Target): void {
     if (address === this.address) {
-      // Stays a target for ever under way: it is not dialled again.
+      // The target stays marked as dialling, so this node never dials its own address again.
       this.handlers.onDial(address, { kind: 'self' });
     } else if (target.nodeId !== undefined && this.holds(target.nodeId)) {
       target.dialling = false;
@@ -281,7 +284,7 @@ export class SimTransport implements Transport, Endpoint {
     }
   }
 
-  /** Our dial has reached a node that has, or is making, another connection with us. */
+  /** Called when a dial reaches a node that already has, or is opening, another connection with this one. */
   duplicate(address: string, nodeId: NodeIdHex): void {
     this.owner.enter(() => this.joined(address, nodeId));
   }
@@ -305,7 +308,7 @@ export class SimTransport implements Transport, Endpoint {
     const target = this.targets.get(address);
     if (target === undefined || this.dead) return;
     this.handlers.onDial(address, outcome);
-    // Who has heard of it may want nothing of the address any more.
+    // The handler may have removed or replaced the target.
     if (this.targets.get(address) !== target) return;
     this.dialSoon(address, target.backoffMs);
     target.backoffMs = Math.min(target.backoffMs * 2, BACKOFF_MAX_MS);

@@ -22,67 +22,74 @@ const FORM_WITHIN_MS = 30_000;
 const LAST_TRIES = 5;
 const BETWEEN_TRIES_MS = 3000;
 const FAR_OFF_MS = 1000;
-/** A starved process stands still for so long on the average, then runs for a ninth of it, ms. */
+/** Average length of each freeze of a starved process, in ms. It then runs for a ninth of that time. */
 const HELD_BACK_MS = 90;
-/** What TCP forbids may leave a request behind for so long whose answer then makes no sense. */
+/**
+ * Time after a lost, duplicated or reordered message during which a malformed message is no violation, in ms.
+ */
 const AFTER_STRAYS_MS = 30_000;
 
 export interface WorldOptions {
-  /** The key whose timeline is kept. */
+  /** The key whose timeline is recorded. */
   readonly traced?: string;
-  /** How many machines may forget at most between two moments at which all is well: see `LossBudget`. */
+  /** Most machines that may lose data between two full repairs. See `LossBudget`. */
   readonly losses?: number;
   /**
-   * Whether anything that was acknowledged is lost with a log that was not synced (the default); else
-   * machines may lose power at will.
+   * True (the default) if losing an unsynced log can lose acknowledged writes. If false, any number of
+   * machines may lose power.
    */
   readonly logsMatter?: boolean;
-  /** Steps go through registers: nodes must not forget votes without knowing it. */
+  /**
+   * True if the run uses registers. Faults must then not make a node lose its Paxos votes without noticing.
+   */
   readonly votesMatter?: boolean;
-  /** How far off a clock may have been: what is over for it is over. */
+  /** Largest offset that a node's clock may have during the run, in ms. The checks allow for it. */
   readonly clocksOffMs?: number;
-  /** The machines stand in so many racks, in turn; 0: in none. */
+  /** Number of racks, to which machines are assigned in turn. 0 means no racks. */
   readonly racks?: number;
-  /** Nobody wants the ring to have fewer members. */
+  /** The operator does not shrink the ring below this many members. */
   readonly leastMembers?: number;
-  /** Nor more than these. */
+  /** The operator does not grow the ring beyond this many members. */
   readonly mostMembers?: number;
-  /** The operator may set N to these. */
+  /** Replica counts (N) that the operator may switch to. */
   readonly replicaCounts?: readonly number[];
-  /** Whether a machine may run again that was held dead and removed: with quorums it can do no harm. */
+  /** If true, a machine that was removed as dead may start again. That is harmless with majority quorums. */
   readonly deadMayReturn?: boolean;
 }
 
-/** Nodes, wires, time and chance: everything there is in one simulated run. */
+/** One simulated run: its nodes, network, clock and random numbers. */
 export class SimWorld {
   readonly queue = new EventQueue();
   readonly random: SimRandom;
   readonly network: SimNetwork;
   readonly checker: Checker;
   readonly service: ServiceWatch;
-  /** Machines that are members of the ring, or are to be. */
+  /** Machines that are ring members or are about to join. */
   readonly nodes: SimNode[] = [];
-  /** Machines that were. */
+  /** Machines that have been retired from the cluster. */
   readonly gone: SimNode[] = [];
   readonly rings: RingWatch;
   readonly operator = new Operator(this);
   readonly settings: SimSettings;
-  /** Hash of all that has happened: equal for equal seeds. */
+  /** A hash of all events so far. Two runs of the same seed must give the same hash. */
   hash = 0;
   /** Errors that nodes have logged. */
   readonly logged: string[] = [];
-  /** How often each fault has struck. */
+  /** Number of times that each fault has struck, by name. */
   readonly struck = new Map<string, number>();
   private readonly starvedUntil = new Map<SimNode, number>();
-  /** Hear of everything that reaches a node. */
+  /** Observers that are called for every parcel that reaches a node. */
   readonly watchers = new Set<NetworkObserver>();
   readonly gauges: Gauges;
   readonly timeline: Timeline | undefined;
-  /** Trouble is over: nothing may begin any more. */
+  /** True outside the periods of fault injection. No fault may begin while it is true. */
   calm = true;
-  /** Faults last so many times as long as usual. */
+  /** Factor for the duration of faults. */
   faultLength = 1;
-  /** Flushes under way, and when the last was over, whatever came of it. */
+  /**
+   * The number of flushes in progress, and the simulated time at which the last one ended, successful or not
+   * (-1 if none).
+   */
   readonly flushes = { underWay: 0, lastEnd: -1 };
   private readonly budget: LossBudget;
   private isFounded = false;
@@ -94,11 +101,14 @@ export class SimWorld {
   readonly deadMayReturn: boolean;
   private readonly surroundings: Surroundings;
   private readonly racks: number;
-  /** How far ahead a clock may be by which something was swept, ms: that of a node is right or far off. */
+  /**
+   * How far ahead a node's clock may have been when it removed expired keys, in ms. It is 0 in runs without
+   * clock faults.
+   */
   readonly clocksAheadMs: number;
   /**
-   * How far ahead the clocks of most nodes have been at once, ms: nobody can tell that from the right time,
-   * and keys expire by it.
+   * Largest offset by which a clock was ahead while a majority of clocks were ahead, in ms. The cluster
+   * cannot tell that from the true time, so keys may expire this much early.
    */
   mostAheadMs = 0;
 
@@ -177,13 +187,14 @@ export class SimWorld {
     this.gauges = new Gauges(this.nodes);
   }
 
-  /** One machine more, with an empty disk, that knows of some others; it is yet to be started. */
+  /** Adds a machine with an empty disk, and returns it. The caller must start it. */
   addNode(given: Partial<Setup> = {}): SimNode {
     const number = this.nodes.length + this.gone.length + 1;
     const nodeId = number.toString(16).padStart(2, '0').repeat(16);
     const rack = this.racks === 0 ? '' : `r${number % this.racks}`;
     const seeds = this.nodes.slice(0, 2).map(({ address }) => address);
-    // After a change of N, every other new machine has the old config file.
+    // After a change of the replica count, every second new machine still has the old count in its config
+    // file.
     const replicas = number % 2 === 0 ? this.rings.latest?.replicas?.[0] : undefined;
     const setup = { seeds, rack, replicas, weight: 1, replaces: '', ...given };
     const node = new SimNode(this.surroundings, `n${number}:1`, nodeId, setup);
@@ -191,14 +202,14 @@ export class SimWorld {
     return node;
   }
 
-  /** Whom a new machine is told to turn to: addresses. */
+  /** Returns the addresses of one or two random members, as seeds for a new machine. */
   someMembers(): string[] {
     const names = this.rings.latest!.current.map(({ name }) => name);
     const there = names.filter((name) => this.nodes.some(({ address }) => address === name));
     return [...new Set([this.random.pick(there), this.random.pick(there)])];
   }
 
-  /** The machine is no part of the cluster any more. */
+  /** Removes the machine from the simulated cluster, and keeps it from starting. */
   retire(node: SimNode): void {
     this.tell(`${node.address} is switched off for good`);
     node.retired = true;
@@ -206,33 +217,32 @@ export class SimWorld {
     this.gone.push(node);
   }
 
-  /** Takes a fact into the hash. */
+  /** Adds an event to the run's hash. */
   note(fact: string): void {
     this.hash = fnv1a(`${this.queue.now} ${fact}`, this.hash);
   }
 
-  /** Something happened that a reader wants to know: about these keys, or about the world. */
+  /** Records an event in the hash and the timeline. Without `keys`, it appears in the timeline of any key. */
   tell(text: string, keys?: readonly string[]): void {
     this.note(text);
     this.timeline?.tell(text, keys);
   }
 
   /**
-   * Whether the node may forget what it has said is in its log, or on its `disk`, or be gone for good with
-   * its `machine`, without more being lost than the product promises to bear. It is then taken to have done
-   * so.
+   * Returns true if the node may lose its unsynced `log`, its `disk` or its whole `machine` without exceeding
+   * what the cluster promises to survive. If so, a loss that matters is charged to the loss budget.
    */
   mayForget(node: SimNode, what: 'log' | 'disk' | 'machine' = 'log'): boolean {
     const logIsSafe = this.settings.syncMode === 'always' || !this.logsMatter;
     return (what === 'log' && logIsSafe) || this.budget.take(node.address, what !== 'machine');
   }
 
-  /** No replica that answers has forgotten anything since all of them had everything. */
+  /** True if no remaining replica has lost data since the last full repair. */
   get remembers(): boolean {
     return this.budget.whole;
   }
 
-  /** Starts every node that does not run. */
+  /** Starts every node that is not running. */
   startAll(): void {
     for (const node of this.nodes) node.start();
   }
@@ -241,7 +251,7 @@ export class SimWorld {
     this.queue.runUntil(this.queue.now + ms);
   }
 
-  /** The key's replicas, first the one that coordinates it as long as it lives. */
+  /** Returns the key's replicas in preference order. The first is its usual coordinator. */
   replicasOf(key: string): SimNode[] {
     const { topology } = this.nodes.find(({ running }) => running)!.instance!.node;
     return [...topology.replicas(slotOf(key))].map(
@@ -249,7 +259,7 @@ export class SimWorld {
     );
   }
 
-  /** Lets the world go on until it holds; false when it never does. */
+  /** Runs the simulation until the condition holds. Returns false if it does not hold within `withinMs`. */
   runUntil(holds: () => boolean, withinMs = FORM_WITHIN_MS): boolean {
     const end = this.queue.now + withinMs;
     while (!holds()) {
@@ -260,9 +270,9 @@ export class SimWorld {
   }
 
   /**
-   * There was a moment at which all had their votes on the ring. A machine that is gone for good before it
-   * leaves a cluster behind that cannot decide to go on without it, for all that is known
-   * (cluster/rebalance/README.md, "Votes after a lost disk").
+   * True once all nodes have held their votes on the ring at the same time. If a machine is lost permanently
+   * before that, the rest may be unable to decide to go on without it (cluster/rebalance/README.md, "Votes
+   * after a lost disk").
    */
   get founded(): boolean {
     return this.isFounded;
@@ -272,7 +282,7 @@ export class SimWorld {
     this.isFounded ||= this.nodes.every(({ instance }) => instance?.assembly.ring.remembers === true);
   }
 
-  /** All nodes run, are in the ring, and everybody is connected with everybody. */
+  /** True if all nodes are running, are in the ring, and consider all their peers alive. */
   get whole(): boolean {
     return this.nodes.every(({ instance }) => {
       if (instance === undefined || !instance.node.ready) return false;
@@ -281,7 +291,10 @@ export class SimWorld {
     });
   }
 
-  /** All that was wanted of the ring has come true; it is these nodes, and all know it. */
+  /**
+   * True if all nodes are connected, no ring change is pending, and all have the same stable ring of exactly
+   * these nodes.
+   */
   get settled(): boolean {
     const { nodes, rings, operator } = this;
     if (!operator.idle || !this.whole) return false;
@@ -290,13 +303,13 @@ export class SimWorld {
     return nodes.every(({ instance }) => instance!.node.topology.epoch === epoch);
   }
 
-  /** Starts the cluster and waits until it is whole. */
+  /** Starts all nodes, and waits until they are in the ring and connected. */
   form(): void {
     this.startAll();
     if (!this.runUntil(() => this.whole)) throw new Error('the cluster did not form');
   }
 
-  /** Asks one node and waits for its answer. */
+  /** Sends a request to one node and waits for its outcome. */
   ask(node: SimNode, request: Partial<Request> & Pick<Request, 'kind' | 'keys'>): Outcome {
     let outcome: Outcome | undefined;
     node.ask({ value: '', level: 0, ...request }, (answer) => {
@@ -307,9 +320,8 @@ export class SimWorld {
   }
 
   /**
-   * Asks any node, and again if it fails. For when all is healed: members may still have to learn that, and
-   * at times a wire is slow though nothing is wrong, which a seed's short request timeout does not outlast
-   * (seed 8503674).
+   * Sends a request to a random node, and retries a few times if it fails. Use it after the heal: nodes may
+   * not have noticed the heal yet, and normal latency can exceed a short request timeout (seed 8503674).
    */
   askAnybody(request: Partial<Request> & Pick<Request, 'kind' | 'keys'>): Outcome {
     for (let tries = 1; ; tries++) {
@@ -319,7 +331,7 @@ export class SimWorld {
     }
   }
 
-  /** For so long the node's process gets a tenth of the time it needs, as on a machine that is overbooked. */
+  /** Gives the node's process only a tenth of the CPU time for `ms`, as on an overloaded machine. */
   starve(node: SimNode, ms: number): void {
     const isStarved = this.starvedUntil.has(node);
     this.starvedUntil.set(node, this.queue.now + ms);
@@ -336,7 +348,7 @@ export class SimWorld {
     });
   }
 
-  /** Ends all trouble. */
+  /** Ends all faults and starts all nodes. */
   healFaults(): void {
     this.tell('everything is healed');
     this.starvedUntil.clear();
@@ -345,7 +357,9 @@ export class SimWorld {
     this.startAll();
   }
 
-  /** Every replica has everything again: as many machines may forget as in the beginning. */
+  /**
+   * Resets the budget of machines that may lose data. Call it after every replica has been fully repaired.
+   */
   renewBudget(): void {
     this.budget.renew();
   }

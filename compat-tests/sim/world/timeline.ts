@@ -1,10 +1,7 @@
 import { Describer } from './describe-message.js';
 import type { Parcel } from './sim-connection.js';
 
-/**
- * What happened to one key, told in lines: who asked what, which messages went where, what went wrong in the
- * world.
- */
+/** A text log of the events that concern one key: client requests, messages between nodes, and faults. */
 export class Timeline {
   private readonly lines: { readonly at: number; readonly text: string }[] = [];
   private readonly describer = new Describer();
@@ -14,7 +11,7 @@ export class Timeline {
     private readonly now: () => number,
   ) {}
 
-  /** Something that concerns these keys; every key when there are none named. */
+  /** Records an event if `keys` is undefined or includes the traced key. */
   tell(text: string, keys?: readonly string[]): void {
     if (keys === undefined || keys.includes(this.key)) this.lines.push({ at: this.now(), text });
   }
@@ -25,7 +22,7 @@ export class Timeline {
       this.tell(text, keys);
   }
 
-  /** The last `most` lines, with times in seconds. */
+  /** Returns the last `most` lines, with times in seconds. */
   text(most: number): string {
     const left = this.lines.length - most;
     const told = this.lines.slice(Math.max(0, left)).map(({ at, text }) => {
@@ -35,7 +32,7 @@ export class Timeline {
   }
 }
 
-/** Without the port. */
+/** Returns the address without its port. */
 export function nameOf(address: string): string {
   return address.split(':')[0];
 }
