@@ -19,8 +19,8 @@ export interface Difference {
 }
 
 /**
- * Says where the pages on a disk do not hold what a head tells, or will not once all marks are carried out.
- * All nodes run.
+ * Lists the large values whose pages on disk do not match their head record, or will not match once the rows
+ * marked for deletion are gone. All nodes must be running.
  */
 export function brokenBodies(nodes: readonly SimNode[]): Difference[] {
   return nodes.flatMap((node) => {
@@ -59,8 +59,8 @@ function diskOf({ instance }: SimNode, values: ReadonlyMap<string, Buffer>): Pag
 }
 
 /**
- * Returns what puts whole strings in the place of their heads, in the records of the node's disk; undefined:
- * a page is damaged.
+ * Returns a function that replaces the head records of long strings with the whole strings from the node's
+ * disk. That function returns undefined if a page is damaged.
  */
 export function stringReader(node: SimNode): (row: DataKey, record: KeyRecord) => KeyRecord | undefined {
   let disk: PageDisk | undefined;
@@ -88,7 +88,7 @@ export function stringReader(node: SimNode): (row: DataKey, record: KeyRecord) =
   };
 }
 
-/** Without the rows that a checkpoint has listed as freed. */
+/** Maps row keys to values, leaving out the rows that a checkpoint has listed as freed. */
 function withoutMarked(rows: readonly Entry[]): Map<string, Buffer> {
   const values = new Map(rows.map(({ key, value }) => [key.latin1Slice(), value]));
   for (const { key, value } of rows) {

@@ -1,72 +1,77 @@
 import { compareWriters, dotOf, goesWithItsBase, isSerialName, join, raise, type Sight } from './sight.js';
 
-/** A version that was made, and what became of it. */
+/** A version that a coordinator created, and what happened to it afterwards. */
 interface Issued {
   readonly dot: string;
   readonly key: string;
   readonly value: string | null;
   readonly hlc: number;
   /**
-   * Of the version that an increment counts on from, and which a flush takes away with all that was counted;
-   * else its own.
+   * For a counter or collection, the oldest hybrid clock reading among the versions that this one builds on.
+   * A flush of that version may remove this one too. For other keys it equals `hlc`.
    */
   readonly baseHlc: number;
-  /** Unix ms; 0: never. */
+  /** Expiry time in Unix ms, or 0 for no expiry. */
   readonly expireAt: number;
-  /** The world's time. */
+  /** Simulated time at which the version was created, in ms. */
   readonly madeAt: number;
-  /** Versions whose place this one took, knowing them; and those that took its place. */
+  /** The versions that this one knowingly superseded. `replacedBy` is the reverse relation. */
   readonly replaced: Issued[];
   readonly replacedBy: Issued[];
   /**
-   * A delete that has left other versions: its dot names no version. Whoever has seen the dot knows of it.
+   * True for a delete that left other siblings in place and stored no tombstone. Its dot appears only in the
+   * record's causal context.
    */
   readonly bare: boolean;
   acknowledged: boolean;
 }
 
-/** Something that must not be, and the key it happened to, if it was one. */
+/** A broken invariant. `key` is undefined if the violation concerns no single key. */
 export interface Violation {
   readonly text: string;
   readonly key: string | undefined;
 }
 
-/** What the checker cannot know by itself. */
+/** Information that the checker needs from the simulated world. */
 export interface CheckerFacts {
-  /** The world's time, ms. */
+  /** Returns the simulated time, in ms. */
   now(): number;
-  /** Whether a version with this reading is void by a flush, as far as any node knows. */
+  /** Returns true if any node knows of a flush that removes versions with this hybrid clock reading. */
   flushed(hlc: number): boolean;
-  /** The world's time at which the last flush was over, whatever came of it; -1: there was none. */
+  /** Returns the simulated time at which the last flush ended, successful or not, or -1 if there was none. */
   lastFlush(): number;
-  /** Whether the version's time is over: no clock that is ahead may have it swept before. */
+  /** Returns true if a version with this expiry time may have been removed as expired. */
   hasExpired(expireAt: number): boolean;
-  /** The world's time of a reading of a hybrid clock. */
+  /** Converts a hybrid clock reading to simulated time, in ms. */
   timeOf(hlc: number): number;
-  /** How old a tombstone is at least when it is forgotten, ms, by the reading of its own version. */
+  /** Minimum age at which a tombstone may be purged, in ms, measured from its hybrid clock reading. */
   readonly graceMs: number;
-  /** How far clocks may have been off from each other, ms: a flush is a moment by the clock. */
+  /**
+   * Largest possible difference between the nodes' clocks, in ms. It matters because a flush removes versions
+   * by their timestamps.
+   */
   readonly clocksOffMs: number;
 }
 
 /**
- * Knows every version that was ever issued and what clients were told, and says what must not be. A version
- * may be gone only if others took its place knowingly, and one of those, or of those that replaced them, and
- * so on, is still there; or if it, or one of those, was deleted so long ago that it may be forgotten, or
- * flushed.
+ * Records every version created and every reply to clients, and reports violated invariants.
+ *
+ * An acknowledged version may be missing only if a chain of versions that knowingly superseded it ends in one
+ * that is still stored. It may also be missing if it, or one of that chain, was flushed, or was deleted or
+ * expired so long ago that the tombstone may be purged.
  */
 export class Checker {
   readonly found: Violation[] = [];
   acknowledged = 0;
   reads = 0;
-  /** Reads that had to show what had been acknowledged or read before. */
+  /** Number of reads that were also checked for staleness. */
   freshReads = 0;
   private flushedBefore = -1;
   private readonly issued = new Map<string, Issued>();
   private readonly versionsOf = new Map<string, Issued[]>();
-  /** By key: what acknowledged writes have in common with every later read. */
+  /** For each key and writer, the hybrid clock reading of the newest acknowledged write. */
   private readonly floors = new Map<string, Map<string, number>>();
-  /** Values whose writers were told that they were not applied. */
+  /** Writes that were reported as not applied, each as "key value". */
   private readonly denied = new Set<string>();
 
   constructor(private readonly facts: CheckerFacts) {}
@@ -87,14 +92,14 @@ export class Checker {
     this.found.push({ text, key });
   }
 
-  /** A coordinator has made a new version of a key, in the place of `before`. */
+  /** Records that a coordinator has created a new version of a key, superseding all siblings in `before`. */
   made(key: string, before: Sight, after: Sight, expireAt: number): void {
     this.issue(key, after.siblings[0], expireAt, before.siblings, before.context, false);
   }
 
   /**
-   * The same for a client that has given what it had `seen` along: only that may be replaced by it. Returns
-   * the dot.
+   * Records a write for which the client passed the causal context `seen`. The write supersedes only versions
+   * that this context covers. Returns the write's dot.
    */
   madeOf(seen: Sight, key: string, before: Sight, after: Sight): string {
     const isSeen = ({ writer, hlc }: { writer: string; hlc: number }): boolean =>
@@ -142,7 +147,7 @@ export class Checker {
     for (const old of replaced) old.replacedBy.push(issued);
   }
 
-  /** A client was told that its write is safe. */
+  /** Records that the write with this dot was acknowledged to a client. */
   told(key: string, dot: string): void {
     this.acknowledged++;
     const issued = this.issued.get(dot);
@@ -151,19 +156,25 @@ export class Checker {
     raise(this.floorOf(key), writerOf(issued), issued.hlc);
   }
 
-  /** A client was told that its write has certainly not happened. `value` is written by nobody else. */
+  /** Records that a client was told that its write was not applied. No other write may use `value`. */
   deny(key: string, value: string): void {
     this.denied.add(`${key} ${value}`);
     for (const issued of this.versionsOf.get(key) ?? [])
       if (issued.value === value) this.violation(`${key}: ${value} was made, then denied`, key);
   }
 
-  /** What a read that begins now must have seen at least, where no replica forgets and R + W > N. */
+  /**
+   * Returns, for each writer, the clock reading of the newest acknowledged write of the key. A read that
+   * starts later must cover them if R + W > N and no replica loses data.
+   */
   floor(key: string): ReadonlyMap<string, number> {
     return new Map(this.floorOf(key));
   }
 
-  /** A client has read something, which must be real and, where `floor` is given, not older than that. */
+  /**
+   * Checks the result of a read: every version must have been written. If `floor` (a minimum clock reading
+   * for each writer) is given, the read must not be older than that.
+   */
   saw(key: string, sight: Sight, floor?: ReadonlyMap<string, number>): void {
     this.reads++;
     if (!inOrder(sight)) this.violation(`${key}: its versions are not newest first`, key);
@@ -179,25 +190,28 @@ export class Checker {
     for (const [writer, hlc] of floor) {
       if ((sight.context[writer] ?? 0) >= hlc) continue;
       const issued = this.issued.get(`${writer}@${hlc}`);
-      // That somebody has looked is nothing a reader has to see.
+      // A read need not show the empty version that a register's round leaves when it finds no value.
       if (issued === undefined && isSerialName(writer)) continue;
       if (issued !== undefined && this.survives(issued, sight, left)) continue;
       this.violation(`${key}: read older than ${writer}@${hlc}`, key);
     }
   }
 
-  /** A flush that began then was acknowledged: what had been made before is void. */
+  /** Records that a flush which started at `beganAt` was acknowledged. Earlier versions must not reappear. */
   flushed(beganAt: number): void {
     this.flushedBefore = Math.max(this.flushedBefore, beganAt);
   }
 
-  /** A walk of the keyspace has found these keys. */
+  /** Checks that every key found by a scan was written at some time. */
   scanned(keys: readonly string[]): void {
     for (const key of keys)
       if (!this.versionsOf.has(key)) this.violation(`a scan found ${key}, which nobody wrote`);
   }
 
-  /** What is left of a key when all is healed: all its replicas together. */
+  /**
+   * Checks the merged state of a key's replicas after all faults are healed: no acknowledged write is lost,
+   * and no superseded or flushed version has reappeared.
+   */
   final(key: string, sight: Sight): void {
     this.saw(key, sight);
     const left = new Set(sight.siblings.map(dotOf));
@@ -226,7 +240,7 @@ export class Checker {
     if (issued.value === value) return true;
     if (value !== null) return false;
     const { expireAt, key, baseHlc } = issued;
-    // A flush may have taken all elements of a collection that was made without knowing of it.
+    // A flush may have removed all elements of a collection version that was written concurrently with it.
     const isEmptied = goesWithItsBase(key) && this.facts.flushed(baseHlc);
     return isEmptied || (expireAt !== 0 && this.facts.hasExpired(expireAt));
   }
@@ -241,11 +255,15 @@ export class Checker {
     const { facts } = this;
     if (madeAt <= facts.lastFlush() + facts.clocksOffMs && facts.flushed(baseHlc)) return true;
     if (value !== null && !(expireAt !== 0 && facts.hasExpired(expireAt))) return false;
-    // By the clock of who asks all others, which may be ahead: safe, for they all have to agree.
+    // The node that starts a purge uses its own clock, which may be ahead. That is safe, because all replicas
+    // must agree to the purge.
     return facts.now() + facts.clocksOffMs - Math.min(madeAt, facts.timeOf(hlc)) >= facts.graceMs;
   }
 
-  /** A write that was acknowledged and had seen this one. */
+  /**
+   * Returns an acknowledged write that superseded this dot, directly or indirectly, or undefined if there is
+   * none.
+   */
   private acknowledgedAfter(dot: string): Issued | undefined {
     const version = this.issued.get(dot);
     if (version === undefined) return undefined;
@@ -276,12 +294,15 @@ function isHeld(one: Issued, { context }: Sight, left: ReadonlySet<string>): boo
   return left.has(one.dot) || (one.bare && covers(context, writerOf(one), one.hlc));
 }
 
-/** A round of a register has found nothing, and says so: nobody wrote it. */
+/**
+ * Returns true for a version without a value that a register's round created. A round that finds no value
+ * leaves such a version, although no client wrote it.
+ */
 function isTouch({ writer, value }: Sight['siblings'][number]): boolean {
   return value === null && isSerialName(writer);
 }
 
-/** Newest first; of equal readings the lower name. */
+/** Returns true if the siblings are sorted newest first, with ties in ascending order of writer name. */
 function inOrder({ siblings }: Sight): boolean {
   for (let i = 1; i < siblings.length; i++) {
     const [a, b] = [siblings[i - 1], siblings[i]];
@@ -290,7 +311,7 @@ function inOrder({ siblings }: Sight): boolean {
   return true;
 }
 
-/** The versions, those one step further, and so on. */
+/** Returns the given versions and all versions reachable from them by applying `step` repeatedly. */
 function closure(from: readonly Issued[], step: (one: Issued) => readonly Issued[]): Set<Issued> {
   const all = new Set(from);
   for (const one of all) for (const next of step(one)) all.add(next);

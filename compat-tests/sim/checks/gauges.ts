@@ -1,20 +1,20 @@
 import type { SimNode } from '../world/sim-node.js';
 
-/** What a node holds at a moment, by name. */
+/** The current values of a node's gauges, by gauge name. */
 type Sample = Readonly<Record<string, number>>;
 
 /**
- * Watches that nothing grows without bound: the most there ever was, and what is left when nothing is under
- * way.
+ * Checks that the nodes' resource use stays bounded. It tracks each gauge's peak, and reports what is still
+ * held when the cluster is idle.
  */
 export class Gauges {
   readonly most = new Map<string, number>();
-  /** Where there was more than there may be: one text per node and gauge. */
+  /** One message for each node and gauge that has exceeded its bound. */
   readonly exceeded = new Set<string>();
 
   constructor(private readonly nodes: readonly SimNode[]) {}
 
-  /** To be called regularly. */
+  /** Reads the gauges of all running nodes. Call it regularly. */
   sample(): void {
     for (const { address, instance } of this.nodes) {
       if (instance === undefined) continue;
@@ -27,7 +27,7 @@ export class Gauges {
     }
   }
 
-  /** What is under way on nodes of which nobody wants anything, or kept beyond what may be kept. */
+  /** Returns a message for each gauge that is above the value allowed on an idle node. */
   leftovers(): string[] {
     return this.nodes.flatMap(({ address, instance }) =>
       Object.entries((instance?.gauges() ?? {}) as Sample)

@@ -11,12 +11,12 @@ import { ringText } from './ring-watch.js';
 import { join, type Sight } from './sight.js';
 import { strayRegisters } from './stray-registers.js';
 
-/** How long what is left to do may take once nothing is wrong any more. */
+/** Time that a healed cluster gets to finish each kind of outstanding work, in ms. */
 const SETTLE_WITHIN_MS = 180_000;
 /**
- * A repair that meets a tombstone while it is being forgotten may spread it again; the next one shows all
- * replicas that it is time. So one repair is not always enough where deletions are forgotten after seconds;
- * elsewhere it is.
+ * Most repair passes in runs with a short tombstone grace period. A repair can spread a tombstone again while
+ * it is being purged; the next repair then shows all replicas that it is due. Runs with a long grace period
+ * get one pass.
  */
 const REPAIRS_OF_THE_FORGETFUL = 3;
 const LONG_GRACE_MS = 3_600_000;
@@ -24,15 +24,15 @@ const SAME_WITHIN_MS = 60_000;
 const STEP_MS = 2000;
 
 /**
- * Ends all trouble, lets every replica come to the same, and holds what is left against what clients were
- * told. Nobody may be asking anything.
+ * Heals all faults, lets the replicas converge, and compares their data with the replies that clients got. No
+ * client request may be under way.
  */
 export function judge(world: SimWorld, repairedBy: 'trees' | 'reads' = 'trees'): void {
   const { checker, nodes } = world;
   world.healFaults();
-  // What was sent before still travels, and what is sent behind it comes behind it (seeds 401768, 103069).
-  // Whoever waits for an answer that was lost before does so until its time is over, and a repair that waits
-  // for the same would fail with it (seed 8501106).
+  // Let delayed messages arrive, because later messages queue behind them (seeds 401768, 103069). Also let
+  // calls whose answers were lost time out, because a repair that waits for the same answer would fail with
+  // them (seed 8501106).
   world.runFor(Math.max(SLOWEST_WIRE_MS, world.network.drainsInMs, world.settings.requestTimeoutMs));
   if (!world.runUntil(() => world.settled, SETTLE_WITHIN_MS)) {
     for (const text of unsettled(world)) checker.violation(text);
@@ -49,7 +49,7 @@ export function judge(world: SimWorld, repairedBy: 'trees' | 'reads' = 'trees'):
   for (let repaired = 0; repaired < repairs; repaired++) {
     if (repairedBy === 'trees') repairAll(world);
     else readAll(world, ALL, () => {});
-    // What is due to be forgotten, or has expired, goes one after another.
+    // Replicas may differ for a while, because they purge tombstones and expired keys one after another.
     if (settles(world, () => replicasDiffer(nodes).length === 0, SAME_WITHIN_MS)) break;
   }
   for (const { key, text } of [...misfiled(nodes), ...replicasDiffer(nodes), ...brokenBodies(nodes)])
@@ -69,7 +69,7 @@ export function judge(world: SimWorld, repairedBy: 'trees' | 'reads' = 'trees'):
   world.renewBudget();
 }
 
-/** Why the ring has not come to rest. */
+/** Returns messages that describe why the cluster has not settled. */
 function unsettled({ operator, nodes }: SimWorld): string[] {
   const states = nodes.map(({ address, instance }) => {
     if (instance === undefined || !instance.node.ready) return `${address} serves nobody`;
@@ -87,7 +87,10 @@ function unsettled({ operator, nodes }: SimWorld): string[] {
 
 const NOTHING: Sight = { context: {}, siblings: [] };
 
-/** Who was ahead has made versions that others refuse until their clocks are there too. */
+/**
+ * Advances simulated time to the newest hybrid clock reading on any node. Replicas refuse versions from a
+ * clock that was ahead until their own clocks catch up.
+ */
 function outwaitClocks(world: SimWorld): void {
   let latest = Math.max(...world.nodes.map(({ instance }) => instance?.latestMs ?? 0));
   for (const { held } of holdings(world.nodes).values())
@@ -106,7 +109,9 @@ function settles(world: SimWorld, holds: () => boolean, withinMs = SETTLE_WITHIN
   return holds();
 }
 
-/** Who does not vote in registers yet, or does not know what came of a vote. */
+/**
+ * Returns a message for each node that has not recovered its Paxos votes, or still holds undecided proposals.
+ */
 function votersLack({ nodes }: SimWorld): readonly string[] {
   return nodes.flatMap(({ address, instance }) => {
     const { voteRecovery, registers } = instance!.assembly;
@@ -120,7 +125,7 @@ function hintsLeft({ nodes }: SimWorld): number {
   return nodes.reduce((sum, { instance }) => sum + (instance?.assembly.hints.count ?? 0), 0);
 }
 
-/** Every node once repairs all it has with all others that have it. */
+/** Runs a full repair on each node in turn, and reports repairs that fail or do not end. */
 function repairAll(world: SimWorld): void {
   for (const { address, instance } of world.nodes) {
     let failures: readonly string[] | undefined;
@@ -134,7 +139,10 @@ function repairAll(world: SimWorld): void {
   }
 }
 
-/** Nodes that hold the same have the same trees over it, once these are known to tell of everything. */
+/**
+ * Checks that every two nodes have equal Merkle roots for the data that they share, after all nodes have
+ * finished counting their records.
+ */
 function compareTrees(world: SimWorld): void {
   const counted = (): boolean =>
     world.nodes.every(({ instance }) => instance!.assembly.records.recounter.known);
@@ -156,7 +164,7 @@ function treesDiffer({ nodes }: SimWorld): (readonly [SimNode, SimNode])[] {
   return pairs.filter(([one, other]) => rootOf(one, other) !== rootOf(other, one));
 }
 
-/** Nobody's hybrid clock follows one that was far off. */
+/** Checks that no node with a correct clock has let its hybrid clock follow a clock that was far ahead. */
 function checkClocks({ nodes, checker, settings, queue }: SimWorld): void {
   for (const { address, instance, clockWasOff } of nodes) {
     const ahead = instance!.latestMs - (WORLD_BEGINS + queue.now);
@@ -165,7 +173,9 @@ function checkClocks({ nodes, checker, settings, queue }: SimWorld): void {
   }
 }
 
-/** All replicas are the same: whoever is asked has everything that was ever acknowledged. */
+/**
+ * Reads every key once more. The replicas have converged, so each read must cover all acknowledged writes.
+ */
 function readAgain(world: SimWorld): void {
   const { checker } = world;
   const floors = new Map(checker.keys.map((key) => [key, checker.floor(key)]));
@@ -175,14 +185,14 @@ function readAgain(world: SimWorld): void {
   });
 }
 
-/** Reads every key that was written, or of which there is anything, each at some node. */
+/** Reads every key that was written or is stored on any disk, each through a random node. */
 function readAll(world: SimWorld, level: Level, visit: (key: string, outcome: Outcome) => void): void {
   const { checker, random, nodes } = world;
   const held = holdings(nodes);
   const dbOf = (name: string): number => held.get(name)?.db ?? 0;
   const keysOf = (name: string): string[] => [held.get(name)?.key ?? name];
   const keys = new Set([...checker.keys, ...[...held.keys()].sort()]);
-  // The checker knows the versions of database 0.
+  // The checker tracks only the versions of database 0.
   const visitKnown: typeof visit = (key, outcome) => {
     if (dbOf(key) === 0) visit(key, outcome);
   };
@@ -196,7 +206,7 @@ function readAll(world: SimWorld, level: Level, visit: (key: string, outcome: Ou
     });
   }
   if (!world.runUntil(() => left === 0)) checker.violation(`${left} reads were never answered`);
-  // Without any fault two slow messages may take longer than an impatient node waits (seed 10185).
+  // Retry failed reads: even without faults, two slow messages can exceed a short timeout (seed 10185).
   for (const key of unread)
     visitKnown(key, world.askAnybody({ kind: 'get', keys: keysOf(key), db: dbOf(key), level }));
 }

@@ -13,10 +13,10 @@ import { dotOf, type Sight, sightOf } from './sight.js';
 
 export type { Difference };
 
-/** In the place of what cannot be read. */
+/** Stands for a record that cannot be read from the disk. */
 export const DAMAGED = 'damaged';
 
-/** What nodes hold of a key. */
+/** The copies of one key on all nodes that store it. */
 interface Holding {
   readonly key: string;
   readonly db: number;
@@ -26,13 +26,16 @@ interface Holding {
 
 interface Held {
   readonly sight: Sight | typeof DAMAGED;
-  /** As it lies on the disk, but for what replicas may do each in its own way. */
+  /**
+   * The record's bytes, normalized so that replicas which store the same value in different forms compare
+   * equal.
+   */
   readonly bytes: Buffer;
 }
 
 /**
- * Every row of the disks, of nodes that all run. By key; that of another database than 0 has its number
- * behind it.
+ * Collects the records on all disks, by key name. Keys outside database 0 get the suffix " of database N".
+ * All nodes must be running.
  */
 export function holdings(nodes: readonly SimNode[]): Map<string, Holding> {
   const all = new Map<string, Holding>();
@@ -64,8 +67,8 @@ function encoded(record: KeyRecord, hash: number, writers: WriterTable): Buffer 
 }
 
 /**
- * In which form a large collection lies on the disk, and under which number, is each replica's own affair;
- * its elements are not.
+ * Returns bytes by which replicas can be compared. Each replica chooses the storage form and body number of a
+ * large collection itself, so such a collection is reduced to a summary with its size and checksum.
  */
 function comparable(record: KeyRecord, value: Buffer, writers: WriterTable): Buffer {
   const { siblings } = record;
@@ -90,13 +93,16 @@ function summed(
   return { elements: size, checksum: sum.checksum, context };
 }
 
-/** What all that hold a key know of it together. */
+/** Merges all readable copies of a key. */
 export function together({ held }: Holding, join: (a: Sight, b: Sight) => Sight): Sight {
   const sights = [...held.values()].map(({ sight }) => sight).filter((one) => one !== DAMAGED);
   return sights.reduce(join, { context: {}, siblings: [] });
 }
 
-/** Rows that lie in another slot than their key's: no read, repair or move finds them after a restart. */
+/**
+ * Lists rows that are stored under a slot other than their key's. After a restart no read, repair or slot
+ * move would find them.
+ */
 export function misfiled(nodes: readonly SimNode[]): Difference[] {
   return nodes.flatMap(({ address, disk }) =>
     disk
@@ -108,8 +114,8 @@ export function misfiled(nodes: readonly SimNode[]): Difference[] {
 }
 
 /**
- * Says where replicas of a key do not hold the same, bit for bit, or somebody else holds anything. All nodes
- * run.
+ * Lists keys whose replicas differ, and keys stored on a node that is not their replica. All nodes must be
+ * running.
  */
 export function replicasDiffer(nodes: readonly SimNode[]): Difference[] {
   return [...holdings(nodes)].flatMap(([name, { key, slot, held }]) => {
@@ -133,7 +139,7 @@ function replicasOf(nodes: readonly SimNode[], slot: number): SimNode[] {
   return nodes.filter(({ address }) => addresses.includes(address));
 }
 
-/** The same text for the same record, whichever node has it, as far as the checker sees it. */
+/** Describes a copy of a record. Equal copies give the same text on every node. */
 function said(held: Held | undefined): string {
   if (held === undefined) return 'nothing';
   const { sight, bytes } = held;

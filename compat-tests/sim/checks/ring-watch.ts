@@ -3,15 +3,15 @@ import { advanced, changed, type RingState, rolledBack } from '../../../cluster/
 import type { Member } from '../../../cluster/ring/topology.js';
 import type { Checker } from './checker.js';
 
-/** Hears that a node has taken on a state of the ring that nobody had taken on before. */
+/** Called when the node at `address` is the first to adopt a ring state. */
 export type RingListener = (ring: RingState, address: string) => void;
 
 /**
- * Hears of every state of the ring that a node takes on, and holds them to the rules: there is one for each
- * epoch, it comes from the one before by a step that is known, and no node goes back.
+ * Checks every ring state that a node adopts: each epoch has only one state, each state follows from the
+ * previous one by a legal transition, and no node returns to an earlier epoch.
  */
 export class RingWatch {
-  /** Of all states that any node has taken on, that with the highest epoch. */
+  /** The ring state with the highest epoch that any node has adopted, or undefined before the first. */
   latest: RingState | undefined;
   readonly listeners = new Set<RingListener>();
   private readonly byEpoch = new Map<number, RingState>();
@@ -44,12 +44,12 @@ export class RingWatch {
     for (const listener of [...this.listeners]) listener(ring, address);
   }
 
-  /** A node would not begin a change that was wanted. */
+  /** Notes in the timeline that a node refused to start a requested ring change. */
   refused(address: string, why: string): void {
     this.tell(`${address} will not: ${why}`);
   }
 
-  /** Its disk no longer is what it was: it may know less than before. */
+  /** Forgets the epoch that a node has reached, because its disk has lost data and its epoch may go back. */
   forget(address: string): void {
     this.reached.delete(address);
   }
@@ -65,8 +65,8 @@ export class RingWatch {
 }
 
 /**
- * All of it but what may differ from node to node: who is the process behind an address, and where its
- * clients go.
+ * Describes a ring state for comparison. It omits the fields that may differ between nodes: the members'
+ * process identities and client addresses.
  */
 export function ringText(ring: RingState): string {
   const { epoch, phase, current, other, unsharded, regrouping, replicas } = ring;

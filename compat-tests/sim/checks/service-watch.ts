@@ -1,19 +1,19 @@
 import type { Checker } from './checker.js';
 
-/** Errors that the cluster causes, whatever the command. */
+/** Matches errors that are caused by the state of the cluster and not by the command. */
 const CLUSTER_ERROR =
   /^(NOQUORUM|OVERLOADED|CLUSTERDOWN|UNBLOCKED|MISCONF|ERR the command was run|connection )/;
 export const IN_DOUBT = /may have been (applied|taken)/;
 /**
- * The longest wait for a reply, in ms during which no node is busy. A pipeline may span a failover and many
- * rounds.
+ * Longest allowed wait for a reply, in ms, not counting time in which any node is busy. A pipeline may span a
+ * failover and many Paxos rounds.
  */
 const MAX_IDLE_WAIT_MS = 4000;
 
-/** A time during which some nodes are dead, frozen or cut off, or have yet to rejoin. */
+/** A period during which some nodes are dead, frozen or cut off, or have yet to rejoin. */
 export interface Outage {
   readonly addresses: readonly string[];
-  /** `Infinity` while it lasts. */
+  /** Simulated time at which the outage ended, in ms, or `Infinity` while it lasts. */
   until: number;
 }
 
@@ -21,21 +21,23 @@ export interface Outage {
 export interface Exchange {
   readonly address: string;
   readonly text: string;
-  /** Its level asks for all replicas. */
+  /** True if the commands' consistency level requires all replicas. */
   readonly needsAll: boolean;
-  /** Its writes may bypass the registers, so their outcome is lost with their coordinator. */
+  /**
+   * True if the writes may bypass the registers, so that their outcome is unknown if their coordinator fails.
+   */
   readonly isPlain: boolean;
-  /** It contains a blocking command. */
+  /** True if one of the commands is a blocking command, which may wait for any length of time. */
   readonly mayBlock: boolean;
 }
 
 /**
- * Judges service: a client of a node in a live, connected majority gets no error, and waits only while nodes
- * are busy. This holds in runs whose faults report every outage here.
+ * Checks availability: a client of a node in a live, connected majority gets no cluster error, and waits long
+ * only while nodes are busy. The check is valid only in runs whose faults report every outage to this class.
  */
 export class ServiceWatch {
   isOn = false;
-  /** Exchanges that had to succeed. */
+  /** Number of pipelines that were checked because no outage excused them. */
   judged = 0;
   private readonly outages: Outage[] = [];
   private busyUntil = 0;
@@ -46,7 +48,7 @@ export class ServiceWatch {
     private readonly now: () => number,
   ) {}
 
-  /** A clock that stands still while any node is busy, in ms. */
+  /** Simulated time in ms, minus the time in which any node was busy. */
   get idleMs(): number {
     return Math.max(this.now(), this.busyUntil) - this.busyMs;
   }
@@ -62,14 +64,20 @@ export class ServiceWatch {
     return outage;
   }
 
-  /** Whether that node, or by default any node, has been out at some moment since then. */
+  /**
+   * Returns true if the node at `address` has been in an outage at any time from `since` on. Without an
+   * address, any node counts.
+   */
   hadOutage(since: number, address?: string): boolean {
     return this.outages.some(
       ({ until, addresses }) => until >= since && (address === undefined || addresses.includes(address)),
     );
   }
 
-  /** Returns the function that judges the errors among the replies. */
+  /**
+   * Records that commands were sent. Call the returned function with the errors among their replies, to check
+   * those errors and the waiting time.
+   */
   sent({ address, text, needsAll, isPlain, mayBlock }: Exchange): (errors: readonly string[]) => void {
     const [sentAt, idleAt] = [this.now(), this.idleMs];
     const complain = (what: string): void =>

@@ -2,9 +2,14 @@ import { type KeyRecord, textOf } from '../../../storage/values/record.js';
 import { isCollection } from '../../../storage/values/version-type.js';
 import { type WriterTable, writerId, writerName } from '../../../storage/values/writers.js';
 
-/** A record as the checker sees it: in names that mean the same on all nodes, fit for JSON. */
+/**
+ * The checker's view of a record. It uses writer names that are the same on all nodes, and can be serialized
+ * as JSON.
+ */
 export interface Sight {
-  /** By writer: everything of it up to this reading has been seen. */
+  /**
+   * The causal context: for each writer, the hybrid clock reading up to which its versions have been seen.
+   */
   readonly context: Readonly<Record<string, number>>;
   readonly siblings: readonly {
     readonly writer: string;
@@ -26,7 +31,10 @@ export function sightOf(record: KeyRecord | null, writers: WriterTable): Sight {
   return { context, siblings };
 }
 
-/** The context as a node holds it. */
+/**
+ * Converts the causal context of a `Sight` to a node's format: a flat list of writer indexes and clock
+ * readings.
+ */
 export function contextOf({ context }: Sight, writers: WriterTable): readonly number[] {
   const entries = Object.entries(context).map(([name, hlc]) => {
     const [node, incarnation] = name.split('-');
@@ -36,14 +44,14 @@ export function contextOf({ context }: Sight, writers: WriterTable): readonly nu
 }
 
 /**
- * What a collection is for the checker of versions: a flush may take some of its elements and leave the
- * others.
+ * The placeholder value that the checker uses for every collection. It cannot compare contents, because a
+ * flush may remove some elements and leave others.
  */
 const SOMETHING = 'a collection';
 const COLLECTION = /^(team|tally|queue|log|jobs)\d/;
 const COUNTER = '.count';
 
-/** Beside each key there is one that clients do nothing with but count. */
+/** Returns the name of the counter key that accompanies `key`. Clients use that key only for counting. */
 export function counterOf(key: string): string {
   return key + COUNTER;
 }
@@ -52,20 +60,23 @@ export function isCounter(key: string): boolean {
   return key.endsWith(COUNTER);
 }
 
-/** Whether a version goes with what it was made from when that was flushed. */
+/**
+ * Returns true for counter and collection keys. Their versions build on earlier ones, so a flush of an
+ * earlier version may remove a later one too.
+ */
 export function goesWithItsBase(key: string): boolean {
   return isCounter(key) || COLLECTION.test(key);
 }
 
-/** Of somebody who has read nothing. */
+/** The empty view of a client that has not read the key. */
 export const NOTHING_SEEN: Sight = { context: {}, siblings: [] };
 
-/** The version's name: no other has it. */
+/** Returns a version's unique name, `writer@hlc`. */
 export function dotOf({ writer, hlc }: { readonly writer: string; readonly hlc: number }): string {
   return `${writer}@${hlc}`;
 }
 
-/** Orders names of writers as their bytes: the node, a dash, the incarnation. */
+/** Compares writer names of the form `node-incarnation`: by node first, then by incarnation as a number. */
 export function compareWriters(a: string, b: string): number {
   const [nodeA, incarnationA] = a.split('-');
   const [nodeB, incarnationB] = b.split('-');
@@ -73,7 +84,10 @@ export function compareWriters(a: string, b: string): number {
   return Number(incarnationA) - Number(incarnationB);
 }
 
-/** Of a writer whose versions are made by rounds of registers: the top bit of the incarnation says so. */
+/**
+ * Returns true if the writer's versions are created by rounds of registers. The top bit of the incarnation
+ * marks such a writer.
+ */
 export function isSerialName(writer: string): boolean {
   return Number(writer.split('-')[1]) >= 0x8000;
 }
@@ -83,8 +97,9 @@ export function raise(floor: Map<string, number>, writer: string, hlc: number): 
 }
 
 /**
- * What two replicas know together: the same as `merge` of `cluster/versions/version.ts` says, worked out in
- * another way. A version is left if both have it, or if the one that lacks it has not seen it.
+ * Merges two replicas' views of a record. This is an independent implementation of `merge` in
+ * `cluster/versions/version.ts`. A version survives if both views have it, or if the view that lacks it has
+ * not seen it.
  */
 export function join(a: Sight, b: Sight): Sight {
   const context: Record<string, number> = { ...a.context };

@@ -2,13 +2,16 @@ import { promiseRow, proposalRow } from '../../../cluster/consensus/acceptor/reg
 import { NO_BALLOT } from '../../../cluster/paxos/ballot.js';
 import type { SimNode } from '../world/sim-node.js';
 
-/** First bytes of rows that are about a slot, which follows. */
+/** The first key byte of each kind of register row. The slot number follows that byte. */
 const KINDS = [
   ['promises', promiseRow(0)[0]],
   ['proposals', proposalRow({ slot: 0, ballot: NO_BALLOT })[0]],
 ] as const;
 
-/** What nodes have on their disks of registers whose replica they are not, in words. All nodes run. */
+/**
+ * Returns messages about nodes that store promises or proposals for slots that they do not replicate. All
+ * nodes must be running.
+ */
 export function strayRegisters(nodes: readonly SimNode[]): string[] {
   return nodes.flatMap(({ address, disk, instance }) => {
     const { isReplica } = instance!.node.topology;

@@ -1,49 +1,57 @@
 import type { Step } from './step.js';
 
-/** What a client came to know of its step. */
+/** The result that a client received for an operation. */
 export interface Answer {
   readonly reply: string;
-  /** What its keys showed when it was taken, where that is known. */
+  /** The values that the operation found in its keys, or undefined if they are not known. */
   readonly saw?: readonly (string | null)[];
   /**
-   * By the clock of the node that took it, Unix ms: when it came there, which is when expiries are judged
-   * by...
+   * Time at which the operation reached the node that ran it, in Unix ms by that node's clock. Expiry is
+   * judged by this time.
    */
   readonly now?: number;
-  /** ... and when it was done: what had expired by then may have been swept. */
+  /**
+   * Time at which the operation ran, in Unix ms. Keys that had expired by then may already have been removed.
+   */
   readonly ranAt?: number;
-  /** Answered steps that name the same connection take effect in the order in which they were asked. */
+  /**
+   * Identifies the client connection. Answered operations with the same value must take effect in the order
+   * in which they were sent.
+   */
   readonly connection?: string | undefined;
 }
 
-/** One step of one client, from the question to the answer. */
+/** One operation of one client, from invocation to response. */
 export interface Event {
   readonly client: string;
   readonly step: Step;
-  /** Which of the object's keys it is about. */
+  /** Indexes of the operation's keys in the history's key list. */
   readonly at: readonly number[];
-  /** Places in the order of everything that clients asked and heard. */
+  /** Position of the invocation in the sequence of all invocations and responses of this history. */
   readonly asked: number;
-  /** `Infinity`: nobody knows; it may take effect at any time, or never. */
+  /**
+   * Position of the response in the sequence of invocations and responses. `Infinity` means that the outcome
+   * is unknown: the operation may take effect at any later time, or never.
+   */
   answered: number;
   answer: Answer | null;
 }
 
-/** A step whose outcome is still to come. While nothing is said of it, it is unknown. */
+/** A handle for reporting an operation's outcome. Until a method is called, the outcome counts as unknown. */
 export interface Open {
   answered(answer: Answer): void;
-  /** It has not been applied and will not be: nobody may ever see anything of it. */
+  /** Removes the operation from the history, because it was not applied and never will be. */
   notApplied(): void;
 }
 
-/** Everything clients did to one object: some keys that nothing but their steps may change. */
+/** All client operations on one set of keys. Nothing but these operations may change the keys. */
 export class History {
   private readonly all = new Set<Event>();
   private turns = 0;
 
   constructor(readonly keys: readonly string[]) {}
 
-  /** In the order in which they were asked. */
+  /** The operations in the order of their invocation. */
   get events(): readonly Event[] {
     return [...this.all];
   }

@@ -1,31 +1,32 @@
 import type { Event, History } from './history.js';
 import { type Held, NOTHING, type Step, takeStep, visibleAt } from './step.js';
 
-/** What is found about a history. */
+/** The result of checking a history for linearizability. */
 export type Verdict =
   | { readonly kind: 'linearizable' }
-  /** No order of the steps explains the answers. */
+  /** No order of the operations explains their results. */
   | { readonly kind: 'anomaly'; readonly why: string }
-  /** The search was given up after as many tries as it was allowed. */
+  /** The search reached its limit of tries without a result. */
   | { readonly kind: 'undecided' };
 
 const MOST_TRIES = 2_000_000;
 const LAST_SHOWN = 8;
 
 /**
- * Whether some order of the steps, in which each takes effect at once between its question and its answer,
- * explains all answers (Herlihy and Wing 1990). Steps of unknown outcome may be anywhere after their
- * question, or nowhere.
+ * Checks whether a history is linearizable (Herlihy and Wing 1990): some order of the operations, each taking
+ * effect between its invocation and response, must explain all results. An operation with an unknown outcome
+ * may take effect at any time after its invocation, or never.
  *
- * The search is Wing and Gong's with Lowe's memory of configurations that led nowhere, and three cuts of our
- * own, all sound: a step that fits and changes nothing is taken at once; of equal steps of unknown outcome
- * the earliest goes first; one of which nobody can have seen anything is left out.
+ * The search is Wing and Gong's, with Lowe's cache of failed configurations and three sound pruning rules:
+ * - An operation that fits and changes nothing is placed at once.
+ * - Among equal operations with unknown outcomes, the earliest is placed first.
+ * - An operation with an unknown outcome that no client can have observed is left out.
  */
 export function linearize(history: History, mostTries = MOST_TRIES): Verdict {
   return new Search(history).run(mostTries);
 }
 
-/** A completed step not yet placed, in a list by question. */
+/** A completed operation that the search has not yet ordered, in a linked list sorted by invocation. */
 interface Place {
   readonly event: Event;
   readonly index: number;
@@ -34,7 +35,8 @@ interface Place {
 }
 
 /**
- * Steps of unknown outcome that are equal: any of them is as good as the other, so the earliest that is left.
+ * A queue of interchangeable operations with unknown outcomes. The search tries only the earliest unplaced
+ * one.
  */
 interface Unknowns {
   readonly events: readonly Event[];
@@ -46,13 +48,13 @@ interface Move {
   readonly event: Event;
   readonly of: Place | Unknowns;
   readonly state: State;
-  /** It changes nothing: no other move need be tried in its stead. */
+  /** True if the operation leaves the state unchanged, so that the search need not try alternatives. */
   readonly idle: boolean;
 }
 
 type State = readonly Held[];
 
-/** The moves that can be made in a configuration, and how many of them have been tried. */
+/** A branch point of the search: the operations that may come next, and how many of them have been tried. */
 interface Fork {
   readonly moves: readonly Move[];
   tried: number;
@@ -64,8 +66,8 @@ class Search {
   private left = 0;
   private state: State;
   /**
-   * Sets of placed steps as sums of what their members drew (Zobrist 1970), with the state: all that led
-   * nowhere.
+   * Configurations that the search has visited. Each is a Zobrist hash (1970) of the set of placed
+   * operations, together with the keys' state.
    */
   private readonly seen = new Set<string>();
   private low = 0;
@@ -117,8 +119,8 @@ class Search {
   }
 
   /**
-   * Whatever may come next: asked before the first answer of those that are left, and the first of its
-   * connection.
+   * Returns the operations that may be placed next. Each was invoked before the earliest response among the
+   * unplaced operations, and is the first unplaced one of its connection.
    */
   private moves(): Move[] {
     const moves: Move[] = [];
@@ -149,7 +151,8 @@ class Search {
   }
 
   /**
-   * What the state can be after the step, if its answer fits: the very same object where it changes nothing.
+   * Returns the possible states after the operation, or none if its result does not fit. If the operation
+   * changes nothing, the current state object itself is returned.
    */
   private after({ step, at, answer }: Event): State[] {
     const { state } = this;
@@ -243,8 +246,8 @@ function gatherUnknowns(events: readonly Event[], from: number): Unknowns[] {
 }
 
 /**
- * A lock that was counted, and that nobody has seen held, is as good as any other of its kind that is over no
- * later. So of those asked one after the other the first goes first.
+ * Queues a `lock` operation whose outcome is unknown and whose value no client has seen. Such operations are
+ * interchangeable if their expiry times do not decrease, so they share a queue and the earliest goes first.
  */
 function addUnseen(event: Event, queues: Event[][]): void {
   const until = ({ step }: Event): number => ('expireAt' in step ? (step.expireAt ?? 0) : 0);
@@ -262,23 +265,26 @@ function isSeen(value: string, events: readonly Event[]): boolean {
 }
 
 /**
- * Whether anybody's answer can depend on it: somebody has seen the value it writes, or may have without our
- * knowing, or went on from it.
+ * Returns true if another operation's result may depend on this one: a client has seen or may have seen its
+ * value, or an operation may have built on that value.
  */
 function mayMatter({ step, at }: Event, events: readonly Event[]): boolean {
   if (step.do === 'get') return false;
-  // Whoever takes a lock has counted it, too.
+  // Taking a lock also increments its counter, so it always matters.
   if (!('value' in step) || step.do === 'lock') return true;
   return events.some(({ step: other, at: where, answer }) => {
     if (!where.some((key) => at.includes(key))) return false;
-    // What they write depends on what they find.
+    // These operations write values that depend on what they read.
     if (['incr', 'transfer', 'pay', 'copy', 'rename'].includes(other.do)) return true;
     if ('expected' in other && other.expected === step.value) return true;
     return answer !== null && (answer.saw === undefined || answer.saw.includes(step.value));
   });
 }
 
-/** The moments by which expiries may have been judged. Of a step nobody knows the outcome of: any. */
+/**
+ * Returns the times at which expiry may have been evaluated. If the answer has no time, both extremes are
+ * tried.
+ */
 function times(answer: Event['answer']): readonly number[] {
   if (answer?.now === undefined) return [0, Number.POSITIVE_INFINITY];
   const { now, ranAt = now } = answer;
@@ -292,7 +298,7 @@ function changed(state: State, at: readonly number[], writes: readonly (Held | u
   return next;
 }
 
-/** A number that looks like chance, for a bit of Zobrist's sums. */
+/** Returns a pseudo-random 32-bit number for an index, for use in the Zobrist hash. */
 function drawn(index: number): number {
   let x = Math.imul(index + 1, 0x9e3779b1);
   x = Math.imul(x ^ (x >>> 16), 0x85ebca6b);

@@ -3,30 +3,35 @@ import type { SimRandom } from '../world/sim-random.js';
 import { type Answer, History } from './history.js';
 import type { Step } from './step.js';
 
-/** A step of a client's choice, on some of an object's keys. */
+/** An operation that a client has chosen, on some of an object's keys. */
 export interface Wish {
   readonly step: Step;
   readonly keys: readonly string[];
-  /** A script takes the step, and names so many of the keys beforehand; undefined: a command does. */
+  /**
+   * If set, a script runs the operation and declares this many of its keys. If undefined, a command runs it.
+   */
   readonly declared?: number;
 }
 
-/** What a client came to know last of a key: a value, and the name of the version that held it. */
+/** A client's latest knowledge of a key: its value, and the dot of the version that held it. */
 export interface Known {
   readonly value: string | null;
   readonly version: string | undefined;
 }
 
-/** What a step was told, with the versions it made or read. */
+/** An operation's result, with the versions that it wrote or read. */
 export interface Told extends Answer {
   readonly saw: readonly (string | null)[];
-  /** One per key that was written, or that was read and showed something. */
+  /**
+   * The dots that the operation wrote. If it wrote nothing, the newest dot of each read key that has a
+   * version.
+   */
   readonly versions: readonly string[];
 }
 
-/** Some keys that clients change together by steps of one sort. */
+/** A set of keys that several clients change with one family of operations. */
 export abstract class SharedObject {
-  /** Nobody changes its keys but by steps. */
+  /** True if only recorded operations change the keys, so that the history must be linearizable. */
   readonly linearizable: boolean = true;
   readonly history: History;
 
@@ -34,26 +39,32 @@ export abstract class SharedObject {
     this.history = new History(keys);
   }
 
-  /** What `client` does next; `unique` is written by nobody else, `nowMs` is the world's time. */
+  /**
+   * Chooses the client's next operation. `unique` is a value that no other operation writes, and `nowMs` is
+   * the simulated time.
+   */
   abstract choose(client: string, unique: string, random: SimRandom, nowMs: number): Wish;
 
-  /** The client was told so; the text is what cannot be, if it cannot. */
+  /** Reports a successful operation. Returns a violation if its result is impossible, or else undefined. */
   heard(_client: string, _wish: Wish, _told: Told): string | undefined {
     return undefined;
   }
 
-  /** The client was told that it failed, whatever may have come of it. */
+  /** Reports that an operation failed. It may or may not have been applied. */
   lost(_client: string, _wish: Wish): void {}
 
-  /** What is wrong with all of it, besides the order of its steps. Clocks may have been ahead by so much. */
+  /**
+   * Returns violations of the object's own invariants, apart from linearizability. The argument says how far
+   * clocks may have been ahead, in ms.
+   */
   faults(_clocksAheadMs: number): readonly string[] {
     return [];
   }
 }
 
-/** One key that is read, written, compared and deleted. */
+/** One key that clients read, write, compare-and-set and delete. */
 export class SharedRegister extends SharedObject {
-  /** By client, from its last answer. */
+  /** Each client's knowledge of the key, from its latest result. */
   private readonly known = new Map<string, Known>();
 
   constructor(key: string) {
@@ -84,12 +95,12 @@ export class SharedRegister extends SharedObject {
 }
 
 /**
- * A key that others write without steps, so that there need not be one order of all that happens to it. Yet
- * of those that replace a version only if it is still there, one at most succeeds.
+ * A key that plain writes change too, so its history need not be linearizable. Still, at most one
+ * compare-and-set may succeed on each version.
  */
 export class MixedRegister extends SharedRegister {
   override readonly linearizable = false;
-  /** By version: who was told to have replaced it. */
+  /** For each dot, the value of the compare-and-set that replaced that version. */
   private readonly replaced = new Map<string, string>();
   private readonly twice: string[] = [];
 
@@ -108,7 +119,7 @@ export class MixedRegister extends SharedRegister {
   }
 }
 
-/** One key that is counted up. */
+/** One key that clients increment and read. */
 export class SharedCounter extends SharedObject {
   constructor(key: string) {
     super([key]);
@@ -119,9 +130,12 @@ export class SharedCounter extends SharedObject {
   }
 }
 
-/** Two keys: one is set all the time, the other only by who finds the first as he knows it. */
+/**
+ * Two keys. Clients set the first unconditionally, and the second only if the first still has the value that
+ * they last saw.
+ */
 export class SharedPair extends SharedObject {
-  /** By client: what it knows the first key to hold. */
+  /** For each client, the last value that it saw in the first key. */
   private readonly known = new Map<string, string | null>();
 
   choose(client: string, unique: string, random: SimRandom): Wish {
@@ -141,7 +155,7 @@ export class SharedPair extends SharedObject {
 
 const ACCOUNT = 100;
 
-/** Keys of one slot, between which money goes to and fro: all of it together is always the same. */
+/** Account keys of one slot, between which clients transfer money. The total must stay constant. */
 export class SharedBank extends SharedObject {
   choose(_client: string, _unique: string, random: SimRandom): Wish {
     const from = random.below(this.keys.length);
@@ -162,23 +176,23 @@ export class SharedBank extends SharedObject {
   }
 }
 
-/** A client has had the lock, by the cluster's own time: readings of the hybrid clock, as Unix ms. */
+/** A period in which a client held the lock, in Unix ms by the cluster's clocks. */
 interface Hold {
   readonly client: string;
   readonly from: number;
   until: number;
 }
 
-/** One key that is set if it is not there, for a while, by who wants to be alone. */
+/** A lock: a key that clients set with an expiry if it is absent. No two clients may hold it at once. */
 export class SharedLock extends SharedObject {
   private readonly holds: Hold[] = [];
-  /** By client: what it has the lock under, as far as it knows. */
+  /** For each client that believes it holds the lock, the value that it wrote and the period of its hold. */
   private readonly held = new Map<string, { readonly id: string; readonly hold: Hold }>();
 
   constructor(
     keys: readonly string[],
     private readonly ttlMs: number,
-    /** The hybrid clock's reading in a version's name, as Unix ms. */
+    /** Extracts the hybrid clock reading from a dot, as Unix ms. */
     private readonly timeOf: (version: string) => number,
   ) {
     super(keys);
@@ -211,7 +225,7 @@ export class SharedLock extends SharedObject {
   override lost(client: string, { step }: Wish): void {
     const mine = this.held.get(client);
     if (step.do !== 'delifeq' || mine === undefined) return;
-    // Who wants to be rid of it does nothing under it any more.
+    // The release may have been applied at any time, so this hold is excluded from the overlap check.
     mine.hold.until = mine.hold.from;
     this.held.delete(client);
   }

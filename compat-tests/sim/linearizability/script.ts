@@ -1,15 +1,14 @@
 import { counted, type Held, held, NOTHING, type Step } from './step.js';
 
-/** The keys of a script, by their places among those of its step. */
+/** A script's access to its keys, by index in the operation's key list. */
 export interface ScriptKeys {
   get(index: number): string | null;
   set(index: number, to: Held): void;
 }
 
 /**
- * Takes a step as a script does: by one command after the other, and it changes a key before it has looked at
- * the next. Reads the keys in their order, and returns the reply. What `takeStep` says of the same step is
- * what it has to come to.
+ * Runs an operation as a script would: command by command, so that it may write one key before it reads the
+ * next. Keys are read in order. Returns the reply; reply and effect must match those of `takeStep`.
  */
 export function runScript(step: Step, keys: ScriptKeys, count: number): string {
   const all = Array.from({ length: count }, (_, i) => i);
@@ -29,7 +28,7 @@ export function runScript(step: Step, keys: ScriptKeys, count: number): string {
     }
     case 'transfer': {
       const from = keys.get(0);
-      // All accounts are opened together.
+      // All accounts are created together, so only the first needs checking.
       return when(from !== null && Number(from) >= step.amount, () => {
         keys.set(0, { value: String(Number(from) - step.amount), expireAt: 0 });
         keys.set(1, { value: String(Number(keys.get(1)) + step.amount), expireAt: 0 });

@@ -3,13 +3,13 @@ import { SharedBank, SharedLock, SharedObject, type Wish } from './objects.js';
 import type { Step } from './step.js';
 
 /**
- * What programs use scripts for: locks, limits and transfers. A script may touch keys that it has not named,
- * as long as they are in the slot.
+ * Typical uses of scripts: locks, rate limits and transfers. A script may use keys that it has not declared,
+ * if they are in the same slot.
  */
 
 /**
- * A lock that counts in a second key how often it was taken, so that who comes too late is known by its
- * number.
+ * A lock whose second key counts the acquisitions. The count is a fencing token that identifies a stale
+ * holder.
  */
 export class ScriptedLock extends SharedLock {
   override choose(client: string, unique: string, random: SimRandom, nowMs: number): Wish {
@@ -23,7 +23,7 @@ export class ScriptedLock extends SharedLock {
 
 const MOST_LET = 20;
 
-/** Requests, and how many of them were let through. */
+/** A rate limiter. The first key counts all requests, and the second those that were admitted. */
 export class ScriptedLimit extends SharedObject {
   choose(_client: string, _unique: string, random: SimRandom): Wish {
     const [, through] = this.keys;

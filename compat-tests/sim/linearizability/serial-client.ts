@@ -8,24 +8,28 @@ import type { Open } from './history.js';
 import type { SharedObject, Told, Wish } from './objects.js';
 
 export interface SerialHabits {
-  /** From one answer to the next step, ms. */
+  /** Average pause between a reply and the next operation, in ms. */
   readonly thinkMs: number;
-  /** At which its steps are taken: `SERIAL`, unless what others do without is to be seen. */
+  /**
+   * Consistency level of the operations. It is `SERIAL`, unless a test wants to show anomalies at weaker
+   * levels.
+   */
   readonly level: Level;
-  /** Every step has to succeed. */
+  /** If true, any failed operation is a violation. */
   readonly reliable: boolean;
-  /** It finds whatever plain clients were told is written before it began. */
+  /**
+   * If true, an operation at `SERIAL` must also see all plain writes that were acknowledged before it began.
+   */
   readonly fresh: boolean;
 }
 
 /**
- * Takes one step after the other on objects that others work on too, and writes down what it asked and what
- * it was told.
+ * A client that runs operations on shared objects one at a time, and records each in the object's history.
  */
 export class SerialClient extends BusyClient {
   steps = 0;
   private asked = 0;
-  /** What it asks for once more, not knowing what came of it. */
+  /** An operation with an unknown outcome that the client will retry next, or undefined if there is none. */
   private again: readonly [SharedObject, Wish] | undefined;
 
   constructor(
@@ -59,7 +63,7 @@ export class SerialClient extends BusyClient {
       else this.failed(object, wish, open, outcome.failure);
       const failed = outcome.failure !== null;
       if (failed && random.chance(0.5)) this.node = random.pick(world.nodes);
-      // Not from inside the call: the next request comes with a later read of the socket.
+      // Defer the next request: a real client's would arrive with a later read of the socket.
       queue.defer(() => this.next(failed ? RETRY_MS : this.habits.thinkMs));
     });
   }
@@ -79,7 +83,8 @@ export class SerialClient extends BusyClient {
   ): void {
     const { checker } = this.world;
     this.steps++;
-    // Swept by a clock that was right, or far ahead, and gone for one that was set back since.
+    // Use the latest time that any clock may have shown. A correct or fast clock may have removed an expired
+    // key that this node's clock, since set back, would still show.
     const { queue, clocksAheadMs } = this.world;
     const rightNow = WORLD_BEGINS + queue.now + clocksAheadMs;
     open.answered({ ...answer!, ranAt: Math.max(answer!.ranAt, rightNow) });
@@ -96,7 +101,7 @@ export class SerialClient extends BusyClient {
     count(this.failures, `${wish.step.do}: ${failure.replace(/\d+/g, '#').slice(0, 60)}`);
     object.lost(this.name, wish);
     if (SURELY_NOT.test(failure)) open.notApplied();
-    // Comparing a version it cannot take effect twice.
+    // A compare-and-set is safe to retry, because it cannot take effect twice.
     else if (wish.step.do === 'cas' && random.chance(0.5)) this.again = [object, wish];
     if (this.habits.reliable)
       checker.violation(`${this.name}: ${said(wish)} failed: ${failure}`, wish.keys[0]);

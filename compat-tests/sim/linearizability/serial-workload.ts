@@ -14,7 +14,7 @@ import {
 import { ScriptedBank, ScriptedLimit, ScriptedLock } from './scripted-objects.js';
 import { SerialClient, type SerialHabits } from './serial-client.js';
 
-/** What clients share, and how many of them. */
+/** The number of clients, and of shared objects of each kind, in a linearizability workload. */
 export interface SerialPlan {
   readonly clients: number;
   readonly registers: number;
@@ -22,18 +22,18 @@ export interface SerialPlan {
   readonly counters: number;
   readonly banks: number;
   readonly locks: number;
-  /** So many locks, limits and banks each that are changed by scripts. */
+  /** Number of scripted objects of each kind: locks, rate limits and banks. */
   readonly scripted?: number;
-  /** Keys that plain clients write too. */
+  /** Number of keys that plain clients write too. */
   readonly mixed: number;
-  /** In so many slots the objects are. */
+  /** Number of slots over which the objects are spread. */
   readonly slots: number;
   readonly thinkMs?: number;
-  /** Another than `SERIAL`, to see what the steps come to without. */
+  /** Overrides the default level `SERIAL`, to show anomalies at weaker levels. */
   readonly level?: Level;
 }
 
-/** Scripts alone, of many hands on few keys of one slot. */
+/** A plan in which many clients run only scripts, on a few keys of one slot. */
 export const SCRIPTS: SerialPlan = {
   clients: 6,
   registers: 0,
@@ -50,10 +50,10 @@ const ACCOUNTS = 4;
 const LOCK_MS = 2000;
 const THINK_MS = 30;
 
-/** Clients that share keys by steps at `SERIAL`, and the judgement of what they were told. */
+/** Clients that operate on shared keys at `SERIAL`, and the linearizability check of their histories. */
 export class SerialWorkload {
   readonly clients: readonly SerialClient[];
-  /** Those for plain clients. */
+  /** The keys that plain clients should write too. */
   readonly mixedKeys: readonly string[];
   private readonly objects: readonly SharedObject[];
   private readonly level: Level;
@@ -73,12 +73,12 @@ export class SerialWorkload {
     );
   }
 
-  /** Steps that were answered. */
+  /** Number of operations that succeeded. */
   get steps(): number {
     return this.clients.reduce((sum, { steps }) => sum + steps, 0);
   }
 
-  /** All is healed: everything is read once more, so that what is left is part of the story. */
+  /** Reads every object once more after the heal, so that its final state is part of its history. */
   readAll(): void {
     const { world, level } = this;
     for (const { keys, history } of this.objects) {
@@ -89,7 +89,9 @@ export class SerialWorkload {
     }
   }
 
-  /** Holds what clients were told against what an atomic object would have told them. */
+  /**
+   * Checks each object's own invariants and, unless plain writes change it, that its history is linearizable.
+   */
   judge(): void {
     const { checker } = this.world;
     for (const object of this.objects) {
@@ -98,7 +100,7 @@ export class SerialWorkload {
       if (!object.linearizable) continue;
       const verdict = linearize(object.history);
       if (verdict.kind === 'anomaly') checker.violation(`${key} is not linearizable: ${verdict.why}`, key);
-      // A judge who cannot make up his mind has not acquitted anybody.
+      // An inconclusive search counts as a violation.
       if (verdict.kind === 'undecided')
         checker.violation(`${key}: no order of its steps was found in time, nor that there is none`, key);
     }
@@ -142,7 +144,7 @@ function makeObjects({
   ];
 }
 
-/** The reading of the hybrid clock in a version's name, as Unix ms. */
+/** Extracts the hybrid clock reading from a dot, as Unix ms. */
 function timeOf(dot: string): number {
   return hlcToMs(Number(dot.slice(dot.lastIndexOf('@') + 1)));
 }

@@ -1,15 +1,15 @@
-/** What a key holds, for the one who asks: a value that may have a time. */
+/** The state of a key in the model: its value, or null if it is absent, and its expiry time. */
 export interface Held {
   readonly value: string | null;
-  /** Unix ms; 0: never. */
+  /** Expiry time in Unix ms, or 0 for no expiry. */
   readonly expireAt: number;
 }
 
 export const NOTHING: Held = { value: null, expireAt: 0 };
 
 /**
- * One atomic step on the keys of an object. Both the simulated command and the model take it by `takeStep`:
- * what is judged is that the steps of all clients are one after another, not what each of them does.
+ * One atomic operation on the keys of an object. The simulated command and the model both run it with
+ * `takeStep`, so the check tests the order of operations and not their logic.
  */
 export type Step =
   | { readonly do: 'get' }
@@ -17,57 +17,64 @@ export type Step =
   | { readonly do: 'del' }
   | { readonly do: 'incr' }
   /**
-   * The key holds a list, as its elements with commas between them: adds one at its end, or takes the first.
+   * Appends an element to a list; `pop` removes the first. The model stores a list as comma-separated
+   * elements.
    */
   | { readonly do: 'push'; readonly element: string }
   | { readonly do: 'pop' }
-  /** Takes the first element of the first list, and adds it at the end of the second. */
+  /** Removes the first element of the first list, and appends it to the second. */
   | { readonly do: 'move' }
-  /** The second key gets the value of the first, if there is one. */
+  /** Gives the second key the value of the first, if that exists. `rename` also deletes the first. */
   | { readonly do: 'copy' | 'rename' }
   /**
-   * From the first key to the second, which may both be missing or below zero. The reply has both new values.
+   * Moves `amount` from the first key to the second. Missing keys count as 0, and balances may go negative.
+   * The reply has both new values.
    */
   | { readonly do: 'pay'; readonly amount: number }
   | {
       readonly do: 'cas';
       readonly expected: string | null;
       readonly value: string;
-      /** Where the client has it: the version that held `expected`. The command compares this one then. */
+      /**
+       * The dot of the version that held `expected`, if the client knows it. The command then compares dots
+       * instead of values.
+       */
       readonly version?: string;
     }
-  /** Sets all keys, unless one of them holds something. */
+  /** Sets all keys, unless any of them exists. */
   | { readonly do: 'setnx'; readonly value: string; readonly expireAt?: number }
   | { readonly do: 'delifeq'; readonly expected: string }
   /**
-   * Sets the second key, if the first holds what is expected: as a transaction does that watches one key and
-   * writes another.
+   * Sets the second key if the first holds `expected`, like a transaction that watches one key and writes
+   * another.
    */
   | { readonly do: 'setif'; readonly expected: string | null; readonly value: string }
-  /** From the first key to the second, if there is so much. */
+  /**
+   * Moves `amount` from the first key to the second, if both exist and the first holds at least that much.
+   */
   | { readonly do: 'transfer'; readonly amount: number }
-  /** Takes the lock in the first key, if it is free, and counts in the second how often that was done. */
+  /** If the first key is absent, sets it as a lock and increments the second key. */
   | { readonly do: 'lock'; readonly value: string; readonly expireAt: number }
   /**
-   * Counts the request in the first key and, as long as these are no more than `most`, in the second those
-   * let through.
+   * Increments the first key for every request. If the second key is below `most`, also admits the request
+   * and increments that key.
    */
   | { readonly do: 'limit'; readonly most: number };
 
 export interface Taken {
   readonly reply: string;
-  /** One per key: what it holds then; undefined: as before. */
+  /** The new state of each key, by index. An undefined or missing entry leaves the key unchanged. */
   readonly writes: readonly (Held | undefined)[];
 }
 
-/** What an expiring value shows at `now`, Unix ms. */
+/** Returns the key's value at `now` (Unix ms), or null if it is absent or has expired. */
 export function visibleAt({ value, expireAt }: Held, now: number): string | null {
   return expireAt === 0 || expireAt > now ? value : null;
 }
 
 /**
- * The step's effect and reply where its keys show these values. `isExpected`, if given, says whether a `cas`
- * finds its version.
+ * Computes an operation's reply and writes from the current values of its keys. `isExpected`, if given,
+ * replaces the value comparison of a `cas`.
  */
 export function takeStep(step: Step, shown: readonly (string | null)[], isExpected?: boolean): Taken {
   switch (step.do) {
@@ -131,7 +138,7 @@ export function takeStep(step: Step, shown: readonly (string | null)[], isExpect
   }
 }
 
-/** One more than the key shows. */
+/** Returns the value incremented by one, without expiry. An absent key counts as 0. */
 export function counted(shown: string | null): Held {
   return { value: String(Number(shown) + 1), expireAt: 0 };
 }

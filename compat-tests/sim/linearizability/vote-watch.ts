@@ -2,25 +2,28 @@ import type { Acceptor, Vote } from '../../../cluster/consensus/acceptor/accepto
 import { type Ballot, compareBallots, NO_BALLOT, nextBallot } from '../../../cluster/paxos/ballot.js';
 import type { Checker } from '../checks/checker.js';
 
-/** What one acceptor has said yes to in one slot, over all its processes. */
+/** The votes of one acceptor in one slot, across restarts of its node. */
 interface Said {
-  /** Nothing below this may have a yes any more. */
+  /** The highest ballot promised. The acceptor must not vote for a new proposal below it. */
   floor: Ballot;
-  /** Proposals it took in time: what comes again is answered again. */
+  /**
+   * Ballots of proposals that arrived when they were not below the promise. A duplicate of one may be
+   * accepted again.
+   */
   readonly taken: Set<string>;
 }
 
 /**
- * Hears every vote, and holds the acceptors to their one rule: no yes below what was promised, whatever has
- * died since. Where replicas ask each other a second time for other reasons, a promise that was forgotten may
- * do no harm for long.
+ * Observes all Paxos votes, and checks that no acceptor votes below its promise, even after a crash. Other
+ * checks could miss a forgotten promise for a long time, because replicas also consult each other for other
+ * reasons.
  */
 export class VoteWatch {
   private readonly said = new Map<string, Said>();
 
   constructor(private readonly checker: Checker) {}
 
-  /** A node starts; it votes by this. */
+  /** Wraps the acceptor of a starting node, to observe its votes. */
   watch(nodeId: string, acceptor: Acceptor): void {
     const prepare = acceptor.prepare.bind(acceptor);
     const accept = acceptor.accept.bind(acceptor);
@@ -44,20 +47,23 @@ export class VoteWatch {
     };
   }
 
-  /** What it said is not to be held against the node: its disk no longer is what it was. */
+  /** Discards all recorded votes of a node, because its disk has lost data. */
   forget(nodeId: string): void {
     for (const name of this.said.keys()) if (name.startsWith(nodeId)) this.said.delete(name);
   }
 
   /**
-   * Some of its disk is damaged, perhaps its promises. The process goes on, and answers what comes again as
-   * before (serial seed 880039).
+   * Discards a node's recorded promises, because disk damage may have destroyed them. Its accepted proposals
+   * stay recorded, because the running process still accepts their duplicates (serial seed 880039).
    */
   doubt(nodeId: string): void {
     for (const [name, said] of this.said) if (name.startsWith(nodeId)) said.floor = NO_BALLOT;
   }
 
-  /** Other slots than these it may forget all about. */
+  /**
+   * Discards a node's recorded votes for each slot whose entry in `slots` is 0. The node may forget those
+   * slots.
+   */
   keepsOnly(nodeId: string, slots: Uint8Array): void {
     for (const name of this.said.keys()) {
       const [node, slot] = name.split(' ');

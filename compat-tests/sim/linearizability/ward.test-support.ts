@@ -10,13 +10,13 @@ import { linearize } from './linearize.js';
 import type { Step } from './step.js';
 
 export const KEY = 'plate';
-/** In the same slot. */
+/** A second key in the same slot as `KEY`. */
 export const BESIDE = `cup{${KEY}}`;
-/** Enough for a node to be taken for dead, and for everything to settle. */
+/** Time in which a failed node is declared dead and the cluster settles, in ms. */
 export const LONG_MS = 8000;
 export const get: Step = { do: 'get' };
 
-/** A cluster of three whose nodes are all replicas of the key, and what is asked there, written down. */
+/** A test cluster of three nodes that all replicate `KEY`. It records operations in a history. */
 export class Ward {
   readonly world: SimWorld;
   readonly replicas: readonly SimNode[];
@@ -28,7 +28,10 @@ export class Ward {
     this.replicas = this.world.replicasOf(KEY);
   }
 
-  /** Asks without waiting; the outcome is written down when it comes. */
+  /**
+   * Starts an operation at `SERIAL` without waiting. The returned object gets `outcome` when the reply
+   * arrives.
+   */
   ask(node: SimNode, step: Step, keys: readonly string[] = [KEY]): { outcome?: Outcome } {
     const open = this.history.ask(node.address, step, keys);
     const asked: { outcome?: Outcome } = {};
@@ -40,19 +43,19 @@ export class Ward {
     return asked;
   }
 
-  /** Asks and waits for the answer. */
+  /** Runs an operation and waits for its outcome. */
   do(node: SimNode, step: Step, keys?: readonly string[]): Outcome {
     const asked = this.ask(node, step, keys);
     this.world.runUntil(() => asked.outcome !== undefined);
     return asked.outcome!;
   }
 
-  /** What a read through this node finds; undefined: no answer can be had there. */
+  /** Reads `KEY` through this node. Returns null if the key is absent, and undefined if the read fails. */
   read(node: SimNode): string | null | undefined {
     return this.do(node, get).answer?.saw[0];
   }
 
-  /** This node alone hears nobody and is heard by nobody. */
+  /** Cuts all links between this node and the others. */
   isolate(node: SimNode): void {
     for (const other of this.replicas)
       if (other !== node) this.world.network.cutBoth(node.address, other.address);
