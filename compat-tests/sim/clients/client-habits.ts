@@ -3,19 +3,22 @@ import type { SimWorld } from '../world/sim-world.js';
 
 /** What all simulated clients have in common. */
 
-/** A client whose request has failed tries another one so much later. */
+/** Average delay before a client's next request after a failure, in ms. */
 export const RETRY_MS = 100;
-/** Longer than any timeout of ours, a pause of a process and a jump of a clock together. */
+/**
+ * Time within which a request must be answered, in ms. It exceeds any server timeout, a process pause and a
+ * clock jump together.
+ */
 export const ANSWER_WITHIN_MS = 90_000;
-/** Failures that say for certain that nothing was written. */
+/** Matches errors that guarantee that nothing was written. */
 export const SURELY_NOT = /was not applied|nothing was|connection refused|CLUSTERDOWN/;
 
-/** A client that asks, waits for the answer, thinks, and asks again. */
+/** A simulated client that loops: it sends a request, waits for the reply, and pauses. */
 export abstract class BusyClient {
-  /** Failed requests, by the first words of the error and what was asked. */
+  /** Counts of failed requests, by request kind and the start of the error text. */
   readonly failures = new Map<string, number>();
   protected node: SimNode;
-  /** What it waits for an answer to. */
+  /** The latest request: its description, its node and its start time. Undefined before the first request. */
   protected open: { readonly what: () => string; readonly node: string; readonly at: number } | undefined;
   private stopped = true;
   private busy = false;
@@ -36,18 +39,18 @@ export abstract class BusyClient {
     this.stopped = true;
   }
 
-  /** It waits for no answer. */
+  /** True if the client has no request under way and none scheduled. */
   get idle(): boolean {
     return !this.busy;
   }
 
-  /** What it waits for, in words. */
+  /** Describes the request whose reply the client is waiting for. */
   get waitsFor(): string {
     const { what, node, at } = this.open!;
     return `${this.name} has waited since ${at.toFixed(0)} for ${node}: ${what()}`;
   }
 
-  /** Asks again in about so long. */
+  /** Schedules the next request after a random delay that averages `afterMs`. */
   protected next(afterMs: number): void {
     const { queue, random } = this.world;
     this.busy = true;

@@ -6,8 +6,8 @@ import { SimWorld } from '../world/sim-world.js';
 export const COUNTERS = Array.from({ length: 12 }, (_, i) => `counter${i}`);
 
 /**
- * Clients that count, and notice what two coordinators of one key would do: two of them are told the same
- * number.
+ * Clients that increment shared counters to detect two coordinators of one key, which would give two clients
+ * the same number.
  */
 export class CountingClients {
   readonly trouble = new Set<string>();
@@ -22,7 +22,10 @@ export class CountingClients {
     return this.told.size;
   }
 
-  /** One more, who asks about so often a second at the node that it is given for each key. */
+  /**
+   * Adds a client that sends about `perSecond` increments a second, each to the node that `nodeFor` returns
+   * for the key.
+   */
   add(nodeFor: (key: string) => SimNode, perSecond: number, level: Level = DEFAULT, keys = COUNTERS): void {
     const { queue, random } = this.world;
     const { round } = this;
@@ -44,7 +47,10 @@ export class CountingClients {
     this.round++;
   }
 
-  /** Whoever takes a member for dead or slow coordinates in its place, handover or not. */
+  /**
+   * Reports a counter key that two nodes coordinate at once. The check is skipped while any node considers a
+   * peer dead or slow, because nodes then take over slots without a handover.
+   */
   private lookForTwo(): void {
     const views = this.world.nodes.flatMap(({ instance }) =>
       instance?.node.ready ? instance.node.topology : [],
@@ -57,14 +63,15 @@ export class CountingClients {
 }
 
 /**
- * What goes wrong for clients of all nodes while these take slots over and give them back, one or two at a
- * time.
+ * Runs counting clients on all nodes while one or two nodes at a time take slots over or give them back.
+ * Returns the problems found.
  */
 export function troubleOfHandovers(seed: number): string[] {
   const world = new SimWorld(seed, 3 + (seed % 2), { handoverMinWrites: 1_000_000 });
   const { random, nodes } = world;
   world.network.delay = () => random.between(0.1, 4);
-  // A disk that stalls would make its node slow, whose slots go to others without a handover.
+  // Keep the disks fast. A stalled disk would make its node count as slow, and its slots would move without a
+  // handover.
   for (const { disk } of nodes) disk.delay = () => random.between(0.1, 3);
   world.form();
   world.runFor(3000);

@@ -5,16 +5,16 @@ import type { Elements, Game, Move } from './games.js';
 import { type Moment, runStreamCommand } from './stream-commands.js';
 
 const GROUP = 'g';
-/** An entry that a consumer has had for so long may be claimed by another, ms. */
+/** Idle time after which another consumer may claim a pending entry, in ms. */
 const IDLE_MS = 1000;
 const AT_ONCE = 3;
 const ALL = 1_000_000;
-/** Entries that are kept though all have acknowledged them. */
+/** The `MAXLEN` of each `XADD`. Older entries are trimmed only if they are acknowledged. */
 const KEPT = 30;
-/** At the end nobody writes. */
+/** A dummy time and node id for commands that only inspect the stream, and whose edits are discarded. */
 const AT_THE_END: Moment = { now: 0, runId: '0'.repeat(40) };
 
-/** An entry as replies show it: its id, and the value of its only field. */
+/** A stream entry from a reply: its id, and the value of its only field. */
 type Seen = readonly [id: string, value: string];
 
 function entriesIn(reply: string): Seen[] {
@@ -35,25 +35,25 @@ function isBehind(id: string, other: string): boolean {
 }
 
 /**
- * A stream with a consumer group. Ids are unique, and rise for each reader; the group delivers every entry at
- * least once, whatever side of a partition took it; and what was acknowledged is never delivered again once
- * the sides know of each other.
+ * A workload on a stream with a consumer group. It checks that ids are unique and rise for each reader, and
+ * that the group delivers every entry at least once, whichever side of a partition accepted it. After the
+ * heal, no acknowledged entry may be due for delivery again.
  */
 export class EventLog implements Game {
   readonly type = STREAM;
   private readonly values = new Map<string, string>();
   private readonly added = new Set<string>();
-  /** As new, by entry; and those that somebody has got in whatever way. */
+  /** How often each entry was delivered as new, by id. `delivered` also includes claimed entries. */
   private readonly deliveries = new Map<string, number>();
   private readonly delivered = new Set<string>();
   private readonly acknowledged = new Set<string>();
-  /** By reader: the last entry that it has read without a group. */
+  /** For each client, the id of the last entry that it read with `XREAD`. */
   private readonly read = new Map<string, string>();
   private readonly wrong: string[] = [];
 
   constructor(
     readonly key: string,
-    /** Whether all its commands are linearizable: then nothing is delivered twice as new. */
+    /** True if all commands are linearizable. No entry may then be delivered as new twice. */
     private readonly isSerial: boolean,
   ) {}
 
@@ -97,7 +97,7 @@ export class EventLog implements Game {
     });
   }
 
-  /** Reads without a group. */
+  /** Reads the client's next entries with `XREAD`, outside the consumer group. */
   private follow(client: string): Move {
     const last = this.read.get(client) ?? '0-0';
     return this.move(`XREAD COUNT ${AT_ONCE} STREAMS ${this.key} ${last}`, (reply) => {
@@ -109,7 +109,7 @@ export class EventLog implements Game {
 
   private acknowledge(ids: readonly string[]): Move {
     return this.move(`XACK ${this.key} ${GROUP} ${ids.join(' ')}`, (_, before) => {
-      // What the group does not wait for here it may wait for elsewhere.
+      // Count only ids that were pending on this node. Others may still be pending on another replica.
       const pending = this.pendingIn(before);
       for (const id of ids) if (pending.includes(id)) this.acknowledged.add(id);
     });
@@ -119,7 +119,10 @@ export class EventLog implements Game {
     return `XREADGROUP GROUP ${GROUP} ${consumer} COUNT ${most} STREAMS ${this.key} >`;
   }
 
-  /** Without the group it begins one. */
+  /**
+   * Wraps a stream command as a `Move`. If the consumer group does not exist, the move creates the group
+   * instead.
+   */
   private move(line: string, done: (reply: string, before: Elements) => void): Move {
     let reply = '';
     return {
@@ -138,7 +141,7 @@ export class EventLog implements Game {
     };
   }
 
-  /** Two entries never have one id. */
+  /** Records the entries and returns them. Two different values under one id are reported as a fault. */
   private note(entries: readonly Seen[]): readonly Seen[] {
     for (const [id, value] of entries) {
       const before = this.values.get(id);
@@ -153,12 +156,12 @@ export class EventLog implements Game {
       if (!isBehind(ids[i], ids[i - 1])) this.wrong.push(`shows ${ids[i]} behind ${ids[i - 1]}`);
   }
 
-  /** What the group has yet to deliver, or may deliver again. */
+  /** Returns the ids that the consumer group has yet to deliver, or may deliver again. */
   private toCome(elements: Elements, there: readonly string[]): readonly string[] {
     const reply = this.look(this.newFor('judge', ALL), elements);
-    // Nobody has begun it: it begins with the first entry.
+    // The group does not exist yet. Once created, it will start at the first entry.
     if (reply.startsWith('-NOGROUP')) return there;
-    // Nobody gets what is gone.
+    // A pending entry that is no longer in the stream cannot be delivered again.
     const pending = this.pendingIn(elements).filter((id) => there.includes(id));
     return [...entriesIn(reply).map(([id]) => id), ...pending];
   }
@@ -174,7 +177,7 @@ export class EventLog implements Game {
   faults(elements: Elements, wasFlushed: boolean): string[] {
     const there = this.note(entriesIn(this.look(`XRANGE ${this.key} - +`, elements))).map(([id]) => id);
     this.checkOrder(there);
-    // A flush takes older parts of a stream, such as the group, and leaves newer ones.
+    // A flush may remove older parts of a stream, such as the group, and leave newer ones.
     if (wasFlushed) return this.wrong;
     const toCome = new Set(this.toCome(elements, there));
     const missed = [...this.added].filter((id) => !this.delivered.has(id) && !toCome.has(id));

@@ -18,7 +18,9 @@ import type { MemberHabits } from './member-client.js';
 
 const NOTHING: Elements = new Map();
 
-/** A move in a game, on the node that coordinates the key; without one it only reads. */
+/**
+ * A request that applies one `Move` to a collection on the key's coordinator. Without a move it only reads.
+ */
 class GameCall implements Request {
   readonly keys = new RequestKeys();
   readonly isWrite: boolean;
@@ -66,7 +68,10 @@ class GameCall implements Request {
   }
 }
 
-/** Plays one game after the other, each time at a node that coordinates its key. */
+/**
+ * A client that repeatedly picks a random collection workload (`Game`), and runs its next operation on a node
+ * that coordinates the key.
+ */
 class GameClient extends BusyClient {
   private asked = 0;
 
@@ -95,7 +100,7 @@ class GameClient extends BusyClient {
       move.answered(fateOf(failure), elements);
       if (failure !== null)
         count(this.failures, `${move.name.split(' ')[0]}: ${failure.replace(/\d+/g, '#').slice(0, 60)}`);
-      // Not from inside the call: the next request comes with a later read of the socket.
+      // Defer the next request: a real client's would arrive with a later read of the socket.
       queue.defer(() => this.next(failure === null ? habits.thinkMs : RETRY_MS));
     });
   }
@@ -132,7 +137,7 @@ function play(
   node.serve(begin, (outcome) => done(outcome, call?.elements ?? NOTHING));
 }
 
-/** Clients who change the same hashes, lists and streams, and what has to be in these when all is healed. */
+/** Clients that change a shared hash, list and stream, and the check of their contents after the heal. */
 export class Games {
   readonly clients: readonly BusyClient[];
   private readonly games: readonly Game[];

@@ -9,28 +9,41 @@ import type { Moment } from './stream-commands.js';
 
 export type Elements = ElementMap;
 
-/** What came of a move: it has certainly happened, or certainly not, or nobody knows. */
+/**
+ * The outcome of an operation as its client knows it: certainly applied, certainly not applied, or in doubt.
+ */
 export type Fate = 'done' | 'not done' | 'unknown';
 
-/** Something that clients do to one collection, so that afterwards it can be told what has to be in it. */
+/**
+ * A workload on one collection. It generates operations and tracks their outcomes, so that it can check the
+ * final contents.
+ */
 export interface Game {
   readonly key: string;
   readonly type: CollectionType;
-  /** `value` is used for nothing else. */
+  /** Returns the next operation. `value` is a unique string that the operation may write. */
   next(random: SimRandom, value: string): Move;
-  /** What is wrong with what is there when all is healed. After a flush nothing need be there. */
+  /**
+   * Returns the problems in the collection's contents after the heal. If `wasFlushed` is true, missing data
+   * is allowed.
+   */
   faults(elements: Elements, wasFlushed: boolean): string[];
 }
 
 export interface Move {
   readonly name: string;
-  /** What is to be done to these elements. It may be asked again after a try that did nothing. */
+  /**
+   * Returns the edits to apply to these elements. It may be called again after an attempt that had no effect.
+   */
   edits(elements: Elements, moment: Moment): readonly Edit[];
-  /** `elements`: what there was before. */
+  /** Reports the operation's outcome. `elements` is the collection as it was before the operation. */
   answered(fate: Fate, elements: Elements): void;
 }
 
-/** A hash of counters: every acknowledged increment counts once, wherever it was made. */
+/**
+ * A workload on a hash of counters. Every acknowledged increment must count exactly once, whichever node ran
+ * it.
+ */
 export class Tally implements Game {
   readonly type = HASH;
   private readonly counted = new Map<string, number>();
@@ -63,15 +76,15 @@ export class Tally implements Game {
 }
 
 /**
- * A list as a queue: what was pushed was popped, or is there, once. Two sides of a partition may pop the
- * same.
+ * A workload on a list used as a queue. Each pushed element must have been popped or be in the list once. Two
+ * sides of a partition may pop the same element.
  */
 export class Queue implements Game {
   readonly type = LIST;
   private readonly pushed = new Set<string>();
   private readonly mayBePushed = new Set<string>();
   private readonly popped = new Set<string>();
-  /** Pops of which nobody knows whether they took something, and what. */
+  /** Number of pops whose outcome is in doubt. Each excuses one missing element. */
   private unknownPops = 0;
 
   constructor(readonly key: string) {}
@@ -92,7 +105,7 @@ export class Queue implements Game {
   }
 
   private pop(): Move {
-    // Its page may be gone when the answer comes (seed 7384 of --pages).
+    // Remember the element, because its page may be gone when the reply arrives (seed 7384 of --pages).
     let first: readonly [string, Version] | undefined;
     return {
       name: 'pop',

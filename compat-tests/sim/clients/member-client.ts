@@ -4,11 +4,14 @@ import type { SimWorld } from '../world/sim-world.js';
 import { BusyClient, count, RETRY_MS, SURELY_NOT } from './client-habits.js';
 
 export interface MemberHabits {
-  /** One of these is taken for each request. */
+  /** Each request uses one of these consistency levels, chosen at random. */
   readonly levels: readonly Level[];
-  /** From one answer to the next request, ms. */
+  /** Average pause between a reply and the next request, in ms. */
   readonly thinkMs: number;
-  /** Quorums meet: a read shows whoever had joined before it began. */
+  /**
+   * True if quorums overlap. A read must then show every member that was added before it began, unless the
+   * member may have been removed.
+   */
   readonly isStrict?: boolean;
 }
 
@@ -16,19 +19,19 @@ const KEYS = ['team0', 'team1'];
 const JOIN_CHANCE = 0.6;
 const LEAVE_CHANCE = 0.3;
 
-/** What became of members that were added once and perhaps removed, by key. */
+/** Tracks the members of one set. Each member is added once and may be removed. */
 class Members {
   readonly joined = new Set<string>();
   readonly mayHaveJoined = new Set<string>();
   readonly left = new Set<string>();
-  /** By member: how many requests may have removed it. */
+  /** For each member, the number of requests that may have removed it. */
   private readonly removals = new Map<string, number>();
 
   leaves(member: string): void {
     count(this.removals, member);
   }
 
-  /** One of the requests has surely done nothing. */
+  /** Records that one request to remove the member was certainly not applied. */
   stays(member: string): void {
     this.removals.set(member, this.removals.get(member)! - 1);
   }
@@ -39,9 +42,8 @@ class Members {
 }
 
 /**
- * Adds members to sets, each name once, and removes some that it is shown. Whoever is told that a member has
- * joined finds it as long as nobody removes it, whatever else has happened to the set meanwhile; and nobody
- * who was removed comes back.
+ * A client that adds unique members to sets, and removes some that it has read. An acknowledged member must
+ * stay until a client removes it, and a removed member must not reappear.
  */
 class MemberClient extends BusyClient {
   private asked = 0;
@@ -51,7 +53,7 @@ class MemberClient extends BusyClient {
     world: SimWorld,
     name: string,
     private readonly habits: MemberHabits,
-    /** Of all such clients. */
+    /** The expected state of each set, by key. All member clients share it. */
     private readonly teams: ReadonlyMap<string, Members>,
   ) {
     super(world, name);
@@ -76,7 +78,8 @@ class MemberClient extends BusyClient {
   }
 
   /**
-   * `done` takes the member when the request succeeds; `undone` is called when it has surely done nothing.
+   * Sends a request. On success the member is added to `done`, unless a removal found nothing to remove.
+   * `undone` is called if the request was certainly not applied.
    */
   private send(request: Request, done?: Set<string>, undone?: () => void): void {
     const { world, name } = this;
@@ -89,7 +92,7 @@ class MemberClient extends BusyClient {
       const { failure, dots, members = [] } = outcome;
       if (failure === null) {
         for (const dot of dots) checker.told(keys[0], dot);
-        // Who was not there has not left.
+        // A removal that wrote no version did not find the member, so it does not count.
         if (kind !== 'leave' || dots.length > 0) done?.add(value);
         this.shown = members;
         this.compare(keys[0], before, members);
@@ -98,7 +101,7 @@ class MemberClient extends BusyClient {
         if (SURELY_NOT.test(failure)) undone?.();
         this.node = world.random.pick(world.nodes);
       }
-      // Not from inside the call: the next request comes with a later read of the socket.
+      // Defer the next request: a real client's would arrive with a later read of the socket.
       queue.defer(() => this.next(failure === null ? this.habits.thinkMs : RETRY_MS));
     });
   }
@@ -112,7 +115,7 @@ class MemberClient extends BusyClient {
   }
 }
 
-/** Clients who change the same sets, and what has to be in these when all is healed. */
+/** Clients that change shared sets, and the check of the sets' contents after the heal. */
 export class Teams {
   readonly clients: readonly MemberClient[];
   private readonly teams = new Map(KEYS.map((key) => [key, new Members()]));
@@ -128,8 +131,8 @@ export class Teams {
   }
 
   /**
-   * A flush takes away what was there, by the clock: then only what nobody has made, or what was removed, is
-   * wrong.
+   * Checks the final sets. Members that were never added, or were removed, are always violations. Missing
+   * members are violations only if the run had no flush.
    */
   check(): void {
     const { checker, flushes } = this.world;

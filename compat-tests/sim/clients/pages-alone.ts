@@ -3,19 +3,19 @@ import type { Plan } from '../simulation.js';
 import type { SimRandom } from '../world/sim-random.js';
 
 /**
- * The cluster and the faults of a plan, with busy clients of collections alone. All of these are paged: see
- * `useTinyPages`.
+ * Returns a plan with the same cluster and kinds of faults, in which busy collection clients do all writes.
+ * See `useTinyPages` for how all their collections come to be paged.
  */
 export function pagesAlone(plan: Plan, random: SimRandom): Plan {
   const { seed, nodes, seconds, rounds, troubles, settings, ringChanges, levels, collections } = plan;
   return {
     ...{ seed, nodes, seconds, rounds, settings, ringChanges, levels },
     troubles: { faults: troubles!.faults, everyMs: Math.min(troubles!.everyMs, random.between(500, 3000)) },
-    // Without any plain client, all writes would be taken for linearizable ones.
+    // Keep one plain client. Without it, the simulation would assume that all writes are linearizable.
     clients: 1,
     mix: { get: 1 },
     collections: {
-      // The disks that may be lost are counted by these.
+      // These levels determine how many disks the run may lose.
       levels: levels ?? [DEFAULT],
       ...collections,
       clients: 2,

@@ -6,8 +6,8 @@ import type { SimWorld } from '../world/sim-world.js';
 import { ANSWER_WITHIN_MS, BusyClient, count, RETRY_MS, SURELY_NOT } from './client-habits.js';
 
 /**
- * What clients do: how often each of these in comparison with the others. `once` writes a key that nobody
- * writes again.
+ * Relative weights of the kinds of request. `once` writes a key that is never written again, and `pair`
+ * writes two keys of one slot.
  */
 export type Mix = Readonly<Partial<Record<RequestKind | 'once' | 'pair', number>>>;
 
@@ -15,35 +15,36 @@ export const USUAL_MIX: Mix = { get: 40, once: 15, set: 15, pair: 10, del: 8, in
 
 export interface ClientOptions {
   readonly keys: readonly string[];
-  /** From one answer to the next request, ms. */
+  /** Average pause between a reply and the next request, in ms. */
   readonly thinkMs: number;
-  /** Every request has to succeed. */
+  /** If true, any failed request is a violation. */
   readonly reliable: boolean;
-  /** While every replica remembers, no read may be older than what was acknowledged before it began... */
+  /**
+   * If true, a read must cover all writes acknowledged before it began, as long as no replica has lost data.
+   */
   readonly fresh: boolean;
-  /** ... nor than what this client has read before, acknowledged or not. */
+  /**
+   * If true and `fresh` is set, a read must also cover this client's earlier reads, even of unacknowledged
+   * writes.
+   */
   readonly monotonic: boolean;
-  /** One of these is taken for each request. */
+  /** Each request uses one of these consistency levels, chosen at random. */
   readonly levels: readonly Level[];
   readonly mix: Mix;
-  /** 1: all keys are as likely; more: the first more than the others. */
+  /** Skew of the key choice. At 1 all keys are equally likely; higher values favour the first keys. */
   readonly popularity: number;
 }
 
 /**
- * Does one thing after the other, of random kinds on few keys, at a node it keeps to as long as that serves
- * it.
+ * A client that sends random requests on a few keys, one at a time. It changes its node only after a failure.
  */
 export class SimClient extends BusyClient {
   readonly counts = { succeeded: 0, reads: 0 };
-  /**
-   * Increments by key: those that were acknowledged, and those of which nobody said that they have certainly
-   * not happened.
-   */
+  /** Counts of increments by key. `possible` includes the acknowledged ones and those in doubt. */
   readonly increments = { acknowledged: new Map<string, number>(), possible: new Map<string, number>() };
-  /** By key: what this client has read. */
+  /** For each key and writer, the newest clock reading that this client has read. */
   private readonly read = new Map<string, Map<string, number>>();
-  /** What it has read last, by key: the context that it gives along. */
+  /** The latest read of each key. `put` and `forget` requests pass it as their causal context. */
   private readonly seen = new Map<string, Sight>();
   private asked = 0;
 
@@ -97,7 +98,7 @@ export class SimClient extends BusyClient {
       const { checker, queue } = world;
       if (answered) checker.violation(`${this.name} was answered twice`, request.keys[0]);
       answered = true;
-      // A walk of the keyspace is many requests.
+      // A scan is exempt from the time limit, because it makes many internal requests.
       if (queue.now - askedAt > ANSWER_WITHIN_MS && request.kind !== 'scan')
         checker.violation(
           `${this.name} waited ${queue.now - askedAt} ms for ${said(request)}`,
@@ -109,7 +110,7 @@ export class SimClient extends BusyClient {
         world.flushes.lastEnd = queue.now;
         if (outcome.failure === null) checker.flushed(askedAt);
       }
-      // Not from inside the call: the next request comes with a later read of the socket.
+      // Defer the next request: a real client's would arrive with a later read of the socket.
       queue.defer(() => this.answered(request, floors, outcome));
     });
   }
@@ -170,7 +171,7 @@ export class SimClient extends BusyClient {
   }
 }
 
-/** Two keys of one slot: that of the key, if it says one. */
+/** Returns two keys of one slot. They use the hash tag of `key` if it has one, and `{tag}` otherwise. */
 function pairOf(key: string): readonly string[] {
   const tag = /\{.*\}/.exec(key)?.[0];
   return tag === undefined ? [`${key}{tag}`, 'other{tag}'] : [key, `other${tag}`];

@@ -9,24 +9,25 @@ const rows = new Map(
   streamCommands.flatMap((row) => [row, ...(row.subcommands ?? [])]).map((row) => [row.name, row]),
 );
 
-/** Where and when a command runs. */
+/** The time and node at which a command runs. */
 export interface Moment {
-  /** Unix ms. */
+  /** The node's time, in Unix ms. */
   readonly now: number;
-  /** The node's, in hexadecimal. */
+  /** The node's id, in hexadecimal. */
   readonly runId: string;
 }
 
 export interface StreamAnswer {
-  /** What is to be done to the stream. */
+  /** The edits that the command makes to the stream. */
   readonly edits: readonly Edit[];
-  /** In RESP2. */
+  /** The command's reply, encoded as RESP2. */
   readonly reply: string;
 }
 
 /**
- * Runs one of the server's own stream commands, with its words parted by spaces, on what its only stream
- * holds: what is to be proved of streams lies in the commands as much as in how versions come together.
+ * Runs one of the server's stream commands on the elements of a single stream. `line` has the arguments,
+ * separated by spaces. The real commands are used because the guarantees of streams depend on them as much as
+ * on the merging of versions.
  */
 export function runStreamCommand(
   line: string,

@@ -6,45 +6,49 @@ import type { SimWorld } from '../world/sim-world.js';
 import { BusyClient, count, RETRY_MS } from './client-habits.js';
 
 export interface WalkHabits {
-  /** At which it writes the keys that its walks have to find. */
+  /** Consistency level for writing the keys that scans must find. */
   readonly level: Level;
-  /** From one answer to the next request, ms. */
+  /** Average pause between a reply and the next request, in ms. */
   readonly thinkMs: number;
 }
 
-/** By then whoever was slower than the acknowledgement has the write, and has synced it, ms. */
+/** Time after an acknowledgement by which slower replicas are assumed to have synced the write, in ms. */
 const SETTLED_MS = 5000;
-/** More would be found no better. */
+/** Most keys that one client writes. More keys would not find more bugs. */
 const MOST_KEYS = 400;
 const PLANT_CHANCE = 0.85;
 const COUNT_CHANCE = 0.05;
-/** Walks that one node answers from the beginning to the end, as KEYS does. */
+/** Share of scans that stay on one node unless a request fails, as `KEYS` does. */
 const STAY_CHANCE = 0.3;
 const MOVE_CHANCE = 0.2;
-/** All of it is thousands of steps; a cursor is a place, so a part of it shows as much. */
+/**
+ * Share of scans that cover all slots, which takes thousands of requests. A cursor is a position, so a range
+ * of slots tests as much.
+ */
 const WHOLE_CHANCE = 0.1;
 const PART_SLOTS = SLOTS / 16;
 const HASHES = 2 ** 32;
 
-/** A walk under way. */
+/** The state of a scan in progress. */
 interface Walk {
   readonly beganAt: number;
-  /** What was there before it began, and nobody deletes. */
+  /** Keys that the scan must find: they were written well before it began, and are never deleted. */
   readonly wanted: readonly string[];
   readonly stays: boolean;
   readonly found: Set<string>;
   cursor: number;
-  /** Where it ends. */
+  /** The cursor value at which the scan stops. */
   readonly end: number;
 }
 
 /**
- * Walks the keyspace, all or a part of it, as `redis-cli --scan` does: each step perhaps at another node, a
- * failed one again with the same cursor. Redis's promise: what is there from the beginning to the end is
- * found. And here, as a cursor only goes forward, once.
+ * A client that scans all or part of the keyspace, as `redis-cli --scan` does. Each request may go to another
+ * node, and a failed one is retried with the same cursor. It checks Redis's guarantee that a key present
+ * throughout the scan is found. It also checks that no key is found twice, because RingKV's cursor only moves
+ * forward.
  */
 export class WalkClient extends BusyClient {
-  /** Keys that walks had to find. */
+  /** Total number of keys that completed scans had to find. */
   looked = 0;
   private walk: Walk | undefined;
   private asked = 0;
@@ -53,7 +57,7 @@ export class WalkClient extends BusyClient {
     world: SimWorld,
     name: string,
     private readonly habits: WalkHabits,
-    /** By key, when it was acknowledged: those of all who walk. */
+    /** For each key written by any scan client, the time at which the write was acknowledged. */
     private readonly planted: Map<string, number>,
   ) {
     super(world, name);
@@ -151,7 +155,7 @@ export class WalkClient extends BusyClient {
         count(this.failures, `${request.kind}: ${failure.replace(/\d+/g, '#').slice(0, 60)}`);
         this.move();
       }
-      // Not from inside the call: the next request comes with a later read of the socket.
+      // Defer the next request: a real client's would arrive with a later read of the socket.
       queue.defer(() => this.next(failure === null ? this.habits.thinkMs : RETRY_MS));
     });
   }

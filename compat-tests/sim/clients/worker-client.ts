@@ -3,25 +3,25 @@ import type { Outcome, Request } from '../world/sim-call.js';
 import type { SimWorld } from '../world/sim-world.js';
 import { BusyClient, RETRY_MS, SURELY_NOT } from './client-habits.js';
 
-/** A worker that got nothing looks at other queues for so long, ms. */
+/** Average pause between a worker's successful request and its next one, in ms. */
 const THINK_MS = 50;
 /**
- * After its time is up a worker has its answer within so long, ms: a visit may be under way, and the node may
- * stand still.
+ * How long after its timeout a blocked worker may still get its reply, in ms. An attempt to pop may be under
+ * way, and the node may be paused.
  */
 const LATE_MS = 30_000;
 
-/** Jobs by what became of them. */
+/** Tracks which jobs of a queue were added and taken. */
 export class Jobs {
   readonly added = new Set<string>();
-  /** How often each was taken. */
+  /** Number of times that each job was taken. */
   readonly taken = new Map<string, number>();
-  /** Answers that never came, or say that a job may have been taken: each may stand for one. */
+  /** Number of failed requests that may have taken a job. Each excuses one missing job. */
   inDoubt = 0;
 
   constructor(
     readonly key: string,
-    /** Each request is at one of them. */
+    /** Each request uses one of these consistency levels, chosen at random. */
     readonly levels: readonly Level[] = [DEFAULT],
   ) {}
 
@@ -30,7 +30,7 @@ export class Jobs {
   }
 }
 
-/** Adds jobs, each once. */
+/** A producer that adds unique jobs to the queue. */
 export class BossClient extends BusyClient {
   private asked = 0;
 
@@ -58,7 +58,7 @@ export class BossClient extends BusyClient {
   }
 }
 
-/** Waits for a job, takes it, waits for the next. */
+/** A consumer that takes one job after another with blocking requests. */
 export class WorkerClient extends BusyClient {
   constructor(
     world: SimWorld,
@@ -102,14 +102,14 @@ export class WorkerClient extends BusyClient {
 
 export interface QueueHabits {
   readonly workers: number;
-  /** From one job to the next of the same client that adds them, ms. */
+  /** Average pause of a producer between two jobs, in ms. */
   readonly thinkMs: number;
   readonly timeoutMs: number;
 }
 
 const BOSSES = 2;
 
-/** A queue of jobs with clients that wait for them, and what has to be true of it when all is healed. */
+/** A job queue with producers and blocking consumers, and its check after the heal. */
 export class JobQueue {
   readonly clients: readonly BusyClient[];
   private readonly jobs: Jobs;
@@ -127,14 +127,16 @@ export class JobQueue {
     ];
   }
 
-  /** Every job was taken, or is there, or an answer that never came had taken it. */
+  /**
+   * Checks that every added job was taken or is still queued. Each request in doubt excuses one missing job.
+   */
   check(): void {
     const { world, jobs } = this;
     const { failure, members = [] } = world.askAnybody({ kind: 'get', keys: [jobs.key] });
     if (failure !== null)
       world.checker.violation(`the jobs could not be read at the end: ${failure}`, jobs.key);
     const lost = jobs.lost.filter((job) => !members.includes(job));
-    // A flush takes them with it.
+    // A flush excuses any missing job.
     if (lost.length > jobs.inDoubt && world.flushes.lastEnd < 0)
       world.checker.violation(
         `of the jobs ${lost.join(' ')} are lost, and ${jobs.inDoubt} in doubt`,

@@ -6,10 +6,10 @@ import type { SimNode } from '../world/sim-node.js';
 import { COMMANDS_DB } from './sim-server.js';
 import type { SimSocket } from './sim-socket.js';
 
-/** A reply in the shape of RESP2. The loss of the connection is an `Error` too. */
+/** A parsed RESP2 reply. A lost connection also appears as an `Error`. */
 export type Reply = string | number | null | Error | readonly Reply[];
 export type Command = readonly string[];
-/** Of writes and reads; with `ALL` reads are at `QUORUM`. */
+/** The consistency level of a connection's writes and reads. With `ALL`, reads use `QUORUM`. */
 export type LinkLevel = 'QUORUM' | 'ALL' | 'SERIAL';
 
 const SERVED: Outcome = { failure: null, dots: [], sights: [] };
@@ -17,19 +17,25 @@ const BLOCKING = /\bB(L|R|Z)M?(POP|MOVE)| BLOCK /;
 const SHOWN_LENGTH = 100;
 const LOST = failed('connection lost');
 
-/** A client's connection to the process that runs on a node now. It speaks RESP. */
+/** A client's RESP connection to the process that is running on a node. It does not survive a restart. */
 export class ClientLink {
-  /** Gets what no command has asked for. */
+  /** Receives messages that arrive while no command awaits a reply, such as pub/sub messages. */
   onMessage: ((message: Reply) => void) | undefined;
   private readonly instance: SimInstance | undefined;
   private socket: SimSocket | undefined;
   private isClosed = false;
   private isAbandoned = false;
   private readonly awaited: ((reply: Reply) => void)[] = [];
-  /** The chunks that wait for replies. A node that has left the ring ends only when it has none. */
+  /**
+   * Completion callbacks of the pipelines that await replies. A node that has left the ring exits only when
+   * it has no such requests.
+   */
   private readonly unanswered = new Set<(outcome: Outcome) => void>();
 
-  /** Whatever levels the seed has chosen for other clients, the quorums of `level` meet. */
+  /**
+   * Connects, and sets the connection's consistency level so that its quorums overlap, whatever levels the
+   * seed chose for other clients.
+   */
   constructor(
     readonly node: SimNode,
     private readonly level: LinkLevel = 'QUORUM',
@@ -46,7 +52,9 @@ export class ClientLink {
     return !this.isClosed && this.instance !== undefined && this.instance === this.node.instance;
   }
 
-  /** Sends the commands in one chunk, whatever is under way. `done` gets a reply for each. */
+  /**
+   * Sends the commands in one chunk, without waiting for earlier replies. `done` gets one reply per command.
+   */
   send(commands: readonly Command[], done: (replies: readonly Reply[]) => void): void {
     const replies: Reply[] = [];
     const judge = this.judgeOf(commands);
@@ -85,7 +93,10 @@ export class ClientLink {
     );
   }
 
-  /** Undefined: the run does not judge service, or the node has yet to join. */
+  /**
+   * Returns the function that checks the replies for availability. Returns undefined if the run does not
+   * check availability, the connection is closed, or the node is not ready.
+   */
   private judgeOf(commands: readonly Command[]): ((errors: readonly string[]) => void) | undefined {
     const { level, node } = this;
     if (!node.world.service.isOn || !this.isOpen || !this.instance!.node.ready) return undefined;
@@ -117,14 +128,14 @@ export class ClientLink {
 }
 
 /**
- * In a sharded cluster a command at a lower level has no reply log, and neither has a script that names no
- * key.
+ * Returns true for commands whose replies a sharded cluster does not log for retries: those with their own
+ * level (`KV.AT`), and scripts that name no key.
  */
 function lacksReplyLog([name, , keyCount]: Command): boolean {
   return name === 'KV.AT' || (name === 'EVAL' && keyCount === '0');
 }
 
-/** The first error in a reply, or in those of a transaction. */
+/** Returns the first error in a reply or its nested replies, or undefined if there is none. */
 export function errorIn(reply: Reply): string | undefined {
   if (reply instanceof Error) return reply.message;
   return Array.isArray(reply) ? reply.map(errorIn).find((error) => error !== undefined) : undefined;

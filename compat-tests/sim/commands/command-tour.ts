@@ -4,7 +4,7 @@ import type { SimWorld } from '../world/sim-world.js';
 import { ClientLink, type Command, errorIn, type Reply } from './client-link.js';
 
 /**
- * Commands of every family, with `@` for the start of their keys. Whichever of them fail, Redis answers none
+ * Commands of every family. `@` stands for a key prefix. Even if some of them fail, Redis would answer none
  * of the others with `ERR`.
  */
 const TOUR = `
@@ -21,14 +21,14 @@ const TOUR = `
   .trim()
   .split(/\s*[;\n]\s*/);
 
-/** Errors that say "not now". Without any fault a wire may be slower than an impatient node waits. */
+/** Matches transient errors. Even without faults, a message can take longer than a short request timeout. */
 const PASSING = /^(NOQUORUM|OVERLOADED)/;
 const TRIES = 5;
 const BETWEEN_TRIES_MS = 3000;
 
 /**
- * Sends commands of every family to one node after another. During trouble they may fail, but none may be
- * refused for what it is.
+ * A client that sends commands of every family to random nodes. During faults the commands may fail, but none
+ * may be rejected as invalid with `ERR`.
  */
 export class TourClient extends BusyClient {
   private tours = 0;
@@ -51,7 +51,10 @@ export class TourClient extends BusyClient {
     });
   }
 
-  /** When all is healed: every node answers every command without an error. */
+  /**
+   * Checks after the heal that every node answers every command without an error. Transient errors are
+   * retried.
+   */
   checkAll(): void {
     for (const node of this.world.nodes) {
       let errors = this.awaitTour(node);

@@ -2,7 +2,9 @@ import type { Clock, Random } from '../../../cluster/environment.js';
 import { type Scripts, ScriptTimeout } from '../../../server/scripts/index.js';
 import type { Asked, Job, JobEnd, ScriptThread } from '../../../server/scripts/lua-thread.js';
 
-/** Runs each argument as a command. It finds the keys that it was not told of only while it runs. */
+/**
+ * A Lua script that runs each argument as a command. The server learns of undeclared keys only while it runs.
+ */
 export const SCRIPT = `
   local replies = {}
   for i, line in ipairs(ARGV) do
@@ -11,15 +13,15 @@ export const SCRIPT = `
     replies[i] = redis.call(unpack(words))
   end
   return replies`;
-/** The same script, which always uses up its turn. */
+/** A variant of `SCRIPT` that the simulator always treats as exceeding the main thread's time limit. */
 export const LONG_SCRIPT = `${SCRIPT} -- takes long`;
 
-/** A long script computes for so long at most before each command, ms. */
+/** Longest time that a long script computes before each command, in ms. */
 const COMPUTES_MS = 60;
 
 /**
- * Simulated time stands still while Lua runs, so `LONG_SCRIPT` is declared long. From there on the server's
- * own code runs it, but for the thread.
+ * Makes `LONG_SCRIPT` time out on the main thread, which no script does by itself because simulated time
+ * stands still while Lua runs. The server's real code then runs it as a long script, on a simulated thread.
  */
 export function simulateLongScripts(scripts: Scripts, clock: Clock, random: Random): void {
   const run = scripts.run.bind(scripts);
@@ -30,7 +32,10 @@ export function simulateLongScripts(scripts: Scripts, clock: Clock, random: Rand
   scripts.long.startThread = () => new SimThread(clock, random);
 }
 
-/** Does what `LONG_SCRIPT` says, on the simulated clock. */
+/**
+ * A stand-in for the Lua thread. It runs the commands of `LONG_SCRIPT` with random delays on the simulated
+ * clock.
+ */
 class SimThread implements ScriptThread {
   constructor(
     private readonly clock: Clock,

@@ -6,19 +6,22 @@ import { type Shape, STEP_KINDS, type StepName } from './pipeline-steps.js';
 import { type Found, found, SlotHistory } from './slot-history.js';
 
 export interface PipelineHabits {
-  /** From one pipeline's last reply to the next one, ms. */
+  /** Average pause between a pipeline's last reply and the next pipeline, in ms. */
   readonly thinkMs: number;
-  /** A pipeline comes in chunks, so many ms apart at most. */
+  /** Longest gap between two chunks of a pipeline, in ms. */
   readonly gapMs: number;
-  /** Each step is one of them. */
+  /** The kinds of operation from which a pipeline is drawn at random. */
   readonly steps: readonly StepName[];
 }
 
 const MOST_CHUNKS = 6;
 const MOST_IN_A_CHUNK = 6;
-/** So often a pipeline has new keys, of which its coordinator knows nothing. */
+/** Probability that a pipeline uses new keys, which their coordinator has not cached. */
 const COLD_CHANCE = 0.3;
-/** A message that went astray may come so much later, and be given up, ms. */
+/**
+ * Order is not checked for keys first used within this time after a message went astray, in ms. The message
+ * may still arrive or time out.
+ */
 const STRAYS_MS = 10_000;
 const SHAPES: readonly Shape[] = ['list', 'list', 'string', 'string'];
 
@@ -26,26 +29,26 @@ const SHAPES: readonly Shape[] = ['list', 'list', 'string', 'string'];
 interface Keys {
   readonly all: readonly { readonly key: string; readonly shape: Shape }[];
   readonly history: SlotHistory;
-  /** Since when. */
+  /** Simulated time at which the client started to use these keys, in ms. */
   readonly since: number;
-  /** The nodes' views of the cluster then; undefined: they did not agree. */
+  /** A fingerprint of the nodes' membership views at time `since`, or undefined if the views disagreed. */
   readonly views: string | undefined;
 }
 
 /**
- * Sends pipelines over one connection to the server's own code, and checks that their commands take effect in
- * the order in which they were sent.
+ * A client that sends pipelines over one connection to the real server code, and checks that the commands
+ * take effect in the order in which they were sent.
  */
 export class PipelineClient extends BusyClient {
-  /** Reads that had to show all earlier writes in their order. */
+  /** Number of reads that had to show all earlier acknowledged writes in order. */
   judged = 0;
   private link: ClientLink | undefined;
-  /** Another client, at the same node. */
+  /** A second connection to the same node, which reads the keys in the middle of a pipeline. */
   private onlooker: ClientLink | undefined;
   private keys: Keys | undefined;
   private number = 0;
   private awaited = 0;
-  /** They wait until all writes of the pipeline are answered. */
+  /** Checks of reads, deferred until all commands of the pipeline are answered. */
   private checks: (() => void)[] = [];
 
   constructor(
@@ -57,7 +60,7 @@ export class PipelineClient extends BusyClient {
   }
 
   override start(): void {
-    // What replicas have forgotten before the last heal is not on record.
+    // Start with new keys, because data that replicas lost before the last heal is no longer tracked.
     this.keys = undefined;
     super.start();
   }
@@ -118,7 +121,7 @@ export class PipelineClient extends BusyClient {
     });
   }
 
-  /** Another client reads all keys in one step, in the middle of the pipeline. */
+  /** Reads all keys in one transaction on a second connection, in the middle of the pipeline. */
   private look(keys: Keys): void {
     const reads = keys.all.flatMap(({ key, shape }) =>
       STEP_KINDS[shape === 'list' ? 'range' : 'get'].commands(key, ''),
@@ -161,8 +164,9 @@ export class PipelineClient extends BusyClient {
   }
 
   /**
-   * The order rests on TCP's, on replicas that remember, and on quorums that meet: those of a sloppy cluster
-   * do only while nobody comes or goes.
+   * Returns true if the order of writes to these keys is guaranteed. That requires messages in TCP order,
+   * replicas that have lost no data, and overlapping quorums. Sloppy quorums overlap only while membership is
+   * stable.
    */
   private isOrdered(keys: Keys): boolean {
     const { network, remembers, settings } = this.world;
@@ -175,8 +179,8 @@ export class PipelineClient extends BusyClient {
   }
 
   /**
-   * It changes whenever a node sees somebody come or go. Undefined: the nodes do not all see each other, or
-   * differ on the key's coordinator.
+   * Returns a fingerprint that changes whenever a node sees a peer come or go. Returns undefined if the nodes
+   * do not all see each other, or disagree on the key's coordinator.
    */
   private viewsOf(key: string): string | undefined {
     const { nodes, whole } = this.world;

@@ -10,7 +10,7 @@ const SECONDS = 8;
 const KEY = 'plate';
 const LONG_MS = 3000;
 
-/** A short run of three nodes in which there is nothing but pipelines, and these faults. */
+/** Runs a short simulation of three nodes with only pipeline clients and the given faults. */
 export function playPipelines(seed: number, faults: readonly string[], steps: readonly StepName[]): Report {
   return simulate({
     seed,
@@ -22,7 +22,7 @@ export function playPipelines(seed: number, faults: readonly string[], steps: re
   });
 }
 
-/** A client that sets one key twice, at a node that is no replica of it. */
+/** A scenario in which a client sets one key twice, through a node that is not a replica of the key. */
 class TwoSets {
   readonly world: SimWorld;
   readonly replicas: readonly string[];
@@ -42,7 +42,9 @@ class TwoSets {
     this.link.send([['SET', KEY, value]], done);
   }
 
-  /** Both ends notice, and they do not meet again. */
+  /**
+   * Resets the connection between the client's node and the coordinator, and keeps them from reconnecting.
+   */
   breakWithCoordinator(): void {
     const { world, link, replicas } = this;
     world.network.reset(link.node.address, replicas[0]);
@@ -50,7 +52,7 @@ class TwoSets {
     world.network.cutBoth(link.node.address, replicas[0]);
   }
 
-  /** What is wrong once everything has come to rest. */
+  /** Lets the cluster settle, and returns a violation unless the key holds the second value. */
   trouble(): string[] {
     let held: Reply = null;
     this.world.runFor(LONG_MS);
@@ -62,7 +64,10 @@ class TwoSets {
   }
 }
 
-/** Of two writes only the second is answered before the connection with their coordinator breaks. */
+/**
+ * The reply to the first of two writes is lost. The second is answered, and then the connection to their
+ * coordinator breaks.
+ */
 export function firstAnswerLost(seed: number): string[] {
   const scene = new TwoSets(seed);
   const { world } = scene;
@@ -78,8 +83,8 @@ export function firstAnswerLost(seed: number): string[] {
 }
 
 /**
- * The connection breaks while the coordinator still asks other replicas for the key. The next one carries out
- * the write, and a later one.
+ * The connection breaks while the coordinator is still fetching the key from other replicas. The next
+ * coordinator runs the write and a later one, which the first attempt must not overwrite.
  */
 export function firstTryLate(seed: number): string[] {
   const scene = new TwoSets(seed);

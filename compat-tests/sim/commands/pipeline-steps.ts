@@ -1,16 +1,19 @@
 import type { Command } from './client-link.js';
 
-/** A list gets the numbers of its writes pushed; a string holds the number of the last one. */
+/**
+ * The type of a test key. A list collects the numbers of all its writes; a string holds the number of the
+ * last.
+ */
 export type Shape = 'list' | 'string';
 
-/** One thing that a pipeline does to a key. The reply to its last command says what came of it. */
+/** One kind of operation on a key in a pipeline. The reply to its last command gives the outcome. */
 export interface StepKind {
   readonly shape: Shape;
   readonly isWrite: boolean;
   readonly commands: (key: string, number: string) => readonly Command[];
 }
 
-/** More arguments than a command may have that runs in one piece. */
+/** An argument count high enough that the server runs the command in pieces. */
 const LONG = 2100;
 const PUSH = "return redis.call('RPUSH', KEYS[1], ARGV[1])";
 
@@ -25,15 +28,15 @@ const read = (shape: Shape, commands: StepKind['commands']): StepKind => ({
   commands,
 });
 
-/** One for each way that a command can take through the server. */
+/** One kind of operation for each path that a command can take through the server. */
 export const STEP_KINDS = {
   push: write('list', (key, number) => [['RPUSH', key, number]]),
-  // It is sent again when its coordinator is lost.
+  // A plain `SET` is resent when its coordinator is lost.
   set: write('string', (key, number) => [['SET', key, number]]),
   'serial push': write('list', (key, number) => [['KV.AT', 'SERIAL', 'RPUSH', key, number]]),
   'scripted push': write('list', (key, number) => [['EVAL', PUSH, '1', key, number]]),
   'push in a transaction': write('list', (key, number) => [['MULTI'], ['RPUSH', key, number], ['EXEC']]),
-  // Of a key that is named twice the last value counts.
+  // If `MSET` names a key twice, the last value wins.
   'set of many': write('string', (key, number) => [['MSET', key, '0', key, number]]),
   'long set': write('string', (key, number) => [
     ['MSET', ...Array.from({ length: LONG }, (_, i) => (i % 2 === 0 ? key : number))],

@@ -12,11 +12,11 @@ import { simulateLongScripts } from './long-scripts.js';
 import { SimSocket } from './sim-socket.js';
 
 /**
- * The database of the clients that send commands. The other clients have database 0, of which the checker
- * knows every version.
+ * The database of clients that send RESP commands. The other clients use database 0, in which the checker
+ * tracks every version.
  */
 export const COMMANDS_DB = 1;
-/** The last database, for steps that span two. */
+/** The highest database number, used by steps that span two databases. */
 export const SECOND_DB = 2;
 
 type Parts = Pick<
@@ -24,17 +24,17 @@ type Parts = Pick<
   'cluster' | 'blocking' | 'transport' | 'turn' | 'clock' | 'random' | 'log'
 > & { readonly heavy: HeavyWork | undefined };
 
-/** The server's own sessions, executor and commands on a simulated node. */
+/** Runs the server's real sessions, executor and commands on a simulated node. */
 export class SimServer {
   private readonly frontend: Frontend;
 
-  /** `runId`: hex digits that no other process has. */
+  /** `runId` is a hexadecimal id that is unique to the process. */
   constructor(parts: Parts, runId: string, requestTimeoutMs: number) {
     const clock = bound(parts.clock);
     const flags = {
       databases: String(SECOND_DB + 1),
       'request-timeout': String(requestTimeoutMs),
-      // Otherwise defaults depend on the machine.
+      // Without a fixed limit, default settings would depend on the host's memory.
       'memory-limit': '1gb',
       // Clients stay with their node, so that their commands are forwarded.
       'cluster-redirects': 'no',
@@ -65,7 +65,7 @@ export class SimServer {
     if (parts.heavy !== undefined) this.chargeRuns(parts.heavy);
   }
 
-  /** Each run of a command whose last argument is a heavy value takes time. */
+  /** Makes each run of a command cost simulated CPU time if its last argument is a heavy value. */
   private chargeRuns(heavy: HeavyWork): void {
     const { executor } = this.frontend;
     const newCall = executor.newCall.bind(executor);
@@ -80,7 +80,7 @@ export class SimServer {
     };
   }
 
-  /** A client connects. `received` gets what the server writes. */
+  /** Opens a client connection. `received` gets the bytes that the server writes. */
   connect(received: (bytes: Buffer) => void): SimSocket {
     const socket = new SimSocket(received);
     const { listener } = this.frontend;
@@ -88,12 +88,12 @@ export class SimServer {
     return socket;
   }
 
-  /** As ACL LIST shows them. */
+  /** The node's users, in the format of `ACL LIST`. */
   get users(): readonly string[] {
     return this.frontend.server.users.sorted().map(({ line }) => line);
   }
 
-  /** As a `user` line of this node's config file would. */
+  /** Defines a user as a `user` line in this node's config file would. */
   configure(user: User): void {
     this.frontend.server.users.apply(new Map([[user.name, user]]));
   }
@@ -106,7 +106,7 @@ export class SimServer {
     this.frontend.remote.run(call);
   }
 
-  /** False: the question is not for the server. */
+  /** Answers a query from a peer. Returns false if the server does not handle this kind of query. */
   answers(question: number, payload: string, reply: (answer: string) => void): boolean {
     return answered(this.frontend.server, question, payload, reply);
   }

@@ -1,8 +1,8 @@
 import { EventEmitter } from 'node:events';
 
 /**
- * The server's end of a client's connection, as much of a `net.Socket` as the server uses. Node.js's own
- * streams would run on the real event loop. The client reads everything at once.
+ * The server's end of a client connection. It implements the part of `net.Socket` that the server uses,
+ * because Node.js streams would run on the real event loop. The client reads all output immediately.
  */
 export class SimSocket extends EventEmitter {
   readonly writableLength = 0;
@@ -24,7 +24,7 @@ export class SimSocket extends EventEmitter {
     this.destroy();
   }
 
-  // What a paused socket still delivers waits in the server's decoder.
+  // Pausing does nothing: data that still arrives waits in the server's decoder.
   pause(): void {}
   resume(): void {}
   cork(): void {}

@@ -5,11 +5,14 @@ import type { Shape } from './pipeline-steps.js';
 interface Write {
   readonly key: string;
   outcome: 'acknowledged' | 'refused' | 'in doubt';
-  /** It may have been sent to two coordinators. The first may carry it out late, as any write in doubt. */
+  /**
+   * True if the write may have been sent to two coordinators. The first may apply it late, like a write in
+   * doubt.
+   */
   isRepeated: boolean;
 }
 
-/** What a key was found to hold: the numbers of writes. */
+/** The result of reading a key: the numbers of the writes that it holds. */
 export interface Found {
   readonly key: string;
   readonly shape: Shape;
@@ -22,9 +25,8 @@ export function found(key: string, shape: Shape, reply: Reply): Found {
 }
 
 /**
- * The writes that one connection has sent to the keys of one slot, which nobody else writes, numbered in that
- * order. It says what is wrong with what is read of them. Of a write in doubt nothing is promised: it may
- * take effect at any time.
+ * Records the numbered writes that one connection sends to the keys of one slot, and checks reads against
+ * them. No other client writes these keys. A write in doubt may take effect at any time.
  */
 export class SlotHistory {
   private readonly writes = new Map<number, Write>();
@@ -42,8 +44,8 @@ export class SlotHistory {
   }
 
   /**
-   * What holds whatever has happened: a read shows no write that was sent behind it, was refused, or comes
-   * twice.
+   * Returns a violation if read `number` shows a write that was sent after it, a refused write, or a write
+   * twice. No fault excuses these.
    */
   impossible(number: number, { key, numbers }: Found): string | undefined {
     const later = numbers.find((one) => one > number);
@@ -53,7 +55,7 @@ export class SlotHistory {
     return new Set(numbers).size < numbers.length ? `${key} holds a write twice: ${numbers}` : undefined;
   }
 
-  /** What is wrong with a read that has to show all acknowledged writes before `number`, in their order. */
+  /** Returns a violation unless the read reflects all acknowledged writes before `number`, in order. */
   outOfOrder(number: number, { key, shape, numbers }: Found): string | undefined {
     const acknowledged = [...this.writes]
       .filter(([, write]) => write.key === key && write.outcome === 'acknowledged')
@@ -71,8 +73,8 @@ export class SlotHistory {
   }
 
   /**
-   * The same of all keys as another client has seen them at one moment: whoever sees a write sees those
-   * before it.
+   * Checks another client's atomic read of all keys. Returns a violation if the read shows a write but misses
+   * an earlier acknowledged one.
    */
   torn(snapshot: readonly Found[]): string | undefined {
     const newest = Math.max(0, ...snapshot.flatMap(({ numbers }) => numbers));

@@ -7,7 +7,7 @@ import { ClientLink, type Command, type Reply } from './client-link.js';
 /** All clients add and remove passwords of this user. */
 const SHARED = 'app';
 const AGREE_WITHIN_MS = 20_000;
-/** A client has at most so many grants that it has yet to revoke. */
+/** Most granted logins that a client keeps before it revokes one. */
 const MOST_HELD = 4;
 
 export interface UserHabits {
@@ -16,8 +16,8 @@ export interface UserHabits {
 }
 
 /**
- * A way to log in: a password of the shared user, or a user of its own. Each is granted once, and revoked
- * once at most.
+ * A login: either a password of the shared user, or a separate user. Each is granted once and revoked at most
+ * once.
  */
 interface Grant {
   readonly name: string;
@@ -25,7 +25,7 @@ interface Grant {
   state: 'granted' | 'revoked' | 'refused' | 'in doubt';
 }
 
-/** Clients that change users through any node, and the checks of what they were told. */
+/** Clients that change ACL users through any node, and the check of the resulting users. */
 export class UserWorkload {
   readonly clients: readonly UserClient[];
   private readonly grants: Grant[] = [];
@@ -40,7 +40,10 @@ export class UserWorkload {
     );
   }
 
-  /** When all is healed: all nodes have the same users, with every acknowledged change and no refused one. */
+  /**
+   * Checks after the heal that all nodes have the same users, with every acknowledged change and no refused
+   * one.
+   */
   check(): void {
     const { world } = this;
     const agree = (): boolean => new Set(world.nodes.map(usersOn)).size === 1;

@@ -7,11 +7,11 @@ import { messagesOf } from '../world/rough-frames.js';
 import type { SimNode } from '../world/sim-node.js';
 
 const WRONG = 'WRONGPASS invalid username-password pair or user is disabled.';
-/** Behind a question's type and its request number. */
+/** Byte offset of the query kind in a query message, after the message type and request number. */
 const KIND_AT = LENGTH_BYTES + 5;
 const LEAVE_WITHIN_MS = 20_000;
 
-/** A short run of three nodes in which clients do nothing but change users, often at the same time. */
+/** Runs a short simulation of three nodes in which clients only change users, often concurrently. */
 export function playUsers(seed: number, faults: readonly string[] = []): Report {
   const users = { clients: 4, thinkMs: 40 };
   return simulate({ seed, nodes: 3, seconds: 4, clients: 0, troubles: { faults, everyMs: 700 }, users });
@@ -29,7 +29,7 @@ export class UserScene extends ThreeNodes {
     this.world.runFor(NOTICED_MS);
   }
 
-  /** Returns as soon as clients can connect. */
+  /** Starts the node, and returns as soon as clients can connect. */
   start(node: SimNode): void {
     node.start();
     while (node.instance === undefined) this.world.runFor(0.1);
@@ -46,7 +46,7 @@ export class UserScene extends ThreeNodes {
       this.expect(`logins on ${node.address}`, this.ask(node, 'AUTH app old', 'AUTH app new'), `${WRONG} OK`);
   }
 
-  /** From here on nodes hear no question about users. */
+  /** Makes the network drop all further queries about users. */
   dropQuestions(): void {
     const passes = (message: Buffer): boolean =>
       message[LENGTH_BYTES] !== Message.Query || message[KIND_AT] !== USERS_QUERY;
@@ -54,7 +54,10 @@ export class UserScene extends ThreeNodes {
   }
 }
 
-/** A client connects to a node in the moment in which that comes back. */
+/**
+ * A node misses a revocation while it is down. A client that connects right after its restart must not be
+ * able to use the revoked password.
+ */
 export function returningNode(seed: number): readonly string[] {
   const scene = new UserScene(seed);
   scene.revokeWithout(scene.third);
@@ -64,8 +67,8 @@ export function returningNode(seed: number): readonly string[] {
 }
 
 /**
- * Of the two nodes that have a revocation one is down, and the other has forgotten it. That one and the third
- * are a majority.
+ * Two nodes store a revocation. One goes down, and the other loses its data. The latter and the third node
+ * form a majority, but must refuse changes until the first returns.
  */
 export function forgottenRevocation(seed: number, loss: 'disk' | 'backup' = 'disk'): readonly string[] {
   const scene = new UserScene(seed);
@@ -96,7 +99,10 @@ export function forgottenRevocation(seed: number, loss: 'disk' | 'backup' = 'dis
   return scene.violations;
 }
 
-/** The two nodes that have a revocation leave, while the third hears nothing of users. */
+/**
+ * The two nodes that store a revocation leave the ring, while queries about users are dropped. The third node
+ * must still learn of the revocation.
+ */
 export function holdersLeave(seed: number): readonly string[] {
   const scene = new UserScene(seed);
   const { world, first, second, third } = scene;

@@ -3,7 +3,8 @@ import type { Plan } from '../simulation.js';
 import type { SimRandom } from '../world/sim-random.js';
 
 /**
- * The cluster and the faults of a plan, with clients of a cache alone: the others would miss what is evicted.
+ * Returns a plan with the same cluster and faults, but only cache clients. Other clients would report evicted
+ * keys as lost.
  */
 export function cacheAlone(plan: Plan, random: SimRandom): Plan {
   const { seed, nodes, seconds, rounds, troubles, settings, ringChanges } = plan;

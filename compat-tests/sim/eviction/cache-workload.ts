@@ -14,32 +14,32 @@ export interface CachePlan {
   readonly thinkMs: number;
   readonly policy: EvictionPolicy;
   readonly boundBytes: number;
-  /** Each founder has the bound, or only the last one. */
+  /** If true, all initial nodes get the `maxmemory` bound. If false, only the last one does. */
   readonly isOnAll: boolean;
 }
 
 const KEYS = 400;
-/** Keys without an expiry: few enough to fit under the bound. */
+/** Most keys without an expiry. They are few enough to fit under `maxmemory`. */
 const LASTING_KEYS = 12;
 const VALUE = 'v'.repeat(100);
-/** Longer than any run, s. */
+/** A time to live that is longer than any run, in seconds. */
 const TTL = '1000000';
 const WITHIN_MS = 60_000;
 
 /**
- * A node that has replaced damaged records counts too many bytes until it has measured them, and may refuse
- * writes meanwhile.
+ * Returns true if the node's byte count may be too high or is not measured yet, as after it replaced damaged
+ * records. The node may refuse writes meanwhile.
  */
 function hasDoubtfulCount({ instance }: SimNode): boolean {
   const counts = instance?.assembly.records.counts;
   return counts !== undefined && (counts.mayBeTooHigh || !counts.isMeasured);
 }
 
-/** Clients that write several times the bound, and what has to hold of the nodes afterwards. */
+/** Clients that write several times more data than `maxmemory`, and the checks of eviction after the heal. */
 export class CacheWorkload {
   readonly clients: readonly BusyClient[];
   private readonly used = new Set<string>();
-  /** Acknowledged, and without an expiry. */
+  /** Keys whose write without an expiry was acknowledged. */
   private readonly lasting = new Set<string>();
   private lastingBegun = 0;
 
@@ -55,7 +55,7 @@ export class CacheWorkload {
     );
   }
 
-  /** Plays one request on the link. */
+  /** Sends a few random cache commands over the connection, then calls `done`. */
   play(link: ClientLink, done: () => void): void {
     const { random } = this.world;
     if (this.lastingBegun < LASTING_KEYS && random.chance(0.05)) return this.makeLasting(link, done);
@@ -63,7 +63,10 @@ export class CacheWorkload {
     this.send(link, commands, done);
   }
 
-  /** When all is healed. That replicas have evicted the same keys is judged with everything else. */
+  /**
+   * Checks memory bounds, byte counts and keys without an expiry after the heal. The general replica
+   * comparison checks that replicas evicted the same keys.
+   */
   check(): void {
     const { world, plan } = this;
     const isOver = ({ eviction, instance }: SimNode): boolean =>
@@ -89,7 +92,10 @@ export class CacheWorkload {
     return [['MULTI'], ['HSET', key, `field${random.below(4)}`, VALUE], ['EXPIRE', key, TTL], ['EXEC']];
   }
 
-  /** The key has an expiry at first, so it may be chosen as a victim just before it loses that. */
+  /**
+   * Writes a key without an expiry. Unless quorums are sloppy, the key first gets an expiry, so that eviction
+   * may choose it just before the expiry is removed.
+   */
   private makeLasting(link: ClientLink, done: () => void): void {
     const key = `lasting${this.lastingBegun++}`;
     this.used.add(key);
@@ -98,7 +104,7 @@ export class CacheWorkload {
         if (isDone) this.lasting.add(key);
         done();
       });
-    // With fallbacks the two writes may become siblings, of which either is the newer.
+    // With fallbacks the two writes could become siblings, and either could be the newer.
     if (this.world.settings.sloppy) return keep();
     this.send(link, [['SET', key, VALUE, 'EX', TTL]], (isDone) => {
       if (isDone) this.world.queue.after(this.world.random.between(0, 10 * this.plan.thinkMs), keep);
@@ -116,14 +122,17 @@ export class CacheWorkload {
     });
   }
 
-  /** What a damaged record or a failed write has held is not known until the next recount. */
+  /**
+   * Returns true if the node's count of live bytes differs from its records. Returns false after damage or a
+   * failed commit, which make the count inexact until the next recount.
+   */
   private miscounts(node: SimNode): boolean {
     const { damaged, store, records } = node.instance!.assembly;
     if (damaged.counters.found + store.counters.failedCommits > 0 || !records.counts.isMeasured) return false;
     return this.bytesOf(node, [...this.used]) !== records.counts.bytes;
   }
 
-  /** By the node's own records, read one by one. */
+  /** Loads these keys from the node's store and returns the sum of their live bytes. */
   private bytesOf(node: SimNode, keys: readonly string[]): number {
     const { store } = node.instance!;
     const entries = keys.map((key) => store.pin(COMMANDS_DB, slotOf(key), key));

@@ -6,11 +6,11 @@ import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import type { SimNode } from '../world/sim-node.js';
 
 const VALUE = 'v'.repeat(100);
-/** What a key of these scenes counts for, about. */
+/** Approximate number of bytes that one key of these scenarios counts towards `maxmemory`. */
 const KEY_BYTES = 170;
 const NEVER_REACHED = 1 << 30;
 
-/** Three nodes as a cache. */
+/** A cluster of three nodes, with methods to fill it and limit its memory. */
 class Cache extends ThreeNodes {
   bound(nodes: readonly SimNode[], maxmemory: number, maxmemoryPolicy: EvictionPolicy): void {
     for (const { eviction } of nodes) Object.assign(eviction, { maxmemory, maxmemoryPolicy });
@@ -39,7 +39,9 @@ function names(prefix: string, count: number): string[] {
   return Array.from({ length: count }, (_, i) => `${prefix}${i}`);
 }
 
-/** The last replica alone has a bound. All three lose the same keys, and none without an expiry. */
+/**
+ * Only the last replica has `maxmemory` set. All three must evict the same keys, and none without an expiry.
+ */
 export function boundOnOneReplica(seed: number, sharding: 'auto' | 'yes' = 'auto'): readonly string[] {
   const cache = new Cache(seed, { sharding });
   const lasting = names('lasting', 20);
@@ -53,7 +55,7 @@ export function boundOnOneReplica(seed: number, sharding: 'auto' | 'yes' = 'auto
   return cache.violations;
 }
 
-/** A replica's records are damaged and repaired. Their old bytes must not count against its bound. */
+/** A replica's records are damaged and repaired. Their old bytes must not count towards its `maxmemory`. */
 export function boundAfterDamage(seed: number): readonly string[] {
   const cache = new Cache(seed, { cacheBytes: 1 });
   const keys = names('key', 40);
@@ -69,7 +71,10 @@ export function boundAfterDamage(seed: number): readonly string[] {
   return cache.violations;
 }
 
-/** Victims lose their expiry while they are on their way to the coordinator. */
+/**
+ * Keys lose their expiry while the request to evict them travels to the coordinator. They must not be
+ * evicted.
+ */
 export function writtenAfterChosen(seed: number): readonly string[] {
   const cache = new Cache(seed);
   const keys = names('key', 20);
@@ -83,7 +88,10 @@ export function writtenAfterChosen(seed: number): readonly string[] {
   return cache.violations;
 }
 
-/** One side of a split evicts a key whose expiry the other side has taken away before. */
+/**
+ * One side of a partition evicts a key after the other side has rewritten it without an expiry. The rewritten
+ * value must survive the heal.
+ */
 export function writtenAcrossSplit(seed: number): readonly string[] {
   const cache = new Cache(seed, { sharding: 'yes', sloppy: true });
   const { world, first, third } = cache;
@@ -100,12 +108,14 @@ export function writtenAcrossSplit(seed: number): readonly string[] {
   return cache.violations;
 }
 
-/** A leader that is cut off evicts nothing: the next leader has told clients that the keys are there. */
+/**
+ * A leader that is cut off must evict nothing, because the next leader may tell clients that the keys exist.
+ */
 export function deposedLeader(seed: number): readonly string[] {
   const cache = new Cache(seed);
   const { world, first, second } = cache;
   const keys = names('key', 20);
-  // After plain writes it trusts its copies, so a plain delete would ask nobody first.
+  // After plain writes the node trusts its copies, so a plain delete would not ask other replicas first.
   cache.ask(first, 'KV.CONSISTENCY WRITE ONE', ...keys.map((key) => `SET ${key} ${VALUE}`));
   world.runFor(200);
   cache.isolate(first);
@@ -120,7 +130,7 @@ export function deposedLeader(seed: number): readonly string[] {
   return cache.violations;
 }
 
-/** Every key of clients goes, and the reply logs of steps stay. */
+/** Eviction removes all client keys, but must keep the reply logs in the internal database. */
 export function everythingEvicted(seed: number): readonly string[] {
   const cache = new Cache(seed);
   const { world, first, second } = cache;
@@ -135,7 +145,7 @@ export function everythingEvicted(seed: number): readonly string[] {
   return cache.violations;
 }
 
-/** The bound of all three is lowered at the same moment. */
+/** `maxmemory` is lowered on all three nodes at once. Together they must not evict much more than needed. */
 export function loweredOnAll(seed: number): readonly string[] {
   const cache = new Cache(seed, { sharding: 'yes' });
   const { world } = cache;
@@ -148,7 +158,10 @@ export function loweredOnAll(seed: number): readonly string[] {
   return cache.violations;
 }
 
-/** The oldest keys are read on another node than the one that evicts, after the coordinator has died. */
+/**
+ * After the coordinator has died, the oldest keys are read through one node while another node evicts. The
+ * keys that were read must survive.
+ */
 export function readElsewhere(seed: number, policy: EvictionPolicy = 'allkeys-lru'): readonly string[] {
   const cache = new Cache(seed);
   const { world, first, second, third } = cache;
@@ -168,8 +181,8 @@ export function readElsewhere(seed: number, policy: EvictionPolicy = 'allkeys-lr
 }
 
 /**
- * A client of the leader writes as fast as it can, while the replica with the bound takes long to read its
- * disk.
+ * A client of the leader writes as fast as it can, while the replica with `maxmemory` has a slow disk. The
+ * writes must succeed without going far beyond the limit.
  */
 export function outrunEvictor(seed: number): readonly string[] {
   const cache = new Cache(seed);

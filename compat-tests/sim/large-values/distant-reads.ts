@@ -8,19 +8,19 @@ import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import type { SimSettings } from '../world/sim-instance.js';
 import type { SimNode } from '../world/sim-node.js';
 
-// Scenes in which a node reads values that it lacks, and that are too long for one message.
+// Scenarios in which a node reads values that it does not store, and that are too long for one message.
 
 const TEXT = 'abcdefghij'.repeat(200);
 const ITEMS = Array.from({ length: 20 }, (_, i) => `${i}`.padEnd(100, '.'));
 const SET_TEXT = `SET # ${TEXT}`;
 const PUSH_ITEMS = `RPUSH # ${ITEMS.join(' ')}`;
-/** Longer than the grace of unused pages, ms. */
+/** A wait that is longer than the grace period of unused pages, in ms. */
 const RECLAIMED_MS = 30_000;
 const PAGE = 'e'.charCodeAt(0);
-/** At this many bytes a second, one piece takes longer than a request waits. */
+/** A throttle in bytes per second, so low that copying one piece takes longer than the request timeout. */
 const TRICKLE = 20;
 
-/** A write, the pipeline that reads it, and the replies. `#` stands for the key. */
+/** A write command, the pipeline that reads its value, and the expected replies. `#` stands for the key. */
 type Case = readonly [write: string, reads: readonly string[], due: string];
 
 const CASES: readonly Case[] = [
@@ -86,7 +86,7 @@ class Scene extends ThreeNodes {
     return node;
   }
 
-  /** Lets a fourth node join. Returns it, and a hash tag whose keys it does not store. */
+  /** Adds a fourth node. Returns that node and a hash tag whose keys it does not store. */
   withOutsider(): readonly [SimNode, string] {
     const node = this.join();
     this.world.runUntil(() => this.world.settled);
@@ -105,7 +105,7 @@ function play(seed: number, settings: Partial<SimSettings>, run: (scene: Scene) 
   });
 }
 
-/** The keys' coordinator comes back with a new disk. Its repair is very slow. */
+/** Reads go to the keys' coordinator after it restarts with an empty disk, while its repair is very slow. */
 export function readsWhileRefilling(seed: number, sharding: 'auto' | 'yes'): readonly string[] {
   return play(seed, { sharding, repairIntervalSeconds: 600, repairThrottle: TRICKLE }, (scene) => {
     const read = scene.prepare('k');
@@ -130,7 +130,10 @@ export function readBesideThrottledCopy(seed: number): readonly string[] {
   });
 }
 
-/** A read of a part goes to a replica that has the value, even if the refilling node coordinates the key. */
+/**
+ * A read of part of a value must go to a replica that has it, even if the key's coordinator is still
+ * refilling an empty disk.
+ */
 export function partReadWhileRefilling(seed: number): readonly string[] {
   return play(seed, { sharding: 'yes' }, (scene) => {
     scene.ask(scene.first, `SET k ${TEXT}`);
@@ -143,7 +146,10 @@ export function partReadWhileRefilling(seed: number): readonly string[] {
   });
 }
 
-/** A refilling coordinator leaves reads at ONE to others, but not those of a key that it has just written. */
+/**
+ * A coordinator that is refilling an empty disk leaves reads at `ONE` to other replicas, except for keys that
+ * it has just written.
+ */
 export function ownWriteWhileRefilling(seed: number): readonly string[] {
   return play(seed, { sharding: 'yes' }, (scene) => {
     const [coordinator] = scene.world.replicasOf('k');
@@ -158,7 +164,10 @@ export function readsWhileJoining(seed: number, sharding: 'auto' | 'yes'): reado
   return play(seed, { sharding, streamThrottle: TRICKLE }, (scene) => scene.prepare('k')(scene.join()));
 }
 
-/** A node that is no replica borrows the values, and keeps nothing of them. */
+/**
+ * A node that is not a replica copies the values temporarily to serve reads. It must keep no pages
+ * afterwards.
+ */
 export function readsOfOutsider(seed: number): readonly string[] {
   return play(seed, { sharding: 'yes' }, (scene) => {
     const [outsider, tag] = scene.withOutsider();
@@ -168,7 +177,9 @@ export function readsOfOutsider(seed: number): readonly string[] {
   });
 }
 
-/** A value is replaced while it is being borrowed. A later read must not share that copy. */
+/**
+ * A value is replaced while a non-replica is copying it for a read. A later read must not reuse that copy.
+ */
 export function readBehindOldCopy(seed: number): readonly string[] {
   return play(seed, { sharding: 'yes' }, (scene) => {
     const { world } = scene;
@@ -184,7 +195,7 @@ export function readBehindOldCopy(seed: number): readonly string[] {
   });
 }
 
-/** A replica cannot build the whole reply for a node that has forwarded the read. */
+/** A forwarded read must succeed even if its reply exceeds the replica's `max-command-memory`. */
 export function replyTooLongToForward(seed: number): readonly string[] {
   return play(seed, { sharding: 'yes' }, (scene) => {
     const [outsider, key] = scene.withOutsider();
@@ -196,7 +207,10 @@ export function replyTooLongToForward(seed: number): readonly string[] {
   });
 }
 
-/** A node borrows a value while the replica that it copies from dies, and then while its own disk is full. */
+/**
+ * A non-replica copies a value for a read while the source replica dies, and again while its own disk is
+ * full.
+ */
 export function borrowingUnderFaults(seed: number): readonly string[] {
   return play(seed, { sharding: 'yes' }, (scene) => {
     const { world } = scene;

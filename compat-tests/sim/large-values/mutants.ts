@@ -17,7 +17,7 @@ import {
   longJournalOnSlowDisk,
 } from './scenes.js';
 
-/** Mistakes in long strings, and in values that change their keys. */
+/** Deliberate bugs in the reading, patching and renaming of large values. The scenarios must detect each. */
 export const valueMutants: readonly Mutant[] = [
   inScene('move sent whole', 'a renamed value travels with all its elements', costOfLargeValues, () =>
     replace(Moves.prototype, 'written', () => () => []),

@@ -13,21 +13,24 @@ const LISTS = ['{k}a', '{k}b', '{k}c'];
 const STRINGS = ['{k}x', '{k}y', '{k}z'];
 const STEPS = 25;
 const FAULT_CHANCE = 0.4;
-/** Longer than a staged value lives, and than the grace of its pages, ms. */
+/** A wait that is longer than the lifetime of a staged value and the grace period of its pages, in ms. */
 const RECLAIMED_MS = 13 * 60_000;
 const PAGE = 'e'.charCodeAt(0);
 
-/** Each key's string, or its elements joined by commas. */
+/** The expected data by key: a string's value, or a list's elements joined by commas. */
 type Values = ReadonlyMap<string, string>;
 
 export interface LargeValuePlan {
   readonly nodes: number;
   readonly sharding?: 'auto' | 'yes';
-  /** At the end all keys are deleted, and no page may be left. That takes most of the time. */
+  /**
+   * If true, the run ends by deleting all keys and checking that no page remains. That takes most of its
+   * time.
+   */
   readonly reclaims?: boolean;
 }
 
-/** Runs something with pages, chunks and pieces of a few bytes. */
+/** Calls `run` with the sizes of pages, chunks and long-`SET` pieces reduced to a few bytes. */
 function withTinyValues<Result>(run: () => Result): Result {
   const restores = [useTinyPages(), useTinyChunks()];
   const usual = { ...LONG_SET };
@@ -41,15 +44,15 @@ function withTinyValues<Result>(run: () => Result): Result {
 }
 
 /**
- * One client edits, sets and renames large lists and long strings, while nodes die and disks fill up in the
- * middle of its commands. Each command must be applied whole, or not at all if it was not acknowledged.
- * Returns what is wrong.
+ * One client edits, sets and renames large lists and long strings, while nodes die and disks fill up during
+ * its commands. An acknowledged command must be applied whole; any other, whole or not at all. Returns the
+ * violations.
  */
 export function largeValues(seed: number, plan: LargeValuePlan): readonly string[] {
   return withTinyValues(() => new Scene(seed, plan).play());
 }
 
-/** The bytes between nodes do not grow with the value that a command renames or patches. */
+/** Checks that renaming or patching a large value sends few bytes between nodes, and not the whole value. */
 export function costOfLargeValues(seed: number): readonly string[] {
   return withTinyValues(() => {
     const scene = new ThreeNodes(seed, { cacheBytes: 8 << 20 });
@@ -72,7 +75,10 @@ export function costOfLargeValues(seed: number): readonly string[] {
   });
 }
 
-/** A node that is cut off deletes the target of a RENAME, and patches a string that the others patch too. */
+/**
+ * An isolated node deletes the target of a `RENAME`, and patches a string that the majority also patches. The
+ * majority's newer values must win after the heal.
+ */
 export function largeValuesAcrossPartition(seed: number): readonly string[] {
   return withTinyValues(() => {
     const scene = new ThreeNodes(seed);
@@ -94,8 +100,8 @@ export function largeValuesAcrossPartition(seed: number): readonly string[] {
 }
 
 /**
- * In a sharded cluster, the key's coordinator dies while it gets the pieces of a long `SET`. Another one
- * takes the rest.
+ * In a sharded cluster, the key's coordinator dies while it receives the pieces of a long `SET`. Another
+ * coordinator must complete the command.
  */
 export function longSetBesideDeath(seed: number): readonly string[] {
   return withTinyValues(() => {
@@ -195,7 +201,7 @@ class Scene {
       .filter((reply) => reply instanceof Error)
       .map(({ message }) => message);
     if (!isStruck && errors.length > 0) world.checker.violation(`${steps} failed without a fault: ${errors}`);
-    // A node that stays down misses the next commands.
+    // Leave the node down if the others can still serve, so that it misses the next commands.
     const mayServe = world.nodes.filter(({ running }) => running).length >= 2;
     if (isStruck && (errors.length > 0 || !mayServe || world.nodes.some(({ disk }) => disk.full)))
       this.heal();
@@ -206,7 +212,7 @@ class Scene {
     if (!world.nodes.every(({ running }) => running) && random.chance(0.4)) this.heal();
   }
 
-  /** Chooses a command, and applies it to the values. */
+  /** Chooses a random command, and applies its expected effect to `values`. */
   private command(values: Map<string, string>): Command {
     const { random } = this.world;
     const isList = random.chance(0.5);
@@ -250,7 +256,7 @@ class Scene {
     world.runFor(NOTICED_MS);
   }
 
-  /** The returned function waits for the replies. */
+  /** Sends the commands at `SERIAL`. The returned function waits for the replies. */
   private send(node: SimNode, commands: readonly Command[]): () => readonly Reply[] {
     let replies: readonly Reply[] | undefined;
     new ClientLink(node, 'SERIAL').send(commands, (all) => {

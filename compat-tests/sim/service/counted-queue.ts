@@ -6,10 +6,13 @@ import { readAtEnd } from './link-client.js';
 import { fill, MOST_POPPED, POP_KINDS, type PopKind, type PopName } from './pop-kinds.js';
 
 const ELEMENT = 'job:';
-/** A waiting client gets an element that has lain for so long, in ms without a busy node or an outage. */
+/**
+ * Time within which a blocked client must get an available element, in ms. Time with a busy node does not
+ * count, and an outage excuses the delay.
+ */
 const WAKES_WITHIN_MS = 2500;
 
-/** A moment by the world's clock and by `ServiceWatch.idleMs`. */
+/** A point in time, both as simulated time (`at`) and as `ServiceWatch.idleMs`. */
 export interface Moment {
   readonly at: number;
   readonly idleMs: number;
@@ -20,17 +23,20 @@ export function momentOf({ queue, service }: SimWorld): Moment {
 }
 
 /**
- * Accounts for every element of one queue. Only the end of a connection excuses a missing element; no error
- * does.
+ * Tracks every element of one queue. Only a lost connection excuses a missing element; an error reply does
+ * not.
  */
 export class CountedQueue {
   readonly kind: PopKind;
   readonly key: string;
   isPrepared: boolean;
-  /** Pops whose connections ended under them. */
+  /** Number of pops whose connection was lost before the reply. */
   brokenPops = 0;
   readonly received = new Set<string>();
-  /** Elements that were acknowledged and not received. */
+  /**
+   * Elements whose push was acknowledged and that no client has received, with the time of the
+   * acknowledgement.
+   */
   private readonly due = new Map<string, Moment>();
   private readonly refused = new Set<string>();
   private elements = 0;
@@ -71,7 +77,7 @@ export class CountedQueue {
     this.world.checker.violation(`${this.name} of ${this.key}: ${text}`, this.key);
   }
 
-  /** To be called when all is healed, and no client waits. */
+  /** Checks that no element was lost or duplicated. Call it after the heal, when no client is blocked. */
   check(): void {
     const { kind, received, due, brokenPops } = this;
     if (this.elements === 0) return;

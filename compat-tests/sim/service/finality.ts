@@ -12,7 +12,7 @@ const READ_AGAIN_MS = 500;
  */
 export class Finality {
   readonly clients: readonly BusyClient[];
-  /** By key: the first such read. */
+  /** For each key with a write in doubt, the reply of the first successful read after the timeout. */
   readonly outcomes = new Map<string, Reply>();
 
   constructor(
@@ -45,7 +45,7 @@ export class Finality {
   }
 }
 
-/** Writes each key once, with a conditional command. */
+/** A client that writes each key once with `SET NX`, and reports writes whose outcome is in doubt. */
 class Claimer extends LinkClient {
   private claims = 0;
 

@@ -6,7 +6,10 @@ const MOVE_CHANCE = 0.1;
 const LAST_TRIES = 5;
 const BETWEEN_TRIES_MS = 3000;
 
-/** A client with one pipeline under way at a time. Now and then it moves to another node and level. */
+/**
+ * A RESP client with one pipeline under way at a time. It occasionally reconnects to a random node at a
+ * random consistency level.
+ */
 export abstract class LinkClient extends BusyClient {
   private link: ClientLink | undefined;
 
@@ -19,7 +22,7 @@ export abstract class LinkClient extends BusyClient {
     super(world, name);
   }
 
-  /** `done` gets the last reply. The exchange appears in the timeline of `key`. */
+  /** Sends a pipeline, and passes its last reply to `done`. The exchange appears in the timeline of `key`. */
   protected send(key: string, commands: readonly Command[], done?: (reply: Reply) => void): void {
     const { world, name } = this;
     const { random, queue } = world;
@@ -48,8 +51,8 @@ export function commandsOf(text: string): Command[] {
 }
 
 /**
- * Runs commands at `SERIAL` in a healed cluster. Undefined: they failed again and again, which is a
- * violation.
+ * Runs commands at `SERIAL` in a healed cluster, with retries. If all tries fail, it reports a violation and
+ * returns undefined.
  */
 export function readAtEnd(world: SimWorld, text: string): readonly Reply[] | undefined {
   for (let tries = 0; tries < LAST_TRIES; tries++) {

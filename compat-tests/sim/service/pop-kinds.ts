@@ -1,19 +1,21 @@
 /**
- * The commands of one kind of queue. In them `@` stands for the start of its keys, `#` for an element, and
- * `SECONDS` and `MS` for a timeout.
+ * Command templates for one kind of queue. `@` stands for the key prefix, `#` for an element, and `SECONDS`
+ * or `MS` for a timeout.
  */
 export interface PopKind {
   readonly push: string;
   readonly pop: string;
-  /** Replies with all elements that no pop has taken. */
+  /** A command that returns all elements that no pop has taken. */
   readonly left: string;
-  /** Replies with all elements that pops have moved. */
+  /**
+   * A command that returns all elements that pops have moved to a target list. Absent if pops do not move.
+   */
   readonly moved?: string;
-  /** Has to succeed once before the first push or pop. */
+  /** A setup command that must succeed once before the first push or pop. */
   readonly prepare?: string;
 }
 
-/** A pop takes so many elements at most. */
+/** Most elements that one pop can take. */
 export const MOST_POPPED = 2;
 
 const LIST = { push: 'RPUSH @a #', left: 'LRANGE @a 0 -1' };
@@ -42,7 +44,7 @@ export const POP_KINDS = {
 export type PopName = keyof typeof POP_KINDS;
 export const POP_NAMES = Object.keys(POP_KINDS) as readonly PopName[];
 
-/** Fills in a command of a kind. */
+/** Replaces the placeholders in a `PopKind` command template. */
 export function fill(template: string, tag: string, element = '', timeoutMs = 0): string {
   return template
     .replaceAll('@', tag)

@@ -7,17 +7,20 @@ import { fill, type PopName } from './pop-kinds.js';
 
 export interface PopPlan {
   readonly kinds: readonly PopName[];
-  /** For each kind. */
+  /** Number of consumers for each kind of queue. */
   readonly workers: number;
-  /** From one push to the next, in ms. */
+  /** Average pause between a reply and the same client's next push or pop, in ms. */
   readonly thinkMs: number;
-  /** Levels at which pops are linearizable throughout the run. */
+  /**
+   * Consistency levels that clients choose from. Pops must be linearizable at each of them throughout the
+   * run.
+   */
   readonly levels: readonly LinkLevel[];
 }
 
 const TIMEOUTS_MS = [50, 500, 3000, 6000];
 
-/** Producers and workers of queues, whose blocking pops have to take each element exactly once. */
+/** Producers and consumers of queues, whose blocking pops must deliver each element exactly once. */
 export class PopWorkload {
   readonly clients: readonly BusyClient[];
   private readonly queues: CountedQueue[] = [];
@@ -45,7 +48,10 @@ export class PopWorkload {
     for (const queue of this.queues) queue.check();
   }
 
-  /** A broken pop ends the use of its queue, so that it cannot excuse later losses. */
+  /**
+   * Returns the current queue of this kind. After a pop has lost its connection a new queue is started, so
+   * that this pop cannot excuse later losses.
+   */
   private queueOf(kind: PopName): CountedQueue {
     const known = this.inUse.get(kind);
     if (known?.brokenPops === 0) return known;
@@ -91,7 +97,8 @@ class Worker extends QueueClient {
     const sent = momentOf(world);
     const pop = commandsOf(fill(queue.kind.pop, queue.tag, '', world.random.pick(TIMEOUTS_MS)));
     this.send(queue.key, pop, (reply) => {
-      // In a run that judges service, every outage ends long before a node may give up on an outcome.
+      // In a run that checks availability, every outage ends long before a node may give up on a pop's
+      // outcome.
       if (world.service.isOn && errorIn(reply) === 'connection lost' && this.node.instance?.closed === false)
         queue.complain(`${this.node.address} closed a connection instead of finding out the outcome`);
       queue.popped(reply, sent);

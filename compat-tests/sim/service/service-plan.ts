@@ -10,8 +10,8 @@ const FAULT_CHANCE = 0.5;
 const LOG = { longBytes: 20_000, turnEveryMs: 500 };
 
 /**
- * A cluster with default timeouts whose nodes are busy, and which loses a minority now and then. Every
- * exchange of its clients is judged by the `ServiceWatch`.
+ * Returns a plan that checks availability. The cluster has default timeouts, busy nodes and occasional
+ * outages, and the `ServiceWatch` checks the clients' replies.
  */
 export function servicePlan(options: SwarmOptions): Plan {
   const { seed, minutes } = options;
@@ -58,13 +58,14 @@ export function servicePlan(options: SwarmOptions): Plan {
 }
 
 /**
- * Adds busy nodes to the faults of a plan that times no reply, and counted pops if its clients send commands.
+ * Randomly adds busy-node faults to a plan, and may add blocking pops if it has pipeline clients. A plan with
+ * a time limit for replies is returned unchanged.
  */
 export function withBusyNodes(plan: Plan, random: SimRandom): Plan {
   if (plan.steps?.replyWithinMs !== undefined) return plan;
   const more = [...BUSY_FAULTS.keys()].filter(() => random.chance(FAULT_CHANCE));
   const troubles = { ...plan.troubles!, faults: [...plan.troubles!.faults, ...more] };
-  // A single replica has no register, and so no reply log.
+  // Counted pops need a reply log, which a key with a single replica lacks because it has no register.
   const hasRegisters = plan.nodes > 1 && plan.ringChanges?.replicaCounts === undefined;
   const hasPops = hasRegisters && plan.pipelines !== undefined && random.chance(0.5);
   return { ...plan, troubles, pops: hasPops ? popPlan(random, 500, ['SERIAL']) : undefined };

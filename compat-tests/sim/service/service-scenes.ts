@@ -9,16 +9,16 @@ import type { SimNode } from '../world/sim-node.js';
 import { commandsOf } from './link-client.js';
 import { fill, POP_KINDS, type PopKind, type PopName } from './pop-kinds.js';
 
-/** Each scene returns what went wrong in it. */
+/** A directed scenario. It returns the violations that it found. */
 type Scene = (seed: number) => readonly string[];
 
-/** Longer than a round, and shorter than it takes to see that a node is gone, in ms. */
+/** A time in ms that is longer than a Paxos round, but too short to detect a failed node. */
 const ROUND_MS = 50;
-/** Longer than every timeout but `hang-timeout`, in ms. */
+/** A time in ms that is longer than every timeout except `hang-timeout`. */
 const LONG_MS = 8000;
 const REPLACED_WITHIN_MS = 1500;
 
-/** A heavy command runs once, and other clients wait for it. */
+/** A command that takes seconds must run only once, and other clients must wait for it without errors. */
 export const heavyCommand: Scene = (seed) => {
   const scene = new ThreeNodes(seed, { hasHeavyValues: true });
   const { world, third } = scene;
@@ -36,7 +36,10 @@ export const heavyCommand: Scene = (seed) => {
   return scene.violations;
 };
 
-/** The leader dies when both others have a heavy proposal. Each sets out to decide it. */
+/**
+ * The leader dies while both followers process its expensive proposal. Both then try to decide that proposal,
+ * and a later command must still succeed.
+ */
 export const heavyProposalLeft: Scene = (seed) => {
   const scene = new ThreeNodes(seed, { hasHeavyValues: true });
   const { world, first, second, third } = scene;
@@ -49,7 +52,10 @@ export const heavyProposalLeft: Scene = (seed) => {
   return scene.violations;
 };
 
-/** The leader gets no vote. Another replica has its proposal chosen while its round is still under way. */
+/**
+ * The votes for the leader are lost. Another replica gets the leader's proposal chosen while the leader's
+ * round is still open, and the client must get the right reply.
+ */
 export const chosenByRival: Scene = (seed) => {
   const scene = new ThreeNodes(seed);
   const { world, first } = scene;
@@ -66,7 +72,10 @@ export const chosenByRival: Scene = (seed) => {
   return scene.violations;
 };
 
-/** The sender has no connection to a busy replica, for which the leader waits. */
+/**
+ * A write at `ALL` must succeed although the forwarding node cannot reach the busy replica for which the
+ * leader waits.
+ */
 export const busyOutOfReach: Scene = (seed) => {
   const scene = new ThreeNodes(seed);
   const { world, second, third } = scene;
@@ -104,7 +113,10 @@ export const busyLeaderFreezes = whileBusy((leader) => leader.freeze());
 export const busyLeaderLosesPower = whileBusy((leader) => leader.crash(true));
 export const busyLeaderIsCutOff = whileBusy((leader, scene) => scene.isolate(leader));
 
-/** The leader applies a pop whose reply never arrives, and the client's node is cut off from the majority. */
+/**
+ * Sends a pop that the leader applies, loses its reply, and isolates the client's node. Returns the function
+ * that waits for the replies.
+ */
 function popInDoubt(scene: ThreeNodes, ...lines: string[]): () => string {
   const { world, first, third } = scene;
   world.network.cut(first.address, third.address);
@@ -132,7 +144,10 @@ export function majorityLostDuring(name: PopName): Scene {
   };
 }
 
-/** The connection ends without a reply, also to the command behind the pop. */
+/**
+ * If a pop's outcome can never be learned, the connection must close without a reply to the pop or to the
+ * command after it.
+ */
 export const outcomeNeverKnown: Scene = (seed) => {
   const scene = new ThreeNodes(seed);
   scene.ask(scene.first, 'RPUSH jobs a');
@@ -144,7 +159,10 @@ export const outcomeNeverKnown: Scene = (seed) => {
   return scene.violations;
 };
 
-/** A client goes while the first read of its `XREADGROUP` waits for a busy leader. */
+/**
+ * A client disconnects while the first read of its `XREADGROUP` waits for a busy leader. No later entry may
+ * be delivered to it.
+ */
 export const readerGoes: Scene = (seed) => {
   const scene = new ThreeNodes(seed);
   const { world, first, third } = scene;
@@ -162,8 +180,8 @@ export const readerGoes: Scene = (seed) => {
 };
 
 /**
- * A claim is in the queue of a leader that becomes busy. All nodes are cut off, so its sender gives up.
- * Another leader serves a read before the first one goes on.
+ * A `SET NX` is queued at a leader that becomes busy. All nodes are cut off, so the forwarding node gives up.
+ * A new leader then serves a read, whose result must still hold after the old leader resumes.
  */
 export const senderGivesUp: Scene = (seed) => {
   const scene = new ThreeNodes(seed);
@@ -174,7 +192,7 @@ export const senderGivesUp: Scene = (seed) => {
   const claim = scene.send(third, 'SET lock mine NX');
   world.runFor(ROUND_MS / 2);
   first.disk.delay = delay;
-  // After five silent seconds its connections would end, and the claim with them.
+  // Stay below five seconds: after that much silence its connections would close and drop the queued command.
   first.work(4500);
   for (const node of world.nodes) scene.isolate(node);
   scene.expect('the claim', claim().replace(/.*; /, ''), 'the write may have been applied');

@@ -5,13 +5,13 @@ import { Finality } from './finality.js';
 import { commandsOf, LinkClient } from './link-client.js';
 
 export interface ServicePlan {
-  /** From a reply to the same client's next command, in ms. */
+  /** Average pause between a reply and the same client's next command, in ms. */
   readonly thinkMs: number;
-  /** The same for heavy commands. Undefined: there are none. */
+  /** Average pause between heavy (CPU-expensive) commands, in ms. If undefined, the run has none. */
   readonly heavyEveryMs?: number | undefined;
 }
 
-/** One for each way through the cluster. `@` stands for a hash tag. */
+/** Cheap commands, one for each path through the cluster. `@` stands for a hash tag. */
 const LIGHT_COMMANDS = [
   'SET @string 1',
   'GET @string',
@@ -29,14 +29,14 @@ const LIGHT_COMMANDS = [
   'SCAN 0',
   'PUBLISH news hello',
 ];
-/** A new cluster takes this long to agree on its level and to begin voting, in ms. */
+/** Time that a new cluster needs to agree on its cluster level and begin voting, in ms. */
 const FOUNDING_MS = 1000;
 const LIGHT_CLIENTS = 3;
 const TAGS = 4;
 const LONGEST_RUN_MS = 7000;
 const LONGEST_COPY_MS = 2500;
 
-/** Turns the `ServiceWatch` on, and gives it light commands beside heavy ones. */
+/** Turns the `ServiceWatch` on, and creates clients that send cheap commands and, optionally, heavy ones. */
 export class ServiceWorkload {
   readonly clients: readonly BusyClient[];
   readonly finality: Finality;

@@ -1,7 +1,7 @@
 import type { Plan } from '../simulation.js';
 import type { SimRandom } from '../world/sim-random.js';
 
-/** The cluster and the faults of a plan, with a bank and its snapshots alone. */
+/** Returns a plan with the same cluster and faults, whose only clients transfer money and take snapshots. */
 export function backupsAlone(plan: Plan, random: SimRandom): Plan {
   const { seed, nodes, seconds, rounds, troubles, settings, ringChanges } = plan;
   return {

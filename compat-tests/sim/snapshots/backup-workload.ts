@@ -6,13 +6,15 @@ import { Taking } from './taking.js';
 export interface BackupPlan {
   readonly tellers: number;
   readonly thinkMs: number;
-  /** From one snapshot to the next, ms. */
+  /** Average pause between snapshots, in ms. */
   readonly everyMs: number;
-  /** Ledgers of a few fields count as large. */
+  /**
+   * If true, size thresholds are lowered so that ledger hashes of a few fields count as large collections.
+   */
   readonly areLarge: boolean;
 }
 
-/** The keys of the last bank lie in several slots: a sharded cluster refuses its transfers. */
+/** Key prefixes of the banks. The last has no hash tag, so a sharded cluster refuses its transfers. */
 const BANKS = ['{north}', '{south}', 'wide'];
 const ACCOUNTS = 8;
 const TRANSFER = `redis.call('DECRBY', KEYS[1], ARGV[1]) redis.call('HINCRBY', KEYS[3], KEYS[1], -ARGV[1])
@@ -21,10 +23,13 @@ const TRANSFER = `redis.call('DECRBY', KEYS[1], ARGV[1]) redis.call('HINCRBY', K
 const PLAIN_CHANCE = 0.3;
 const CANCEL_CHANCE = 0.02;
 const LAST_TRIES = 3;
-/** Longer than a member keeps the view of a node that it does not hear of, ms. */
+/**
+ * Time within which nodes must free their snapshot views, in ms. It exceeds the time for which a node keeps a
+ * view for a silent requester.
+ */
 const FREED_WITHIN_MS = 40_000;
 
-/** A write that leaves a key of its own. */
+/** Tracks one write. Each write creates a unique key, which shows whether a snapshot includes it. */
 interface Receipt {
   readonly key: string;
   readonly isPlain: boolean;
@@ -33,12 +38,12 @@ interface Receipt {
 }
 
 /**
- * Clients that move money and write plain keys, a client that takes snapshots, and what has to hold of each
+ * Clients that transfer money and write plain keys, a client that takes snapshots, and the checks of each
  * snapshot.
  */
 export class BackupWorkload {
   readonly clients: readonly BusyClient[];
-  /** Snapshots that were complete. */
+  /** Number of complete snapshots that were checked. */
   judged = 0;
   private readonly receipts: Receipt[] = [];
 
@@ -50,7 +55,7 @@ export class BackupWorkload {
     this.clients = [...tellers, new Backer(world, 'backer', plan, this)];
   }
 
-  /** Plays one write. */
+  /** Sends one write, either a plain `SET` or a transfer script, and then calls `done`. */
   write(link: ClientLink, done: () => void): void {
     const { random, queue } = this.world;
     const bank = random.pick(BANKS);
@@ -80,7 +85,7 @@ export class BackupWorkload {
       if (ledger !== (values.get(`${bank}ledger`) ?? ''))
         complain(`has a ledger of another moment in ${bank}`);
     }
-    // A plain write may be on a fallback that is away, or on a disk that has lost it.
+    // Plain writes may be missing if they are on an absent fallback, or if a disk has lost data.
     const hasPlain = remembers && (!settings.sloppy || snapshot!.absent.length === 0);
     const due = this.receipts.filter(({ isPlain }) => hasPlain || !isPlain);
     const moment = Math.max(begunAt, due.findLast(({ key }) => values.has(key))?.sentAt ?? 0);
@@ -91,7 +96,7 @@ export class BackupWorkload {
       );
   }
 
-  /** When all is healed a snapshot succeeds, and no view is left behind. */
+  /** Checks after the heal that a snapshot succeeds, and that no node keeps a snapshot view afterwards. */
   check(): void {
     const { world } = this;
     for (let tries = 1; ; tries++) {
@@ -135,7 +140,9 @@ class Teller extends BankClient {
   }
 }
 
-/** Pulls slowly, so that faults strike in the middle. */
+/**
+ * A client that takes snapshots. It often pauses between batches, so that faults strike during a snapshot.
+ */
 class Backer extends BankClient {
   protected ask(): void {
     const { world, plan } = this;

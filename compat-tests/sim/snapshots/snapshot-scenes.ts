@@ -9,7 +9,7 @@ export function names(prefix: string, count: number): string[] {
   return Array.from({ length: count }, (_, i) => `${prefix}${i}`);
 }
 
-/** Any number of nodes whose wires and disks always take the same time. */
+/** A cluster of any size with constant network and disk latency. */
 export class Nodes {
   readonly world: SimWorld;
 
@@ -35,7 +35,7 @@ export class Nodes {
   }
 }
 
-/** Complains unless the snapshot is complete and has these keys with this value. */
+/** Returns a violation unless the snapshot completes and has `value` in all these keys. */
 function lacking(taking: Taking, keys: readonly string[], value: string): string[] {
   const { failure, values } = taking.pulled();
   if (failure !== null) return [`the snapshot has failed: ${failure}`];
@@ -48,7 +48,10 @@ function refused(taking: Taking, reason: RegExp): string[] {
   return reason.test(failure ?? '') ? [] : [`a snapshot has ${values.size} keys, and the failure ${failure}`];
 }
 
-/** The third node is asked when it has missed a write and a delete, and no hint tells it of them. */
+/**
+ * A snapshot is requested at a node that has missed a write and a delete, and gets no hints. It must reflect
+ * both.
+ */
 export function askedAtStaleNode(seed: number, sharding: 'auto' | 'yes' = 'auto'): readonly string[] {
   const scene = new ThreeNodes(seed, { sharding, maxHintsBytes: 0 });
   const { world, first, third } = scene;
@@ -71,7 +74,7 @@ export function askedInMinority(seed: number): readonly string[] {
   return refused(new Taking(scene.world, scene.third), /^NOQUORUM 1 of 2 needed replicas are reachable/);
 }
 
-/** Of the two nodes that have a write one is down, and the other has lost its disk. */
+/** Two nodes stored a write; one is down and the other has lost its disk. The snapshot must be refused. */
 export function majorityWithEmptyDisk(seed: number): readonly string[] {
   const scene = new ThreeNodes(seed);
   const { world, first, second, third } = scene;
@@ -87,7 +90,10 @@ export function majorityWithEmptyDisk(seed: number): readonly string[] {
   return refused(new Taking(world, third), /1 of 2 needed replicas are reachable and complete/);
 }
 
-/** The leader has answered its client, and dies before the others hear that the proposal was chosen. */
+/**
+ * The leader answers its client, and dies before the followers learn that the proposal was chosen. The
+ * snapshot must include the write.
+ */
 export function chosenAndUntold(seed: number): readonly string[] {
   const scene = new ThreeNodes(seed);
   const { world, first, second, third } = scene;
@@ -97,7 +103,7 @@ export function chosenAndUntold(seed: number): readonly string[] {
   for (const { address } of [second, third]) world.network.cut(first.address, address);
   scene.expect('the write', reply(), 'OK');
   first.crash();
-  // They notice at once, long before they would settle the proposal by themselves.
+  // Make the followers notice the death at once, long before they would decide the proposal themselves.
   for (const other of [second, third]) {
     const { node } = other.instance!;
     node.setUsable(node.topology.numberOf(first.address)!, false);
@@ -106,7 +112,8 @@ export function chosenAndUntold(seed: number): readonly string[] {
 }
 
 /**
- * A client counts two keys up in turn at ONE, and the wires are so long that the first pauses end too soon.
+ * A client increments two keys in turn at `ONE`. Latency is so high that the snapshot's first write pauses
+ * end too soon. The snapshot must still show both keys at one moment.
  */
 export function pauseTooShort(seed: number): readonly string[] {
   const { world, first, second, third } = new ThreeNodes(seed, { sharding: 'yes' });
@@ -131,7 +138,10 @@ export function pauseTooShort(seed: number): readonly string[] {
   return ahead === 0 || ahead === 1 ? [] : [failure ?? `the first key is ${ahead} ahead of the second`];
 }
 
-/** A single node is asked between two pieces of an MSET. */
+/**
+ * A snapshot is requested from a single node between two pieces of a long `MSET`. It must include the whole
+ * command.
+ */
 export function amidLongCommand(seed: number): readonly string[] {
   const { world } = new Nodes(seed, 1);
   const [node] = world.nodes;
@@ -139,12 +149,12 @@ export function amidLongCommand(seed: number): readonly string[] {
   node.disk.delay = () => 5;
   new ClientLink(node).send([['MSET', ...keys.flatMap((key) => [key, 'new'])]], () => {});
   while (node.instance!.node.coordinator.counters.writes === 0) world.runFor(0.1);
-  // The other pieces come so late that they cannot spoil the cut.
+  // Delay the remaining pieces, so that they cannot invalidate a snapshot taken in between.
   node.instance!.node.coordinator.pause.begin('a slow piece', 200);
   return lacking(new Taking(world, node), keys, 'new');
 }
 
-/** The rows that a flush has voided are still on the disk. */
+/** A snapshot is taken while flushed rows are still on the disk. It must not include them. */
 export function rightAfterFlush(seed: number): readonly string[] {
   const nodes = new Nodes(seed, 1);
   const [node] = nodes.world.nodes;
@@ -155,8 +165,8 @@ export function rightAfterFlush(seed: number): readonly string[] {
 }
 
 /**
- * One replica and a fallback have confirmed some writes. That replica dies, and the fallback is handing them
- * over to another.
+ * One replica and a fallback acknowledge some writes. That replica dies, and a snapshot is taken while the
+ * fallback delivers its hints. The snapshot must include all the writes.
  */
 export function heldByFallback(seed: number): readonly string[] {
   const nodes = new Nodes(seed, 4, { sloppy: true, hintThrottle: 10_000 });
@@ -178,7 +188,7 @@ export function heldByFallback(seed: number): readonly string[] {
   return lacking(new Taking(world, third), keys, 'new');
 }
 
-/** The only replica of some slots dies while the snapshot is read. */
+/** The only replica of some slots dies while the snapshot is being read. The snapshot must fail. */
 export function onlyCopyLost(seed: number): readonly string[] {
   const nodes = new Nodes(seed, 2, { replicas: 1 });
   const [asker, other] = nodes.world.nodes;
@@ -191,7 +201,10 @@ export function onlyCopyLost(seed: number): readonly string[] {
   return refused(taking, /cannot be completed: n2:1 does not answer/);
 }
 
-/** A library is loaded on a node that cannot reach the asking one. */
+/**
+ * A function library is loaded on a node that cannot reach the node taking the snapshot. The latter must have
+ * the library once the snapshot is open.
+ */
 export function libraryOnItsWay(seed: number): readonly string[] {
   const scene = new ThreeNodes(seed);
   const { world, first, third } = scene;

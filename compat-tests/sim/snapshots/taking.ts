@@ -10,14 +10,14 @@ import type { SimNode } from '../world/sim-node.js';
 import type { SimWorld } from '../world/sim-world.js';
 
 const SERVED = { failure: null, dots: [], sights: [] };
-/** A snapshot that is left alone has ended by then, ms. */
+/** Longest simulated time to wait for a snapshot to open or to finish, in ms. */
 const WITHIN_MS = 120_000;
 
-/** A snapshot that a simulated node takes, and what has come of it. */
+/** Takes a snapshot on a simulated node, and collects its contents or failure. */
 export class Taking {
   /**
-   * By key, with `DB:` in front unless it is of the commands' database. A collection is its `name=value`s in
-   * order.
+   * The snapshot's values by key. Keys outside `COMMANDS_DB` are prefixed with their database number and a
+   * colon. A collection appears as its sorted `name=value` pairs.
    */
   readonly values = new Map<string, string>();
   readonly siblings = new Map<string, number>();
@@ -27,7 +27,7 @@ export class Taking {
   /** The most keys in one batch. */
   largestBatch = 0;
 
-  /** `opened`: the cut is made, or has failed. */
+  /** Starts the snapshot. `opened` is called when the snapshot is open or has failed to open. */
   constructor(
     private readonly world: SimWorld,
     private readonly node: SimNode,
@@ -43,7 +43,7 @@ export class Taking {
     );
   }
 
-  /** Pulls one batch. */
+  /** Reads the next batch of keys, then calls `done`. */
   pull(done: () => void): void {
     const { world, node, snapshot } = this;
     const pulled = (): void => world.queue.defer(done);
@@ -68,13 +68,13 @@ export class Taking {
     );
   }
 
-  /** Lets the world go on until the cut is made. */
+  /** Runs the simulation until the snapshot is open or has failed. */
   opened(): this {
     this.world.runUntil(() => this.snapshot !== undefined || this.isOver, WITHIN_MS);
     return this;
   }
 
-  /** The same until so many batches have come, or all. */
+  /** Runs the simulation until this many batches have been read, or the snapshot has ended. */
   pulled(batches = Number.POSITIVE_INFINITY): this {
     let left = batches;
     const next = (): void => {

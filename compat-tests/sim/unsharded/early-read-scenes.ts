@@ -3,8 +3,8 @@ import { ThreeNodes } from './three-nodes.js';
 const SYNC_MS = 150;
 
 /**
- * Every sync takes long. Reads pass the round under way, unless it writes their keys or comes before them on
- * their connection.
+ * With slow disk syncs, reads must not wait for the running Paxos round, unless it writes their keys or has
+ * an earlier command of their connection.
  */
 export function readsBesideRound(seed: number): readonly string[] {
   const scene = new ThreeNodes(seed);
@@ -22,7 +22,8 @@ export function readsBesideRound(seed: number): readonly string[] {
     scene.expect('other keys', scene.ask(node, 'MGET a b', 'GET b'), '[1 1] 1');
   scene.expect('reads have waited for a sync', String(world.queue.now - began > SYNC_MS / 2), 'false');
   scene.expect('the write', write(), 'OK');
-  // Followers may show a round's writes before its leader knows that it was chosen.
+  // This read must wait, because followers may show a round's writes before the leader knows that it was
+  // chosen.
   scene.expect('a key of the round', ofWrittenKey(), '[1 2]');
   scene.expect('behind a write', behindWrite(), 'OK [1 2]');
   scene.expect('behind a read', behindRead(), '[1 1] 1 2');
@@ -31,8 +32,8 @@ export function readsBesideRound(seed: number): readonly string[] {
 }
 
 /**
- * A read waits for a check of the lease while the next command of its connection rides a round. Then the
- * leader is cut off.
+ * A read waits for a lease check while the next command of its connection is in a Paxos round. Then the
+ * leader is cut off. The pipeline must still take effect in order.
  */
 export function readBeforeRound(seed: number): readonly string[] {
   return [1.5, 2, 2.4].flatMap((cutAfterMs) => {

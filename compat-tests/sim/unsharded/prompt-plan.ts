@@ -7,8 +7,8 @@ const REPLY_WITHIN_MS = 2000;
 const EVERY_MS = 700;
 
 /**
- * Three nodes on sound wires and disks, whose coordinator fails again and again. Steps through the others
- * must not fail or wait long.
+ * Returns a plan of three nodes with a fast network and disks, whose coordinator fails repeatedly. Steps sent
+ * through the other nodes must not fail or wait long.
  */
 export function promptPlan(
   { seed, seconds, settings }: Pick<Plan, 'seed' | 'seconds' | 'settings'>,

@@ -9,29 +9,29 @@ export interface Key {
   readonly db: number;
 }
 
-/** A step, and the keys that it is taken on. */
+/** A step and the keys on which it runs. */
 export interface Choice {
   readonly step: Step;
   readonly keys: readonly Key[];
 }
 
-/** `value` is used once in a run. */
+/** Chooses a write and its keys. `value` is unique within the run. */
 type Chooser = (keys: readonly Key[], value: string, random: SimRandom) => Choice;
 
 const KEYS = 3;
 const READ_CHANCE = 0.35;
 /**
- * Keys with more writes in doubt than this are left alone: each one multiplies the orders that the judge may
- * have to try.
+ * A set of keys is no longer used once it has more writes in doubt than this. Each such write multiplies the
+ * orders that the linearizability check may have to try.
  */
 const MOST_IN_DOUBT = 4;
 /**
- * A whole pipeline may end in doubt at once, so a rare history has more. A `Set` holds 2 ** 24 configurations
- * at most.
+ * Most tries of the linearizability search. It is high because a whole pipeline may end in doubt at once,
+ * exceeding `MOST_IN_DOUBT`. It must stay below 2 ** 24, the most entries of a `Set`.
  */
 const MOST_TRIES = 15_000_000;
 
-/** The writes of each kind of object. The keys come in a random order. */
+/** For each kind of shared object, the writes to choose from. Each function gets the keys in random order. */
 const WRITES = {
   accounts: [
     (keys, _, random) => ({ step: { do: 'pay', amount: 1 + random.below(9) }, keys: keys.slice(0, 2) }),
@@ -44,7 +44,7 @@ const WRITES = {
     (keys) => ({ step: { do: 'pop' }, keys: keys.slice(0, 1) }),
     (keys) => ({ step: { do: 'move' }, keys: ofOneDb(keys) }),
   ],
-  // These grow, and become large collections where the plan makes that easy.
+  // These lists grow, and become large collections if the plan lowers the size thresholds.
   backlogs: [
     (keys, element) => ({ step: { do: 'push', element }, keys: keys.slice(0, 1) }),
     (keys, element) => ({ step: { do: 'push', element }, keys: keys.slice(0, 1) }),
@@ -76,11 +76,16 @@ export const KINDS = Object.keys(WRITES) as readonly Kind[];
  */
 export type Usage = 'default' | 'serial' | 'tagged';
 
-/** Keys in two databases that several clients change and read, and the history of that. */
+/**
+ * A set of keys in two databases that several clients change and read, with the history of their operations.
+ */
 export class SharedKeys {
   readonly keys: readonly Key[];
   readonly history: History;
-  /** Answers no longer enter the history. */
+  /**
+   * True once replies are no longer recorded in the history, because the cluster became sharded and steps on
+   * these keys are not atomic any more.
+   */
   isClosed = false;
   inDoubt = 0;
 
@@ -111,7 +116,10 @@ export class SharedKeys {
     return { step: { do: 'get' }, keys: random.pick([keys, keys.slice(0, 1), ofOneDb(keys)]) };
   }
 
-  /** What is wrong with the history. */
+  /**
+   * Returns the violations in the history: duplicate increment or pop results, or a failed linearizability
+   * check.
+   */
   faults(): string[] {
     const [name] = this.history.keys;
     const { events } = this.history;

@@ -15,38 +15,46 @@ import {
 } from './step-commands.js';
 
 export interface StepHabits {
-  /** From one pipeline's last reply to the next one, ms. */
+  /** Average pause between a pipeline's last reply and the next pipeline, in ms. */
   readonly thinkMs: number;
-  /** A pipeline comes in chunks, so many ms apart at most. */
+  /** Longest gap between two chunks of a pipeline, in ms. */
   readonly gapMs: number;
-  /** Steps in a chunk, at most. */
+  /** Most steps in one chunk of a pipeline. */
   readonly depth: number;
   /**
-   * A step through a healthy node has to get its reply within so many ms. Only for runs in which one node
-   * fails at a time.
+   * If set, a step sent through a healthy node must succeed within this time, in ms. Use it only in runs in
+   * which one node fails at a time.
    */
   readonly replyWithinMs?: number;
-  /** Some scripts are sent within a transaction. */
+  /** If true, some scripts are sent inside a transaction. */
   readonly hasQueuedScripts?: boolean;
-  /** Some scripts take long. Such a plan needs `simulateAsync`. */
+  /** If true, some scripts run as long scripts. Such a plan needs `simulateAsync`. */
   readonly hasLongScripts?: boolean;
 }
 
-/** What the clients of a run have in common. */
+/** The state that all step clients of a run share. */
 export interface Workbench {
-  /** An object for a connection at `SERIAL`, or for one at `QUORUM`. */
+  /**
+   * Picks a set of keys for a connection at `SERIAL`, or for one at a quorum level. Returns undefined if none
+   * is usable at that level.
+   */
   pick(isSerial: boolean): SharedKeys | undefined;
-  /** The epoch since which the newest ring is unsharded; undefined: it is sharded. */
+  /**
+   * The ring epoch since which the cluster has been unsharded, or undefined if the newest ring is sharded.
+   */
   readonly unshardedSince: number | undefined;
 }
 
-/** A step on its way. */
+/** A step that has been sent and awaits its reply. */
 interface Sent {
   readonly object: SharedKeys;
   readonly choice: Choice;
   readonly text: string;
   readonly at: number;
-  /** Whether the cluster has been unsharded for the client's node from the question until now. */
+  /**
+   * Returns true if the client's node knew the cluster to be unsharded when the step was sent, and the
+   * cluster has stayed so.
+   */
   readonly isUnsharded: () => boolean;
 }
 
@@ -57,17 +65,20 @@ const WATCH_CHANCE = 0.25;
 const MOVE_CHANCE = 0.05;
 const QUEUED_CHANCE = 0.2;
 const LONG_CHANCE = 0.25;
-/** A message that went astray may come so much later, and be given up, ms. */
+/**
+ * Order is not checked for steps sent within this time after a message went astray, in ms. The message may
+ * still arrive or time out.
+ */
 const STRAYS_MS = 10_000;
 const OTHER_SLOT = /^CROSSSLOT|non local key/;
 const STOPPED = 'ERR the node has stopped';
 
 /**
- * Sends pipelines of steps on shared keys to the server's own code, and writes down what it asked and what it
- * was told.
+ * A client that sends pipelines of steps on shared keys to the real server code, and records them in the
+ * keys' histories.
  */
 export class StepClient extends BusyClient {
-  /** Steps whose answers are in a history. */
+  /** Number of steps whose replies were recorded in a history. */
   steps = 0;
   private link: ClientLink | undefined;
   private isSerial = false;
@@ -137,15 +148,16 @@ export class StepClient extends BusyClient {
     const isQueued = isScript && this.habits.hasQueuedScripts && random.chance(QUEUED_CHANCE);
     const how = `${isQueued ? 'queued ' : ''}${isLong ? 'long ' : ''}${way}`;
     this.send(object, choice, how, sendingOf(way, calls, keys, random, { isLong, isQueued }), (results) => {
-      // A client that has waited in vain may have stood behind another, which then did not take its element.
+      // A blocking pop that timed out does not prove that the list was empty: it may have waited behind
+      // another client, which then did not take its element.
       const isVain = way === 'blocking command' && results[0] === null;
       return isFresh() && !isVain ? answerOf(object, step, results) : undefined;
     });
   }
 
   /**
-   * Pays as an optimistic client does: it watches the accounts, reads them, and writes what it has worked
-   * out.
+   * Runs a payment as an optimistic transaction: it watches the accounts, reads them, and writes the new
+   * balances.
    */
   private watch(object: SharedKeys, choice: Choice, amount: number, goOn: () => void): void {
     const { keys } = choice;
@@ -169,7 +181,10 @@ export class StepClient extends BusyClient {
     );
   }
 
-  /** `answerTo` gives undefined for a read of which nothing is promised. */
+  /**
+   * Sends a step and records its outcome in the history. `answerTo` converts the replies, and returns
+   * undefined for a read that has no guarantees and is left out.
+   */
   private send(
     object: SharedKeys,
     choice: Choice,
@@ -205,7 +220,10 @@ export class StepClient extends BusyClient {
     });
   }
 
-  /** Whether the failure says that nothing was applied. Complains of one that no fault explains. */
+  /**
+   * Returns true if the failure proves that nothing was applied. Reports a violation for an error that no
+   * fault explains.
+   */
   private isRefusal(sent: Sent, failure: string, reply: Reply): boolean {
     const { object, choice, isUnsharded } = sent;
     this.hasFailed = true;
@@ -230,8 +248,8 @@ export class StepClient extends BusyClient {
   }
 
   /**
-   * The connection in whose order the step has its place. That order rests on TCP's, and holds within a
-   * group.
+   * Returns the name of the connection whose order the step must keep, or undefined if no order is
+   * guaranteed. Order requires messages in TCP order, and keys that share a register.
    */
   private orderOf({ object, at, isUnsharded }: Sent): string | undefined {
     if (this.world.network.strayedAt > at - STRAYS_MS) return undefined;
@@ -239,8 +257,8 @@ export class StepClient extends BusyClient {
   }
 
   /**
-   * Makes a check that the client's node knows the cluster to be unsharded now, and that the cluster has
-   * stayed so until the check.
+   * Returns a function that is true if the client's node knew the cluster to be unsharded at this call, and
+   * the cluster has stayed unsharded since.
    */
   private modeCheck(): () => boolean {
     const since = this.bench.unshardedSince;
@@ -250,8 +268,9 @@ export class StepClient extends BusyClient {
   }
 
   /**
-   * Makes a check that a quorum read from now until the check has to be fresh. It goes past the register, so
-   * it rests on replicas that remember. A sloppy cluster also answers without a majority.
+   * Returns a function that is true if a quorum read begun at this call must be fresh. Such a read bypasses
+   * the register, so no replica may have lost data. In a sloppy cluster the node must also have kept a
+   * majority, because it would answer without one.
    */
   private freshnessCheck(): () => boolean {
     const { world } = this;

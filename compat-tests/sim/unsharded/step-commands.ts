@@ -14,25 +14,25 @@ export interface Call {
 
 export type Way = 'command' | 'blocking command' | 'transaction' | 'script' | 'read-only script';
 
-/** How a script is sent. */
+/** Options for sending a script. */
 export interface ScriptForm {
   readonly isLong?: boolean;
-  /** Between `MULTI` and `EXEC`. */
+  /** If true, the script is sent between `MULTI` and `EXEC`. */
   readonly isQueued?: boolean;
 }
 
-/** What a client sends for a step. */
+/** The commands that a client sends for a step, and how to read their replies. */
 export interface Sending {
   readonly commands: readonly Command[];
-  /** Picks the reply that decides the step. */
+  /** Picks the reply that gives the step's outcome. */
   readonly replyIn: (replies: readonly Reply[]) => Reply;
-  /** Makes of that reply one for each call. */
+  /** Splits the reply picked by `replyIn` into one result for each of the step's commands. */
   readonly resultsIn: (reply: Reply) => readonly Reply[];
 }
 
-/** A blocking command waits for so long, in seconds. */
+/** Timeout of blocking commands, in seconds. */
 const BLOCKS = '0.05';
-/** The only error that Redis gives to any of these steps. */
+/** The only error that Redis itself would return for any of these steps. */
 export const NO_SUCH_KEY = 'ERR no such key';
 
 export function callsOf({ hasLists }: SharedKeys, { step, keys }: Choice): Call[] {
@@ -75,15 +75,18 @@ export function callsOf({ hasLists }: SharedKeys, { step, keys }: Choice): Call[
   }
 }
 
-/** The ways in which the calls are one step. */
+/**
+ * Returns the ways to send the calls so that they run as one atomic step. Repeated entries are chosen more
+ * often.
+ */
 export function waysOf({ usage }: SharedKeys, { step, keys }: Choice, calls: readonly Call[]): Way[] {
-  // Its error would end the script.
+  // `RENAME` is never scripted, because its error for a missing key would abort the script.
   const scripts: Way[] = step.do === 'rename' ? [] : ['script'];
   if (step.do === 'get') scripts.push('read-only script');
   const alone: Way[] = calls.length === 1 ? ['command', 'command', 'command'] : [];
   if (step.do === 'pop' || step.do === 'move') alone.push('blocking command');
   if (usage !== 'serial' || keys.length === 1) return [...alone, 'transaction', ...scripts];
-  // A sharded cluster cuts transactions, `MGET` and `MSET` by slot.
+  // A sharded cluster splits transactions, `MGET` and `MSET` by slot, so they would not be atomic.
   return step.do === 'get' || step.do === 'set' ? scripts : [...alone, ...scripts];
 }
 
@@ -106,7 +109,7 @@ export function sendingOf(
       keys,
       random,
     );
-    // `BLPOP` names the key before the element.
+    // `BLPOP` replies with the key and then the element.
     return { commands, replyIn, resultsIn: (reply) => [Array.isArray(reply) ? reply[1] : reply] };
   }
   const declared = keys.slice(0, random.below(keys.length + 1)).map(({ name }) => name);
@@ -128,16 +131,14 @@ export function sendingOf(
   return { commands: [['MULTI'], script, ['EXEC']], replyIn, resultsIn };
 }
 
-/**
- * The commands of the calls, with the `SELECT`s that they need. The connection is left in its own database.
- */
+/** Returns the calls' commands with the `SELECT`s that they need. The connection ends up in `COMMANDS_DB`. */
 export function selecting(calls: readonly Call[]): Command[] {
   return calls.flatMap(({ db, command }) =>
     db === COMMANDS_DB ? [command] : [['SELECT', String(db)], command, ['SELECT', String(COMMANDS_DB)]],
   );
 }
 
-/** The replies to a step's calls in the words of the model (`linearizability/step.ts`). */
+/** Converts the replies to a step's calls into the result format of the model (`linearizability/step.ts`). */
 export function answerOf({ hasLists }: SharedKeys, step: Step, results: readonly Reply[]): Answer {
   if (step.do === 'get') {
     const values = hasLists ? results.map((list) => String(list) || null) : results.flat();

@@ -4,19 +4,19 @@ import { messagesOf } from '../world/rough-frames.js';
 import type { SimNode } from '../world/sim-node.js';
 import { NOTICED_MS, ThreeNodes } from './three-nodes.js';
 
-/** Each scene returns what went wrong in it. */
+/** A directed scenario. It returns the violations that it found. */
 type Scene = (seed: number) => readonly string[];
 
-/** Longer than a round, and shorter than it takes to see that a node is gone, ms. */
+/** A time in ms that is longer than a Paxos round, but too short to detect a failed node. */
 const ROUND_MS = 50;
-/** A node with an empty disk votes again after so long at the latest, ms. */
+/** Time within which a node with an empty disk votes again, in ms. */
 const RECOVERY_MS = 30_000;
-/** A replica that was away gets nothing of what it has missed. */
+/** Settings that disable hints, so that a returning replica does not get the writes that it missed. */
 const NO_HINTS = { maxHintsBytes: 1, hintWindowSeconds: 0 };
 
 /**
- * The coordinator applies a pipeline and dies, and none of its answers reaches the sender. `check` reads what
- * is left.
+ * Creates a scenario in which the coordinator applies a pipeline and dies, and its replies are lost. The
+ * client must still get `due`. `check` is a later command and its expected reply.
  */
 export function answersLost(
   pipeline: readonly string[],
@@ -39,10 +39,15 @@ export function answersLost(
 
 export const incrementAnswerLost = answersLost(['INCR n'], '1', ['GET n', '1']);
 
-/** Run again, the pop would find what the push behind it has added. */
+/**
+ * The pop must not run again after the lost reply, because it would find the element of the push after it.
+ */
 export const readAnswerLost = answersLost(['LPOP none', 'RPUSH none x'], 'nil 1', ['LLEN none', '1']);
 
-/** A script has to wait for a key that it did not declare, and a write of its connection comes behind it. */
+/**
+ * A script must wait for a key that it did not declare. The next write of its connection must not overtake
+ * it.
+ */
 export const scriptLacksKey: Scene = (seed) => {
   const scene = new ThreeNodes(seed, { cacheBytes: 0 });
   scene.ask(scene.first, 'RPUSH other a', 'RPUSH list a');
@@ -54,8 +59,8 @@ export const scriptLacksKey: Scene = (seed) => {
 };
 
 /**
- * A pop finds nothing at the second coordinator. Its first try still waits at the first, and goes on when
- * there is something to pop.
+ * A retried pop finds nothing at the second coordinator. Its first attempt still waits at the first
+ * coordinator, and must not take an element that is pushed later.
  */
 export const firstTryOfReadLate: Scene = (seed) => {
   const scene = new ThreeNodes(seed, { requestTimeoutMs: 10_000 });
@@ -75,7 +80,8 @@ export const firstTryOfReadLate: Scene = (seed) => {
 };
 
 /**
- * The first coordinator proposes a copy, which no other node gets. It is back when the source has changed.
+ * The first coordinator proposes a `COPY` that no other node receives. It returns after the source key has
+ * changed, and the old proposal must not take effect.
  */
 export const proposalLeftBehind: Scene = (seed) => {
   const scene = new ThreeNodes(seed);
@@ -97,7 +103,7 @@ export const proposalLeftBehind: Scene = (seed) => {
   return scene.violations;
 };
 
-/** The first coordinator misses a write, and leads again. */
+/** The first coordinator misses a write and then leads again. Its reads must show that write. */
 export const coordinatorIsBack: Scene = (seed) => {
   const scene = new ThreeNodes(seed, NO_HINTS);
   const { world, first, second } = scene;
@@ -114,8 +120,8 @@ export const coordinatorIsBack: Scene = (seed) => {
 };
 
 /**
- * Two nodes do not hear each other, so two coordinate. The first has yet to learn what the second has
- * written.
+ * Two nodes cannot reach each other, so the cluster has two coordinators. A read at the first must show a
+ * write of the second that has not reached it yet.
  */
 export const deposedCoordinatorReads: Scene = (seed) => {
   const scene = new ThreeNodes(seed);
@@ -129,7 +135,10 @@ export const deposedCoordinatorReads: Scene = (seed) => {
   return scene.violations;
 };
 
-/** Two nodes have a write. One of them loses its disk and recovers its votes, and then the other dies. */
+/**
+ * Two nodes have a write. One loses its disk and recovers its votes, and then the other dies. The write must
+ * survive.
+ */
 export const diskLostAndOtherDies: Scene = (seed) => {
   const scene = new ThreeNodes(seed, NO_HINTS);
   const { world, first, second, third } = scene;
@@ -147,7 +156,10 @@ export const diskLostAndOtherDies: Scene = (seed) => {
   return scene.violations;
 };
 
-/** Two nodes do not hear each other, so two coordinate, and both are asked at the same moment. */
+/**
+ * Two nodes cannot reach each other, so the cluster has two coordinators. Simultaneous increments at both
+ * must get different results.
+ */
 export const twoCoordinatorsCount: Scene = (seed) => {
   const scene = new ThreeNodes(seed);
   const { world, first, third } = scene;
@@ -163,7 +175,8 @@ export const twoCoordinatorsCount: Scene = (seed) => {
 };
 
 /**
- * The cluster is sharded right after a write, of which the other replicas have not heard that it was chosen.
+ * The cluster is sharded right after a write, before the followers learn that it was chosen. Later increments
+ * must see the write.
  */
 export const shardedBesideProposal: Scene = (seed) => {
   const scene = new ThreeNodes(seed);
@@ -184,8 +197,8 @@ export const shardedBesideProposal: Scene = (seed) => {
 };
 
 /**
- * A coordinator that has missed a write gets its lease from the second node. Before it has caught up, that
- * one loses its disk.
+ * A coordinator that has missed a write gets its lease from the second node, which loses its disk before the
+ * coordinator has caught up. The write must survive.
  */
 export const promiserLosesDisk: Scene = (seed) => {
   const scene = new ThreeNodes(seed, NO_HINTS);
@@ -200,7 +213,7 @@ export const promiserLosesDisk: Scene = (seed) => {
   scene.ask(first, 'SET other 1');
   second.crash(true);
   second.loseDisk();
-  // It stays empty, as a node does for long that has much to copy.
+  // Keep the second node empty, as a node with much data to copy would be for a long time.
   world.network.cutBoth(second.address, third.address);
   second.start();
   third.start();

@@ -7,24 +7,24 @@ import { answerOf, callsOf, selecting } from './step-commands.js';
 
 export interface StepPlan extends StepHabits {
   readonly clients: number;
-  /** By default all. */
+  /** The kinds of shared object to use. The default is all kinds. */
   readonly kinds?: readonly Kind[];
   readonly usages: readonly Usage[];
-  /** Lists of a few elements count as large. */
+  /** If true, size thresholds are lowered so that lists of a few elements count as large collections. */
   readonly areLarge?: boolean;
 }
 
 /**
- * Of each kind and usage one object is busy. This share of the steps goes to another, which often rests
- * through a whole fault.
+ * Share of steps that go to a rarely used set of keys instead of the busy one of the same kind. Those keys
+ * often stay untouched through a whole fault.
  */
 const QUIET_CHANCE = 0.1;
-/** So often a step goes to new keys, of which no node knows anything. */
+/** Probability that a step starts a new set of keys, which no node has seen. */
 const NEW_CHANCE = 0.005;
 const LAST_TRIES = 5;
 const BETWEEN_TRIES_MS = 3000;
 
-/** Clients whose steps span slots and databases, and the judgement of what they were told. */
+/** Clients whose steps span slots and databases, and the linearizability check of their histories. */
 export class StepWorkload implements Workbench {
   readonly clients: readonly StepClient[];
   unshardedSince: number | undefined;
@@ -60,7 +60,7 @@ export class StepWorkload implements Workbench {
     return made;
   }
 
-  /** All is healed: each key is read once more, so that what is left is part of its history. */
+  /** Reads each key once more after the heal, so that its final value is part of its history. */
   readAll(): void {
     const { world } = this;
     let unread = this.objects.filter(({ isClosed, history }) => !isClosed && history.events.length > 0);
@@ -90,7 +90,10 @@ export class StepWorkload implements Workbench {
       for (const fault of object.faults()) this.world.checker.violation(fault, object.keys[0].name);
   }
 
-  /** The first node has taken on this ring. If it is sharded, steps that are under way may be cut by slot. */
+  /**
+   * Tracks the newest ring. If it is sharded, the histories of `default` keys are closed, because their steps
+   * may be split by slot.
+   */
   private follow({ unsharded, epoch }: RingState): void {
     this.unshardedSince = unsharded ? (this.unshardedSince ?? epoch) : undefined;
     if (!unsharded) for (const object of this.objects) object.isClosed ||= object.usage === 'default';

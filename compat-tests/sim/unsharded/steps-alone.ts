@@ -5,7 +5,8 @@ import type { SimRandom } from '../world/sim-random.js';
 import type { Usage } from './shared-keys.js';
 
 /**
- * Steps of all clients in a second, about, if none has to wait. They take half of a seed's processor time.
+ * Approximate steps per second of all clients together, if none has to wait. They take half of a seed's CPU
+ * time.
  */
 const STEPS_A_SECOND = 40;
 const FAULT_EVERY_MS = [300, 600, 1200];
@@ -14,8 +15,8 @@ const FURTHER_NODE_CHANCE = 0.4;
 const LONG_SCRIPTS_CHANCE = 0.5;
 
 /**
- * Cuts the plan of an unsharded seed down to its steps, so that many seeds cost little. Faults are frequent
- * and short. The ring or the mode begins to change at once, except where only the coordinator fails.
+ * Reduces an unsharded plan to its step clients, so that seeds are cheap. Faults are frequent and short. A
+ * change of the ring or the sharding starts at once, except in plans where only the coordinator fails.
  */
 export function stepsAlone(whole: Plan, random: SimRandom): Plan {
   const { clients, depth, replyWithinMs } = whole.steps!;
@@ -32,8 +33,8 @@ export function stepsAlone(whole: Plan, random: SimRandom): Plan {
   if (plan.ringChanges !== undefined) {
     const changes = faults.filter((name) => RING_CHANGES.has(name));
     const first = plan.nodes < plan.settings!.replicas! ? 'node joins' : random.pick(changes);
-    // A machine may be lost for good. The ring then needs the votes of all others, also of one that loses
-    // power.
+    // A machine may be lost permanently. The ring then needs the votes of all others, so a power loss must
+    // not cost a node its votes.
     return beginningWith(
       { ...troubled, settings: { ...plan.settings, tearsAtPages: true } },
       plan.troubles!.first ?? first,
@@ -45,8 +46,8 @@ export function stepsAlone(whole: Plan, random: SimRandom): Plan {
 }
 
 /**
- * One member more than there are replicas. The cluster shards itself if all keys are tagged; otherwise the
- * operator has to.
+ * Makes one more node join than there are replicas. The cluster shards itself if all keys have hash tags;
+ * otherwise the operator must shard it.
  */
 function withFurtherNode(plan: Plan, random: SimRandom): Plan {
   const { troubles, nodes } = plan;

@@ -6,23 +6,23 @@ import { SimWorld } from '../world/sim-world.js';
 
 const WIRE_MS = 1;
 const DISK_MS = 0.2;
-/** Longer than it takes to see that a node is gone or back, ms. */
+/** A time in ms that is long enough for nodes to notice that a peer is gone or back. */
 export const NOTICED_MS = 3000;
 
 /**
- * An unsharded cluster whose wires and disks always take the same time, for scenes in which every step is
- * told.
+ * A cluster of three nodes with constant network and disk latency, for directed scenarios. It is unsharded by
+ * default.
  */
 export class ThreeNodes {
   readonly world: SimWorld;
-  /** In the order in which they coordinate. */
+  /** The first node in the order in which the nodes take over as coordinator. `second` and `third` follow. */
   readonly first: SimNode;
   readonly second: SimNode;
   readonly third: SimNode;
 
-  /** `supportedLevel`: they all run an older build. */
+  /** If `supportedLevel` is given, all nodes act as an older build that supports only that cluster level. */
   constructor(seed: number, settings: Partial<SimSettings> = {}, supportedLevel?: number) {
-    // Anti-entropy would make up for what a scene lets a node miss.
+    // Disable anti-entropy, which would repair the writes that a scenario makes a node miss.
     const usual = { sharding: 'auto', servesCommands: true, repairIntervalSeconds: 0 } as const;
     const world = new SimWorld(seed, 3, { ...usual, ...settings });
     this.world = world;
@@ -58,12 +58,12 @@ export class ThreeNodes {
     return this.send(node, ...lines)();
   }
 
-  /** Complains unless the replies are as they should be. */
+  /** Reports a violation unless `replies` equals `due`. */
   expect(what: string, replies: string, due: string): void {
     if (replies !== due) this.world.checker.violation(`${what}: "${replies}" instead of "${due}"`);
   }
 
-  /** Gives the node the lead at once, even if it has not caught up. */
+  /** Makes the node the leader at once, even if it has not caught up. */
   putFirst({ instance }: SimNode): void {
     const { members, topology } = instance!.node;
     members.line.announce(members.line.current.term + 1, [topology.self]);
