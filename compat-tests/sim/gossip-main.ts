@@ -2,8 +2,8 @@ import { Command, InvalidArgumentError } from 'commander';
 import { keepPeace, knowDeath, roundsAllowed } from './scenarios/membership/gossip-scale.js';
 
 /**
- * `npm run bench -- gossip`: how fast a death is known, and how often a living node is suspected, by the
- * number of nodes.
+ * One cluster size for `npm run bench -- gossip`, which measures how fast a node's death becomes known, and
+ * how often live nodes are suspected.
  */
 
 interface Size {
@@ -18,8 +18,8 @@ interface Options {
 }
 
 /**
- * A node's hour costs with the square of their number: what is watched is told in pairs of nodes times days
- * as well.
+ * The cluster sizes to simulate. The cost of a simulated hour grows with the square of the node count, so
+ * larger clusters run for less time. The report also gives that time as node pairs times days.
  */
 const SIZES: readonly Size[] = [
   { nodes: 10, deaths: 100, peaceHours: 24 },

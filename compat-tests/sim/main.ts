@@ -6,7 +6,7 @@ import { MUTANTS } from './mutants/all.js';
 import type { Catch } from './mutants/hunt.js';
 import { broken, type RunOptions, type SeedResult } from './run-seed.js';
 
-/** Every so many seeds one is run twice: the same seed has to give the same run. */
+/** One in this many seeds runs twice, to check that the simulation is deterministic. */
 const TWICE_EVERY = 20;
 const PROGRESS_MS = 5000;
 const SEEDS_PER_MUTANT = 300;
@@ -107,7 +107,7 @@ const options = new Command('simulate')
   .parse()
   .opts<Options>();
 
-// Whoever reads it may have seen enough (`| head`).
+// Exit if the reader closes the pipe, as `| head` does.
 process.stdout.once('error', () => process.exit(1));
 process.exitCode = options.mutants ? await huntMutants(options) : await main(options);
 
@@ -136,7 +136,10 @@ async function main({ seed, seeds, from, workers, failures }: Options): Promise<
   return summary.failed > 0 ? 1 : 0;
 }
 
-/** Every one has to be found, by a run in which nothing is wrong without it. */
+/**
+ * Runs the selected mutants and returns the exit code. Each must cause a violation in a run that passes
+ * without it.
+ */
 async function huntMutants({ workers, mutant }: Options): Promise<number> {
   const unknown = mutant?.find((part) => ![...MUTANTS.keys()].some((name) => name.includes(part)));
   if (unknown !== undefined) {

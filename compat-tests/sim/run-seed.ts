@@ -2,7 +2,7 @@ import { type Report, simulateAsync } from './simulation.js';
 import { swarmPlan } from './swarm.js';
 import type { SwarmOptions } from './swarm-options.js';
 
-/** What came of one seed: fit for JSON. */
+/** The result of running one seed. It can be serialized as JSON. */
 export interface SeedResult {
   readonly seed: number;
   readonly hash: number;
@@ -18,16 +18,19 @@ export interface SeedResult {
   readonly failures: Readonly<Record<string, number>>;
   readonly struck: Readonly<Record<string, number>>;
   readonly most: Readonly<Record<string, number>>;
-  /** Of the key that was asked for, or of the first that is not as it has to be. */
+  /**
+   * The timeline of the requested key, or else of the first key with a violation. Undefined if none was
+   * recorded.
+   */
   readonly timeline: string | undefined;
 }
 
 export interface RunOptions extends SwarmOptions {
-  /** The key whose timeline is wanted. */
+  /** The key whose timeline is recorded. */
   readonly key?: string;
-  /** Lines of the timeline, at most; 0: none. */
+  /** Most lines of the timeline to return. 0 disables it. */
   readonly lines: number;
-  /** Run it once more, and hold the two runs against each other. */
+  /** If true, the seed runs twice and the hashes of the two runs must be equal. */
   readonly twice: boolean;
 }
 
@@ -78,7 +81,7 @@ async function run(
   }
 }
 
-/** A seed that could not be run to its end. */
+/** Returns the result for a seed whose run was aborted by an error. */
 export function broken(seed: number, error: Error): SeedResult {
   return {
     seed,

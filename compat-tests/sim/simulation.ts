@@ -28,67 +28,74 @@ export interface Plan {
   readonly seconds: number;
   readonly troubles?: Troubles;
   readonly settings?: Partial<SimSettings>;
-  /** What clients ask for, one for each request; the default is the settings' levels. */
+  /**
+   * Consistency levels from which plain clients pick one per request. By default they use the configured
+   * quorums.
+   */
   readonly levels?: readonly Level[];
-  /** In how many parts the time is cut; after each everything is healed and looked at. */
+  /**
+   * Number of periods into which the run is divided. After each, all faults are healed and the checks run.
+   */
   readonly rounds?: number;
   /**
-   * What makes replicas the same when all is healed: comparing trees (the default), or reading every key from
-   * all of them.
+   * How replicas converge after the heal: by comparing Merkle trees (the default), or by reading every key at
+   * `ALL`.
    */
   readonly repairedBy?: 'trees' | 'reads';
   readonly clients?: number;
   readonly keys?: number;
-  /** From one answer to the next request, ms. */
+  /** Average pause of a plain client between a reply and its next request, in ms. */
   readonly thinkMs?: number;
   readonly mix?: Mix;
   readonly popularity?: number;
-  /** Clients whose steps have to be linearizable, beside the others. */
+  /** Adds clients whose operations must be linearizable. */
   readonly serial?: SerialPlan;
-  /** Clients that change sets, hashes and lists, beside the others. */
+  /** Adds clients that change sets, hashes, lists and streams. */
   readonly collections?: MemberHabits & { readonly clients: number; readonly areLarge?: boolean };
-  /** Clients that wait for jobs, beside the others. */
+  /** Adds producers and blocking consumers of a job queue. */
   readonly waiting?: QueueHabits;
-  /** Clients that walk the whole keyspace, beside the others. */
+  /** Adds clients that scan the keyspace. */
   readonly walks?: WalkHabits & { readonly clients: number };
-  /** Clients that send pipelines to the server's own code, beside the others. */
+  /** Adds clients that send pipelines to the real server code. */
   readonly pipelines?: PipelineHabits & { readonly clients: number };
-  /** Clients whose steps span slots and databases, beside the others. */
+  /** Adds clients whose steps span slots and databases. */
   readonly steps?: StepPlan;
-  /** Clients of blocking commands, whose elements are counted. */
+  /** Adds clients of blocking pops, which must deliver each element exactly once. */
   readonly pops?: PopPlan;
-  /** Service is judged. Such a plan has one round, and only the faults of `servicePlan`. */
+  /**
+   * Enables the availability checks. Such a plan must have one round, and only the faults of `servicePlan`.
+   */
   readonly service?: ServicePlan;
-  /** Clients that change users, beside the others. */
+  /** Adds clients that change ACL users. */
   readonly users?: UserHabits;
-  /** Clients that write more than `maxmemory`. There can be no others beside them. */
+  /** Adds clients that write more than `maxmemory`. Such a plan must have no other clients. */
   readonly cache?: CachePlan;
-  /** Clients that move money and take snapshots. No other client may flush. */
+  /** Adds clients that transfer money and take snapshots. No other client may flush. */
   readonly backups?: BackupPlan;
   /**
-   * A client sends commands of every family to the server's own code about so often, ms, and to every node
-   * after each heal.
+   * Adds a client that sends commands of every family, with this average pause in ms. It also sends them to
+   * every node after each heal.
    */
   readonly tourEveryMs?: number;
-  /**
-   * The ring may have so few and so many members while slots move about, and the machines stand in so many
-   * racks.
-   */
+  /** Limits for ring changes: the fewest and most members, and the number of racks (0 for none). */
   readonly ringChanges?: {
     readonly leastMembers: number;
     readonly mostMembers?: number;
     readonly racks: number;
-    /** The operator may set N to these. */
+    /** Replica counts (N) that the operator may switch to. */
     readonly replicaCounts?: readonly number[];
   };
-  /** Every string has several chunks. */
+  /** If true, chunks are made so small that every string has several. */
   readonly hasChunks?: boolean;
-  /** The key whose timeline is kept. */
+  /** The key whose timeline is recorded. */
   readonly traced?: string;
-  /** What is promised, where a test wants more than the plan can keep. */
+  /**
+   * Overrides how many machines may lose data between heals. Like `fresh`, it lets a test demand more than
+   * the plan guarantees.
+   */
   readonly losses?: number;
   readonly fresh?: boolean;
-  /** Changes the world before it begins: a test's way to break it. */
+  /** Called before the cluster starts, so that a test can alter or break the simulated world. */
   readonly prepare?: (world: SimWorld) => void;
 }
 
@@ -98,18 +105,18 @@ export interface Report {
   readonly violations: readonly string[];
   readonly acknowledged: number;
   readonly reads: number;
-  /** Steps that had to be linearizable, and snapshots that had to be of one moment. */
+  /** Number of operations checked for linearizability, plus snapshots checked for consistency. */
   readonly steps: number;
-  /** Keys that walks of the keyspace had to find, and did. */
+  /** Number of keys that completed scans had to find. */
   readonly walked: number;
-  /** Reads of pipelines that had to show all earlier writes in their order. */
+  /** Number of pipeline reads that had to show all earlier writes in order. */
   readonly ordered: number;
-  /** Elements that blocking pops delivered exactly once. */
+  /** Number of distinct elements that blocking pops delivered. */
   readonly popped: number;
-  /** Reads after a write in doubt that had to be final. */
+  /** Number of reads after a write in doubt whose result had to be final. */
   readonly finalReads: number;
   readonly failed: number;
-  /** By what was asked and the error. */
+  /** Counts of failed requests, by request kind and error. */
   readonly failures: ReadonlyMap<string, number>;
 }
 
@@ -117,24 +124,28 @@ const CLOCK_FAULTS_MS = 25_000;
 const LITTLE_MS = 500;
 const SAMPLE_MS = 500;
 const LOOK_MS = 10;
-/** Promises of a chain that are settled in a simulated ms. */
+/**
+ * Microtask turns per simulated ms while a long script runs. Each lets a promise chain advance by one link.
+ */
 const PROMISES_A_MS = 16;
 const NO_TROUBLES: Troubles = { faults: [], everyMs: 0 };
 const FINISH_WITHIN_MS = 120_000;
-/** Two of the slowest messages there are without any fault, and the slowest disk, are over within this. */
+/**
+ * Shortest request timeout at which a run without faults must have no failures, in ms. It covers two of the
+ * slowest messages and the slowest disk access.
+ */
 const PATIENT_MS = 2000;
 
 /**
- * So few bytes make a collection large, where the plan says so: it takes the paths of those with a million
- * elements.
- */
-/**
- * What a replica lacks of a large collection a read leaves to hints and trees: where reads alone have to make
- * replicas the same, none is large.
+ * Size thresholds at which no collection counts as large, for runs in which only reads repair the replicas. A
+ * read leaves the repair of a large collection to hints and Merkle trees.
  */
 const NO_BOUNDS = { above: Number.POSITIVE_INFINITY, aboveOfFew: Number.POSITIVE_INFINITY };
 
-/** One run: a cluster forms, clients work, trouble comes, all is healed, and what is left is judged. */
+/**
+ * Runs one simulation: the cluster forms, clients work under faults, the faults are healed, and the checks
+ * run.
+ */
 export function simulate(plan: Plan): Report {
   const restoreBounds = setBounds(plan);
   try {
@@ -150,8 +161,8 @@ export function simulate(plan: Plan): Report {
 }
 
 /**
- * The same for any plan. The server runs long scripts with promises, which go on only while the run awaits
- * something. One run at a time.
+ * Like `simulate`, but also supports plans with long scripts. The server runs those with promises, which
+ * advance only while the simulation awaits. Only one simulation may run at a time.
  */
 export async function simulateAsync(plan: Plan): Promise<Report> {
   if (plan.steps?.hasLongScripts !== true) return simulate(plan);
@@ -172,7 +183,7 @@ export async function simulateAsync(plan: Plan): Promise<Report> {
   }
 }
 
-/** Returns what restores those that held before. */
+/** Sets the global size thresholds for the plan. Returns a function that restores the previous ones. */
 function setBounds(plan: Plan): () => void {
   const areLarge = plan.collections?.areLarge || plan.steps?.areLarge || plan.backups?.areLarge;
   if (plan.repairedBy !== 'reads') {
@@ -186,7 +197,10 @@ function setBounds(plan: Plan): () => void {
   return () => void Object.assign(LARGE, usual);
 }
 
-/** While clients work it yields how many ms are to pass. */
+/**
+ * Runs the plan and returns its report. While clients work, it yields the number of ms that the caller must
+ * simulate.
+ */
 function* play(world: SimWorld, plan: Plan): Generator<number, Report> {
   const { troubles = NO_TROUBLES, rounds = 1 } = plan;
   plan.prepare?.(world);
@@ -198,7 +212,7 @@ function* play(world: SimWorld, plan: Plan): Generator<number, Report> {
     new Teams(world, plan.collections),
     new Games(world, plan.collections),
   ];
-  // At the levels that `lossesBorne` counts on.
+  // Use the consistency levels that `lossesBorne` assumes.
   const queue = plan.waiting && new JobQueue(world, plan.waiting, plan.collections?.levels ?? plan.levels);
   const pipeliners = makePipeliners(world, plan);
   const tourist = plan.tourEveryMs === undefined ? undefined : new TourClient(world, plan.tourEveryMs);
@@ -291,7 +305,9 @@ function usesRegisters(plan: Plan): boolean {
   return plan.serial !== undefined || sendsCommands(plan);
 }
 
-/** Whether somebody relies on writes that go through no register. A single replica has none. */
+/**
+ * Returns true if any client relies on writes that bypass the registers, as all writes with one replica do.
+ */
 function writesPlainly(plan: Plan): boolean {
   const { backups, cache, clients, pipelines } = plan;
   return (backups ?? cache ?? pipelines) !== undefined || clients !== 0 || sizesOf(plan).includes(1);
@@ -308,7 +324,10 @@ function makeWalkers(world: SimWorld, { walks }: Plan): WalkClient[] {
   return Array.from({ length: walks.clients }, (_, i) => new WalkClient(world, `w${i}`, walks, planted));
 }
 
-/** Fewer machines may forget than an acknowledged write has copies. */
+/**
+ * Returns how many machines may lose data between heals: one fewer than the fewest copies of an acknowledged
+ * write.
+ */
 function lossesBorne(plan: Plan): number {
   const [n] = sizesOf(plan);
   const copies = plan.clients === 0 ? n : leastOf(plan, 'writeQuorum', n);
@@ -317,19 +336,19 @@ function lossesBorne(plan: Plan): number {
 }
 
 /**
- * Whether every read has to show every write acknowledged before it, as long as no replica has forgotten
- * anything: it is on as many replicas as its level says, and one of them is among those that are read.
+ * Returns true if every read must show all writes acknowledged before it, as long as no replica loses data.
+ * That requires read and write quorums that always overlap.
  */
 function readsAreFresh(plan: Plan, { faults }: Troubles): boolean {
   const { sloppy } = { ...USUAL, ...plan.settings };
   if (sloppy && faults.length > 0) return false;
-  // What is linearizable is acknowledged by a majority, whatever the level of writes; fewer than that do not
-  // show it.
+  // A linearizable write is acknowledged by a majority, whatever the write level. A read of fewer replicas
+  // may miss it.
   if (plan.serial !== undefined && !readsMeet(plan)) return false;
   return sizesOf(plan).every((n) => leastOf(plan, 'readQuorum', n) + leastOf(plan, 'writeQuorum', n) > n);
 }
 
-/** The fewest replicas that a client of the plan is content with, of `n`. */
+/** Returns the smallest read or write quorum that the plan's plain clients use with `n` replicas. */
 function leastOf(plan: Plan, setting: 'readQuorum' | 'writeQuorum', n: number): number {
   const { levels = [DEFAULT] } = plan;
   const byDefault = plan.settings?.[setting] ?? USUAL[setting];
@@ -337,8 +356,8 @@ function leastOf(plan: Plan, setting: 'readQuorum' | 'writeQuorum', n: number): 
 }
 
 /**
- * How many replicas a key may have in the run, the fewest first. A promise has to hold for each of these
- * numbers.
+ * Returns all replica counts that a key may have during the run, in ascending order. A guarantee must hold
+ * for each.
  */
 function sizesOf({ settings, nodes, ringChanges }: Plan): number[] {
   const first = Math.min(settings?.replicas ?? USUAL.replicas, nodes);
@@ -349,14 +368,14 @@ function sizesOf({ settings, nodes, ringChanges }: Plan): number[] {
 }
 
 /**
- * Whether any two reads have a replica in common: then what one of them has shown, the other shows too, even
- * if the write was never acknowledged. A read of one replica cannot know whether others have what it found.
+ * Returns true if any two read quorums overlap. A read then shows everything that an earlier read showed,
+ * even an unacknowledged write.
  */
 function readsMeet(plan: Plan): boolean {
   return sizesOf(plan).every((n) => leastOf(plan, 'readQuorum', n) * 2 > n);
 }
 
-/** Whether no two writes are acknowledged by different replicas. */
+/** Returns true if any two write quorums overlap. */
 function writesMeet(plan: Plan): boolean {
   return sizesOf(plan).every((n) => leastOf(plan, 'writeQuorum', n) * 2 > n);
 }
@@ -384,16 +403,17 @@ function makeClients(
 }
 
 /**
- * Whether every request has to succeed: the slowest messages there are without any fault may take longer than
- * an impatient one waits.
+ * Returns true if every request must succeed: the run has no faults, and its request timeout outlasts the
+ * slowest normal messages.
  */
 function isReliable({ settings }: Plan, { faults }: Troubles): boolean {
   return faults.length === 0 && (settings?.requestTimeoutMs ?? USUAL.requestTimeoutMs) >= PATIENT_MS;
 }
 
 /**
- * Where nobody is taken for dead one node coordinates plain writes and steps. Elsewhere a step need not see a
- * plain write that another node has taken meanwhile; both stay.
+ * Returns the guarantees for linearizable clients. They must see plain writes only in runs without faults,
+ * where one node coordinates both kinds. Otherwise a step may miss a plain write on another coordinator, and
+ * both versions are kept.
  */
 function stepsPromised(plan: Plan, troubles: Troubles): { reliable: boolean; fresh: boolean } {
   return { reliable: isReliable(plan, troubles), fresh: troubles.faults.length === 0 };
@@ -430,8 +450,8 @@ function reportOf(
 }
 
 /**
- * Every acknowledged increment counts once, wherever it was made, unless there was a flush; one whose outcome
- * nobody knows once at most; one that was certainly not applied, never.
+ * Checks the final counters. An acknowledged increment counts exactly once, unless there was a flush. An
+ * increment in doubt counts at most once, and a refused one never.
  */
 function checkCounters(world: SimWorld, clients: readonly SimClient[]): void {
   const { checker, flushes } = world;

@@ -1,52 +1,57 @@
-/** What is asked for on the command line; the seed decides the rest. */
+/** The options given on the command line. The seed decides everything else. */
 export interface SwarmOptions {
   readonly seed: number;
   readonly nodes: number;
   readonly minutes: number;
-  /** Undefined: the seed decides. */
+  /** Whether the cluster uses sloppy quorums. If undefined, the seed decides. */
   readonly sloppy?: boolean;
-  /** Whether nodes keep a commit log. Undefined: the seed decides. */
+  /** Whether nodes keep a commit log. If undefined, the seed decides. */
   readonly logged?: boolean;
   /**
-   * The cluster is unsharded, and clients take steps over slots and databases. Undefined: the seed decides,
-   * if it has its own mix.
+   * Makes the cluster unsharded, with clients whose steps span slots and databases. If undefined and `mixed`
+   * is set, the seed decides.
    */
   readonly unsharded?: boolean | undefined;
-  /** Clients whose steps have to be linearizable, more often than not without any others. */
+  /** Adds clients whose operations must be linearizable. Most such seeds have no plain clients. */
   readonly serial?: boolean;
-  /** Clients that put and delete with what they have seen. */
+  /** Makes clients put and delete with the causal context of their last read. */
   readonly contexts?: boolean;
-  /** Nodes join, leave, are replaced and removed. */
+  /** Makes nodes join, leave, be replaced and be removed. */
   readonly elastic?: boolean;
   /**
-   * The number of replicas changes, among the other changes of the ring. Undefined: the seed decides, if the
+   * Adds changes of the replica count to the other ring changes. If undefined, the seed decides in runs whose
    * ring changes.
    */
   readonly replicas?: boolean | undefined;
-  /** Nodes take slots over from their coordinators, and give them back. */
+  /** Makes nodes take slots over from their coordinators, and give them back. */
   readonly handovers?: boolean;
-  /** Clients that wait for jobs. */
+  /** Adds producers and blocking consumers of a job queue. */
   readonly waiting?: boolean;
-  /** Clients that walk the whole keyspace, of what is promised to them: see `withWalks`. */
+  /**
+   * Adds clients that scan the keyspace, and removes faults under which scans may miss keys. See `withWalks`.
+   */
   readonly walks?: boolean;
-  /** Clients that send commands of every family, pipelines and changes of users to the server's own code. */
+  /** Adds clients that send commands of every family, pipelines and user changes to the real server code. */
   readonly commands?: boolean;
-  /** Nothing but steps over slots and databases, while the ring or the mode changes: see `stepsAlone`. */
+  /**
+   * Runs only steps that span slots and databases, while the ring or the sharding changes. See `stepsAlone`.
+   */
   readonly steps?: boolean;
-  /** Nothing but clients of a cache that evicts. Undefined: the seed decides, if it has its own mix. */
+  /** Runs only cache clients, which cause eviction. If undefined and `mixed` is set, the seed decides. */
   readonly cache?: boolean | undefined;
-  /** Nothing but a bank and its snapshots. Undefined: the seed decides, if it has its own mix. */
+  /** Runs only money transfers and snapshots. If undefined and `mixed` is set, the seed decides. */
   readonly backups?: boolean | undefined;
-  /** Service is judged: see `servicePlan`. Undefined: the seed decides, if it has its own mix. */
+  /** Checks availability; see `servicePlan`. If undefined and `mixed` is set, the seed decides. */
   readonly service?: boolean | undefined;
-  /** Nothing but clients of paged collections. */
+  /** Runs only clients of collections, with tiny pages. */
   readonly pages?: boolean;
-  /** Every string has several chunks. Otherwise the seed decides, if it has its own mix. */
+  /** Splits every string into several chunks. If undefined and `mixed` is set, the seed decides. */
   readonly chunks?: boolean | undefined;
   /**
-   * Tombstones go within seconds, and old folders return. Otherwise the seed decides, if it has its own mix.
+   * Purges tombstones within seconds, and restores old data folders. If undefined and `mixed` is set, the
+   * seed decides.
    */
   readonly forgetting?: boolean | undefined;
-  /** The seed decides which of all these there are. */
+  /** If true, the seed chooses the kinds of clients and changes that the other options leave open. */
   readonly mixed?: boolean;
 }

@@ -38,7 +38,7 @@ const LEAST_VOTERS = 3;
 const PLAIN_STEPS: readonly StepName[] = ['push', 'push', 'push', 'set', 'set'];
 const OTHER_STEPS = (Object.keys(STEP_KINDS) as StepName[]).filter((name) => !PLAIN_STEPS.includes(name));
 const HOUR_MS = 3_600_000;
-/** By which a replica lacks what it has confirmed. */
+/** Faults after which a replica may lack writes that it has confirmed. Runs with scan clients omit them. */
 const UNWALKED = new Set([
   'rotten disk',
   'misreading disk',
@@ -49,9 +49,9 @@ const UNWALKED = new Set([
 ]);
 
 /**
- * The plan of a seed: each has some of the faults, some of the commands, settings of its own (Groce et al.,
- * "Swarm Testing", 2012: what is left out brings out what it would have hidden). The choices do not depend on
- * the options, as far as they can.
+ * Returns the plan for a seed, with its own subset of faults and commands and its own settings. Omitting some
+ * features exposes bugs that they would hide (Groce et al., "Swarm Testing", 2012). As far as possible, one
+ * option does not change the random choices for the others.
  */
 export function swarmPlan(given: SwarmOptions): Plan {
   const bySeed = given.mixed === true && new SimRandom(`chunks ${given.seed}`).chance(CHUNKS_CHANCE);
@@ -124,8 +124,8 @@ function withVersions(plan: Plan, random: SimRandom): Plan {
 }
 
 /**
- * Tombstones go within seconds, and folders of any age are restored. Later rounds meet the copies of earlier
- * ones.
+ * Changes a plan so that tombstones are purged within seconds and backups of any age are restored, including
+ * backups from earlier rounds of the run.
  */
 function withAutoGrace(plan: Plan): Plan {
   const { faults, everyMs } = plan.troubles!;
@@ -134,8 +134,8 @@ function withAutoGrace(plan: Plan): Plan {
 }
 
 /**
- * Half of the seeds do without: there every write waits for the disk, and one that is refused may be on it
- * all the same.
+ * Gives the nodes a commit log if `logged` is true, or in half of the seeds if it is undefined. Without the
+ * log every write waits for the database, and a failed write may still reach the disk.
  */
 function withLog(plan: Plan, random: SimRandom, logged: boolean | undefined): Plan {
   const bySeed = random.chance(0.5);
@@ -150,7 +150,7 @@ function withLog(plan: Plan, random: SimRandom, logged: boolean | undefined): Pl
   };
 }
 
-/** The kinds of clients and changes that a seed mixes. Walks are rare, since they rule out many faults. */
+/** Chooses the kinds of clients and changes for a seed. Scans are rare, because they rule out many faults. */
 function kindsOf(seed: number): Partial<SwarmOptions> {
   const random = new SimRandom(`kinds ${seed}`);
   return {
@@ -165,8 +165,8 @@ function kindsOf(seed: number): Partial<SwarmOptions> {
 }
 
 /**
- * Most steps are plain writes, which are under way together: a step of any other kind waits for those before
- * it.
+ * Adds clients that send RESP commands. Pipelines favour plain writes, because those run concurrently, while
+ * other operations wait for earlier ones.
  */
 function withCommands(plan: Plan, random: SimRandom): Plan {
   const steps = [...PLAIN_STEPS, ...PLAIN_STEPS, ...OTHER_STEPS.filter(() => random.chance(0.4))];
@@ -187,8 +187,8 @@ function withCommands(plan: Plan, random: SimRandom): Plan {
 }
 
 /**
- * The ring stays within `replicas` members. In one seed of eight nothing fails but the coordinator, and then
- * steps must not fail or wait long.
+ * Makes a plan unsharded, with step clients and at most `replicas` members. In one seed of eight only the
+ * coordinator fails, and then steps must not fail or wait long.
  */
 function withOneGroup(plan: Plan, random: SimRandom): Plan {
   const replicas = plan.settings!.replicas!;
@@ -210,7 +210,7 @@ function withOneGroup(plan: Plan, random: SimRandom): Plan {
     everyMs: Math.min(everyMs, between(random, 400, 3000)),
     length: between(random, 0.05, 1),
   };
-  // Where nobody writes plainly, all machines may lose power at once.
+  // Without plain writes, all machines may lose power at once.
   const others =
     plan.waiting === undefined && random.chance(0.6) ? { clients: 0, collections: undefined } : {};
   let unsharded: Plan = {
@@ -225,7 +225,10 @@ function withOneGroup(plan: Plan, random: SimRandom): Plan {
   return plan.ringChanges === undefined ? unsharded : withinReplicas(unsharded, replicas, random);
 }
 
-/** As many as half of all other faults. Some of these clusters begin sharded. */
+/**
+ * Adds switches between sharded and unsharded, about half as frequent as all other faults together. A third
+ * of these clusters start sharded.
+ */
 function withModeChanges(plan: Plan, random: SimRandom): Plan {
   const { faults } = plan.troubles!;
   const steps = [...RING_STEP_FAULTS.keys()].filter(() => random.chance(FAULT_CHANCE));
@@ -239,8 +242,8 @@ function withModeChanges(plan: Plan, random: SimRandom): Plan {
 }
 
 /**
- * The ring grows from one member, or from as many as it has. A level below a majority would promise less
- * after a join than the checks expect.
+ * Limits the ring to `replicas` members; it may start with one. Quorums are set to majorities, because a
+ * lower level would guarantee less after a join than the checks expect.
  */
 function withinReplicas(plan: Plan, replicas: number, random: SimRandom): Plan {
   const nodes = random.chance(0.4) ? 1 : plan.nodes;
@@ -278,7 +281,7 @@ function withQueue(plan: Plan, random: SimRandom): Plan {
   };
 }
 
-/** As many as all other faults together. */
+/** Adds handovers, at least as frequent as all other faults together. */
 function withHandovers(plan: Plan, random: SimRandom): Plan {
   const { faults, everyMs } = plan.troubles!;
   const more = [...HANDOVER_FAULTS.keys()].filter(() => random.chance(FAULT_CHANCE));
@@ -296,10 +299,11 @@ function withSickness(plan: Plan, random: SimRandom): Plan {
 }
 
 /**
- * A step of a walk asks one replica. So a walk finds what all replicas have confirmed, whoever is down or cut
- * off, as long as no disk forgets or misreads what it has confirmed. While slots move, a node that is cut off
- * answers by the ring it knows: then nothing is promised of what was written since, and the seed has nothing
- * worse than changes of the ring.
+ * Adds scan clients, and removes the faults under which a scan may miss keys.
+ *
+ * Each scan request asks one replica. It finds the keys that all replicas have confirmed, even with nodes
+ * down or cut off, unless a disk loses or misreads data. While slots move, an isolated node answers by an old
+ * ring and may miss newer keys, so a plan with ring changes gets no other faults.
  */
 function withWalks(plan: Plan, random: SimRandom): Plan {
   const { faults, everyMs } = plan.troubles!;
@@ -311,15 +315,18 @@ function withWalks(plan: Plan, random: SimRandom): Plan {
   return {
     ...plan,
     troubles: { faults: harmless, everyMs },
-    // A fallback confirms in the place of a replica, a log that is not synced is lost with the power; a flush
-    // voids whatever is there.
+    // Scans could miss keys with fallbacks, which confirm in place of a replica, with unsynced writes, which
+    // a power loss drops, and with flushes.
     settings: { ...plan.settings, sloppy: false, syncMode: 'always' },
     mix: { ...plan.mix, flush: 0 },
     walks: { clients: 2 + random.below(4), thinkMs: between(random, 5, 50), level: ALL },
   };
 }
 
-/** A seed in four has nothing worse than changes of the ring: then all that goes wrong is theirs. */
+/**
+ * Adds ring changes to a plan. One seed in four drops the plan's other faults, so that its violations are due
+ * to the changes.
+ */
 function withRingChanges(plan: Plan, random: SimRandom): Plan {
   const { faults } = plan.troubles!;
   const changes = [...RING_CHANGES.keys()].filter(() => random.chance(CHANGE_CHANCE));
@@ -332,7 +339,7 @@ function withRingChanges(plan: Plan, random: SimRandom): Plan {
   return {
     ...plan,
     troubles: { faults: [...usual, ...new Set([first, ...changes]), ...lost], everyMs },
-    // With two voters nothing is decided without one that is dead.
+    // Keep at least three voters: two cannot decide anything once one is dead.
     ringChanges: {
       leastMembers: Math.max(LEAST_VOTERS, Math.min(plan.nodes, plan.settings?.replicas ?? 0)),
       racks,
@@ -352,9 +359,10 @@ function withSteps(plan: Plan, random: SimRandom): Plan {
     ...plan,
     troubles: { faults: [...faults, ...more], everyMs: Math.min(everyMs, 4000) },
     clients: alone ? 0 : plan.clients,
-    // Where all else is linearizable, so is this: then nothing is confirmed by fewer than a majority.
+    // Without plain clients, collections use only `SERIAL` too, so that every write is confirmed by a
+    // majority.
     collections: { ...plan.collections!, levels: alone ? [SERIAL] : [...plan.collections!.levels, SERIAL] },
-    // A flush voids whatever is there, by the clock.
+    // No flushes: they remove keys by timestamp, outside the recorded histories.
     mix: { ...plan.mix, flush: 0 },
     serial: {
       clients: 2 + random.below(6),
@@ -436,14 +444,14 @@ function chooseMix(random: SimRandom): Mix {
   const mix: Record<string, number> = {};
   for (const [kind, weight] of Object.entries({ ...USUAL_MIX, expiring: 10 }))
     if (kind === 'get' || random.chance(0.8)) mix[kind] = weight * random.between(0.2, 1.5);
-  // Each is one key more for ever.
+  // Make `once` writes rarer, because each adds a key permanently.
   if (mix['once'] !== undefined) mix['once'] /= 5;
   if (random.chance(0.3)) mix['scan'] = 0.5;
   if (random.chance(0.2)) mix['flush'] = 0.05;
   return mix;
 }
 
-/** As likely between 10 and 20 as between 100 and 200. */
+/** Returns a log-uniform random number: 10 to 20 is as likely as 100 to 200. */
 function between(random: SimRandom, from: number, to: number): number {
   return from * (to / from) ** random.next();
 }

@@ -4,8 +4,8 @@ import type { RunOptions } from '../run-seed.js';
 
 const WORKER = fileURLToPath(new URL('./worker.js', import.meta.url));
 /**
- * Each processor has a process, so threads of the garbage collector only cost time. Most objects of a run die
- * young.
+ * V8 flags for the workers. Each CPU already runs a worker, so extra garbage collector threads only cost
+ * time. The young generation is large because most objects are short-lived.
  */
 export const V8_FLAGS = ['--single-threaded-gc', '--min-semi-space-size=64', '--max-semi-space-size=64'];
 
@@ -13,8 +13,8 @@ export const V8_FLAGS = ['--single-threaded-gc', '--min-semi-space-size=64', '--
 export type Job = RunOptions | { readonly mutant: string; readonly mostSeeds: number };
 
 /**
- * Has them all done by so many processes; `visit` hears of each as it ends, with undefined where the process
- * has died of it. False from it: no more.
+ * Runs the jobs in `workers` child processes. `visit` gets each job's result, or undefined if the process
+ * died during the job. If `visit` returns false, no further jobs start.
  */
 export function doAll<J extends Job, Result>(
   jobs: Iterator<J>,
@@ -29,7 +29,7 @@ export function doAll<J extends Job, Result>(
   return Promise.all(Array.from({ length: workers }, () => work(next, keep)));
 }
 
-/** One process after another, should one not survive a job. */
+/** Runs jobs one at a time in a child process, and starts a new process whenever one dies. */
 async function work<J extends Job, Result>(
   next: () => J | undefined,
   keep: (job: J, result: Result | undefined) => void,

@@ -1,6 +1,6 @@
 import type { SeedResult } from '../run-seed.js';
 
-/** Adds up what came of many seeds. */
+/** Accumulates the results of many seeds. */
 export class Summary {
   seeds = 0;
   failed = 0;
@@ -64,7 +64,7 @@ function sorted(map: ReadonlyMap<string, number>): string[][] {
   return [...map].sort((a, b) => b[1] - a[1]).map(([what, times]) => [what, String(Math.round(times))]);
 }
 
-/** Two columns under a title. */
+/** Formats rows as two aligned columns under a title. */
 export function table(title: string, rows: readonly (readonly string[])[]): string {
   const width = Math.max(title.length, ...rows.map(([what]) => what.length));
   return [title, ...rows.map(([what, value]) => `  ${what.padEnd(width)}  ${value.padStart(10)}`)].join('\n');

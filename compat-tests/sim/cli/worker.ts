@@ -2,7 +2,7 @@ import { hunt } from '../mutants/hunt.js';
 import { runSeed } from '../run-seed.js';
 import type { Job } from './pool.js';
 
-/** A process that does the jobs it is sent. */
+/** The worker process runs each job that its parent sends, and sends back the result. */
 process.on('message', async (job: Job) => {
   process.send!('mutant' in job ? hunt(job.mutant, job.mostSeeds) : await runSeed(job));
 });
