@@ -37,6 +37,12 @@ describe('searches for a pattern', () => {
     expect(lua(`${text}return text:find('a+$')`)).toBe(':1\r\n');
   });
 
+  it('end in time when the same script runs again', () => {
+    const lua = luaOf(30);
+    const script = `for word in ('${'a'.repeat(400)}'):gmatch('a*a*a*b') do return word end`;
+    for (let i = 0; i < 3; i++) expect(() => lua(script)).toThrow(ScriptTimeout);
+  });
+
   it('keep their errors', () => {
     const lua = luaOf(1000);
     expect(lua("return ('x'):rep(5000):find('[a*a*a*')")).toMatch(/malformed pattern \(missing '\]'\)/);

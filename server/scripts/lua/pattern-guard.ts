@@ -1,3 +1,4 @@
+import zlib from 'node:zlib';
 import { PatternSteps } from './pattern-steps.js';
 import { type LuaState, LuaType, type Pointer } from './state.js';
 
@@ -23,8 +24,8 @@ type Search = (typeof SEARCHES)[number];
  */
 export class PatternGuard {
   /**
-   * The addresses and lengths of the text and pattern of the last simulated `gmatch`. A simulation covers the
-   * whole text, so it is not repeated for a script that keeps asking for only the first match.
+   * The text's address and length, and the pattern's checksum, of the last simulated `gmatch`. A simulation
+   * covers the whole text, so it is not repeated for a script that keeps asking for only the first match.
    */
   private seen = '';
 
@@ -69,7 +70,8 @@ export class PatternGuard {
     const start = isSingle ? startOf(this.number(L, 3) ?? 1, text.length) : 0;
     if (search === 'find' && (isPlain || this.state.api.lua_toboolean(L, 4) !== 0))
       return new PatternSteps(text, pattern, this.state.look).runPlain(start);
-    if (search === 'gmatch' && this.isSeen(text, pattern)) return;
+    const name = search === 'gmatch' ? `${text.byteOffset} ${text.length} ${zlib.crc32(pattern)}` : undefined;
+    if (name === this.seen) return;
     // In Lua 5.1 a pattern ends at its first NUL byte.
     const zero = pattern.indexOf(0);
     const steps = new PatternSteps(text, zero < 0 ? pattern : pattern.subarray(0, zero), this.state.look);
@@ -77,18 +79,13 @@ export class PatternGuard {
       ? 1
       : ((search === 'gsub' ? this.number(L, 4) : undefined) ?? Number.POSITIVE_INFINITY);
     steps.run(start, matches, search !== 'gmatch');
+    // Remember the search only once it has ended in time.
+    this.seen = name ?? this.seen;
   }
 
   private number(L: Pointer, index: number): number | undefined {
     const { api } = this.state;
     return api.lua_isnumber(L, index) === 0 ? undefined : api.luaL_checkinteger(L, index);
-  }
-
-  private isSeen(text: Uint8Array, pattern: Uint8Array): boolean {
-    const seen = `${text.byteOffset} ${text.length} ${pattern.byteOffset} ${pattern.length}`;
-    if (seen === this.seen) return true;
-    this.seen = seen;
-    return false;
   }
 }
 
