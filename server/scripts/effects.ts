@@ -12,6 +12,7 @@ export function effectOf(name: string, argv: readonly string[], reply: string): 
   if (name === 'spop') return ['srem', argv[1], ...bulksOf(reply)];
   if (name !== 'xadd') return UNREPEATABLE.test(name) ? null : argv;
   const at = placeOfId(argv);
+  if (at === undefined) return null;
   return argv.map((text, i) => (i === at ? bulksOf(reply)[0] : text));
 }
 
@@ -29,11 +30,15 @@ export function bulksOf(reply: string): string[] {
   return bulks;
 }
 
-/** Returns the index of XADD's id argument, which follows the options. */
-function placeOfId(argv: readonly string[]): number {
+/**
+ * Returns the index of XADD's id argument, which follows the options. Returns undefined with IDMP or
+ * IDMPAUTO, which allow no explicit id.
+ */
+function placeOfId(argv: readonly string[]): number | undefined {
   let at = 2;
   while (!/^[\d*]/.test(argv[at])) {
     const option = argv[at++].toLowerCase();
+    if (option === 'idmp' || option === 'idmpauto') return undefined;
     if (argv[at] === '~' || argv[at] === '=') at++;
     if (option === 'maxlen' || option === 'minid' || option === 'limit') at++;
   }

@@ -146,10 +146,11 @@ export class OptimisticRun extends DryRun {
     const reply = super.runCommand(command, resp);
     this.notices = null;
     if (this.operation.draftWrites === draftWrites) return reply;
-    const argv = effectOf(command.row.spec.name, command.argv, asText(reply));
+    const { name } = command.row.spec;
+    const argv = effectOf(name, command.argv, asText(reply));
     if (argv === null)
       throw new RunAborted(
-        `ERR the script was aborted, because only short scripts may write with '${command.row.spec.name}': make it shorter, or send that command separately`,
+        `ERR the script was aborted, because only short scripts may write with '${name === 'xadd' ? 'xadd idmp' : name}': make it shorter, or send that command separately`,
       );
     this.addEffect([...argv], command.db);
     return reply;
