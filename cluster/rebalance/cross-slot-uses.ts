@@ -22,9 +22,9 @@ export interface CrossSlotUsesWorld {
 }
 
 /**
- * Records the commands in an unsharded cluster that used keys of several slots, which a sharded cluster would
- * refuse. Each node stores the uses that any member reports, so a record outlives the node that made it.
- * Sharding the cluster clears the records.
+ * Records up to `MOST_USES` distinct cases in which a command in an unsharded cluster used keys of several
+ * slots, which a sharded cluster would refuse. Each node also stores the cases that other members report, so
+ * a record outlives the node that made it. Sharding the cluster clears the records.
  */
 export class CrossSlotUses {
   all: readonly CrossSlotUse[];

@@ -63,9 +63,10 @@ export interface RegroupingWorld {
 /**
  * This node's work while the cluster is being sharded or unsharded. README.md explains the protocol.
  *
- * A node that is done in the `joint` phase has no client command running and starts none. A node that is done
- * in the `sealed` phase has no proposal on disk and accepts none. A key therefore moves to another register
- * only while neither register has an undecided proposal.
+ * A node that is done in the `joint` phase runs no client command with keys, and makes new ones wait.
+ * Commands without keys continue. A node that is done in the `sealed` phase has no proposal on disk and
+ * accepts none. A key therefore moves to another register only while neither register has an undecided
+ * proposal.
  */
 export class Regrouping implements MigrationTask {
   readonly left = 0;

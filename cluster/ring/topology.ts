@@ -211,9 +211,9 @@ export class Topology {
   }
 
   /**
-   * Whether the cluster is unsharded and has several members. Writes at a majority then go through its single
-   * register, as steps (`rpc/steps.ts`). This holds even with one replica, for the sake of a joining node's
-   * clients.
+   * Whether the cluster is unsharded and has several members. Writes that need at least a majority then go
+   * through its single consensus register as steps: requests that can be resent and are still applied only
+   * once (`rpc/steps.ts`). This holds even with one replica, for the clients of a joining node.
    */
   get hasSteps(): boolean {
     return this.unsharded && !this.alone;

@@ -66,8 +66,9 @@ interface Copy extends Entry {
 }
 
 /**
- * Reads the members' views in row order, and merges their records of each key. If one source fails, reading
- * continues at the same key from another.
+ * Reads a snapshot's keys in row order from the members' views (their rows at the snapshot's moment). Of the
+ * views that agree on a slot, only one is read. Views that differ are all read, and their records of each key
+ * are merged. If a view fails, reading continues at the same key from an equal one, if there is one.
  */
 export class KeyReader {
   /** The key of the first row that has not been fetched yet. */

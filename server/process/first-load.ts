@@ -111,7 +111,8 @@ export class FirstLoad {
   private async objection(): Promise<string | undefined> {
     const { server, node } = this.host;
     const { origin } = server;
-    // `Origin.formed` adds every founding member that has files to `loaders`.
+    // This node has Redis data files (RDB or AOF) to load. `loaders` lists every founder of the cluster that
+    // has such files, so if this node is not listed, it is not a founder.
     if (!origin.fact.value.loaders.includes(node.id)) return 'this node is joining an existing cluster';
     // Compare with every peer first. After that no member serves clients, and all founders with files are
     // known.

@@ -146,8 +146,8 @@ export interface Call {
   edit(key: string, type: CollectionType, edits: readonly Edit[], kept?: readonly string[]): void;
   /**
    * Writes the rest of a reply with `count` of these elements. Each iteration of `slices` writes one slice.
-   * For a long plain read the slices run later, as the client reads, so they may use nothing of the call
-   * except `reply`.
+   * For a long read of one key that is not linearizable, the slices may run later, as the client reads. So
+   * they must use nothing of the call except `reply`.
    */
   replyInSlices(elements: Elements, count: number, slices: Iterator<void>): void;
   /**

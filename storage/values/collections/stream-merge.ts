@@ -131,8 +131,9 @@ class StreamMerge {
   }
 
   /**
-   * Marks as missed the entries that the group has passed but that no side has delivered. Returns their
-   * number.
+   * Finds the entries up to the consumer group's merged `lastId` that none of the concurrent versions of the
+   * stream has delivered or skipped, and marks them as missed, so that the group delivers them next. Removes
+   * marks that no longer apply. Returns the number of missed entries.
    */
   private markMissed(group: string, holders: readonly Holder[], lastId: string): number {
     const prefix = ofGroup(MISSED, group);
