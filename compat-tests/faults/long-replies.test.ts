@@ -7,8 +7,8 @@ import { encode } from '../harness/connection.js';
 import { RingCluster, type RingNode } from '../harness/servers.js';
 
 const MB = 1024 * 1024;
-/** Longer than a client may read nothing. */
-const SLOW_MS = 13_000;
+/** Longer than the kernel takes to show the progress of a slow reader. */
+const SLOW_MS = 20_000;
 
 let ring: RingCluster;
 let node: RingNode;
@@ -35,7 +35,7 @@ function ask(key: string, count: number): Socket {
   return socket;
 }
 
-it('clients that never read long strings are closed, and cost no more than their limit', async () => {
+it('clients that never read long strings are closed after a minute, and cost no more than their limit', async () => {
   const admin = await node.connect();
   onTestFinished(() => admin.close());
   const before = residentBytes();
@@ -47,7 +47,7 @@ it('clients that never read long strings are closed, and cost no more than their
   }
   expect(most - before).toBeLessThan(80 * MB);
   await Promise.all(deaf.map((socket) => once(socket.resume(), 'close')));
-});
+}, 120_000);
 
 it('clients that read slowly get long strings beyond their limit', async () => {
   const read = async (socket: Socket, bytes: number): Promise<boolean> => {
@@ -56,8 +56,8 @@ it('clients that read slowly get long strings beyond their limit', async () => {
     for await (const chunk of socket) {
       got += chunk.length;
       if (got >= bytes) return true;
-      // This makes 500 KB a second.
-      if (Date.now() < slowUntil) await pause(chunk.length / 500);
+      // This makes 60 KB a second.
+      if (Date.now() < slowUntil) await pause(chunk.length / 60);
     }
     return false;
   };

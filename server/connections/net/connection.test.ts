@@ -190,19 +190,19 @@ describe('a long reply that waits for its client', () => {
 
   it.each([[[20]], [[6, 6, 6]]])('counts against the limit once the client reads nothing: %j MB', (sizes) => {
     for (const size of sizes) answer(size * MB);
-    expect([isClosedAfter(9), isClosedAfter(1), stats.outputLimitCloses]).toEqual([false, true, 1]);
+    expect([isClosedAfter(59), isClosedAfter(1), stats.outputLimitCloses]).toEqual([false, true, 1]);
   });
 
   it('counts against the soft limit after its seconds', () => {
-    limit = { hard: 0, soft: 2 * MB, seconds: 30 };
+    limit = { hard: 0, soft: 2 * MB, seconds: 90 };
     answer(6 * MB);
-    expect([isClosedAfter(30), isClosedAfter(1)]).toEqual([false, true]);
+    expect([isClosedAfter(90), isClosedAfter(1)]).toEqual([false, true]);
   });
 
   it('may be of any length while the client reads', () => {
     answer(100 * MB);
     for (let i = 0; i < 10; i++) {
-      expect(isClosedAfter(8)).toBe(false);
+      expect(isClosedAfter(50)).toBe(false);
       handle.writeQueueSize -= 1000;
     }
   });
@@ -216,7 +216,7 @@ describe('a long reply that waits for its client', () => {
     answer(MB);
     for (let i = 0; i < 3; i++) answer(6 * MB, false);
     connection.take(Buffer.from('SET k b\r\n'));
-    expect([bench.values.join(''), isClosedAfter(10)]).toEqual(['aaaa', true]);
+    expect([bench.values.join(''), isClosedAfter(60)]).toEqual(['aaaa', true]);
   });
 });
 

@@ -2,9 +2,10 @@ import type { OutputLimit } from '../../settings/config/index.js';
 
 /**
  * The replies that a client has yet to get count against its limit once it has read nothing for this many
- * seconds. The kernel takes more only after about a megabyte, so a slow reader seems to pause.
+ * seconds. The kernel takes more only after about a megabyte, so a slow reader seems to pause: one at 20 KB a
+ * second for nearly this long.
  */
-const DEAF_SECONDS = 10;
+const DEAF_SECONDS = 60;
 
 /**
  * Whether a client exceeds its limit, if it has read nothing for `silentSeconds` and is owed `bytes`. Most of
