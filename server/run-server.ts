@@ -4,7 +4,7 @@ import type { Logger } from 'pino';
 import { listenAddresses } from '../cluster/transport/index.js';
 import { redisFilesNote } from '../storage/folder/index.js';
 import { makeLogger } from './monitoring/observe/index.js';
-import { EXIT_FAILED, EXIT_SETTINGS, keepHeapSmall } from './process/index.js';
+import { EXIT_FAILED, EXIT_SETTINGS, keepHeapSmall, mallocNote } from './process/index.js';
 import { type RunningServer, startServer } from './ringkv.js';
 import {
   heapGrowthWithin,
@@ -30,6 +30,8 @@ export async function runServer(
   if (growth !== undefined) keepHeapSmall(growth);
   const log = makeLogger(values);
   for (const note of settings.notes) log.warn(note);
+  const ofMalloc = mallocNote();
+  if (ofMalloc !== undefined) log.warn(ofMalloc);
   // Redis would load what lies in the folder in which it is started.
   const unloaded =
     settings.isDefault('dir') && settings.isDefault('load-from') && !existsSync(values.dir)

@@ -13,6 +13,7 @@ import {
   readConfigFile,
 } from '../settings/config/index.js';
 import { EXIT_FAILED, EXIT_SETTINGS } from './exit-codes.js';
+import { lackingMallocVariables } from './malloc.js';
 
 export interface ClusterOptions {
   readonly nodes: number;
@@ -125,7 +126,7 @@ function clusterSecret(dir: string): string {
  * Settings go by the environment: a secret on the command line could be read by every user of the machine.
  */
 function startNode(name: string, settings: Record<string, string>): ChildProcess {
-  const env = { ...process.env };
+  const env = { ...process.env, ...lackingMallocVariables() };
   for (const [key, value] of Object.entries(settings)) env[envName(key)] = value;
   const main = fileURLToPath(new URL('../main.js', import.meta.url));
   const child = spawn(process.execPath, [main, 'server'], { env, stdio: ['ignore', 'pipe', 'pipe'] });

@@ -1,6 +1,7 @@
 // The settings: their table, their values in a running node, config files and users.
 
 export { BROKEN_PROMISES } from './broken-promises.js';
+export { cgroupLimit } from './cgroup-limit.js';
 export { readConfigFile, STANDARD_INPUT } from './config-file.js';
 export { hasTcpPort, quorumsOf } from './conflicts.js';
 export { type EventClass, parseClasses } from './event-classes.js';

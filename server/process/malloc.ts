@@ -1,0 +1,47 @@
+// By default glibc keeps the freed buffers of long values, up to 200 MB of them. Only the environment in
+// which a process starts can change that.
+
+import { cgroupLimit } from '../settings/config/index.js';
+
+const VARIABLES = { MALLOC_MMAP_THRESHOLD_: '262144', MALLOC_TRIM_THRESHOLD_: '4194304' };
+/** Under a higher cap there is room for what glibc keeps. */
+const TIGHT_BYTES = 2 ** 31;
+/** Prevents an endless loop, because glibc removes its variables if the program has capabilities. */
+const RESTARTED = '_RINGKV_RESTARTED';
+
+/** The part of `process` that a restart uses. Node.js has `execve` from 22.15 on. */
+export interface Program {
+  readonly execPath: string;
+  readonly execArgv: readonly string[];
+  readonly argv: readonly string[];
+  readonly env: NodeJS.ProcessEnv;
+  readonly channel?: unknown;
+  execve?(file: string, args: string[], env: NodeJS.ProcessEnv): void;
+}
+
+/** The variables that a node's environment lacks under a tight cap. An operator's own choice is kept. */
+export function lackingMallocVariables(env = process.env, capBytes = cgroupLimit()): Record<string, string> {
+  const isChosen = Object.keys(VARIABLES).some((name) => name in env);
+  return isChosen || capBytes >= TIGHT_BYTES ? {} : VARIABLES;
+}
+
+/**
+ * Replaces this process with the same program, under the same process id, if it lacks the variables. Call
+ * this before any input is read. Does nothing if that would close an inherited channel or file.
+ */
+export function restartWithMallocVariables(program: Program = process, capBytes = cgroupLimit()): void {
+  const { execPath, execArgv, argv, env } = program;
+  const lacking = lackingMallocVariables(env, capBytes);
+  if (Object.keys(lacking).length === 0 || RESTARTED in env) return;
+  const namesOpenFile = [...argv, ...Object.values(env)].some((text) => /\/fd\/\d/.test(text ?? ''));
+  if (program.channel !== undefined || namesOpenFile) return;
+  const args = [execPath, ...execArgv, ...argv.slice(1)];
+  program.execve?.(execPath, args, { ...env, ...lacking, [RESTARTED]: 'yes' });
+}
+
+/** A warning for the log if this process still lacks the variables. */
+export function mallocNote(env = process.env, capBytes = cgroupLimit()): string | undefined {
+  const lacking = Object.entries(lackingMallocVariables(env, capBytes)).map((pair) => pair.join('='));
+  if (lacking.length === 0) return undefined;
+  return `this node may exceed its memory cap after long values, because glibc keeps their freed buffers: start it with ${lacking.join(' and ')} in its environment`;
+}
