@@ -151,7 +151,7 @@ it('the log names the open twins of renamed and denied commands', async () => {
   const node = await startNode({ config: fileWith('rename-command SYNC ""', ...users) });
   expect(node.process.output.match(/\w+ is (renamed|denied)[^:]*/g)).toEqual([
     'SYNC is renamed or disabled, but clients can still do the same with KV.BACKUP',
-    'SHUTDOWN is denied to app, but they can still do the same with KV.LEAVE',
+    'SHUTDOWN is denied to app, but they can still do the same, or more, with KV.LEAVE',
   ]);
 });
 

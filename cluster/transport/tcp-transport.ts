@@ -26,6 +26,7 @@ export const BOOT_BYTES = 8;
 const MAX_REASON = 1024;
 /** The reason for closing a redundant second connection to a node. This is normal, so it is not logged. */
 const DUPLICATE = 'there is another connection';
+const REPLACED = 'replaced by a new connection';
 
 export interface TcpTransportOptions {
   readonly nodeId: NodeIdHex;
@@ -383,7 +384,7 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
       }
       this.sendWish(link);
     }
-    current?.close('replaced by a new connection');
+    current?.close(REPLACED);
     this.raise(link);
   }
 
@@ -436,7 +437,9 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
     this.limitedLog.warn(
       'down',
       { node: link.nodeId, address: link.remote, reason },
-      'lost the connection to a node; it is restored automatically once that node is reachable',
+      reason === REPLACED
+        ? 'a node has reconnected, after a restart or the loss of its connection; no action is needed unless this repeats'
+        : 'lost the connection to a node; it is restored automatically once that node is reachable',
     );
     const stoodFor = this.clock.elapsed() - link.upSince;
     this.dialler.onNodeDown(link, stoodFor >= this.limits.backoffMaxMs);

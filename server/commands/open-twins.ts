@@ -41,7 +41,7 @@ export function openTwins(table: CommandTable, users: Iterable<User>): string[] 
         .filter((user) => !mayRun(user, command) && mayRun(user, twin))
         .map(({ name }) => name);
       if (names.length === 0) return [];
-      return `${closed} is denied to ${names.join(', ')}, but they can still do the same with ${open}: to prevent that, add the ACL rule -${open.toLowerCase()} to these users`;
+      return `${closed} is denied to ${names.join(', ')}, but they can still do the same, or more, with ${open}: to prevent that, add the ACL rule -${open.toLowerCase()} to these users`;
     }),
   );
 }

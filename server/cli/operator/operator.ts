@@ -85,7 +85,7 @@ export function setReplicas(options: OperatorOptions, count: string): Promise<vo
   return change(options, () => ({
     command: ['KV.REPLICAS', count],
     title: `replicas is ${replicas}`,
-    effect: ({ members }) => toleranceText(replicas, members.length),
+    effect: ({ members }) => `once this is done: ${toleranceText(replicas, members.length)}`,
     holds: (view) => view.replicas === replicas,
     // The ring may not become stable in between: a node that was waiting for this change starts joining at
     // once.

@@ -239,7 +239,7 @@ const tooFew: Rule = (facts) => {
       : `There are ${members.length} nodes for ${replicas} copies of each key`,
     text: alone
       ? `If its machine is lost, so is the data. To keep ${replicas} copies of each key, run a cluster of ${replicas} nodes.`
-      : 'Each key has fewer copies than it should. Add nodes.',
+      : 'Each key has fewer copies than it should. Add nodes, with the same settings and cluster-secret as the others.',
     commands: alone ? [] : [`ringkv server --host NEW_HOST --dir NEW_FOLDER --seeds ${seeds(facts)}`],
   };
 };

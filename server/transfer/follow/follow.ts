@@ -106,7 +106,9 @@ export class Follow {
       );
     if (error instanceof NewCopyNeeded) {
       this.mustCopy = true;
-      say(`${error.message}; a new full copy is needed, which the importer attempts by itself`);
+      say(
+        `${error.message}; a new full copy is needed, which the importer attempts by itself: it empties the target first`,
+      );
     } else if (passes(error) || error instanceof MarkMoved) say(`${error.message}; trying again`);
     else throw error;
   }
@@ -132,7 +134,9 @@ export class Follow {
         say('resuming the import where it stopped');
         return attempt.follow(saved);
       }
-      say(`${why}; a new full copy is needed, which the importer attempts by itself`);
+      say(
+        `${why}; a new full copy is needed, which the importer attempts by itself: it empties the target first`,
+      );
     }
     await this.mayReplace(status, target);
     await attempt.receiveCopies(target);
