@@ -12,6 +12,8 @@ const names = (count: number, prefix: string): string[] =>
 describe.each([1, 3])('%i nodes with memory-limit 384mb', (count) => {
   let ring: RingCluster;
   let client: RespConnection;
+  /** 32 of these values are more than a script may hold. */
+  const value = count === 1 ? MB : MB.slice(0, 5e5);
   beforeAll(async () => {
     ring = await RingCluster.start(count, { 'memory-limit': '384mb', sharding: 'no' });
     client = await ring.nodes[count - 1].connect();
@@ -79,10 +81,57 @@ describe.each([1, 3])('%i nodes with memory-limit 384mb', (count) => {
     ["local t = {} for i = 1, 60 do t[i] = ('x'):rep(1e6) .. i end", 'leaves 44040192 bytes for Lua'],
     ['local t = {} for i = 1, 40 do t[i] = ARGV[1] end return t', 'memory-limit allows 29826161 bytes'],
     ["local s = ARGV[1]:sub(-1e5) for i = 1, 320 do redis.call('set', 'w' .. i, s) end", LIMIT],
+    ["for i = 1, 40 do redis.call('rpush', 'w1', ARGV[1]) end", LIMIT],
+    ["for i = 1, 40 do redis.call('append', 'w1', ARGV[1]) end", LIMIT],
+    ["for i = 1, 100 do redis.call('publish', 'news', ARGV[1]) end", LIMIT],
   ])('end a script that needs too much, and apply nothing of it: %s', SLOW, async (body, why) => {
     const script = `redis.call('incr', 'half') ${body}`;
     expect(await client.command('EVAL', script, '0', MB)).toContain(why);
     expect(await client.command('EXISTS', 'half', 'w1')).toBe(':0\r\n');
+  });
+
+  it.each([
+    "call('set', 'k', v)",
+    "call('setnx', 'k', v)",
+    "call('hset', 'k', 'f', v)",
+    "call('rpush', 'k', v) call('lpop', 'k')",
+    "call('sadd', 'k', v) call('srem', 'k', v)",
+    "call('set', 'k' .. i, v) call('del', 'k' .. i)",
+    "call('set', 'k' .. i, v) call('rename', 'k' .. i, 'k')",
+    "call('del', 'k') call('append', 'k', v)",
+  ])('run a script that writes much, but holds little: %s', SLOW, async (round) => {
+    const script = `local call, v = redis.call, ARGV[1] for i = 1, 32 do ${round} end return 1`;
+    expect(await client.command('EVAL', script, '0', value)).toBe(':1\r\n');
+    await client.command('DEL', 'k');
+  });
+
+  it('count what the scripts of a transaction hold together', SLOW, async () => {
+    const fill = (prefix: string): string[] => [
+      'EVAL',
+      `local v = ('x'):rep(1e5) for i = 1, ${count === 1 ? 200 : 100} do redis.call('set', '${prefix}' .. i, v) end`,
+      '0',
+    ];
+    const exec = async (...commands: string[][]) =>
+      (await client.pipeline([['MULTI'], ...commands, ['EXEC']])).at(-1);
+    expect(await exec(fill('x'), fill('y'))).toContain(LIMIT);
+    expect(await exec(fill('x'), fill('x'))).toBe('*2\r\n$-1\r\n$-1\r\n');
+  });
+
+  it.runIf(count === 1)('count only the new elements of a stored collection', SLOW, async () => {
+    for (const field of names(32, 'f')) await client.command('HSET', 'stored', field, MB);
+    const script = "for i = 1, 32 do redis.call('hset', 'stored', 'f0', ARGV[1]) end return 1";
+    expect(await client.command('EVAL', script, '0', value)).toBe(':1\r\n');
+    await client.command('DEL', 'stored');
+  });
+
+  it.runIf(count === 1)('let a long script keep more write commands than Lua has memory', SLOW, async () => {
+    const script = "for i = 1, 50 do redis.call('set', 'k', ARGV[1]) end return 1";
+    const [, reply] = await client.pipeline([
+      ['CONFIG', 'SET', 'busy-reply-threshold', '1'],
+      ['EVAL', script, '0', MB],
+      ['CONFIG', 'SET', 'busy-reply-threshold', '5000'],
+    ]);
+    expect(reply).toBe(':1\r\n');
   });
 
   it('serve clients that send large transactions and KEYS at once', SLOW, async () => {

@@ -134,6 +134,17 @@ export abstract class AtomicRun implements Request, Whole {
     return this.endFrame(frame);
   }
 
+  /** Counts a script's write command. Throws a `Refusal` if the written values no longer fit into memory. */
+  scriptWrote(argv: readonly string[]): void {
+    this.workingSet.scriptValues?.wrote(argv, this.operation!);
+  }
+
+  /** Adds a script's PUBLISH to `publishes`. Throws a `Refusal` if the messages no longer fit into memory. */
+  deferPublish(command: QueuedCommand): void {
+    this.publishes.push({ ...command, behind: this.notices?.length ?? 0 });
+    this.workingSet.scriptValues?.deferred(command.argv[2], this.operation!);
+  }
+
   /** Starts a command without keys. Its reply may come later. */
   startCall(command: QueuedCommand, resp = this.input.settings.resp, owner = NO_OWNER): CommandCall {
     const call = this.newCall(command, owner);

@@ -8,6 +8,7 @@ import { Refusal } from '../../connections/resp/index.js';
 import { commandBytes } from '../../settings/config/index.js';
 import { hasPeers, quoted, type ServerContext } from '../call/index.js';
 import { ahead, type Edit, type Meter, memoryOfAll } from '../table/index.js';
+import { ScriptValues } from './scripts/script-values.js';
 import { hasOlderPeers, valuesRefusal } from './step-memory.js';
 
 /** Up to this many bytes need no check, because `max-command-memory` cannot be set lower. */
@@ -34,7 +35,7 @@ export class WorkingSet {
   private read = 0;
   private written = 0;
   private replyBytes = 0;
-  private scriptBytes = 0;
+  private ofScripts: ScriptValues | undefined;
   /** The bytes written so far, by database and key. */
   private writtenByKey: Map<string, number>[] | undefined;
 
@@ -52,7 +53,7 @@ export class WorkingSet {
     this.read = 0;
     this.written = 0;
     this.replyBytes = 0;
-    this.scriptBytes = 0;
+    this.ofScripts = undefined;
     this.writtenByKey = undefined;
   }
 
@@ -73,13 +74,10 @@ export class WorkingSet {
     this.expectValues(this.replyBytes);
   }
 
-  /**
-   * Counts the values in a script's write command. They are not part of the request, so its size did not show
-   * them. Throws a `Refusal` if they exceed what `memory-limit` allows.
-   */
-  scriptWrote(argv: readonly string[]): void {
-    for (let i = 2; i < argv.length; i++) this.scriptBytes += argv[i].length;
-    this.expectValues(this.scriptBytes);
+  /** The count of the values that scripts have written, or undefined if the limits are off. */
+  get scriptValues(): ScriptValues | undefined {
+    if (this.refuses) this.ofScripts ??= new ScriptValues(this.server);
+    return this.ofScripts;
   }
 
   private expectValues(bytes: number): void {

@@ -100,6 +100,11 @@ describe('scripts in Lua', () => {
     expect(run(`${table} for i = 1, 20 do cjson.encode(t[i]) end return 5`)).toBe(':5\r\n');
   });
 
+  it('may encode many short values, whose overhead is not copied three times', () => {
+    const run = engineOf(0, undefined, { bytes: 32 << 20, copiedBytes: 1e6 });
+    expect(run('local t = {} for i = 1, 3e4 do t[i] = 1 end return #cjson.encode(t)')).toBe(':60001\r\n');
+  });
+
   it('find nothing that another has left', () => {
     const run = engineOf();
     for (const change of ['x = 1', 'redis.x = 1', 'string.len = nil', "rawset(_G, 'x', 1)", 'ARGV = nil'])

@@ -104,9 +104,10 @@ const LONG_COPY_BYTES = 64 * 1024;
 
 /**
  * The bytes charged against `copiedBytes` for each value copied out of Lua, in addition to its text. They
- * cover the overhead of concatenated JavaScript strings.
+ * are a third of the overhead of concatenated JavaScript strings, because that limit allows for three copies,
+ * and only the text is copied.
  */
-const COPIED_VALUE_BYTES = 48;
+const COPIED_VALUE_BYTES = 32;
 
 /** The bounds on one interpreter's memory. */
 export interface LuaLimits {

@@ -13,6 +13,7 @@ export {
   heapGrowthWithin,
   heapRoomBytes,
   loadedStringBytes,
+  longScriptBytes,
   luaBytes,
   luaLimits,
   MOST_LUA_BYTES,

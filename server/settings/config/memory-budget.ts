@@ -99,6 +99,14 @@ export function luaBytes(values: Limit): number {
 }
 
 /**
+ * Returns the memory that a long script may always keep in keys and write commands. A single node has them in
+ * memory once. A cluster copies them to send them, so it allows less.
+ */
+export function longScriptBytes(values: Limit, isInCluster: boolean): number {
+  return isInCluster ? luaBytes(values) : Math.min(MOST_LUA_BYTES, requestBytes(values));
+}
+
+/**
  * Returns a Lua interpreter's memory limit, and the limit for data copied out of it, which is held in memory
  * three times.
  */

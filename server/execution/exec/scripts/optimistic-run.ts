@@ -11,7 +11,7 @@ import {
 import type { QueuedCommand, WatchedKey } from '../../../connections/client/index.js';
 import type { ReplyBytes } from '../../../connections/resp/index.js';
 import { effectOf, JoinedCommands, ScriptNeeds } from '../../../scripts/index.js';
-import { commandBytes, luaBytes, SMALL_STEP_KEYS } from '../../../settings/config/index.js';
+import { commandBytes, longScriptBytes, SMALL_STEP_KEYS } from '../../../settings/config/index.js';
 import { hasPeers } from '../../call/index.js';
 import type { KeyRef } from '../../table/index.js';
 import type { AtomicRun } from '../atomic-run.js';
@@ -168,12 +168,13 @@ export class OptimisticRun extends DryRun {
 
   /**
    * Counts memory that the run holds until it ends, and aborts the run if that exceeds the limit: a third of
-   * `max-command-memory`, but at least as much as Lua may take.
+   * `max-command-memory`, but at least `longScriptBytes`.
    */
   keep(texts: readonly string[], entryBytes = ENTRY_BYTES): void {
     this.bytes += texts.reduce((sum, { length }) => sum + length, entryBytes);
-    const { values } = this.executor.server.settings;
-    if (this.bytes > luaBytes(values) && this.bytes > commandBytes(values) / 3)
+    const { server } = this.executor;
+    const { values } = server.settings;
+    if (this.bytes > longScriptBytes(values, hasPeers(server)) && this.bytes > commandBytes(values) / 3)
       throw new RunAborted(
         'ERR the keys and writes of the script need more memory than max-command-memory allows: split the script, or raise that setting',
       );

@@ -185,7 +185,7 @@ class ScriptRun implements ScriptCalls {
     const reply = denial === null ? this.run(argv, row!) : `-${denialLine(denial, '')}\r\n`;
     if (row!.isWrite) {
       this.lacksMemory = false;
-      this.atomic.workingSet.scriptWrote(argv);
+      this.atomic.scriptWrote(argv);
     }
     this.whole.server.stats.scriptCallsRun++;
     this.trace.ran(row!, argv, this.db, reply);
@@ -251,7 +251,7 @@ class ScriptRun implements ScriptCalls {
    * Returns the current number of subscribers as the reply.
    */
   private publish(argv: readonly string[], row: CommandRow): string {
-    this.atomic.publishes.push({ argv, row, db: this.db, behind: this.atomic.notices?.length ?? 0 });
+    this.atomic.deferPublish({ argv, row, db: this.db });
     const kind = row.spec.name === 'publish' ? Kind.Channel : Kind.ShardChannel;
     let clients = 0;
     for (const listeners of this.whole.server.subscribers.cluster.everywhere())

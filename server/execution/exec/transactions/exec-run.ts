@@ -311,6 +311,7 @@ export class ExecRun extends AtomicRun implements Routable {
         else if (name === 'flushall') trial.flush(operation, physical);
         else if (name === 'flushdb') trial.flush(operation, [physical[command.db]]);
       }
+      this.workingSet.scriptValues?.measure(operation);
       trial.take(operation);
       return NO_REPLIES;
     });
