@@ -100,10 +100,10 @@ export function luaBytes(values: Limit): number {
 
 /**
  * Returns the memory that a long script may always keep in keys and write commands. A single node has them in
- * memory once. A cluster copies them to send them, so it allows less.
+ * memory once. A cluster holds about four copies while it applies them, so it allows less.
  */
 export function longScriptBytes(values: Limit, isInCluster: boolean): number {
-  return isInCluster ? luaBytes(values) : Math.min(MOST_LUA_BYTES, requestBytes(values));
+  return Math.min(MOST_LUA_BYTES, Math.floor(requestBytes(values) * (isInCluster ? 3 / 8 : 1)));
 }
 
 /**
