@@ -25,6 +25,7 @@ const NOT_CARRIED_OUT: Readonly<Record<string, readonly string[]>> = {
     'Prometheus',
     'What to watch',
     'Memory',
+    'Large requests',
   ],
   'other programs take the steps of Upgrading, Growing and Shrinking': [
     'Under a supervisor',
