@@ -126,6 +126,14 @@ it('runs only as many short reads as fit if every value is long, in the order in
   expect(running(reads)).toEqual([1, 2, 3, 4, 5, 6, 7, 9]);
 });
 
+it('leaves half of the places of short reads to clients that have no read under way', () => {
+  const pipeline = { admittedBytes: 0, pump: () => {}, wake: () => {} };
+  let started = 0;
+  for (; started < 120 && admission.admits(pipeline, 100, 1); started++) admission.began(pipeline, 100, 1);
+  expect(started).toBe(57);
+  expect(running(Array.from({ length: 60 }, () => new Read(1)))).toHaveLength(56);
+});
+
 it('runs reads of very many keys one at a time, and lets short reads pass', () => {
   const reads = [3000, 200, 3000, 1].map((keys) => new Read(keys));
   expect(running(reads)).toEqual([0, 3]);

@@ -63,7 +63,7 @@ export class Admission {
   private readonly listing = new Set<Applicant>();
   private readonly waitingToList = new Set<Applicant>();
   /** Short reads share as many keys as fit into memory even if every value is long. */
-  private readonly shortReads = new ReadTurns((keys) => keys < this.mostReadKeys);
+  private readonly shortReads: ReadTurns;
   /** A read of more keys than that may take all the memory of one request, so such reads run one by one. */
   private readonly longReads = new ReadTurns((keys) => keys === 0 && !this.readers.areFull);
   private readonly mostReadKeys: number;
@@ -91,6 +91,7 @@ export class Admission {
     private readonly readers: { readonly areFull: boolean } = { areFull: false },
   ) {
     this.mostReadKeys = unmeasuredKeys(limits);
+    this.shortReads = new ReadTurns((keys) => keys < this.mostReadKeys, this.mostReadKeys >> 1);
   }
 
   get isHolding(): boolean {
@@ -147,13 +148,13 @@ export class Admission {
   }
 
   began(session: Applicant, bytes: number, readKeys = 0): void {
-    this.turnsOf(readKeys)?.began(readKeys);
+    this.turnsOf(readKeys)?.began(session, readKeys);
     this.commands++;
     this.weigh(session, session.admittedBytes + bytes);
   }
 
   ended(session: Applicant, bytes: number, readKeys = 0): void {
-    this.turnsOf(readKeys)?.ended(readKeys);
+    this.turnsOf(readKeys)?.ended(session, readKeys);
     this.commands--;
     if (bytes >= OVERDRAWN * this.limits.maxPendingWriteBytes) this.endedLongBytes += bytes;
     this.weigh(session, session.admittedBytes - bytes);

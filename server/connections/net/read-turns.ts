@@ -12,32 +12,47 @@ export interface Starter {
  */
 export class ReadTurns {
   private keys = 0;
+  /** The keys in progress of each session that has any. */
+  private readonly keysOf = new Map<Starter, number>();
   /** The sessions that wait, in the order of their turns. */
   private readonly waiting = new Set<Starter>();
   private current: Starter | null = null;
 
-  constructor(private readonly hasRoom: (keysUnderWay: number) => boolean) {}
+  constructor(
+    private readonly hasRoom: (keysUnderWay: number) => boolean,
+    /**
+     * A session that has a read in progress starts no other while this many keys are in progress, not
+     * counting each session's first. Slow pipelined reads thus leave room for other clients.
+     */
+    private readonly mostFurtherKeys = Number.POSITIVE_INFINITY,
+  ) {}
 
   get isHolding(): boolean {
     return this.waiting.size > 0;
   }
 
   /**
-   * Whether the session may start a read. If not, it is queued. `hasWaited` means that its turn has come in
-   * another queue, so that it need not go to the end of this one.
+   * Whether the session may start a read. If not, it has to wait. `hasWaited` means that its turn has come
+   * in another queue, so that it need not go to the end of this one.
    */
   admits(session: Starter, hasWaited: boolean): boolean {
+    // Such a session needs no place in the queue, because it asks again when one of its reads ends.
+    if (this.keys - this.keysOf.size >= this.mostFurtherKeys && this.keysOf.has(session)) return false;
     const hasTurn = this.waiting.size === 0 || session === this.current || hasWaited;
     if (hasTurn && this.hasRoom(this.keys)) return true;
     this.waiting.add(session);
     return false;
   }
 
-  began(keys: number): void {
+  began(session: Starter, keys: number): void {
+    this.keysOf.set(session, (this.keysOf.get(session) ?? 0) + keys);
     this.keys += keys;
   }
 
-  ended(keys: number): void {
+  ended(session: Starter, keys: number): void {
+    const left = this.keysOf.get(session)! - keys;
+    if (left > 0) this.keysOf.set(session, left);
+    else this.keysOf.delete(session);
     this.keys -= keys;
   }
 
