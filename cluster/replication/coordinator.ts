@@ -9,6 +9,7 @@ import { FreshnessGates } from './freshness-gates.js';
 import type { Hints } from './hints.js';
 import { Holds } from './holds.js';
 import { ColdPages, type ColdPath } from './large/cold-pages.js';
+import { ReplyRoom } from './large/reply-room.js';
 import { awaitsSweep, SweepWaits } from './large/sweep-waits.js';
 import { Operation, type ReachKey, type Request } from './operation.js';
 import { hideDamaged, lostWhileWaiting, showDamaged } from './overwrite.js';
@@ -62,6 +63,7 @@ export class Coordinator extends Versioning {
   readonly flow: WriteFlow;
   readonly holds: Holds;
   readonly pause: WritePause;
+  readonly replyRoom: ReplyRoom;
   readonly reach: ReachKey;
   private readonly freshnessGates: FreshnessGates;
   private readonly sequencer: Sequencer;
@@ -112,6 +114,7 @@ export class Coordinator extends Versioning {
     this.sequencer = new Sequencer(clock, progress, (operation) => this.fetched(operation));
     this.coldPages = new ColdPages(store, clock);
     this.sweepWaits = new SweepWaits(context);
+    this.replyRoom = new ReplyRoom(store, clock, (operation) => this.beginWithRoom(operation));
     this.pause = new WritePause(clock, progress);
     this.reach = reachKey(store, topology, this.holds, () => this.registers!);
     this.freshnessGates = new FreshnessGates(
@@ -208,7 +211,9 @@ export class Coordinator extends Versioning {
   }
 
   /** Updates the counts of unfinished operations when one ends. */
-  ended({ isWrite, serial }: Request): void {
+  ended(operation: Operation): void {
+    const { isWrite, serial } = operation.request;
+    this.replyRoom.ended(operation);
     this.underWay--;
     if (isWrite || serial) this.writing--;
   }
@@ -220,6 +225,14 @@ export class Coordinator extends Versioning {
   private beginLate(operation: Operation): void {
     operation.request.now = this.clock.now();
     operation.deadline = this.elapsedMs() + this.options.requestTimeout();
+    this.fetched(operation);
+  }
+
+  /** Resumes an operation that waited for room for its reply. Its timeout starts again. */
+  private beginWithRoom(operation: Operation): void {
+    // A record from a quorum is as old as the request. By a later time, it could wrongly seem to have expired.
+    if (operation.places.every(({ entry }) => entry !== undefined)) operation.request.now = this.clock.now();
+    if (operation.deadline !== 0) operation.deadline = this.elapsedMs() + this.options.requestTimeout();
     this.fetched(operation);
   }
 
@@ -264,11 +277,12 @@ export class Coordinator extends Versioning {
     if (this.holds.current !== null && this.holds.delays(operation)) return;
     if (operation.isWrite && this.flow.waiters.delays(operation)) return this.setDeadline(operation);
     if (this.pause.isOn && this.isPaused(operation)) return;
-    if (this.sweepWaits.delays(operation, this)) return;
+    if (this.sweepWaits.delays(operation, this) || this.replyRoom.delays(operation)) return;
     if (hasDiskTrouble && operation.isWrite) recallUnwritten(this.store, operation);
     if (hasDiskTrouble && request.overwrites) showDamaged(operation);
     this.sequencer.ends(operation);
     request.run(operation);
+    this.replyRoom.ran(operation);
     if (hasDiskTrouble && request.overwrites) hideDamaged(operation);
     if (operation.wrote) {
       this.counters.writes++;
@@ -353,6 +367,7 @@ export class Coordinator extends Versioning {
     this.counters.timeouts += this.commitWaiters.expire(cutoff) + this.flow.waiters.expire(cutoff);
     this.flow.checkRoom();
     this.flow.waiters.wake();
+    this.replyRoom.letIn();
   }
 
   /** Called when group commit `seq` has been logged (`error` is null) or has failed. */

@@ -75,6 +75,14 @@ export interface Request extends Route {
    * (`large/cold-pages.ts`).
    */
   readonly elementNames?: readonly string[] | undefined;
+  /**
+   * True if the request may build a whole reply from a large value. It then waits for room
+   * (`large/reply-room.ts`), and also while `isAheadOfClient` says that its client has much left to read.
+   */
+  readonly mayBuildLongReply?: boolean;
+  readonly isAheadOfClient?: boolean;
+  /** After `run`, the memory that the request has taken for what it read from large values. */
+  readonly builtBytes?: number;
   /** For a client's plain write of one key, the queue that keeps the sender's writes to a slot in order. */
   readonly order?: WriteOrder | undefined;
   readonly readLevel: Level;
@@ -221,7 +229,7 @@ interface Owner {
   readonly reach: ReachKey;
   fetched(operation: Operation): void;
   hold(record: KeyRecord | null): () => void;
-  ended(request: Request): void;
+  ended(operation: Operation): void;
   replace(operation: Operation, index: number, next: KeyRecord): void;
 }
 
@@ -436,6 +444,6 @@ export class Operation implements LoadWaiter, ReadOwner {
 
   private leave(): void {
     if (this.releases !== null) for (const release of this.releases) release();
-    this.owner.ended(this.request);
+    this.owner.ended(this);
   }
 }

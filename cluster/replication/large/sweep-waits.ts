@@ -25,7 +25,7 @@ interface Sweep {
 interface Resumer {
   begin(request: Request): void;
   fetched(operation: Operation): void;
-  ended(request: Request): void;
+  ended(operation: Operation): void;
 }
 
 /** Whether the record is a hash with too many expired fields for a command to filter out in memory. */
@@ -107,7 +107,7 @@ export class SweepWaits {
     if (operation.isWrite) return coordinator.fetched(operation);
     // A read's fetched records would not show the sweeper's progress, so the read starts again.
     for (const { entry } of places) if (entry !== undefined) store.unpin(entry);
-    coordinator.ended(request);
+    coordinator.ended(operation);
     coordinator.begin(request);
   }
 }

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import {
   borrowingUnderFaults,
+  longPartsOfOutsider,
   ownWriteWhileRefilling,
   partReadWhileRefilling,
   readBehindOldCopy,
@@ -8,7 +9,9 @@ import {
   readsOfOutsider,
   readsWhileJoining,
   readsWhileRefilling,
+  repliesWithoutRoom,
   replyTooLongToForward,
+  wholeStringsInSteps,
 } from './distant-reads.js';
 
 it.each(['auto', 'yes'] as const)(
@@ -48,4 +51,16 @@ it('a reply that is too long to be forwarded is sent in slices by the node of it
 
 it('a borrowed value comes from another replica if one dies, and a full disk is named', () => {
   expect(borrowingUnderFaults(1)).toEqual([]);
+});
+
+it('a replica leaves a long part of a value to the node of the client', () => {
+  expect(longPartsOfOutsider(1)).toEqual([]);
+});
+
+it('whole replies from large values wait for room without an error, and other commands pass', () => {
+  expect(repliesWithoutRoom(1)).toEqual([]);
+});
+
+it('steps that reply with a long string run one at a time', () => {
+  expect(wholeStringsInSteps(1)).toEqual([]);
 });

@@ -1,4 +1,5 @@
 import { LONG_REPLY } from '../../../server/execution/exec/command-frame.js';
+import { FORWARDED_REPLY } from '../../../server/execution/exec/forwarded-read.js';
 import { TEXT_SLICE } from '../../../server/execution/table/index.js';
 import { PIECES } from '../../../storage/records/index.js';
 import { useTinyPages } from '../../../storage/records/tiny-pages.js';
@@ -38,6 +39,7 @@ function withTinyMessages<Result>(run: () => Result): Result {
   const bounds: readonly (readonly [object, object])[] = [
     [PIECES, { mostWholeBytes: 800 }],
     [CHUNKS, { bytes: 100, above: 200 }],
+    [FORWARDED_REPLY, { ...FORWARDED_REPLY }],
     [TEXT_SLICE, { bytes: 500 }],
     [LONG_REPLY, { elements: 10 }],
   ];
@@ -226,4 +228,64 @@ export function borrowingUnderFaults(seed: number): readonly string[] {
     const [reason] = scene.ask(outsider, `GET ${key}`).split(':');
     scene.expect('the error', reason, 'NOQUORUM this node could not copy the large value from a replica');
   });
+}
+
+/** A node that is no replica is asked for short and long parts of values. Only long ones need a copy. */
+export function longPartsOfOutsider(seed: number): readonly string[] {
+  return play(seed, { sharding: 'yes' }, (scene) => {
+    FORWARDED_REPLY.share = 0;
+    const items = Array(40).fill('x'.repeat(30_000)).join(' ');
+    const [outsider, tag] = scene.withOutsider();
+    const { counters } = outsider.instance!.node.coordinator;
+    scene.ask(scene.first, `SET {${tag}}s ${TEXT}`, `RPUSH {${tag}}l ${items}`);
+    for (const [line, due, reader] of [
+      [`GETRANGE {${tag}}s 0 9`, TEXT.slice(0, 10), 'a replica'],
+      [`BITPOS {${tag}}s 1`, '1', 'a replica'],
+      [`GETRANGE {${tag}}s 0 -1`, TEXT, 'the outsider'],
+      [`LRANGE {${tag}}l 0 -1`, `[${items}]`, 'the outsider'],
+    ]) {
+      const before = counters.quorumReads;
+      scene.expect(line, scene.ask(outsider, line), due);
+      scene.expect(
+        `the reader of ${line}`,
+        counters.quorumReads > before ? 'the outsider' : 'a replica',
+        reader,
+      );
+    }
+  });
+}
+
+/** Unread replies fill a node's memory for longer than the request timeout. */
+export function repliesWithoutRoom(seed: number): readonly string[] {
+  return play(seed, { sharding: 'yes' }, (scene) => {
+    const [node] = scene.world.replicasOf('k');
+    const { coordinator } = node.instance!.node;
+    scene.ask(node, `SET k ${TEXT}`, 'SET small 1');
+    let isFull = true;
+    coordinator.replyRoom.budget = { mostBytes: () => 0, isFull: () => isFull };
+    const write = scene.send(node, 'GETEX k', 'APPEND k !');
+    const read = scene.send(node, 'MGET k small');
+    scene.world.runFor(RECLAIMED_MS);
+    scene.expect('other commands', scene.ask(node, 'GET k', 'STRLEN k', 'INCR small'), `${TEXT} 2000 2`);
+    isFull = false;
+    scene.expect('the write', write(), `${TEXT} 2001`);
+    scene.expect('the read', read(), `[${TEXT} 1]`);
+  });
+}
+
+/** Several clients of an unsharded cluster read a long string in ways that go through the register. */
+export function wholeStringsInSteps(seed: number): readonly string[] {
+  const scene = new Scene(seed);
+  const { first, world } = scene;
+  const { coordinator } = first.instance!.node;
+  scene.ask(first, 'SETRANGE k 1100000 x');
+  const replies = ['MGET k none', 'GETEX k', 'MGET none k'].map((line) => scene.send(first, line));
+  let most = 0;
+  world.runUntil(() => {
+    most = Math.max(most, coordinator.writing);
+    return most > 0 && coordinator.writing === 0;
+  });
+  scene.expect('the most steps at once', `${most}`, '1');
+  for (const reply of replies) scene.expect('the reply is whole', `${reply().length > 1_100_000}`, 'true');
+  return scene.violations;
 }

@@ -2,9 +2,12 @@ import { isCollection } from '../../../storage/values/index.js';
 import { Errors } from '../../connections/resp/index.js';
 import {
   ALL_KEYS,
+  bulkInSlices,
+  type Call,
   type CommandSpec,
   ONE_KEY,
   replyWithSlice,
+  TEXT_SLICE,
   textIn,
   type Value,
 } from '../../execution/table/index.js';
@@ -16,6 +19,27 @@ import { ExpiryOption, expiryPlacesFrom } from './expiry.js';
  */
 function textOf(value: Value | undefined): string | undefined {
   return value === undefined || isCollection(value.type) ? undefined : value.payload;
+}
+
+/**
+ * Writes the rest of an MGET reply that has a string stored in chunks, in slices if possible. The other values
+ * stay in memory meanwhile, where no budget counts them, so they must be few.
+ */
+function replyWithLong(call: Call, values: readonly (Value | undefined)[]): void {
+  const { reply } = call;
+  let [onDisk, inMemory] = [0, reply.length];
+  for (const value of values) {
+    if (value?.chunks === undefined) inMemory += textOf(value)?.length ?? 0;
+    else onDisk += value.chunks.length;
+  }
+  function* slices(): Generator<void> {
+    for (const value of values) {
+      if (value?.chunks === undefined) reply.bulk(textOf(value));
+      else yield* bulkInSlices(call, value.chunks, 0, value.chunks.length);
+    }
+  }
+  if (inMemory <= TEXT_SLICE.bytes && call.replyLater?.(onDisk + inMemory, slices())) return;
+  for (const value of values) reply.bulk(textOf(value));
 }
 
 /** GET, GETEX, GETDEL, MGET, STRLEN. */
@@ -92,7 +116,12 @@ export const getCommands: readonly CommandSpec[] = [
     run(call) {
       const { argv, reply } = call;
       reply.array(argv.length - 1);
-      for (let i = 1; i < argv.length; i++) reply.bulk(textOf(call.readAny(argv[i])));
+      for (let i = 1; i < argv.length; i++) {
+        const value = call.readAny(argv[i]);
+        if (value?.chunks !== undefined)
+          return replyWithLong(call, [value, ...argv.slice(i + 1).map((key) => call.readAny(key))]);
+        reply.bulk(textOf(value));
+      }
     },
   },
   {

@@ -69,6 +69,10 @@ export class Listener implements SessionHost {
     const { settings, stats } = host.server;
     const waitingBytes = (): number => requestBytes(settings.values) * WAITING_SHARE;
     this.readers = new SlowReaders(waitingBytes);
+    node.coordinator.replyRoom.budget = {
+      mostBytes: waitingBytes,
+      isFull: () => this.readers.areBusy || this.hasReplyGarbage,
+    };
     this.admission = new Admission(
       settings.values,
       () => node.coordinator.underWay + node.forwardsUnderWay,
@@ -203,6 +207,7 @@ export class Listener implements SessionHost {
   private tick(elapsedMs: number): void {
     this.admission.tick(elapsedMs);
     this.collectAfterLongCommands();
+    this.collectAfterLongReplies();
     this.uploads.tick();
     this.readers.tick();
     this.closeStranded();
@@ -223,6 +228,24 @@ export class Listener implements SessionHost {
     if (most > AMPLE_BYTES || this.admission.endedLongBytes < most * GARBAGE_SHARE) return;
     this.admission.endedLongBytes = 0;
     this.host.collectGarbage?.();
+  }
+
+  /** Whether replies that were built whole have left so much garbage that the next one has to wait. */
+  private get hasReplyGarbage(): boolean {
+    const { endedBytes } = this.executor.coordinator.replyRoom;
+    if (endedBytes === 0) return false;
+    const most = requestBytes(this.host.server.settings.values);
+    return most <= AMPLE_BYTES && endedBytes >= most * GARBAGE_SHARE;
+  }
+
+  /** Forces a garbage collection once those replies have been read, so that it frees them too. */
+  private collectAfterLongReplies(): void {
+    if (!this.hasReplyGarbage || this.readers.areBusy) return;
+    this.host.collectGarbage?.();
+    // The collection begins only after this tick, and the next reply must not be built before it.
+    this.executor.defer(() => {
+      this.executor.coordinator.replyRoom.endedBytes = 0;
+    });
   }
 
   /**

@@ -47,8 +47,12 @@ export class LongReplies {
   /** Notes a finished call. If its reply is long, the pages of its value stay on disk until it is sent. */
   finished(call: CommandCall): void {
     const { restOfReply } = call;
-    if (restOfReply !== null) this.releases.set(call, this.executor.coordinator.hold(restOfReply.record));
-    else if (this.releases.size > 0) this.heldBytes += call.reply.length;
+    if (restOfReply !== null) {
+      const releases = restOfReply.records.map((record) => this.executor.coordinator.hold(record));
+      this.releases.set(call, () => {
+        for (const release of releases) release();
+      });
+    } else if (this.releases.size > 0) this.heldBytes += call.reply.length;
   }
 
   /** Notes that a whole reply of this length no longer waits. */

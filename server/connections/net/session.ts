@@ -153,6 +153,10 @@ export class Session implements CallOwner, Applicant {
     return this.alone?.admittedBytes === 0 || this.long?.isSending === true || this.isAheadOfClient;
   }
 
+  get isBehind(): boolean {
+    return !this.closed && (this.isAheadOfClient || this.full);
+  }
+
   get isPaused(): boolean {
     return this.waiting !== null && this.pauses(this.waiting);
   }
@@ -440,7 +444,9 @@ export class Session implements CallOwner, Applicant {
     if (!this.hasItsTurn(call)) return false;
     if (isListing(call) && call.refusal === null)
       return this.host.admission.admitsListing(this, mostListings(call.server));
-    return !usesKeys(call) || this.host.admission.admits(this, this.weights.of(call), this.weights.readKeys);
+    if (!usesKeys(call)) return true;
+    this.weights.noticeLongStrings(call, this.host.executor);
+    return this.host.admission.admits(this, this.weights.of(call), this.weights.readKeys);
   }
 
   private hasItsTurn(call: CommandCall): boolean {

@@ -49,3 +49,10 @@ it('beyond the budget all wait, until the client that does not read is closed', 
   tick(300, reads);
   expect([readers.areFull, first.isClosed, second.isClosed]).toEqual([false, true, false]);
 });
+
+it('is busy while one client reads a long reply, but not once that client has stopped reading', () => {
+  readers.note(first, 40 * MB, false);
+  expect([readers.areBusy, readers.areFull]).toEqual([true, false]);
+  tick(20);
+  expect(readers.areBusy).toBe(false);
+});

@@ -42,6 +42,17 @@ export class SlowReaders {
     return this.behind.size > 1 && this.bytes - this.largest >= this.maxBytes();
   }
 
+  /**
+   * Whether no further long reply should be built yet: the budget is used up, or clients that are still
+   * reading have half as much left to read. A client that has stopped reading cannot make this true alone.
+   */
+  get areBusy(): boolean {
+    if (this.behind.size === 0) return false;
+    let bytes = 0;
+    for (const backlog of this.behind.values()) if (backlog.ticks < PATIENCE_TICKS) bytes += backlog.bytes;
+    return bytes >= this.maxBytes() / 2 || this.areFull;
+  }
+
   /** Records that the client has `bytes` of unread replies. `hasRead` means that it has just read some. */
   note(reader: Reader, bytes: number, hasRead: boolean): void {
     if (bytes < BEHIND_BYTES) return this.end(reader);

@@ -1,5 +1,12 @@
+import { largeOf } from '../../../storage/records/index.js';
 import type { ServerContext } from '../../execution/call/index.js';
-import { type CommandCall, RequestMemory, takesAnySize } from '../../execution/exec/index.js';
+import {
+  type CommandCall,
+  type Executor,
+  mayReplyAtLength,
+  RequestMemory,
+  takesAnySize,
+} from '../../execution/exec/index.js';
 import { requestBytes, unmeasuredKeys } from '../../settings/config/index.js';
 import { SHORT_READ_KEYS } from './admission.js';
 
@@ -18,6 +25,8 @@ const STRING_BYTES = 32;
 const HEAVY_BYTES = 1024 * 1024;
 /** The assumed size of a KEYS reply if no output limit is set. */
 const UNLIMITED_LISTING_BYTES = 256 << 20;
+/** The commands that can reply with the whole of a string. */
+const WHOLE_STRINGS = new Set(['get', 'mget', 'getdel', 'getex', 'getset', 'set']);
 
 /** Estimates the memory of a session's commands, for `Admission`. */
 export class Weights {
@@ -55,6 +64,23 @@ export class Weights {
     return null;
   }
 
+  /**
+   * Makes the most recently read command count as a read of very many keys, which run one at a time, if a
+   * register or another node may have to build its reply whole from a long string. `ReplyRoom` cannot make
+   * those wait. Only strings whose records this node has cached are noticed.
+   */
+  noticeLongStrings(call: CommandCall, executor: Executor): void {
+    const { row, client, server } = call;
+    const { node } = executor;
+    if (!node.ready || node.topology.alone) return;
+    const isLong =
+      row.alone && row.spec.name === 'exec'
+        ? client.transaction.commands.some((queued) => returnsLongString(queued, call.physical, executor))
+        : (!row.oneKey || row.isWrite || call.serial || (call.isPipelined && node.topology.hasSteps)) &&
+          returnsLongString(call, call.physical, executor);
+    if (isLong) this.readKeys = Math.max(this.readKeys, unmeasuredKeys(server.settings.values) + 1);
+  }
+
   answered(replyBytes: number): void {
     this.replyBytes = replyBytes;
   }
@@ -64,6 +90,18 @@ export class Weights {
     const unknown = this.readKeys > SHORT_READ_KEYS ? unknownReplyBytes(server, this.readKeys) : 0;
     return this.runningBytes + Math.max(this.replyBytes, unknown);
   }
+}
+
+function returnsLongString(
+  { row, argv, db }: Pick<CommandCall, 'row' | 'argv' | 'db'>,
+  physical: readonly number[],
+  { coordinator: { store } }: Executor,
+): boolean {
+  if (!WHOLE_STRINGS.has(row.spec.name) || !mayReplyAtLength(row, argv)) return false;
+  let bytes = 0;
+  for (let i = row.oneKey ? 1 : argv.length - 1; i > 0; i--)
+    bytes += largeOf(store.peek(physical[db], argv[i])?.record ?? null)?.chunks?.length ?? 0;
+  return bytes > HEAVY_BYTES;
 }
 
 function keysReadBy({ row, argv }: Pick<CommandCall, 'row' | 'argv'>): number {

@@ -10,7 +10,7 @@ import { SMALL_STEP_KEYS } from '../../settings/config/index.js';
 import type { KeyRef } from '../table/index.js';
 import type { RemoteSettings } from './call-codec.js';
 import { type CallOwner, type CommandCall, NO_OWNER } from './command-call.js';
-import { CommandFrame } from './command-frame.js';
+import { CommandFrame, mayReplyAtLength } from './command-frame.js';
 import type { ExecHost } from './exec-host.js';
 import { haveDatabases, type Whole } from './key-access.js';
 import type { ScriptCaller } from './scripts/script-caller.js';
@@ -104,6 +104,14 @@ export abstract class AtomicRun implements Request, Whole {
    */
   get isAhead(): boolean {
     return this.operation?.isAhead === true;
+  }
+
+  get mayBuildLongReply(): boolean {
+    return this.withKeys.some(({ row, argv }) => mayReplyAtLength(row, argv));
+  }
+
+  get builtBytes(): number {
+    return this.workingSet.everRead;
   }
 
   get isTried(): boolean {

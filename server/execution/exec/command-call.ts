@@ -1,6 +1,12 @@
-import type { Operation, Route, WriteOrder } from '../../../cluster/replication/index.js';
+import {
+  hasLargeValue,
+  type Operation,
+  type Route,
+  type WriteOrder,
+} from '../../../cluster/replication/index.js';
 import { DEFAULT, type Level, ONE, SERIAL } from '../../../cluster/ring/index.js';
 import { Failure } from '../../../cluster/rpc/index.js';
+import { largeOf } from '../../../storage/records/index.js';
 import type { KeyRecord } from '../../../storage/values/index.js';
 import type { ClientState } from '../../connections/client/index.js';
 import type { ReplyBytes } from '../../connections/resp/index.js';
@@ -15,7 +21,8 @@ import {
   TEXT_SLICE,
 } from '../table/index.js';
 import { encodeCommand, encodeReply, type RemoteSettings } from './call-codec.js';
-import { CommandFrame, LONG_REPLY } from './command-frame.js';
+import { CommandFrame, LONG_REPLY, mayReplyAtLength } from './command-frame.js';
+import { declineIfLong } from './forwarded-read.js';
 import { retryAsPlainRead } from './joint.js';
 import type { Routable } from './routable.js';
 import { NOT_BEGUN } from './staging.js';
@@ -24,6 +31,8 @@ import { NOT_BEGUN } from './staging.js';
  * Is notified of a call's progress. An owner is a session, a fan-out, a transaction or a forwarded request.
  */
 export interface CallOwner {
+  /** True while the owner's client has so much left to read that no long reply should be built for it. */
+  readonly isBehind?: boolean;
   /**
    * Called once the command has changed its records, or never will. Later commands on the same keys may then
    * start.
@@ -114,12 +123,12 @@ export class CommandCall extends CommandFrame implements Routable {
   /** True if the session can send a long reply in slices. */
   mayReplyInSlices = false;
   /**
-   * For a reply that is sent in slices: the iterator that writes the rest of it, the record that it reads,
+   * For a reply that is sent in slices: the iterator that writes the rest of it, the records that it reads,
    * and its approximate length. The session runs the iterator.
    */
   restOfReply: {
     readonly slices: Iterator<void>;
-    readonly record: KeyRecord | null;
+    readonly records: readonly (KeyRecord | null)[];
     readonly bytes: number;
   } | null = null;
   /** Takes over the call if its handler has thrown `STAGE_FIRST` to build a long collection on disk. */
@@ -233,22 +242,47 @@ export class CommandCall extends CommandFrame implements Routable {
   override replyInSlices(elements: Elements, count: number, slices: Iterator<void>): void {
     const bytes = bytesIn(elements, count);
     const isLong = count > LONG_REPLY.elements || bytes > LONG_REPLY.bytes;
-    if (isLong && this.mayReplyLater) this.restOfReply = { slices, record: this.record(0), bytes };
+    if (isLong && this.incoming !== undefined) declineIfLong(this, bytes, bytesIn(elements, elements.size));
+    if (isLong && this.mayReplyLater) this.replyLater(bytes, slices);
     else super.replyInSlices(elements, count, slices);
   }
 
   override replyFromText(bytes: number, slices: Iterator<void>, isShort = false): void {
-    if (bytes > TEXT_SLICE.bytes && this.mayReplyLater)
-      this.restOfReply = { slices, record: this.record(0), bytes: isShort ? 0 : bytes };
+    if (!isShort && this.incoming !== undefined)
+      declineIfLong(this, bytes, largeOf(this.record(0))?.chunks?.length ?? bytes);
+    if (bytes > TEXT_SLICE.bytes && this.mayReplyLater) this.replyLater(isShort ? 0 : bytes, slices);
     else super.replyFromText(bytes, slices);
+  }
+
+  replyLater(bytes: number, slices: Iterator<void>): boolean {
+    if (!this.maySlice) return false;
+    const all = Array.from({ length: this.keys.count }, (_, i) => this.record(i));
+    this.restOfReply = { slices, records: all.filter(hasLargeValue), bytes };
+    return true;
+  }
+
+  private get mayReplyLater(): boolean {
+    return this.maySlice && this.keys.count === 1;
   }
 
   /**
    * Whether the reply may be sent in slices. A linearizable command needs its whole reply at once, because
    * the register may run it again and stores its reply.
    */
-  private get mayReplyLater(): boolean {
-    return this.mayReplyInSlices && !this.isWrite && !this.serial && this.keys.count === 1;
+  private get maySlice(): boolean {
+    return this.mayReplyInSlices && !this.isWrite && !this.serial;
+  }
+
+  get mayBuildLongReply(): boolean {
+    return !this.mayReplyLater && mayReplyAtLength(this.row, this.argv);
+  }
+
+  get isAheadOfClient(): boolean {
+    return this.owner.isBehind === true;
+  }
+
+  get builtBytes(): number {
+    return this.workingSet.everRead;
   }
 
   override later(): LateReply {

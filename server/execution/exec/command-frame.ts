@@ -15,6 +15,19 @@ export const LONG_REPLY = { elements: 10_000, bytes: 4 << 20 };
 /** A reply that is built in one piece is in memory twice, because sending copies it. */
 const REPLY_COPIES = 2;
 const NOTHING: readonly string[] = [];
+/** The writes that reply with a stored string, or with any number of elements. */
+const RETURNING_WRITES = /^(getdel|getex|getset|hgetdel|hgetex|xreadgroup|xclaim|xautoclaim|[lz]mpop)$/;
+/** The reads that have `hasShortReply`, but whose client may ask for a long part. */
+const RANGES = /^(getrange|substr)$/;
+/** The writes that reply with many elements if they are given a count. */
+const POPS = /^([lrs]pop|zpopm(in|ax))$/;
+
+/** Whether the command's reply may be long if one of its keys has a large value. */
+export function mayReplyAtLength({ spec, isWrite, reaches }: CommandRow, argv: readonly string[]): boolean {
+  if (!isWrite || reaches) return spec.hasShortReply !== true || RANGES.test(spec.name);
+  if (spec.name === 'set') return argv.some((word, i) => i > 2 && /^get$/i.test(word));
+  return RETURNING_WRITES.test(spec.name) || (argv.length > 2 && POPS.test(spec.name));
+}
 
 /**
  * A handler's view of its command: the arguments, the keys and the reply. A frame has no routing state or

@@ -3,6 +3,7 @@
 
 export { BlockingCommands } from './blocking/blocking-commands.js';
 export type { CallOwner, CommandCall } from './command-call.js';
+export { mayReplyAtLength } from './command-frame.js';
 export { Executor } from './executor.js';
 export { runsAlone } from './pieces/long-command.js';
 export { RemoteCommands } from './remote-commands.js';

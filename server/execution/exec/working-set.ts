@@ -32,6 +32,8 @@ export class WorkingSet {
    * See `step-memory.ts`.
    */
   ofKeys = 0;
+  /** The bytes of all elements read, including those that `releaseReads` no longer counts. */
+  everRead = 0;
   private read = 0;
   private written = 0;
   private replyBytes = 0;
@@ -50,6 +52,7 @@ export class WorkingSet {
 
   clear(): void {
     this.ofKeys = 0;
+    this.everRead = 0;
     this.read = 0;
     this.written = 0;
     this.replyBytes = 0;
@@ -92,6 +95,7 @@ export class WorkingSet {
       take: (bytes) => {
         this.expect(key, bytes);
         this.read += bytes;
+        this.everRead += bytes;
       },
     };
   }

@@ -50,5 +50,14 @@ export {
   type Value,
 } from './spec.js';
 export { CommandRow, CommandTable, type RowSpec } from './table.js';
-export { byteIn, replyWithSlice, shortText, slicesOf, TEXT_SLICE, type Text, textIn } from './text.js';
+export {
+  bulkInSlices,
+  byteIn,
+  replyWithSlice,
+  shortText,
+  slicesOf,
+  TEXT_SLICE,
+  type Text,
+  textIn,
+} from './text.js';
 export { unknownCommand, unknownSubcommand } from './unknown-command.js';

@@ -155,6 +155,11 @@ export interface Call {
    * reply is only a number.
    */
   replyFromText(bytes: number, slices: Iterator<void>, isShort?: boolean): void;
+  /**
+   * Has `slices` write the rest of the reply, about `bytes` bytes, as the client reads it. If this is missing
+   * or returns false, the handler must write the reply itself.
+   */
+  replyLater?(bytes: number, slices: Iterator<void>): boolean;
   /** Replaces the key's value with a collection of these elements. */
   replace(key: string, type: CollectionType, elements: Iterable<NewElement> | Staged, expireAt: number): void;
   /**

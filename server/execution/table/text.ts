@@ -33,12 +33,14 @@ export function replyWithSlice(call: Call, text: Text, start: number, upTo: numb
   const { reply } = call;
   const end = Math.min(upTo, text.length);
   if (typeof text === 'string' || end - start <= TEXT_SLICE.bytes) return reply.bulk(text.slice(start, end));
-  function* slices(): Generator<void> {
-    reply.raw(`$${end - start}\r\n`);
-    for (const [slice] of slicesOf(text, start, end)) yield reply.raw(slice);
-    reply.raw('\r\n');
-  }
-  call.replyFromText(end - start, slices());
+  call.replyFromText(end - start, bulkInSlices(call, text, start, end));
+}
+
+/** Writes a range of a string as a bulk reply, and yields after each slice. */
+export function* bulkInSlices({ reply }: Call, text: Text, start: number, end: number): Generator<void> {
+  reply.raw(`$${end - start}\r\n`);
+  for (const [slice] of slicesOf(text, start, end)) yield reply.raw(slice);
+  reply.raw('\r\n');
 }
 
 /** This is longer than any valid number or HyperLogLog. */
