@@ -114,7 +114,7 @@ export class Coordinator extends Versioning {
     this.sequencer = new Sequencer(clock, progress, (operation) => this.fetched(operation));
     this.coldPages = new ColdPages(store, clock);
     this.sweepWaits = new SweepWaits(context);
-    this.replyRoom = new ReplyRoom(store, clock, (operation) => this.beginWithRoom(operation));
+    this.replyRoom = new ReplyRoom(store, clock, options, (operation) => this.fetched(operation));
     this.pause = new WritePause(clock, progress);
     this.reach = reachKey(store, topology, this.holds, () => this.registers!);
     this.freshnessGates = new FreshnessGates(
@@ -212,10 +212,9 @@ export class Coordinator extends Versioning {
 
   /** Updates the counts of unfinished operations when one ends. */
   ended(operation: Operation): void {
-    const { isWrite, serial } = operation.request;
     this.replyRoom.ended(operation);
     this.underWay--;
-    if (isWrite || serial) this.writing--;
+    if (operation.request.isWrite || operation.request.serial) this.writing--;
   }
 
   /**
@@ -225,14 +224,6 @@ export class Coordinator extends Versioning {
   private beginLate(operation: Operation): void {
     operation.request.now = this.clock.now();
     operation.deadline = this.elapsedMs() + this.options.requestTimeout();
-    this.fetched(operation);
-  }
-
-  /** Resumes an operation that waited for room for its reply. Its timeout starts again. */
-  private beginWithRoom(operation: Operation): void {
-    // A record from a quorum is as old as the request. By a later time, it could wrongly seem to have expired.
-    if (operation.places.every(({ entry }) => entry !== undefined)) operation.request.now = this.clock.now();
-    if (operation.deadline !== 0) operation.deadline = this.elapsedMs() + this.options.requestTimeout();
     this.fetched(operation);
   }
 

@@ -14,7 +14,8 @@ it('builds the next long reply only when the last has been handed over, and skip
     room.ran(operation);
   };
   const store = { bodies: { hold: () => () => {} } } as never;
-  const room = new ReplyRoom(store, { defer: (later) => void deferred.push(later) }, run);
+  const clock = { defer: (later: () => void) => void deferred.push(later), now: () => 0, elapsed: () => 0 };
+  const room = new ReplyRoom(store, clock, { requestTimeout: () => 1000 }, run);
   room.budget = { mostBytes: () => 40 * MB, isFull: () => false };
   const record = { siblings: [Object.create(LargeVersion.prototype)] };
   const operations = [false, true, false, false].map((isAheadOfClient) => {

@@ -40,7 +40,8 @@ export class ReplyRoom {
 
   constructor(
     private readonly store: Pick<RecordStore, 'bodies'>,
-    private readonly clock: Pick<Clock, 'defer'>,
+    private readonly clock: Pick<Clock, 'defer' | 'now' | 'elapsed'>,
+    private readonly options: { requestTimeout(): number },
     private readonly resume: (operation: Operation) => void,
   ) {}
 
@@ -55,6 +56,7 @@ export class ReplyRoom {
     const releases = places.filter(isLarge).map(({ record }) => this.store.bodies.hold(record));
     operation.pending = 1;
     this.waiting.set(operation, () => {
+      this.renew(operation);
       this.resume(operation);
       for (const release of releases) release();
     });
@@ -93,6 +95,14 @@ export class ReplyRoom {
       this.current = null;
     }
   };
+
+  /** Gives an operation that has waited a fresh time and deadline. */
+  private renew(operation: Operation): void {
+    const { clock, options } = this;
+    // A record from a quorum is as old as the request. By a later time, it could wrongly seem expired.
+    if (operation.places.every(({ entry }) => entry !== undefined)) operation.request.now = clock.now();
+    if (operation.deadline !== 0) operation.deadline = Math.floor(clock.elapsed()) + options.requestTimeout();
+  }
 
   private hasRoomFor({ isAheadOfClient }: Request): boolean {
     const { bytes, budget } = this;

@@ -22,8 +22,8 @@ function textOf(value: Value | undefined): string | undefined {
 }
 
 /**
- * Writes the rest of an MGET reply that has a string stored in chunks, in slices if possible. The other values
- * stay in memory meanwhile, where no budget counts them, so they must be few.
+ * Writes the rest of an MGET reply that has a string stored in chunks, in slices if possible. The other
+ * values stay in memory meanwhile, where no budget counts them, so they must be few.
  */
 function replyWithLong(call: Call, values: readonly (Value | undefined)[]): void {
   const { reply } = call;

@@ -178,7 +178,7 @@ describe('a long reply that waits for its client', () => {
     connection.take(Buffer.from('SET k a\r\n'));
     const call = bench.started.pop()!;
     const next = () => ({ done: false, value: call.reply.raw('slice') });
-    if (isLong) call.restOfReply = { slices: { next }, record: null, bytes };
+    if (isLong) call.restOfReply = { slices: { next }, records: [], bytes };
     else call.reply.raw('x'.repeat(bytes));
     call.finish(null);
   }

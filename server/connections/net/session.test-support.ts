@@ -90,6 +90,7 @@ export class SessionBench {
         calls: { unread: this.unread },
         forwarder: this.forwarder,
       },
+      coordinator: { store: { peek: () => undefined } },
       isStep: () => false,
       redirects: { objection: () => null },
       newCall: () => new CommandCall(server, {} as Coordinator),

@@ -44,14 +44,16 @@ it('a write that the forwarder would hold waits for those before it: it may take
   expect(bench.values).toEqual(['a', 'b']);
 });
 
-it('a pipeline has only as many reads under way as fit into memory-limit if every value is long', () => {
+it('a pipeline has only half as many reads under way as fit into memory-limit if every value is long', () => {
   const bench = new SessionBench();
-  const { decoder, session, started, admission } = bench;
+  const { decoder, session, started } = bench;
   bench.maxPipeline = 1000;
   decoder.push(Buffer.from('GET k\r\n'.repeat(200)));
   session.pump();
-  expect(started).toHaveLength(113);
+  expect(started).toHaveLength(57);
+  const { woken } = bench;
   for (const call of started.slice(0, 10)) call.finish(null);
-  admission.letIn();
-  expect(started).toHaveLength(123);
+  expect(bench.woken).toBeGreaterThan(woken);
+  session.pump();
+  expect(started).toHaveLength(67);
 });

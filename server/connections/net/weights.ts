@@ -95,9 +95,10 @@ export class Weights {
 function returnsLongString(
   { row, argv, db }: Pick<CommandCall, 'row' | 'argv' | 'db'>,
   physical: readonly number[],
-  { coordinator: { store } }: Executor,
+  executor: Executor,
 ): boolean {
   if (!WHOLE_STRINGS.has(row.spec.name) || !mayReplyAtLength(row, argv)) return false;
+  const { store } = executor.coordinator;
   let bytes = 0;
   for (let i = row.oneKey ? 1 : argv.length - 1; i > 0; i--)
     bytes += largeOf(store.peek(physical[db], argv[i])?.record ?? null)?.chunks?.length ?? 0;

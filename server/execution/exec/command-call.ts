@@ -22,8 +22,8 @@ import {
 } from '../table/index.js';
 import { encodeCommand, encodeReply, type RemoteSettings } from './call-codec.js';
 import { CommandFrame, LONG_REPLY, mayReplyAtLength } from './command-frame.js';
-import { declineIfLong } from './forwarded-read.js';
 import { retryAsPlainRead } from './joint.js';
+import { declineIfLong } from './long-parts.js';
 import type { Routable } from './routable.js';
 import { NOT_BEGUN } from './staging.js';
 
