@@ -1,7 +1,11 @@
 import { Moves } from '../../../cluster/consensus/leader/moves.js';
 import { BorrowedRecords, type Borrower } from '../../../cluster/replication/large/borrowed-records.js';
 import { MissingBases } from '../../../cluster/replication/large/missing-bases.js';
+import { ReplyRoom } from '../../../cluster/replication/large/reply-room.js';
 import { NO_DOTS } from '../../../cluster/versions/index.js';
+import { Weights } from '../../../server/connections/net/weights.js';
+import { CommandCall } from '../../../server/execution/exec/command-call.js';
+import { CommandFrame } from '../../../server/execution/exec/command-frame.js';
 import { ForwardedRead } from '../../../server/execution/exec/forwarded-read.js';
 import { LargeValues } from '../../../server/execution/exec/large-values.js';
 import { Forwarded } from '../../../server/execution/exec/router.js';
@@ -9,7 +13,14 @@ import { Bodies } from '../../../storage/records/bodies.js';
 import { ChunkedString } from '../../../storage/values/chunked-string.js';
 import { Survivors } from '../../../storage/values/collections/survivors.js';
 import { inScene, type Mutant, replace } from '../mutants/mutant.js';
-import { readBehindOldCopy, readBesideThrottledCopy, replyTooLongToForward } from './distant-reads.js';
+import {
+  longPartsOfOutsider,
+  readBehindOldCopy,
+  readBesideThrottledCopy,
+  repliesWithoutRoom,
+  replyTooLongToForward,
+  wholeStringsInSteps,
+} from './distant-reads.js';
 import {
   costOfLargeValues,
   largeValues,
@@ -106,5 +117,14 @@ export const valueMutants: readonly Mutant[] = [
   ),
   inScene('refusal passed on', 'a reply that is too long to forward is refused', replyTooLongToForward, () =>
     replace(ForwardedRead.prototype, 'answered', () => Forwarded.prototype.answered),
+  ),
+  inScene('long part forwarded', 'a replica builds any forwarded reply whole', longPartsOfOutsider, () =>
+    replace(CommandCall.prototype, 'replyFromText', () => CommandFrame.prototype.replyFromText),
+  ),
+  inScene('reply without room', 'a whole reply is built although memory is full', repliesWithoutRoom, () =>
+    replace(ReplyRoom.prototype, 'delays', () => () => false),
+  ),
+  inScene('long steps together', 'steps that return long strings run together', wholeStringsInSteps, () =>
+    replace(Weights.prototype, 'noticeLongStrings', () => () => {}),
   ),
 ];
