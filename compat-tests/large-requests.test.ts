@@ -105,6 +105,18 @@ describe.each([1, 3])('%i nodes with memory-limit 384mb', (count) => {
     await client.command('DEL', 'k');
   });
 
+  it('refuse to pass a long string to a script, but not a part of it', SLOW, async () => {
+    await client.command('SETRANGE', 'text', '12000000', 'end');
+    const read = (words: string) =>
+      client.command('EVAL', `redis.call('incr', 'half') return redis.pcall(${words})`, '1', 'text');
+    expect(await read("'get', KEYS[1]")).toMatch(
+      /^-ERR .* 12000016 bytes, and memory-limit allows 7456540 /,
+    );
+    expect(await client.command('EXISTS', 'half')).toBe(':0\r\n');
+    expect(await read("'getrange', KEYS[1], -3, -1")).toBe('$3\r\nend\r\n');
+    await client.command('DEL', 'text', 'half');
+  });
+
   it('count what the scripts of a transaction hold together', SLOW, async () => {
     const fill = (prefix: string): string[] => [
       'EVAL',
