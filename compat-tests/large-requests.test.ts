@@ -109,12 +109,16 @@ describe.each([1, 3])('%i nodes with memory-limit 384mb', (count) => {
     await client.command('SETRANGE', 'text', '12000000', 'end');
     const read = (words: string) =>
       client.command('EVAL', `redis.call('incr', 'half') return redis.pcall(${words})`, '1', 'text');
-    expect(await read("'get', KEYS[1]")).toMatch(
-      /^-ERR .* 12000016 bytes, and memory-limit allows 7456540 /,
-    );
+    expect(await read("'get', KEYS[1]")).toMatch(/^-ERR .* 12000016 bytes, and memory-limit allows 7456540 /);
     expect(await client.command('EXISTS', 'half')).toBe(':0\r\n');
     expect(await read("'getrange', KEYS[1], -3, -1")).toBe('$3\r\nend\r\n');
     await client.command('DEL', 'text', 'half');
+  });
+
+  it.runIf(count === 3)('refuse an MGET whose long strings the leader cannot hold', SLOW, async () => {
+    await client.command('SETRANGE', 'text', '16000000', 'end');
+    expect(await client.command('MGET', 'text', 'none')).toContain(LIMIT);
+    await client.command('DEL', 'text');
   });
 
   it('count what the scripts of a transaction hold together', SLOW, async () => {

@@ -99,6 +99,7 @@ export class RegistersBench {
       copies: { pull: () => {}, offer: () => {} },
       reads: () => ({ start: () => {} }),
       diskLags: () => {},
+      hasRoomToReply: () => true,
       ping: (_, done) => done(true),
       leaseVersion: () => this.topology.membershipVersion,
       requestTimeout: () => 2000,

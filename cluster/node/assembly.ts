@@ -317,6 +317,10 @@ export class Assembly {
       copies: this.urgentCopies,
       reads: () => this.node.coordinator.reads,
       diskLags: () => this.slowMembers.diskLags(),
+      hasRoomToReply: ({ incoming }, builtBytes) => {
+        const queuedBytes = incoming === undefined ? 0 : this.context.transport.queuedBytes(incoming.from);
+        return this.node.coordinator.replyRoom.hasRoomBeside(builtBytes + queuedBytes);
+      },
       ping: (peer, done) => this.node.calls.ping(peer, done),
       leaseVersion: () => this.node.absences.leaseVersion,
       pause: this.node.coordinator.pause,

@@ -41,6 +41,11 @@ export interface BatchState {
    * task keeps its place in the queue.
    */
   lacks(task: Task): void;
+  /**
+   * Returns the memory that the unanswered tasks of earlier batches have taken for replies from large values.
+   * If this is missing, no task waits for such memory.
+   */
+  builtBytes?(): number;
 }
 
 export const GIVEN_UP = Failure.of(

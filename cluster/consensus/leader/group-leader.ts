@@ -118,7 +118,7 @@ export class GroupLeader extends Leader {
   }
 
   private readEarly(): void {
-    const { world, replyLogs, lacks } = this;
+    const { world, replyLogs, lacks, builtBytes } = this;
     this.hasNewReads = false;
     const isSteady = this.isLinked && !this.inherited.any && world.leaseVersion() === this.membershipVersion;
     if (!isSteady || this.senders.isAsking || world.store.writeError !== null || world.isPaused(this)) return;
@@ -129,6 +129,7 @@ export class GroupLeader extends Leader {
       replyLogEntries,
       knows: this.knowsSettled,
       lacks,
+      builtBytes,
     });
     this.run(batch, tasks);
     for (const entry of replyLogEntries.values()) world.store.unpin(entry);
@@ -241,14 +242,14 @@ export class GroupLeader extends Leader {
     this.hasFetched = false;
     if (!world.hlc.observe(highestHlc(chain.entries[1].record ?? null), world.now()))
       return this.handOn(`NOQUORUM ${TOO_FAR_AHEAD}`);
-    const { replyLogs, lacks, lagging } = this;
+    const { replyLogs, lacks, lagging, builtBytes } = this;
     const knows = lagging.arePossible
       ? (entry: RecordEntry) => this.knows(entry) && !lagging.delays(entry)
       : this.knows;
     // Until its first proposal is chosen, a leader may adopt another leader's proposal, which would make the
     // cached reply logs stale.
     if (!this.isLinked) replyLogs.clear();
-    const batch = new GroupBatch(world, tasks, { replyLogs, replyLogEntries, knows, lacks });
+    const batch = new GroupBatch(world, tasks, { replyLogs, replyLogEntries, knows, lacks, builtBytes });
     this.run(batch, tasks);
     if (batch.waiting.length > 0) this.conclude(batch, chain);
     else if (batch.again.length < tasks.length) world.plan(this);
@@ -289,6 +290,11 @@ export class GroupLeader extends Leader {
     else this.askFor(unknown);
     return [];
   }
+
+  private readonly builtBytes = (): number =>
+    this.confirming
+      .concat(this.round?.tasks ?? [])
+      .reduce((bytes, { operation }) => bytes + (operation.request.builtBytes ?? 0), 0);
 
   private readonly knowsSettled = (entry: RecordEntry): boolean => !entry.unsettled && this.knows(entry);
 

@@ -71,7 +71,7 @@ export abstract class Leader {
   readonly commitNotifier: CommitNotifier;
   protected readonly senders: SenderCheck;
   private readonly shortage = new VoteShortage();
-  private round: Round | null = null;
+  protected round: Round | null = null;
   /**
    * Whether the next batch has already waited for plain writes of large collections to be sent to the
    * replicas. It waits only once; under load there are always more.

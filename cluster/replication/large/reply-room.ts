@@ -73,6 +73,7 @@ export class ReplyRoom {
   }
 
   ended(operation: Operation): void {
+    if (operation.request.serial) this.countGarbage(operation.request.builtBytes ?? 0);
     const bytes = this.bytes === 0 ? undefined : this.built.get(operation);
     if (bytes === undefined) return;
     this.built.delete(operation);
@@ -95,6 +96,19 @@ export class ReplyRoom {
       this.current = null;
     }
   };
+
+  /**
+   * Whether the leader of a register may build another long reply, while `bytes` of replies wait for their
+   * round or for the network. Unread replies do not count here, because steps would time out behind them.
+   */
+  hasRoomBeside(bytes: number): boolean {
+    return bytes <= FEW_BYTES || bytes < this.budget.mostBytes() / 2;
+  }
+
+  /** Counts the reply that a register's operation has built, which `ran` does not see. */
+  private countGarbage(bytes: number): void {
+    if (bytes > FEW_BYTES) this.endedBytes += bytes;
+  }
 
   /** Gives an operation that has waited a fresh time and deadline. */
   private renew(operation: Operation): void {

@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import {
   borrowingUnderFaults,
   longPartsOfOutsider,
+  longRepliesOfLeader,
   ownWriteWhileRefilling,
   partReadWhileRefilling,
   readBehindOldCopy,
@@ -63,4 +64,8 @@ it('whole replies from large values wait for room without an error, and other co
 
 it('steps that reply with a long string run one at a time', () => {
   expect(wholeStringsInSteps(1)).toEqual([]);
+});
+
+it('the leader builds long replies one after the other, in the order of each connection', () => {
+  expect(longRepliesOfLeader(1)).toEqual([]);
 });

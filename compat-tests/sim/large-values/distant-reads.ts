@@ -289,3 +289,30 @@ export function wholeStringsInSteps(seed: number): readonly string[] {
   for (const reply of replies) scene.expect('the reply is whole', `${reply().length > 1_100_000}`, 'true');
   return scene.violations;
 }
+
+/**
+ * Clients of all nodes of an unsharded cluster run scripts that return a long string. The leader must build
+ * the replies one after the other, and keep the order of each connection.
+ */
+export function longRepliesOfLeader(seed: number): readonly string[] {
+  const scene = new Scene(seed);
+  const { first, world } = scene;
+  scene.ask(first, 'SETRANGE k 4200000 x');
+  for (const node of world.nodes)
+    node.instance!.node.coordinator.replyRoom.budget = { mostBytes: () => 0, isFull: () => false };
+  const script = "EVAL return(redis.call('get',KEYS[1])) 1 k";
+  const keysRun = (): number =>
+    world.nodes.reduce((n, node) => n + node.instance!.assembly.registers.keysRun, 0);
+  const replies = world.nodes.map((node) => scene.send(node, script, script));
+  let most = 0;
+  for (let ms = 0; ms < 2000; ms++) {
+    const before = keysRun();
+    world.runFor(1);
+    most = Math.max(most, keysRun() - before);
+  }
+  scene.expect('the most scripts in a millisecond', `${most}`, '1');
+  for (const reply of replies) scene.expect('the length of two replies', `${reply().length}`, '8400003');
+  const ends = scene.ask(scene.third, script, script, 'APPEND k !', script).replaceAll('\0', '');
+  scene.expect('the replies of a pipeline', ends, 'x x 4200002 x!');
+  return scene.violations;
+}

@@ -15,6 +15,7 @@ import { Survivors } from '../../../storage/values/collections/survivors.js';
 import { inScene, type Mutant, replace } from '../mutants/mutant.js';
 import {
   longPartsOfOutsider,
+  longRepliesOfLeader,
   readBehindOldCopy,
   readBesideThrottledCopy,
   repliesWithoutRoom,
@@ -123,6 +124,9 @@ export const valueMutants: readonly Mutant[] = [
   ),
   inScene('reply without room', 'a whole reply is built although memory is full', repliesWithoutRoom, () =>
     replace(ReplyRoom.prototype, 'delays', () => () => false),
+  ),
+  inScene('leader without room', 'a leader builds all long replies at once', longRepliesOfLeader, () =>
+    replace(ReplyRoom.prototype, 'hasRoomBeside', () => () => true),
   ),
   inScene('long steps together', 'steps that return long strings run together', wholeStringsInSteps, () =>
     replace(Weights.prototype, 'noticeLongStrings', () => () => {}),

@@ -5,7 +5,7 @@ import {
   type WriteOrder,
 } from '../../../cluster/replication/index.js';
 import { DEFAULT, type Level, ONE, SERIAL } from '../../../cluster/ring/index.js';
-import { Failure } from '../../../cluster/rpc/index.js';
+import { Failure, TOO_LONG } from '../../../cluster/rpc/index.js';
 import { largeOf } from '../../../storage/records/index.js';
 import type { KeyRecord } from '../../../storage/values/index.js';
 import type { ClientState } from '../../connections/client/index.js';
@@ -339,8 +339,10 @@ export class CommandCall extends CommandFrame implements Routable {
   wholeAnswer(): string {
     if (this.reply.short !== null) return this.reply.short;
     const reply = this.reply.take();
-    this.reply.raw(reply);
-    return encodeReply(reply);
+    const answer = encodeReply(reply);
+    // Keep the joined text, so that a long reply is not copied again when it is sent.
+    this.reply.raw(answer === TOO_LONG ? reply : answer);
+    return answer;
   }
 
   /**

@@ -203,7 +203,11 @@ export abstract class KeyAccess implements Whole {
 
   wholeText(key: string, version: Version): string | null {
     const chunks = chunksOf(version);
-    if (chunks !== undefined) this.whole.workingSet.meterOf(key).take(WHOLE_COPIES * chunks.length);
+    if (chunks === undefined) return textOf(version);
+    const { workingSet } = this.whole;
+    workingSet.meterOf(key).take(WHOLE_COPIES * chunks.length);
+    // A register copies a command's values as often as the replies of a transaction, which count themselves.
+    if (this.whole === this && this.operation?.request.serial) workingSet.replied(chunks.length);
     return textOf(version);
   }
 
