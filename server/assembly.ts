@@ -18,6 +18,7 @@ import { Frontend } from './frontend.js';
 import type { HttpPort } from './monitoring/http/index.js';
 import { infoSections } from './monitoring/info/index.js';
 import {
+  BufferGarbage,
   type Bus,
   busyMeter,
   clusterSettings,
@@ -31,11 +32,13 @@ import {
   systemRandom,
   unloadedNote,
 } from './process/index.js';
-import { rowCacheBytes, type Settings } from './settings/config/index.js';
+import { memoryLimitOf, rowCacheBytes, type Settings } from './settings/config/index.js';
 
 const TAKEN_OUT = 'this node was removed from its cluster; to join again, start it with an empty data folder';
 const SYNC_EVERY_MS = 1000;
 const SAMPLE_EVERY_MS = 100;
+
+const collectGarbage = (): void => void shrinkHeap().catch(() => {});
 
 /**
  * The resources and saved state that `startServer` opens, reads and checks before it builds the server's
@@ -263,7 +266,7 @@ export class ServerAssembly {
           sinceMs: Math.round(systemClock.now() - (systemClock.elapsed() - since)),
         })),
       shutdown: () => exit(0, 'SHUTDOWN'),
-      collectGarbage: () => void shrinkHeap().catch(() => {}),
+      collectGarbage,
       firstClientId: bus.alone ? 1 : firstClientId(database.folder.nodeId),
     });
   }
@@ -336,7 +339,9 @@ export class ServerAssembly {
       opened.policyWatch.warnOfMismatch(gossip.views());
       if (node.ready) ringMeter.sample(systemClock.elapsed(), node.topology, gossip.views());
     };
+    const buffers = new BufferGarbage(memoryLimitOf(settings.values), collectGarbage);
     this.timers.push(
+      setInterval(() => buffers.check(process.memoryUsage()), SAMPLE_EVERY_MS),
       setInterval(everySecond, SYNC_EVERY_MS),
       setInterval(() => this.frontend.sample(), SAMPLE_EVERY_MS),
       setInterval(() => opened.tls?.reloadIfChanged(), LOOK_EVERY_MS),

@@ -34,3 +34,32 @@ export async function shrinkHeap(): Promise<void> {
   await session.post('HeapProfiler.collectGarbage');
   setImmediate(() => session.disconnect());
 }
+
+/** Buffers are collected by force only while the process uses more than this share of its memory limit. */
+const TIGHT_SHARE = 0.6;
+/** They must also have grown by this share of the limit since the last collection. */
+const GROWN_SHARE = 0.1;
+
+/**
+ * Forces a garbage collection when memory is tight and buffers have piled up. Long values leave buffers
+ * outside the heap on every replica, and V8 lets hundreds of megabytes of them wait while the heap itself is
+ * small.
+ */
+export class BufferGarbage {
+  /** The least memory outside the heap since the last forced collection, in bytes. */
+  private leastBytes = Number.POSITIVE_INFINITY;
+
+  constructor(
+    private readonly limitBytes: number,
+    private readonly collect: () => void,
+  ) {}
+
+  /** Call this several times a second with the result of `process.memoryUsage`. */
+  check({ rss, external }: Pick<NodeJS.MemoryUsage, 'rss' | 'external'>): void {
+    const { limitBytes } = this;
+    this.leastBytes = Math.min(this.leastBytes, external);
+    if (rss < TIGHT_SHARE * limitBytes || external - this.leastBytes < GROWN_SHARE * limitBytes) return;
+    this.leastBytes = external;
+    this.collect();
+  }
+}

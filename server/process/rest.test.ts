@@ -2,7 +2,7 @@ import { getHeapStatistics } from 'node:v8';
 import { expect, it } from 'vitest';
 import { ReplicaStoreBench } from '../../cluster/versions/replica-store.test-support.js';
 import { SingleRecord, STRING } from '../../storage/values/index.js';
-import { shrinkHeap } from './heap.js';
+import { BufferGarbage, shrinkHeap } from './heap.js';
 import { Rest } from './rest.js';
 
 const KEYS = 12_000;
@@ -69,4 +69,23 @@ it('a heap shrinks though some objects on each of its pages are left', async () 
   await shrinkHeap();
   expect(before - size()).toBeGreaterThan(100e6);
   expect(kept).toHaveLength(100_000);
+});
+
+it('collects buffers that have piled up, but only while memory is tight, and not those in use', () => {
+  const collectedAt: number[] = [];
+  let step = 0;
+  const buffers = new BufferGarbage(1000, () => collectedAt.push(step));
+  const usages = [
+    [300, 50],
+    [500, 250],
+    [700, 300],
+    [700, 300],
+    [700, 100],
+    [800, 210],
+  ];
+  for (const [rss, external] of usages) {
+    buffers.check({ rss, external });
+    step++;
+  }
+  expect(collectedAt).toEqual([2, 5]);
 });

@@ -39,7 +39,7 @@ function replyWithLong(call: Call, values: readonly (Value | undefined)[]): void
     }
   }
   if (inMemory <= TEXT_SLICE.bytes && call.replyLater?.(onDisk + inMemory, slices())) return;
-  for (const value of values) reply.bulk(textOf(value));
+  call.replyFromText(onDisk, slices());
 }
 
 /** GET, GETEX, GETDEL, MGET, STRLEN. */

@@ -340,8 +340,8 @@ export class CommandCall extends CommandFrame implements Routable {
     if (this.reply.short !== null) return this.reply.short;
     const reply = this.reply.take();
     const answer = encodeReply(reply);
-    // Keep the joined text, so that a long reply is not copied again when it is sent.
-    this.reply.raw(answer === TOO_LONG ? reply : answer);
+    // Keep the joined text for another node, so that a long reply is not joined again when it is sent.
+    this.reply.raw(this.incoming === undefined || answer === TOO_LONG ? reply : answer);
     return answer;
   }
 

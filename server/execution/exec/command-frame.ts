@@ -122,6 +122,7 @@ export class CommandFrame extends LargeValues implements ServerCall {
       const { length } = reply;
       isDone = slices.next().done === true;
       meter?.take(REPLY_COPIES * (reply.length - length));
+      this.countInRegister(reply.length - length);
     }
   }
 

@@ -204,11 +204,17 @@ export abstract class KeyAccess implements Whole {
   wholeText(key: string, version: Version): string | null {
     const chunks = chunksOf(version);
     if (chunks === undefined) return textOf(version);
-    const { workingSet } = this.whole;
-    workingSet.meterOf(key).take(WHOLE_COPIES * chunks.length);
-    // A register copies a command's values as often as the replies of a transaction, which count themselves.
-    if (this.whole === this && this.operation?.request.serial) workingSet.replied(chunks.length);
+    this.whole.workingSet.meterOf(key).take(WHOLE_COPIES * chunks.length);
+    this.countInRegister(chunks.length);
     return textOf(version);
+  }
+
+  /**
+   * Counts bytes of a long string that a lone command handles whole in a register, where they are copied as
+   * often as the replies of a transaction. Throws a `Refusal` if they do not fit into `memory-limit`.
+   */
+  protected countInRegister(bytes: number): void {
+    if (this.whole === this && this.operation?.request.serial) this.workingSet.replied(bytes);
   }
 
   exists(key: string, db = this.db): boolean {

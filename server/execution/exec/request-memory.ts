@@ -9,10 +9,10 @@ import type { CommandRow } from '../table/index.js';
 
 /**
  * Bytes of memory per key, per element or score, and per byte sent. They cover the copies in the record, the
- * log, RocksDB and messages.
+ * log, RocksDB and messages. In a cluster they also cover the requests that other nodes send meanwhile.
  */
 const ON_ONE_NODE = { key: 650, element: 300, byte: 6 };
-const IN_A_CLUSTER = { key: 1500, element: 500, byte: 7 };
+const IN_A_CLUSTER = { key: 1500, element: 500, byte: 13 };
 
 /**
  * Bytes of memory per argument that is only held or passed on. `KEYLESS_BYTE` is the memory per byte of a
