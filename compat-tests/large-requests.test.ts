@@ -115,11 +115,25 @@ describe.each([1, 3])('%i nodes with memory-limit 384mb', (count) => {
     await client.command('DEL', 'text', 'half');
   });
 
-  it.runIf(count === 3)('refuse an MGET whose long strings the leader cannot hold', SLOW, async () => {
-    await client.command('SETRANGE', 'text', '16000000', 'end');
-    expect(await client.command('MGET', 'text', 'none')).toContain(LIMIT);
-    await client.command('DEL', 'text');
-  });
+  it.runIf(count === 3)(
+    'refuse an MGET that the leader cannot hold, but no pipelined GET',
+    SLOW,
+    async () => {
+      await client.command('SETRANGE', 'text', '16000000', 'end');
+      expect(await client.command('MGET', 'text', 'none')).toContain(LIMIT);
+      const replies = await client.pipeline([
+        ['APPEND', 'text', '!'],
+        ['GET', 'text'],
+        ['APPEND', 'text', '?'],
+      ]);
+      expect(replies.map((reply) => reply.slice(-11))).toEqual([
+        ':16000004\r\n',
+        '\0\0\0\0\0end!\r\n',
+        ':16000005\r\n',
+      ]);
+      await client.command('DEL', 'text');
+    },
+  );
 
   it('count what the scripts of a transaction hold together', SLOW, async () => {
     const fill = (prefix: string): string[] => [

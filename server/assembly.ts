@@ -25,6 +25,7 @@ import {
   compactorOf,
   dumpStamp,
   EXIT_REMOVED,
+  memoryInUse,
   type OpenDatabase,
   Rest,
   shrinkHeap,
@@ -341,7 +342,7 @@ export class ServerAssembly {
     };
     const buffers = new BufferGarbage(memoryLimitOf(settings.values), collectGarbage);
     this.timers.push(
-      setInterval(() => buffers.check(process.memoryUsage()), SAMPLE_EVERY_MS),
+      setInterval(() => buffers.check(memoryInUse()), SAMPLE_EVERY_MS),
       setInterval(everySecond, SYNC_EVERY_MS),
       setInterval(() => this.frontend.sample(), SAMPLE_EVERY_MS),
       setInterval(() => opened.tls?.reloadIfChanged(), LOOK_EVERY_MS),

@@ -54,12 +54,23 @@ export class BufferGarbage {
     private readonly collect: () => void,
   ) {}
 
-  /** Call this several times a second with the result of `process.memoryUsage`. */
-  check({ rss, external }: Pick<NodeJS.MemoryUsage, 'rss' | 'external'>): void {
+  /** Call this several times a second with the result of `memoryInUse`. */
+  check(usage: Pick<NodeJS.MemoryUsage, 'rss' | 'external'> | undefined): void {
+    if (usage === undefined) return;
+    const { rss, external } = usage;
     const { limitBytes } = this;
     this.leastBytes = Math.min(this.leastBytes, external);
     if (rss < TIGHT_SHARE * limitBytes || external - this.leastBytes < GROWN_SHARE * limitBytes) return;
     this.leastBytes = external;
     this.collect();
+  }
+}
+
+/** Returns the memory of this process, or undefined if no file descriptor is left to read it with. */
+export function memoryInUse(): NodeJS.MemoryUsage | undefined {
+  try {
+    return process.memoryUsage();
+  } catch {
+    return undefined;
   }
 }

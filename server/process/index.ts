@@ -7,7 +7,7 @@ export { compactorOf } from './compactor.js';
 export { wayOut } from './disk-health.js';
 export { EXIT_FAILED, EXIT_REMOVED, EXIT_SETTINGS } from './exit-codes.js';
 export { dumpStamp, unloadedNote } from './files-to-load.js';
-export { BufferGarbage, keepHeapSmall, shrinkHeap } from './heap.js';
+export { BufferGarbage, keepHeapSmall, memoryInUse, shrinkHeap } from './heap.js';
 export { mallocNote } from './malloc.js';
 export { type Bus, openBus } from './open-bus.js';
 export { type OpenDatabase, openDatabase } from './open-database.js';

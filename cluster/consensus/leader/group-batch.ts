@@ -25,6 +25,8 @@ export class GroupBatch extends Batch {
   /** For each reply log, the numbers of the steps that this batch has put back into the queue to wait. */
   private held: Map<number, Set<number>> | undefined;
   private lacksKeys = false;
+  /** True if a task has been put back to wait until earlier long replies have been sent. */
+  lacksRoom = false;
   /** The result of `BatchState.builtBytes`, once a task has needed it. */
   private builtBefore: number | undefined;
   private built = 0;
@@ -72,7 +74,10 @@ export class GroupBatch extends Batch {
     if (id !== undefined && this.isDecided(task, id, replyLog!)) return;
     const refusal = this.refusal(task) ?? this.unreachable(task);
     if (refusal !== null) return this.world.end(task, refusal);
-    if (this.lacksRoomToReply(task)) return this.hold(task, id);
+    if (this.lacksRoomToReply(task)) {
+      this.lacksRoom = true;
+      return this.hold(task, id);
+    }
     // Refresh the time. The operation may have waited, and must not find a key alive that an earlier
     // operation found expired.
     operation.request.now = this.world.now();

@@ -44,6 +44,11 @@ export class GroupLeader extends Leader {
   private linkRound = Number.POSITIVE_INFINITY;
   private readonly leaseCheck: LeaseCheck;
   private hasNewReads = false;
+  /**
+   * True if the last batch left a task waiting for room for its reply. No read runs early meanwhile, or reads
+   * could take that room for ever.
+   */
+  private lacksRoom = false;
   /** Tasks that have run without writing, and wait for a majority to confirm the lease. */
   private confirming: Task[] = [];
   /**
@@ -113,7 +118,7 @@ export class GroupLeader extends Leader {
       this.giveBack(({ operation }) => isRead(operation) && !operation.request.step?.id.isRetry);
     }
     if (!this.busy && lagging.arePossible) this.queue.park(({ entries }) => entries.some(lagging.delays));
-    if (this.hasNewReads) this.readEarly();
+    if (this.hasNewReads && !this.lacksRoom) this.readEarly();
     super.advance();
   }
 
@@ -141,6 +146,7 @@ export class GroupLeader extends Leader {
     this.isRunning = true;
     batch.run();
     this.isRunning = false;
+    this.lacksRoom = batch.lacksRoom;
     this.queue.putFirst(batch.again);
   }
 
@@ -161,6 +167,7 @@ export class GroupLeader extends Leader {
     noteProgress(this.world, tasks[0]);
     for (const task of tasks) this.world.end(task, null);
     this.confirm([]);
+    if (this.lacksRoom) this.world.plan(this);
   }
 
   /**

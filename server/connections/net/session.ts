@@ -36,7 +36,7 @@ import { explainOutage } from './outage.js';
 import { PendingSlots } from './pending-slots.js';
 import { RefusalPace } from './refusal-pace.js';
 import { endStream, enqueue, redirect, reject, skippedLine } from './rejections.js';
-import { mostListings, Weights } from './weights.js';
+import { isLongGet, mostListings, Weights } from './weights.js';
 import { isOutOfMemory, mayReplicate } from './write-checks.js';
 
 /** What a session needs of its server. */
@@ -457,7 +457,8 @@ export class Session implements CallOwner, Applicant {
     // Wait until this is the only call in the queue. When memory is full, the earlier commands may free some.
     if (runsAlone(call) || isOutOfMemory(call, this.client, call.server)) return this.underWay === 1;
     if (this.underWay > 1 && mayBeDiverted(call, this.host.executor)) return false;
-    call.isPipelined = this.underWay > 1 || this.decoder.buffered > 0;
+    call.isPipelined =
+      (this.underWay > 1 || this.decoder.buffered > 0) && !isLongGet(call, this.host.executor);
     if (isStep(call, this.host.executor)) return this.slots.size === 0;
     if (this.slots.steps > 0) return !row.hasKeys;
     const slot = slotForSteps(call);

@@ -50,9 +50,11 @@ it('beyond the budget all wait, until the client that does not read is closed', 
   expect([readers.areFull, first.isClosed, second.isClosed]).toEqual([false, true, false]);
 });
 
-it('is busy while one client reads a long reply, but not once that client has stopped reading', () => {
+it('is busy while two clients read long replies, but not for one, or once they have stopped reading', () => {
   readers.note(first, 40 * MB, false);
-  expect([readers.areBusy, readers.areFull]).toEqual([true, false]);
+  expect(readers.areBusy).toBe(false);
+  readers.note(second, 6 * MB, false);
+  expect(readers.areBusy).toBe(true);
   tick(20);
   expect(readers.areBusy).toBe(false);
 });

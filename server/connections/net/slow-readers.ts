@@ -44,13 +44,14 @@ export class SlowReaders {
 
   /**
    * Whether no further long reply should be built yet: the budget is used up, or clients that are still
-   * reading have half as much left to read. A client that has stopped reading cannot make this true alone.
+   * reading have half as much left to read. The client that is furthest behind does not count, so that one
+   * client cannot hold up the others.
    */
   get areBusy(): boolean {
-    if (this.behind.size === 0) return false;
+    if (this.behind.size < 2) return false;
     let bytes = 0;
     for (const backlog of this.behind.values()) if (backlog.ticks < PATIENCE_TICKS) bytes += backlog.bytes;
-    return bytes >= this.maxBytes() / 2 || this.areFull;
+    return bytes - this.largest >= this.maxBytes() / 2 || this.areFull;
   }
 
   /** Records that the client has `bytes` of unread replies. `hasRead` means that it has just read some. */

@@ -76,8 +76,7 @@ export class Weights {
     const isLong =
       row.alone && row.spec.name === 'exec'
         ? client.transaction.commands.some((queued) => returnsLongString(queued, call.physical, executor))
-        : (!row.oneKey || row.isWrite || call.serial || (call.isPipelined && node.topology.hasSteps)) &&
-          returnsLongString(call, call.physical, executor);
+        : (!row.oneKey || row.isWrite || call.serial) && returnsLongString(call, call.physical, executor);
     if (isLong) this.readKeys = Math.max(this.readKeys, unmeasuredKeys(server.settings.values) + 1);
   }
 
@@ -90,6 +89,16 @@ export class Weights {
     const unknown = this.readKeys > SHORT_READ_KEYS ? unknownReplyBytes(server, this.readKeys) : 0;
     return this.runningBytes + Math.max(this.replyBytes, unknown);
   }
+}
+
+/**
+ * Whether the command is a GET of a long string in an unsharded cluster. It must not run as a step, even in a
+ * pipeline, because a step's reply cannot be sent in slices.
+ */
+export function isLongGet(call: CommandCall, executor: Executor): boolean {
+  const { node } = executor;
+  if (call.row.spec.name !== 'get' || !node.ready || !node.topology.hasSteps) return false;
+  return returnsLongString(call, call.physical, executor);
 }
 
 function returnsLongString(

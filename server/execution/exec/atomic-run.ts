@@ -111,7 +111,7 @@ export abstract class AtomicRun implements Request, Whole {
   }
 
   get builtBytes(): number {
-    return this.workingSet.everRead;
+    return this.workingSet.builtFor();
   }
 
   get isTried(): boolean {

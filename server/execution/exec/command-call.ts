@@ -282,7 +282,7 @@ export class CommandCall extends CommandFrame implements Routable {
   }
 
   get builtBytes(): number {
-    return this.workingSet.everRead;
+    return this.workingSet.builtFor(this.reply.length);
   }
 
   override later(): LateReply {

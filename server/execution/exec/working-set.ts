@@ -19,6 +19,8 @@ const ALWAYS_STORED = 400_000;
  * Extra memory per element of a new collection in a cluster, where the element is encoded, sent and decoded.
  */
 const PROPOSED_ELEMENT_BYTES = 300;
+/** A reply that is built whole from a large value is in memory this many times. */
+const BUILT_COPIES = 3;
 /** The start of the refusal at `max-command-memory`. Nodes recognise it in their peers' replies. */
 export const NEEDS_MEMORY = 'ERR this needs at least';
 
@@ -33,7 +35,7 @@ export class WorkingSet {
    */
   ofKeys = 0;
   /** The bytes of all elements read, including those that `releaseReads` no longer counts. */
-  everRead = 0;
+  private everRead = 0;
   private read = 0;
   private written = 0;
   private replyBytes = 0;
@@ -75,6 +77,14 @@ export class WorkingSet {
   replied(bytes: number): void {
     this.replyBytes += bytes;
     this.expectValues(this.replyBytes);
+  }
+
+  /**
+   * Returns the memory that replies of this length have taken, as far as they were built from large values. A
+   * command that reads much and replies with little keeps nothing.
+   */
+  builtFor(replyBytes = this.replyBytes): number {
+    return Math.min(this.everRead, BUILT_COPIES * replyBytes);
   }
 
   /** The count of the values that scripts have written, or undefined if the limits are off. */
