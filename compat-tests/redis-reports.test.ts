@@ -193,7 +193,7 @@ describe.runIf(process.env['NEWEST_REDIS'])('what a node reports, beside the new
     expect(await ours.command('LATENCY', 'DOCTOR')).toMatch(
       /command: samples \d+, mean \d+ ms, worst \d\d+ ms/,
     );
-    expect(await ours.command('MEMORY', 'DOCTOR')).toMatch(/takes [\d.]+M, \d+% of memory-limit/);
+    expect(await ours.command('MEMORY', 'DOCTOR')).toMatch(/uses [\d.]+M, \d+% of memory-limit/);
     expect(await ours.command('MEMORY', 'MALLOC-STATS')).toMatch(/old_space: size=[1-9]/);
   });
 });

@@ -32,7 +32,9 @@ it('three unsharded nodes under load grow to five as the guide says, and lose no
 
   const { blocks } = sections(guide()).find(({ title }) => title === 'Changing the number of replicas')!;
   const [{ text }] = await machines.carryOut(blocks.slice(0, 1));
-  expect(text).toMatch(/^OK, but 3 members .*\nonce this is done: with 3 copies .* of 1 node\n(.*\n)*replicas is 5\n/m);
+  expect(text).toMatch(
+    /^OK, but 3 members .*\nonce this is done: with 3 copies .* of 1 node\n(.*\n)*replicas is 5\n/m,
+  );
   await Promise.all(blocks.slice(1).map((block) => machines.carryOut([block])));
   expect(await machines.members()).toEqual([FIRST, SECOND, THIRD, FOURTH, FIFTH]);
   expect(await machines.command(FIFTH, 'CONFIG', 'GET', 'replicas')).toMatch(/\n5\r\n$/);
