@@ -3,6 +3,7 @@ import { slotOf } from '../../../../cluster/ring/slot.js';
 import { bodyKey, elementRange, forkRange, rowOfPage } from '../../../../storage/records/key-layout.js';
 import { useTinyPages } from '../../../../storage/records/tiny-pages.js';
 import { boundExpiredFields } from '../../../../storage/values/collections/expired-fields.js';
+import { pageChanges } from '../../../../storage/values/pages/tree-pages.js';
 import { makeRecord } from '../../../../storage/values/record.js';
 import { brokenBodies } from '../../checks/bodies.js';
 import { COMMANDS_DB } from '../../commands/sim-server.js';
@@ -144,6 +145,8 @@ export function disturbedCopy(seed: number): readonly string[] {
 export function crashedFork(seed: number): readonly string[] {
   return play(seed, {}, (scene) => {
     const { world, last } = scene;
+    // Leave no journal, whose checkpoint could overwrite the fork's rows by chance.
+    world.runFor(RESTED_MS);
     scene.lagBehind();
     const { file, pages } = pagedOn(last)!;
     const rowsIn = ({ from, to }: ReturnType<typeof forkRange>): Buffer[] =>
@@ -155,8 +158,11 @@ export function crashedFork(seed: number): readonly string[] {
     scene.expect('the fork has left rows', String(dead.length > 0), 'true');
     last.start();
     world.runFor(60_000 + RESTED_MS);
-    const left = rows().filter((row) => dead.includes(row));
-    scene.expect('the rows and marks of the fork', `${left.length} ${rowsIn(forkRange()).length}`, '0 0');
+    // A checkpoint may have reused the numbers of dead rows, so count the rows that the hash does not need.
+    const paged = pagedOn(last)!;
+    const treePages = pageChanges(undefined, paged.saved!.tree.root, -1).fresh.length;
+    const left = rows().length - treePages - (paged.pages.next - paged.pages.journal);
+    scene.expect('the rows and marks of the fork', `${left} ${rowsIn(forkRange()).length}`, '0 0');
   });
 }
 
