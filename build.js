@@ -37,12 +37,6 @@ function copyPage() {
   cpSync('node_modules/preact/LICENSE', 'dist/server/page/preact.LICENSE');
 }
 
-/** Lua comes along too: its package would bring a thousand files of others. `NOTICES.md` has the notices of what is compiled into it. */
-function copyLua() {
-  cpSync('node_modules/wasmoon-lua5.1/dist/liblua5.1.wasm', 'dist/lua/liblua5.1.wasm');
-  cpSync('node_modules/wasmoon-lua5.1/LICENSE', 'dist/lua/LICENSE');
-}
-
 compile();
 const there = new Set(compiled());
 const wanted = new Set(sources());
@@ -53,5 +47,5 @@ if ([...wanted].some((path) => !there.has(path))) {
   compile();
 }
 copyPage();
-copyLua();
 await import('./dist/storage/engine/copy-binaries.js');
+await (await import('./dist/server/scripts/lua/build-binary.js')).buildBinary();

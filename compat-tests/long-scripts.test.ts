@@ -1,4 +1,5 @@
 // @module-tag redis
+import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { RespConnection } from './harness/connection.js';
 import { LAYOUTS, startAs } from './harness/layouts.js';
@@ -10,6 +11,8 @@ const ENDLESS = 'local line\nwhile true do end';
 const LIBRARY = "#!lua name=long\nredis.register_function('spin', function() while true do end end)";
 /** Takes five times the threshold of the processor, however fast that is. */
 const LONG = 'local begun = os.clock() while os.clock() < begun + 0.1 do end ';
+/** Waits until a client subscribes to `go`. */
+const UNTIL_GO = "while redis.call('pubsub', 'numsub', 'go')[2] == 0 do end ";
 /** As long or longer, for Redis 7.0 too, which has no `os`. */
 const COUNTING = 'for i = 1, 1.5e7 do end ';
 
@@ -98,20 +101,31 @@ describe.each(LAYOUTS)('long scripts on %s', (layout) => {
   });
   afterAll(() => Promise.all([redis?.stop(), ring?.stop()]));
 
+  const onAll = (...argv: string[]) => Promise.all(ring.nodes.map((node) => node.command(...argv)));
+  /** Only a long script makes the wrong kill say BUSY. */
+  const untilLong = () => expect.poll(() => other.command('FUNCTION', 'KILL'), PATIENCE).toMatch(/^-BUSY /);
+
   it.each(['SCRIPT', 'FUNCTION'] as const)('BUSY and %s KILL are as in Redis', async (kind) => {
     const theirs = await Promise.all([0, 1, 2].map(() => redis.connect()));
     expect(await killed([caller, other, far], kind)).toEqual(await killed(theirs, kind));
     for (const client of theirs) client.close();
   });
 
-  it('one that is killed has written nothing', async () => {
-    const end = caller.command('EVAL', `redis.call('set', KEYS[1], 1) ${ENDLESS}`, '1', 'never');
-    await untilBusy(other);
-    if (count > 1) expect(await far.command('GET', 'never')).toBe('$-1\r\n');
-    expect(await other.command('SCRIPT', 'KILL')).toBe('+OK\r\n');
-    expect(await end).toMatch(/^-ERR Script killed/);
-    expect(await other.command('GET', 'never')).toBe('$-1\r\n');
-  });
+  it.each([ENDLESS, "while true do redis.call('ping') end"])(
+    'one that never ends is logged, and writes nothing if it is killed: %j',
+    async (loop) => {
+      const script = `redis.call('set', KEYS[1], 1) ${loop}`;
+      const end = caller.command('EVAL', script, '1', 'never');
+      await untilBusy(other);
+      if (count > 1) expect(await far.command('GET', 'never')).toBe('$-1\r\n');
+      expect(await far.command('SET', 'never', '2')).toMatch(/^-BUSY /);
+      const sha = createHash('sha1').update(script).digest('hex');
+      await expect.poll(() => ring.nodes.map((node) => node.process.output).join(), PATIENCE).toContain(sha);
+      expect(await other.command('SCRIPT', 'KILL')).toBe('+OK\r\n');
+      expect(await end).toMatch(/^-ERR Script killed/);
+      expect(await other.command('GET', 'never')).toBe('$-1\r\n');
+    },
+  );
 
   it('one that ends has written and published once, and what it has told', async () => {
     const subscriber = await ring.nodes[count - 1].connect();
@@ -160,22 +174,73 @@ describe.each(LAYOUTS)('long scripts on %s', (layout) => {
     theirs.close();
   });
 
-  it('additions to one collection are joined, unless each has to be notified', async () => {
-    const adding = (count: number): string =>
-      `${LONG} for i = 1, ${count} do redis.call('sadd', KEYS[1], i) end`;
-    await takeCalls(ring);
-    await caller.command('EVAL', adding(3000), '1', 'joined');
-    expect(await far.command('SCARD', 'joined')).toBe(':3000\r\n');
-    expect(await takeCalls(ring)).toSatisfy(upTo(1000));
-
+  it('runs once, and tells each of its changes', async () => {
     const subscriber = await ring.nodes[0].connect();
     await subscriber.command('SUBSCRIBE', '__keyspace@0__:told');
-    for (const client of [caller, far])
-      await client.command('CONFIG', 'SET', 'notify-keyspace-events', 'Ksg');
-    await caller.command('EVAL', `${adding(3)} redis.call('del', KEYS[1])`, '1', 'told');
+    await onAll('CONFIG', 'SET', 'notify-keyspace-events', 'Ksg');
+    await takeCalls(ring);
+    const script = `for i = 1, 3 do redis.call('sadd', KEYS[1], i) ${LONG} end redis.call('del', KEYS[1])`;
+    await caller.command('EVAL', script, '1', 'told');
     for (const event of ['sadd', 'sadd', 'sadd', 'del']) expect(await subscriber.next()).toContain(event);
-    for (const client of [caller, far]) await client.command('CONFIG', 'SET', 'notify-keyspace-events', '');
+    expect(await takeCalls(ring)).toBe(4);
+    await onAll('CONFIG', 'SET', 'notify-keyspace-events', '');
     subscriber.close();
+  });
+
+  it('may use the commands whose effect depends on the time', async () => {
+    const theirs = await redis.connect();
+    const script = `${COUNTING} local claimed = redis.call('xautoclaim', KEYS[1], 'g', 'second', 0, 0, 'count', 1)
+      ${COUNTING} return {claimed, redis.call('xclaim', KEYS[1], 'g', 'third', 0, '2-0')}`;
+    const commands = [
+      ...['1-0', '2-0'].map((id) => ['XADD', 'claimed', id, 'f', 'v']),
+      ...['XGROUP CREATE claimed g 0', 'XREADGROUP GROUP g first STREAMS claimed >'].map((line) =>
+        line.split(' '),
+      ),
+      ['EVAL', script, '1', 'claimed'],
+      ['XPENDING', 'claimed', 'g'],
+    ];
+    expect(await caller.pipeline(commands)).toEqual(await theirs.pipeline(commands));
+    theirs.close();
+  });
+
+  it('sees no key expire between two uses', async () => {
+    const script = `redis.call('set', KEYS[1], 'v', 'px', 20) ${LONG} return redis.call('get', KEYS[1])`;
+    expect(await caller.command('EVAL', script, '1', 'brief')).toBe('$1\r\nv\r\n');
+    expect(await caller.command('GET', 'brief')).toBe('$-1\r\n');
+  });
+
+  it("as a function keeps its library's variables", async () => {
+    const library = `#!lua name=counting\nlocal runs = 0
+      redis.register_function('count', function(keys) runs = runs + 1 ${LONG} return redis.call('incrby', keys[1], runs) end)`;
+    await caller.command('FUNCTION', 'LOAD', library);
+    const count = ['FCALL', 'count', '1', 'counted'];
+    expect(await caller.pipeline([count, count])).toEqual([':1\r\n', ':3\r\n']);
+  });
+
+  it('of several clients end one after the other', async () => {
+    await onAll('CONFIG', 'SET', 'busy-reply-threshold', '600000');
+    const script = (own: string, theirs: string): string[] => [
+      'EVAL',
+      `redis.call('incr', KEYS[1]) ${LONG.replace('0.1', '0.7')} return redis.call('incr', '${theirs}')`,
+      '1',
+      own,
+    ];
+    const replies = [caller.command(...script('{x}a', '{x}b')), far.command(...script('{x}b', '{x}a'))];
+    expect((await Promise.all(replies)).sort()).toEqual([':1\r\n', ':2\r\n']);
+    expect(await other.command('MGET', '{x}a', '{x}b')).toBe('*2\r\n$1\r\n2\r\n$1\r\n2\r\n');
+  });
+
+  it.skipIf(sharded)('may be part of a transaction of thousands of commands', async () => {
+    const script = ['EVAL', `${LONG} return redis.call('incr', 'many:' .. 'computed')`, '0'];
+    const counts = Array.from({ length: 1500 }, () => ['INCR', 'many:computed']);
+    const replies = await caller.pipeline([
+      ['MULTI'],
+      ...counts,
+      script,
+      ['INCR', 'many:computed'],
+      ['EXEC'],
+    ]);
+    expect(replies.at(-1)).toMatch(/:1500\r\n:1501\r\n:1502\r\n$/);
   });
 
   it.runIf(count > 1)(
@@ -242,22 +307,24 @@ describe.each(LAYOUTS)('long scripts on %s', (layout) => {
     expect(await takeCalls(ring)).toSatisfy(upTo(1000));
   });
 
-  it('before the threshold others are served, and one whose key they change begins again', async () => {
-    await caller.command('CONFIG', 'SET', 'busy-reply-threshold', '600000');
-    // It reads the key, and waits until somebody subscribes.
-    const script = `local seen = redis.call('get', KEYS[1]) or 0
-      while redis.call('pubsub', 'numsub', 'go')[2] == 0 do end
-      return redis.call('set', KEYS[1], seen + 1)`;
-    await caller.command('SET', '{spoiled}', '1');
-    const end = caller.command('EVAL', script, '1', '{spoiled}');
-    // Only a long script makes the wrong kill say BUSY.
-    await expect.poll(() => other.command('FUNCTION', 'KILL'), PATIENCE).toMatch(/^-BUSY /);
-    await other.command('CONFIG', 'RESETSTAT');
-    await expect.poll(() => other.figure('script_calls_run', 'stats'), PATIENCE).toBeGreaterThan(1);
-    expect(await other.command('INCRBY', '{spoiled}', '10')).toBe(':11\r\n');
+  it('before the threshold only the writers of its keys wait', async () => {
+    await onAll('CONFIG', 'SET', 'busy-reply-threshold', '600000');
+    const script = `local seen = redis.call('get', KEYS[1] .. 'computed') redis.call('set', KEYS[1], 'new') ${UNTIL_GO}
+      return redis.call('set', KEYS[1] .. 'computed', seen * 2)`;
+    await caller.command('MSET', '{held}', 'old', '{held}computed', '1');
+    const end = caller.command('EVAL', script, '1', '{held}');
+    await untilLong();
+    const writer = await ring.nodes[count - 1].connect();
+    const written = writer.command('INCRBY', '{held}computed', '10');
+    const others = [
+      ['GET', '{held}'],
+      ['INCR', '{held}unrelated'],
+      ['EVAL', 'return #KEYS', '1', '{held}unrelated'],
+    ];
+    expect(await other.pipeline(others)).toEqual(['$3\r\nold\r\n', ':1\r\n', ':1\r\n']);
     await far.command('SUBSCRIBE', 'go');
-    expect(await end).toBe('+OK\r\n');
-    expect(await other.command('GET', '{spoiled}')).toBe('$2\r\n12\r\n');
+    expect([await end, await written]).toEqual(['+OK\r\n', ':12\r\n']);
+    writer.close();
   });
 
   it('a node that stops ends it', async () => {

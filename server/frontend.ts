@@ -231,8 +231,7 @@ export class Frontend {
     cluster.snapshots.facts.push(libraries.fact.spreader, cluster.users);
     return new Scripts(
       { peers, members, ask, later: (run) => clock.setTimer(LATER_MS, run) },
-      clock.elapsed,
-      () => settings.values.busyReplyThreshold,
+      { clock, log: this.host.log, thresholdMs: () => settings.values.busyReplyThreshold },
       libraries,
       luaLimits(settings.values),
     );

@@ -57,6 +57,7 @@ export class PutOperation implements Request {
 export function operationOf(request: Request): Operation {
   return new Operation(request, {
     reach: () => false,
+    holds: { suspend: () => null },
     fetched: () => {},
     hold: () => () => {},
     ended: () => {},
@@ -113,7 +114,7 @@ export class RegistersBench {
       ),
       mayVote: () => true,
       confirm: () => {},
-      repairWith: (_, done) => done('nobody repairs here'),
+      repairWith: (_peer, _slot, done) => done('nobody repairs here'),
       doubt: () => {},
     });
     this.registers.formed();

@@ -65,7 +65,8 @@ export class ReplyLog {
   readonly obsolete: number[] = [];
   /** The numbers of saved steps whose long replies have yet to be moved to separate keys. */
   private readonly long: number[] = [];
-  private floor = 0;
+  /** The sender no longer waits for the steps below this number. */
+  floor = 0;
   private bytes = 0;
   /** The log's entries, indexed by step number minus `first`. */
   private notes: (Note | undefined)[] = [];

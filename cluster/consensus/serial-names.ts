@@ -34,6 +34,8 @@ const MAX_OWN_NAMES = 10_000;
  * The common name is new at each start, because the node does not remember earlier orphans.
  */
 export class SerialNames {
+  /** How often a key's writer name has changed. */
+  changes = 0;
   private readonly own = new Map<string, number>();
 
   constructor(
@@ -53,6 +55,7 @@ export class SerialNames {
   orphaned(versions: readonly Pick<ProposalKey, 'db' | 'key' | 'writer'>[]): void {
     for (const { db, key, writer } of versions) {
       if (this.of(db, key) !== writer) continue;
+      this.changes++;
       if (Math.max(this.own.size, versions.length) >= MAX_OWN_NAMES) this.renew();
       else this.own.set(`${db} ${key}`, this.fresh());
     }
@@ -62,6 +65,7 @@ export class SerialNames {
    * Drops the per-key writer names, and picks one unused name for this node's later Paxos writes of all keys.
    */
   renew(): void {
+    this.changes++;
     this.own.clear();
     this.common = this.fresh();
   }

@@ -26,7 +26,10 @@ export class Task {
    * as soon as the round is chosen.
    */
   decided = false;
-  /** Whether the task keeps its place in the queue while something that its last run lacked is fetched. */
+  /**
+   * Whether the task keeps its place in the queue while something that its last run lacked is fetched, or
+   * while its suspended run goes on.
+   */
   isHeld?: boolean;
   /**
    * How many ticks the latest `SenderCheck` allowed this task's sender for confirming that it still waits.

@@ -310,8 +310,8 @@ export class Assembly {
       plan: turn.addOnDemand('commands', () => this.registers.flush()),
       spread: (entry) => this.node.coordinator.shipments.spread(entry),
       confirm: (operation, entries) => this.node.coordinator.confirm(operation, entries),
-      repairWith: (peer, done) => {
-        if (!this.repair.repairWith(peer, done)) done('too many repairs are waiting');
+      repairWith: (peer, slot, done) => {
+        if (!this.repair.repairWith(peer, done, slot)) done('too many repairs are waiting');
       },
       fetchFrom: (peer, entry, done) => this.node.replica.bases.ask(peer, entry, done),
       copies: this.urgentCopies,

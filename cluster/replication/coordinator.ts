@@ -1,4 +1,4 @@
-import type { RecordEntry, RecordStore } from '../../storage/records/index.js';
+import type { RecordEntry } from '../../storage/records/index.js';
 import type { KeyRecord } from '../../storage/values/index.js';
 import { DEFAULT, ONLY_GROUP, type Topology } from '../ring/index.js';
 import type { HybridClock, OwnWriters } from '../versions/index.js';
@@ -11,14 +11,14 @@ import { Holds } from './holds.js';
 import { ColdPages, type ColdPath } from './large/cold-pages.js';
 import { ReplyRoom } from './large/reply-room.js';
 import { awaitsSweep, SweepWaits } from './large/sweep-waits.js';
-import { Operation, type ReachKey, type Request } from './operation.js';
+import { Operation, type Request } from './operation.js';
 import { hideDamaged, lostWhileWaiting, showDamaged } from './overwrite.js';
 import { PeerRoom } from './peer-room.js';
+import { PlainSource } from './plain-source.js';
 import { clockRefusal, othersSuffice, QuorumPrecheck } from './quorum-precheck.js';
 import { QuorumReads } from './reads/quorum-reads.js';
 import type { StoredKey } from './request-keys.js';
 import { Sequencer } from './sequencer.js';
-import type { SerialOperations } from './serial-operations.js';
 import { Shipments } from './shipments.js';
 import { recallUnwritten } from './unwritten.js';
 import { Versioning } from './versioning.js';
@@ -64,7 +64,6 @@ export class Coordinator extends Versioning {
   readonly holds: Holds;
   readonly pause: WritePause;
   readonly replyRoom: ReplyRoom;
-  readonly reach: ReachKey;
   private readonly freshnessGates: FreshnessGates;
   private readonly sequencer: Sequencer;
   private readonly coldPages: ColdPages;
@@ -106,17 +105,12 @@ export class Coordinator extends Versioning {
     this.flow = new WriteFlow(context, { room, precheck, shipments, reads }, (operation) =>
       this.fetched(operation),
     );
-    this.holds = new Holds(
-      store,
-      (operation) => this.beginLate(operation),
-      () => clock.now(),
-    );
+    this.holds = new Holds(store, (operation) => this.beginLate(operation), clock);
     this.sequencer = new Sequencer(clock, progress, (operation) => this.fetched(operation));
     this.coldPages = new ColdPages(store, clock);
     this.sweepWaits = new SweepWaits(context);
     this.replyRoom = new ReplyRoom(store, clock, options, (operation) => this.fetched(operation));
     this.pause = new WritePause(clock, progress);
-    this.reach = reachKey(store, topology, this.holds, () => this.registers!);
     this.freshnessGates = new FreshnessGates(
       store,
       this.reads,
@@ -153,6 +147,7 @@ export class Coordinator extends Versioning {
     this.begun += request.keys.count;
     if (!request.isWrite && this.readsAtOnce(request, topology)) return;
     const operation = new Operation(request, this, this.store.committedSeq);
+    operation.isBegun = true;
     this.underWay++;
     if (request.isWrite || request.serial) this.writing++;
     if (request.step !== undefined || (request.serial && !isSingle(request, topology))) {
@@ -167,7 +162,7 @@ export class Coordinator extends Versioning {
     }
     this.sequencer.begins(operation);
     if (request.isWrite) this.fetchForWrite(operation, topology);
-    else this.fetchForRead(operation, topology);
+    else for (let i = 0; i < operation.count; i++) this.fetchToRead(operation, i, topology);
     this.fetched(operation);
     this.sequencer.waits(operation);
   }
@@ -202,7 +197,7 @@ export class Coordinator extends Versioning {
     if (request.readAtOnce === undefined || keys.count !== 1 || request.serial) return false;
     const { db, slot, key } = keys.at(0);
     if (topology.needed(slot, request.readLevel, this.options.readQuorum()) !== 1) return false;
-    if (!topology.answersAlone(slot) || this.holds.current !== null) return false;
+    if (!topology.answersAlone(slot) || this.holds.current?.isWrite) return false;
     const record = this.store.logged(db, key);
     if (record === undefined || awaitsSweep(record, request.now)) return false;
     this.counters.localReads++;
@@ -243,6 +238,9 @@ export class Coordinator extends Versioning {
    */
   fetched(operation: Operation): void {
     if (--operation.pending > 0) return;
+    const { suspension } = operation;
+    if (suspension?.source instanceof PlainSource && suspension.source.fetchEnds()) return;
+    if (suspension?.isIntact === false) operation.endSuspension();
     if (operation.isConfirming)
       return operation.failure === null ? this.finishRead(operation) : operation.fail(operation.failure);
     if (
@@ -273,8 +271,24 @@ export class Coordinator extends Versioning {
     if (hasDiskTrouble && request.overwrites) showDamaged(operation);
     this.sequencer.ends(operation);
     request.run(operation);
-    this.replyRoom.ran(operation);
     if (hasDiskTrouble && request.overwrites) hideDamaged(operation);
+    if (operation.obtain === null) this.ran(operation);
+    else this.goOnLater(operation, operation.obtain);
+  }
+
+  /** Lets a suspended run go on. When it has finished, the operation passes the final checks again. */
+  private goOnLater(operation: Operation, complete: (done: () => void) => void): void {
+    operation.obtain = null;
+    operation.suspension!.source = new PlainSource(operation, this);
+    complete(() => {
+      operation.pending = 1;
+      this.beginLate(operation);
+    });
+  }
+
+  private ran(operation: Operation): void {
+    const { request } = operation;
+    this.replyRoom.ran(operation);
     if (operation.wrote) {
       this.counters.writes++;
       // A single node waits only for its disk. Restart the timeout, so that a long command's run time does
@@ -311,6 +325,7 @@ export class Coordinator extends Versioning {
    * since the operation began.
    */
   private agreeAfterAll(operation: Operation): void {
+    operation.endSuspension();
     this.release(operation);
     for (let i = 0; i < operation.count; i++) operation.places[i].entry = undefined;
     this.agree(operation, this.topology());
@@ -318,9 +333,9 @@ export class Coordinator extends Versioning {
 
   /** Replaces the whole record of the operation's `index`th key. */
   replace(operation: Operation, index: number, next: KeyRecord): void {
-    if (operation.draft(index, next)) return;
+    const { entry, cached } = operation.places[index];
+    if (operation.overlay !== null) return operation.overlay.write(cached!, next);
     operation.wrote = true;
-    const { entry } = operation.places[index];
     if (entry === undefined) return this.registers!.write(index, next);
     // Call `put` before `carry`: the entry's previous record may still have to be sent with an earlier
     // shipment.
@@ -367,14 +382,38 @@ export class Coordinator extends Versioning {
     this.commitWaiters.commitEnds(seq, error);
   }
 
-  private fetchForRead(operation: Operation, topology: Topology): void {
-    const byDefault = this.options.readQuorum();
-    for (let i = 0; i < operation.count; i++) {
-      const place = operation.places[i];
-      const needed = topology.needed(place.slot, operation.request.readLevel, byDefault);
-      if (needed === 1 && this.answersAlone(place, topology)) this.fetchLocal(operation, i, topology);
-      else this.fetchQuorum(operation, i, needed, topology);
+  reach(operation: Operation, db: number, slot: number, key: string): boolean {
+    if (operation.mayWait) return this.registers!.reach(operation, db, slot, key);
+    const { store } = this;
+    const topology = this.topology();
+    const { isWrite, request } = operation;
+    const needed = topology.needed(slot, request.readLevel, this.options.readQuorum());
+    if (isWrite ? store.writeError !== null : needed > 1 || !topology.answersAlone(slot)) return false;
+    const entry = store.pin(db, slot, key);
+    const isFree = !stateOf(entry).gated && !entry.unsettled && !this.holds.blocks(operation, entry);
+    if (!isFree || !store.loadNow(entry) || (isWrite && !this.mayWrite(entry, slot, topology))) {
+      store.unpin(entry);
+      return false;
     }
+    if (operation.hold === this.holds.current) this.holds.current.keep(entry);
+    operation.addKey(db, slot, key).entry = entry;
+    return true;
+  }
+
+  fetchKey(operation: Operation, index: number): void {
+    if (operation.isWrite) this.fetchToWrite(operation, index, this.topology());
+    else this.fetchToRead(operation, index, this.topology());
+  }
+
+  writeEpoch(): number {
+    return this.topology().epoch + this.store.counters.failedCommits + this.own.changes;
+  }
+
+  private fetchToRead(operation: Operation, index: number, topology: Topology): void {
+    const place = operation.places[index];
+    const needed = topology.needed(place.slot, operation.request.readLevel, this.options.readQuorum());
+    if (needed === 1 && this.answersAlone(place, topology)) this.fetchLocal(operation, index, topology);
+    else this.fetchQuorum(operation, index, needed, topology);
   }
 
   /**
@@ -422,17 +461,18 @@ export class Coordinator extends Versioning {
     operation.needed = this.neededBy(operation);
     operation.failure = this.precheck.refusal(operation);
     if (operation.failure !== null) return;
-    for (let i = 0; i < operation.count; i++) {
-      const place = operation.places[i];
-      const { slot } = place;
-      const entry = this.store.pin(place.db, slot, place.key);
-      place.entry = entry;
-      if (!stateOf(entry).gated && this.mayWrite(entry, slot, topology)) continue;
-      // Raise `pending` first, because the operation may resume before `wait` returns.
-      operation.pending++;
-      this.freshnessGates.wait(entry, operation, topology);
-    }
+    for (let i = 0; i < operation.count; i++) this.fetchToWrite(operation, i, topology);
     if (this.store.writeError !== null && operation.failure === null) this.checkDisk(operation, topology);
+  }
+
+  private fetchToWrite(operation: Operation, index: number, topology: Topology): void {
+    const place = operation.places[index];
+    const entry = this.store.pin(place.db, place.slot, place.key);
+    place.entry = entry;
+    if (!stateOf(entry).gated && this.mayWrite(entry, place.slot, topology)) return;
+    // Raise `pending` first, because the operation may resume before `wait` returns.
+    operation.pending++;
+    this.freshnessGates.wait(entry, operation, topology);
   }
 
   /**
@@ -520,25 +560,4 @@ export class Coordinator extends Versioning {
 function isSingle({ keys }: Request, topology: Topology): boolean {
   if (topology.hasSteps) return false;
   return keys.count === 0 ? topology.n === 1 : topology.sizeOf(keys.slot) === 1;
-}
-
-/** Creates the coordinator's function that adds one more key to a running operation. */
-function reachKey(
-  store: RecordStore,
-  topology: () => Topology,
-  holds: Holds,
-  registers: () => SerialOperations,
-): ReachKey {
-  return (operation, db, slot, key) => {
-    if (operation.request.serial && operation.places[0].entry === undefined)
-      return registers().reach(operation, db, slot, key);
-    if (!topology().alone || holds.current !== null || store.writeError !== null) return false;
-    const entry = store.pin(db, slot, key);
-    if (stateOf(entry).gated || entry.unsettled || entry.record === undefined) {
-      store.unpin(entry);
-      return false;
-    }
-    operation.addKey(db, slot, key).entry = entry;
-    return true;
-  };
 }

@@ -1,29 +1,41 @@
 import type { RecordEntry, RecordStore } from '../../storage/records/index.js';
+import type { Clock } from '../environment.js';
 import type { Operation } from './operation.js';
+import { Suspension } from './suspension.js';
 
 /** The most keys that are unpinned in one turn when a long command ends. */
 const LET_GO_AT_ONCE = 2000;
 
 /**
- * The keys that a long command (one that runs in pieces over several turns) has touched so far. They stay
- * pinned and locked until the command ends.
+ * The keys that a long command or script (one that runs over several turns) has touched so far. They stay
+ * pinned and locked until it ends.
  */
 export class Hold {
   readonly entries: RecordEntry[] = [];
   readonly held = new Set<RecordEntry | undefined>();
   /** Operations that wait because they need one of the locked keys. */
   readonly waiting: Operation[] = [];
+  /** If set, operations fail with this error line instead of waiting: a script has run for too long. */
+  refusal: string | null = null;
 
   constructor(
     /** When the command began, in Unix ms. All its expiry checks use this time. */
     readonly now: number,
+    /** True if the keys are written one after the other, so that their readers must wait too. */
     readonly isWrite: boolean,
   ) {}
+
+  keep(entry: RecordEntry | undefined): void {
+    if (entry === undefined || this.held.has(entry)) return;
+    this.held.add(entry);
+    entry.pins++;
+    this.entries.push(entry);
+  }
 }
 
 /**
- * Locks for long commands on a single node, which run in pieces. A long command locks the keys of its pieces
- * until it ends (two-phase locking). Only one runs at a time, so they cannot deadlock.
+ * Locks for long scripts, and for long commands on a single node, which run in pieces. Each locks the keys
+ * that it touches until it ends (two-phase locking). Only one runs at a time, so they cannot deadlock.
  *
  * Promise: other commands on these keys see the long command as atomic. FLUSHALL and scans of the keyspace
  * may run between its pieces.
@@ -31,20 +43,45 @@ export class Hold {
 export class Holds {
   /** The locks of the running long command, or null if none is running. */
   current: Hold | null = null;
-  private readonly queue: { readonly isWrite: boolean; readonly begin: (hold: Hold) => void }[] = [];
+  /** What waits for the running long command to end. Each may take the locks. */
+  private readonly queue: (() => void)[] = [];
 
   constructor(
     private readonly store: RecordStore,
     /** Resumes an operation that has waited for a long command. */
     private readonly goOn: (operation: Operation) => void,
-    /** Returns the current time in Unix ms. */
-    private readonly now: () => number,
+    private readonly clock: Pick<Clock, 'now' | 'defer'>,
   ) {}
 
   /** Queues a long command. `begin` is called once the earlier long commands have ended. */
   take(isWrite: boolean, begin: (hold: Hold) => void): void {
-    this.queue.push({ isWrite, begin });
-    if (this.current === null) this.next();
+    this.whenFree(() => begin(this.lock(isWrite)));
+  }
+
+  /** Calls `run` once the earlier long commands have ended. */
+  whenFree(run: () => void): void {
+    this.queue.push(run);
+    if (this.queue.length === 1) this.next();
+  }
+
+  /**
+   * Lets the running operation go on in later turns. Returns null if another long command or script is
+   * running. A piece of a long command uses the locks of that command.
+   */
+  suspend(operation: Operation): Suspension | null {
+    if (operation.request.hold !== undefined) return new Suspension(operation, this.current!, this.store);
+    if (this.current !== null) return null;
+    const suspension = new Suspension(operation, this.lock(false), this.store);
+    const soon = (run: () => void): void => this.clock.defer(run);
+    // A suspension can end in the middle of a register's batch, during which no plain write may run.
+    suspension.onEnd.push(() => soon(() => this.release(suspension.hold, soon)));
+    return suspension;
+  }
+
+  /** Fails the operations that need the keys of `hold` with this error line, or with null ends that. */
+  refuseOthers(hold: Hold, line: string | null): void {
+    hold.refusal = line;
+    if (line !== null) for (const operation of hold.waiting.splice(0)) this.goOn(operation);
   }
 
   /**
@@ -55,43 +92,40 @@ export class Holds {
     this.current = null;
     for (const operation of hold.waiting) this.goOn(operation);
     this.letGo(hold, soon);
-    if (this.current === null) this.next();
+    this.next();
   }
 
   /**
    * Called before an operation runs during a long command. Returns true if the operation needs a locked key,
-   * and it or the long command writes; it is then resumed when the long command ends. A piece of the long
-   * command itself locks its keys here.
+   * and it or the long command writes; it is then resumed later. A piece of the long command itself locks its
+   * keys here.
    */
   delays(operation: Operation): boolean {
     const hold = this.current!;
-    const { places, count } = operation;
-    if (operation.request.hold === hold) {
-      for (let i = 0; i < count; i++) this.keep(hold, places[i].entry);
-      return false;
-    }
-    if (!hold.isWrite && !operation.isWrite) return false;
-    for (let i = 0; i < count; i++) {
-      if (!hold.held.has(places[i].entry)) continue;
-      operation.pending = 1;
-      hold.waiting.push(operation);
-      return true;
-    }
-    return false;
+    const { places } = operation;
+    if (operation.hold === hold) for (const { entry } of places) hold.keep(entry);
+    if (!places.some(({ entry }) => this.blocks(operation, entry))) return false;
+    operation.pending = 1;
+    operation.failure = hold.refusal;
+    if (hold.refusal === null) hold.waiting.push(operation);
+    else this.goOn(operation);
+    return true;
+  }
+
+  /** Whether the running long command keeps the operation from this key. */
+  blocks(operation: Operation, entry: RecordEntry | undefined): boolean {
+    const hold = this.current;
+    if (hold === null || hold === operation.hold) return false;
+    return (hold.isWrite || operation.isWrite) && hold.held.has(entry);
+  }
+
+  private lock(isWrite: boolean): Hold {
+    this.current = new Hold(this.clock.now(), isWrite);
+    return this.current;
   }
 
   private next(): void {
-    const next = this.queue.shift();
-    if (next === undefined) return;
-    this.current = new Hold(this.now(), next.isWrite);
-    next.begin(this.current);
-  }
-
-  private keep(hold: Hold, entry: RecordEntry | undefined): void {
-    if (entry === undefined || hold.held.has(entry)) return;
-    hold.held.add(entry);
-    entry.pins++;
-    hold.entries.push(entry);
+    while (this.current === null && this.queue.length > 0) this.queue.shift()!();
   }
 
   private letGo(hold: Hold, soon: (run: () => void) => void): void {

@@ -4,7 +4,7 @@ export { applyRecord } from './apply.js';
 export { Coordinator } from './coordinator.js';
 export type { CoordinatorOptions } from './coordinator-options.js';
 export { HintAnswer, type Hints } from './hints.js';
-export type { Hold } from './holds.js';
+export type { Hold, Holds } from './holds.js';
 export { ColdChanges } from './large/cold-pages.js';
 export {
   type CollectionChange,
@@ -24,13 +24,15 @@ export { hasLargeValue } from './large/reply-room.js';
 export { mayNeedSplit, splitSiblings } from './large/split-siblings.js';
 export { SweepWaits } from './large/sweep-waits.js';
 export { CATCH_UP_QUERY, UrgentCopies } from './large/urgent-copies.js';
-export { askAgain, Drafts, NotAtHand, Operation, type Request, type Route } from './operation.js';
+export { askAgain, NotAtHand, Operation, type Request, type Route } from './operation.js';
+export { Overlay } from './overlay.js';
 export { AnswerDispatch } from './reads/answer-dispatch.js';
 export type { ReadOwner } from './reads/key-read.js';
 export { LOOK_MS, type QuorumReads } from './reads/quorum-reads.js';
 export { Replica } from './replica.js';
 export { RequestKeys, type StoredKey } from './request-keys.js';
 export type { SerialOperations } from './serial-operations.js';
+export type { KeySource, Suspension } from './suspension.js';
 export { isUnwritten, recall, Unwritten } from './unwritten.js';
 export { WriteOrder } from './write-order.js';
 export type { AskOwner, WritePause } from './write-pause.js';

@@ -4,8 +4,10 @@ import type { Level } from '../ring/index.js';
 import { type Bounce, Failure, type IncomingCall, type Step } from '../rpc/index.js';
 import { stateOf } from '../versions/index.js';
 import { isHuge } from './large/huge.js';
+import { Overlay } from './overlay.js';
 import type { KeyRead, ReadOwner } from './reads/key-read.js';
 import type { RequestKeys, StoredKey } from './request-keys.js';
+import type { Suspension } from './suspension.js';
 import type { Place, WriteOrder } from './write-order.js';
 
 /**
@@ -66,11 +68,6 @@ export interface Request extends Route {
    */
   readonly isSweep?: boolean;
   /**
-   * True if the request may be run on placeholder records, to discover which keys it and the requests behind
-   * it will need.
-   */
-  readonly mayRunDry?: boolean;
-  /**
    * The collection elements that a single-key request is likely to touch. Their pages are prefetched
    * (`large/cold-pages.ts`).
    */
@@ -93,7 +90,10 @@ export interface Request extends Route {
    */
   now: number;
 
-  /** Executes the command on the fetched records. Bad client input never makes it throw. */
+  /**
+   * Executes the command on the fetched records. Bad client input never makes it throw. A run that has been
+   * suspended (`Operation.suspend`) is completed by one more call.
+   */
   run(operation: Operation): void;
   /**
    * After a write has run, returns the reply that it will get on success. Returns null if that is not known
@@ -126,6 +126,8 @@ export function askAgain(next: Route, before: Route, operation: Operation | null
 export class KeyPlace implements StoredKey {
   /** The pinned local entry. It is set for plain writes, and for plain reads that this node answers alone. */
   entry: RecordEntry | undefined = undefined;
+  /** The key's entry while the operation is in a register, which writes only through proposals. */
+  registerEntry: RecordEntry | undefined = undefined;
   /** The record that a quorum read or the register supplied. It is used when `entry` is undefined. */
   found: KeyRecord | null = null;
   /** The local group commit that must be logged before `found` may be shown to the client. */
@@ -136,6 +138,18 @@ export class KeyPlace implements StoredKey {
     readonly slot: number,
     readonly key: string,
   ) {}
+
+  /** Gives the key the record that its register has for it. */
+  take(entry: RecordEntry, record: KeyRecord | null): void {
+    this.entry = undefined;
+    this.registerEntry = entry;
+    this.found = record;
+  }
+
+  /** The key's entry in this node's cache. It is undefined only for a quorum read, which writes nothing. */
+  get cached(): RecordEntry | undefined {
+    return this.entry ?? this.registerEntry;
+  }
 
   get record(): KeyRecord | null {
     return this.entry === undefined ? this.found : (this.entry.record ?? null);
@@ -163,55 +177,11 @@ function placesOf(keys: RequestKeys): KeyPlace[] {
 }
 
 /**
- * Adds a key that a running operation turns out to need. In a sharded cluster the key must be in the
- * operation's slot. Returns false if the key's record is not loaded, or may not be changed at the moment.
- */
-export type ReachKey = (operation: Operation, db: number, slot: number, key: string) => boolean;
-
-/**
  * Thrown to abort a run without any effect, because it needs data that is not loaded. The operation runs
  * again once `obtain` calls `done`. The default `obtain` suits a run that lacks only keys.
  */
 export class NotAtHand {
   constructor(readonly obtain: (done: () => void) => void = (done) => done()) {}
-}
-
-/**
- * The uncommitted records of a tentative run, by the index of their key. A null draft makes its key look
- * absent.
- */
-export class Drafts {
-  /** The number of calls of `set` so far. */
-  writes = 0;
-  /**
-   * The key index of the first draft, or -1. That draft is kept outside the map, because most runs write at
-   * most one key.
-   */
-  private firstPlace = -1;
-  private first: KeyRecord | null = null;
-  private others: Map<number, KeyRecord | null> | undefined;
-
-  get(place: number): KeyRecord | null | undefined {
-    return place === this.firstPlace ? this.first : this.others?.get(place);
-  }
-
-  set(place: number, record: KeyRecord | null): void {
-    if (this.writes++ === 0) this.firstPlace = place;
-    if (place === this.firstPlace) this.first = record;
-    else {
-      this.others ??= new Map();
-      this.others.set(place, record);
-    }
-  }
-
-  /**
-   * Visits the drafts in the order in which their keys were first written. `self` is the visitor's `this`,
-   * which saves a closure.
-   */
-  forEach(visit: (record: KeyRecord | null, place: number) => void, self?: object): void {
-    if (this.writes > 0) visit.call(self, this.first, this.firstPlace);
-    this.others?.forEach(visit, self);
-  }
 }
 
 /**
@@ -226,7 +196,12 @@ export interface Carrier {
 
 /** The coordinator's methods that an operation calls. */
 interface Owner {
-  readonly reach: ReachKey;
+  /**
+   * Adds a key that a running operation turns out to need. Returns false if the key's record cannot be had at
+   * once, or may not be changed at the moment.
+   */
+  reach(operation: Operation, db: number, slot: number, key: string): boolean;
+  readonly holds: { suspend(operation: Operation): Suspension | null };
   fetched(operation: Operation): void;
   hold(record: KeyRecord | null): () => void;
   ended(operation: Operation): void;
@@ -252,8 +227,15 @@ export class Operation implements LoadWaiter, ReadOwner {
    */
   needed = 0;
   wrote = false;
-  /** The buffered writes of a tentative run, or null if writes take effect at once. */
-  private drafts: Drafts | null = null;
+  /**
+   * The writes of a tentative run, its *drafts*, or null if writes take effect at once. A null draft makes its
+   * key look absent, and is never committed.
+   */
+  overlay: Overlay<KeyRecord | null> | null = null;
+  /** Set while the run goes on over several turns, and from then until the operation ends. */
+  suspension: Suspension | null = null;
+  /** False for the operation of a run without keys, which no coordinator has started. It can reach no key. */
+  isBegun = false;
   /** True while a write that changed nothing waits until enough replicas have the records that it read. */
   isConfirming = false;
   /**
@@ -262,13 +244,13 @@ export class Operation implements LoadWaiter, ReadOwner {
    */
   mayWait = false;
   /**
-   * Set if the last run in a register could not complete: it loads or waits for what the run lacked, and then
-   * calls `done`. Null otherwise.
+   * Set if the last run was suspended, or lacked something in a register. It completes the run or waits for
+   * what was lacking, and then calls `done`. Null otherwise.
    */
   obtain: NotAtHand['obtain'] | null = null;
   /**
-   * True if this step runs in a slot's register behind steps whose writes are not chosen yet, or in a dry
-   * run. A scan of the keyspace would miss those writes.
+   * True if this step runs in a slot's register behind steps whose writes are not chosen yet. A scan
+   * of the keyspace would miss those writes.
    */
   isAhead = false;
   /**
@@ -324,8 +306,14 @@ export class Operation implements LoadWaiter, ReadOwner {
   }
 
   record(index: number): KeyRecord | null {
-    const draft = this.drafts?.get(index);
-    return draft === undefined ? this.places[index].record : draft;
+    const place = this.places[index];
+    const draft = this.overlay?.read(place.cached!);
+    return draft === undefined ? place.record : draft;
+  }
+
+  /** The locks under which the operation runs: those of its long command, or of its own suspension. */
+  get hold(): object | undefined {
+    return this.suspension?.hold ?? this.request.hold;
   }
 
   /**
@@ -350,47 +338,36 @@ export class Operation implements LoadWaiter, ReadOwner {
     this.owner.fetched(this);
   }
 
-  /**
-   * Runs work that discovers its keys as it goes, such as a script. Its writes are buffered as drafts until
-   * it ends, so a run that lacks data or throws has no effect.
-   */
+  /** Runs `work` on an overlay, so that it has no effect if it lacks data or throws. */
   runAsDraft<Result>(work: () => Result): Result | NotAtHand {
-    this.drafts = new Drafts();
+    const overlay = new Overlay<KeyRecord | null>();
+    const result = this.runOn(overlay, work);
+    if (!(result instanceof NotAtHand)) this.commit(overlay);
+    return result;
+  }
+
+  /** Runs `work`, which reads through the overlay and writes only to it. */
+  runOn<Result>(overlay: Overlay<KeyRecord | null>, work: () => Result): Result | NotAtHand {
+    this.overlay = overlay;
     try {
-      const result = work();
-      this.writeDrafts();
-      return result;
+      return work();
     } catch (thrown) {
-      this.drafts = null;
       if (!(thrown instanceof NotAtHand)) throw thrown;
       return thrown;
+    } finally {
+      this.overlay = null;
     }
   }
 
-  /** Whether the operation's writes are currently buffered as drafts. */
+  /** Makes the overlay's drafts the writes of this operation. */
+  commit(overlay: Overlay<KeyRecord | null>): void {
+    const { keys } = this.request;
+    overlay.forEach((record, { db, key }) => void this.owner.replace(this, keys.indexOf(db, key), record!));
+  }
+
+  /** Whether the operation's writes currently go to an overlay. */
   get isDraft(): boolean {
-    return this.drafts !== null;
-  }
-
-  /** The number of writes that the current tentative run has made. */
-  get draftWrites(): number {
-    return this.drafts?.writes ?? 0;
-  }
-
-  /** Removes and returns the drafts so far, so that they are not written. */
-  takeDrafts(): Drafts {
-    const { drafts } = this;
-    this.drafts = new Drafts();
-    return drafts!;
-  }
-
-  /**
-   * Buffers the record and returns true during a tentative run. Otherwise does nothing and returns false. A
-   * null draft makes the key look absent, and must be removed with `takeDrafts` before the run ends.
-   */
-  draft(index: number, next: KeyRecord | null): boolean {
-    this.drafts?.set(index, next);
-    return this.drafts !== null;
+    return this.overlay !== null;
   }
 
   /**
@@ -398,18 +375,26 @@ export class Operation implements LoadWaiter, ReadOwner {
    * slot as the others. Throws `NotAtHand` if its record must be fetched first.
    */
   reach(db: number, slot: number, key: string): number {
-    if (this.count === 0 || !this.owner.reach(this, db, slot, key)) throw new NotAtHand();
+    const source = this.suspension?.source ?? this.owner;
+    if (!this.isBegun || !source.reach(this, db, slot, key)) throw new NotAtHand();
+    this.suspension?.holdNewKeys();
     return this.count - 1;
   }
 
-  private writeDrafts(): void {
-    const { drafts } = this;
-    this.drafts = null;
-    drafts!.forEach(this.writeDraft, this);
+  /**
+   * Lets the run go on in later turns; it must then set `obtain` and return. Returns false if another long
+   * script or command is running.
+   */
+  suspend(): boolean {
+    this.suspension ??= this.owner.holds.suspend(this);
+    return this.suspension !== null;
   }
 
-  private writeDraft(record: KeyRecord | null, index: number): void {
-    this.owner.replace(this, index, record!);
+  /** Releases the keys of a suspended run. The next call of `Request.run` starts anew. */
+  endSuspension(): void {
+    const { suspension } = this;
+    this.suspension = null;
+    if (suspension !== null) for (const end of suspension.onEnd) end();
   }
 
   /** Ends the operation and reports the outcome to its request. Null means success. */
@@ -443,6 +428,7 @@ export class Operation implements LoadWaiter, ReadOwner {
   }
 
   private leave(): void {
+    this.endSuspension();
     if (this.releases !== null) for (const release of this.releases) release();
     this.owner.ended(this);
   }

@@ -12,8 +12,8 @@ export interface SerialOperations {
    */
   write(index: number, record: KeyRecord): void;
   /**
-   * Adds a key to the running linearizable operation. Returns false if its record is not available (see
-   * `ReachKey`).
+   * Adds a key to the running linearizable operation. Returns false if its record cannot be had
+   * at once.
    */
   reach(operation: Operation, db: number, slot: number, key: string): boolean;
 }

@@ -39,7 +39,7 @@ export abstract class Versioning {
   constructor(
     { store, topology, clock }: CoordinatorContext,
     protected readonly hlc: HybridClock,
-    private readonly own: OwnWriters,
+    protected readonly own: OwnWriters,
     protected readonly options: CoordinatorOptions,
   ) {
     this.store = store;

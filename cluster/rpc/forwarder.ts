@@ -354,8 +354,6 @@ export class Forwarder {
       else {
         request.window?.end(request.number);
         if (id !== undefined && laneEntry !== null) laneEntry.lane.answeredMs = this.elapsedMs();
-        // Deliver the reply before leaving the lane, because handling the reply may pause the connection's
-        // later requests (`Lane.hold`).
         if (answer !== ALREADY_ANSWERED) request.answered(answer);
         laneEntry?.lane.leave(laneEntry, 'done');
       }

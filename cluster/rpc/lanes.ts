@@ -32,11 +32,6 @@ export class Lane {
   private peer: PeerId = 0;
   private replyLog = 0;
   /**
-   * The number of `hold` calls that are not released yet, such as for a long script that is still running.
-   * Nothing is sent until it is 0.
-   */
-  private holds = 0;
-  /**
    * True if a request in flight was declined or lost, or the next one has another destination or reply log.
    * Nothing is sent until all requests in flight have returned.
    */
@@ -51,8 +46,8 @@ export class Lane {
   hasWrites = false;
   private isMoving = false;
   /**
-   * When the lane's latest step was answered or its last `hold` was released, on the `Clock.elapsed` clock. A
-   * request that is retried gets at least `request-timeout` from then.
+   * When the lane's latest step was answered, on the `Clock.elapsed` clock. A request
+   * that is retried gets at least `request-timeout` from then.
    */
   answeredMs = Number.NEGATIVE_INFINITY;
 
@@ -82,23 +77,12 @@ export class Lane {
   /** Whether the request may be sent to `peer` at once without breaking the order of the lane. */
   admits(laneEntry: LaneEntry, peer: PeerId, replyLog = 0): boolean {
     if (this.underWay > 0 && (peer !== this.peer || replyLog !== this.replyLog)) this.isBroken = true;
-    return !this.isBroken && this.holds === 0 && this.laneEntries[this.underWay] === laneEntry;
+    return !this.isBroken && this.laneEntries[this.underWay] === laneEntry;
   }
 
   /** The number of the latest step in flight, or 0 if there is none. */
   get lastStep(): number {
     return this.underWay === 0 ? 0 : this.laneEntries[this.underWay - 1].step;
-  }
-
-  /** Stops the lane from sending until the returned function is called with the current time. */
-  hold(): (now: number) => void {
-    this.holds++;
-    return (now) => {
-      if (--this.holds > 0) return;
-      this.answeredMs = now;
-      if (this.laneEntries.length === 0) this.emptied();
-      else this.move();
-    };
   }
 
   sent(peer: PeerId, replyLog = 0): void {
@@ -121,14 +105,14 @@ export class Lane {
     if (end === 'in doubt') this.lastInDoubt = Math.max(this.lastInDoubt, laneEntry.place);
     if (laneEntries[0] === laneEntry) laneEntries.shift();
     else laneEntries.splice(laneEntries.indexOf(laneEntry), 1);
-    if (laneEntries.length === 0 && this.holds === 0) this.emptied();
+    if (laneEntries.length === 0) this.emptied();
   }
 
   /** Resumes the requests that wait in this lane, in order, for as long as the lane may send. */
   move(): void {
     if (this.isMoving) return;
     this.isMoving = true;
-    for (let next = this.laneEntries[this.underWay]; !this.isBroken && this.holds === 0 && next?.goOn; ) {
+    for (let next = this.laneEntries[this.underWay]; !this.isBroken && next?.goOn; ) {
       const { goOn } = next;
       next.goOn = null;
       goOn();
@@ -158,7 +142,7 @@ export class Lanes {
     return (slot === ONLY_GROUP && this.first !== undefined ? this.first : this.of(slot)).enter();
   }
 
-  of(slot: number): Lane {
+  private of(slot: number): Lane {
     if (slot === ONLY_GROUP) {
       this.first ??= new Lane(() => this.first!.renew());
       return this.first;

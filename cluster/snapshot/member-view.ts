@@ -122,7 +122,7 @@ export class MemberView {
   }
 
   private get mayRunLongCommands(): boolean {
-    return this.context.topology().alone || this.world.node.coordinator.holds.current !== null;
+    return this.context.topology().alone || this.world.node.coordinator.holds.current?.isWrite === true;
   }
 
   private get patienceMs(): number {

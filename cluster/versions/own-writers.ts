@@ -11,6 +11,8 @@ import { hlcIn } from './version.js';
  * forgets a version written under the old one.
  */
 export class OwnWriters {
+  /** How often `lostSome` has changed the names. */
+  changes = 0;
   private fallback: number | undefined;
   /** Whether this process or an earlier one may have written versions under the current replica name. */
   private isReplicaUsed = true;
@@ -41,6 +43,7 @@ export class OwnWriters {
    */
   lostSome(): boolean {
     if (!this.isReplicaUsed && this.fallback === undefined) return false;
+    this.changes++;
     this.replica = this.fresh();
     this.isReplicaUsed = false;
     this.fallback = undefined;

@@ -1,4 +1,4 @@
-import { type Report, simulateAsync } from './simulation.js';
+import { type Report, simulate } from './simulation.js';
 import { swarmPlan } from './swarm.js';
 import type { SwarmOptions } from './swarm-options.js';
 
@@ -36,9 +36,9 @@ export interface RunOptions extends SwarmOptions {
 
 const ALL_KEYS = '';
 
-export async function runSeed(options: RunOptions): Promise<SeedResult> {
+export function runSeed(options: RunOptions): SeedResult {
   const { seed, key, lines, twice } = options;
-  const first = await run(options, key);
+  const first = run(options, key);
   if ('error' in first) return broken(seed, first.error);
   const { report } = first;
   const violations = [...report.violations];
@@ -46,7 +46,7 @@ export async function runSeed(options: RunOptions): Promise<SeedResult> {
   const wanted = violations.length > 0 && key === undefined && lines > 0;
   if (wanted || twice) {
     const guilty = report.world.checker.found.find((one) => one.key !== undefined)?.key ?? ALL_KEYS;
-    const second = await run(options, wanted ? guilty : key);
+    const second = run(options, wanted ? guilty : key);
     if ('error' in second || second.report.hash !== report.hash)
       violations.push('a second run of the same seed was another');
     else if (wanted) timeline = `of ${guilty || 'the world'}:\n${second.report.world.timeline!.text(lines)}`;
@@ -70,12 +70,9 @@ export async function runSeed(options: RunOptions): Promise<SeedResult> {
   };
 }
 
-async function run(
-  options: RunOptions,
-  traced: string | undefined,
-): Promise<{ report: Report } | { error: Error }> {
+function run(options: RunOptions, traced: string | undefined): { report: Report } | { error: Error } {
   try {
-    return { report: await simulateAsync({ ...swarmPlan(options), traced }) };
+    return { report: simulate({ ...swarmPlan(options), traced }) };
   } catch (error) {
     return { error: error as Error };
   }

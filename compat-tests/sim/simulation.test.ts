@@ -89,7 +89,7 @@ describe('nodes die, restart and stop, wires are cut one way or both, connection
 
 it('the same seed gives the same run, another seed another', async () => {
   const hashOf = async (seed: number): Promise<number> => {
-    const { hash, violations } = await runSeed({ seed, nodes: 5, minutes: 0.5, lines: 0, twice: true });
+    const { hash, violations } = runSeed({ seed, nodes: 5, minutes: 0.5, lines: 0, twice: true });
     expect(violations).toEqual([]);
     return hash;
   };

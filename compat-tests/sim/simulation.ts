@@ -124,10 +124,6 @@ const CLOCK_FAULTS_MS = 25_000;
 const LITTLE_MS = 500;
 const SAMPLE_MS = 500;
 const LOOK_MS = 10;
-/**
- * Microtask turns per simulated ms while a long script runs. Each lets a promise chain advance by one link.
- */
-const PROMISES_A_MS = 16;
 const NO_TROUBLES: Troubles = { faults: [], everyMs: 0 };
 const FINISH_WITHIN_MS = 120_000;
 /**
@@ -149,35 +145,7 @@ const NO_BOUNDS = { above: Number.POSITIVE_INFINITY, aboveOfFew: Number.POSITIVE
 export function simulate(plan: Plan): Report {
   const restoreBounds = setBounds(plan);
   try {
-    const world = makeWorld(plan);
-    const run = play(world, plan);
-    for (let next = run.next(); ; next = run.next()) {
-      if (next.done) return next.value;
-      world.runFor(next.value);
-    }
-  } finally {
-    restoreBounds();
-  }
-}
-
-/**
- * Like `simulate`, but also supports plans with long scripts. The server runs those with promises, which
- * advance only while the simulation awaits. Only one simulation may run at a time.
- */
-export async function simulateAsync(plan: Plan): Promise<Report> {
-  if (plan.steps?.hasLongScripts !== true) return simulate(plan);
-  const restoreBounds = setBounds(plan);
-  try {
-    const world = makeWorld(plan);
-    const run = play(world, plan);
-    for (let next = run.next(); ; next = run.next()) {
-      if (next.done) return next.value;
-      for (let passed = 0; passed < next.value; passed++) {
-        world.runFor(1);
-        if (world.nodes.some(({ instance }) => instance?.server?.runsLongScript))
-          for (let i = 0; i < PROMISES_A_MS; i++) await null;
-      }
-    }
+    return play(makeWorld(plan), plan);
   } finally {
     restoreBounds();
   }
@@ -197,11 +165,7 @@ function setBounds(plan: Plan): () => void {
   return () => void Object.assign(LARGE, usual);
 }
 
-/**
- * Runs the plan and returns its report. While clients work, it yields the number of ms that the caller must
- * simulate.
- */
-function* play(world: SimWorld, plan: Plan): Generator<number, Report> {
+function play(world: SimWorld, plan: Plan): Report {
   const { troubles = NO_TROUBLES, rounds = 1 } = plan;
   plan.prepare?.(world);
   world.form();
@@ -242,13 +206,14 @@ function* play(world: SimWorld, plan: Plan): Generator<number, Report> {
     for (const client of busy) client.start();
     world.calm = false;
     chaos.start();
-    yield* runAndSample(world, (plan.seconds * 1000) / rounds);
+    runAndSample(world, (plan.seconds * 1000) / rounds);
     chaos.stop();
     world.calm = true;
     for (const client of busy) client.stop();
-    yield 2000;
+    world.runFor(2000);
     world.healFaults();
-    for (let ms = 0; ms < FINISH_WITHIN_MS && busy.some(({ idle }) => !idle); ms += LOOK_MS) yield LOOK_MS;
+    for (let ms = 0; ms < FINISH_WITHIN_MS && busy.some(({ idle }) => !idle); ms += LOOK_MS)
+      world.runFor(LOOK_MS);
     for (const client of busy.filter(({ idle }) => !idle)) world.checker.violation(client.waitsFor);
     world.service.isOn = false;
     judge(world, plan.repairedBy);
@@ -419,10 +384,10 @@ function stepsPromised(plan: Plan, troubles: Troubles): { reliable: boolean; fre
   return { reliable: isReliable(plan, troubles), fresh: troubles.faults.length === 0 };
 }
 
-function* runAndSample(world: SimWorld, ms: number): Generator<number> {
+function runAndSample(world: SimWorld, ms: number): void {
   const end = world.queue.now + ms;
   while (world.queue.now < end) {
-    yield Math.min(SAMPLE_MS, end - world.queue.now);
+    world.runFor(Math.min(SAMPLE_MS, end - world.queue.now));
     world.gauges.sample();
     world.noteFounded();
   }

@@ -1,8 +1,13 @@
-import type { LuaLimits } from './lua/state.js';
-import { LuaThread, type ScriptThread } from './lua-thread.js';
+import type { Clock, Log, TimerHandle } from '../../cluster/environment.js';
 
-/** The longest time that one run of a script may block the main thread. All other clients wait meanwhile. */
-const LONGEST_TURN_MS = 500;
+/** A script that has run for this many ms becomes a long one. Other clients wait until then. */
+const FIRST_TURN_MS = 50;
+/** How often the node of a long script's client is told that the script still runs, in ms. */
+const NOTICE_EVERY_MS = 250;
+/** A notice is valid for this many ms. After that, the node that ran the script may have died. */
+const NOTICE_VALID_MS = 2000;
+/** A notice repeats a function's command only up to this many bytes. */
+const MOST_NOTICE_BYTES = 16 << 10;
 
 export const NOT_BUSY = 'NOTBUSY No scripts in execution right now.';
 export const UNKILLABLE =
@@ -10,128 +15,145 @@ export const UNKILLABLE =
 /** The error of a killed script. As in Redis, a killed function gets the same text. */
 const KILLED = 'ERR Script killed by user with SCRIPT KILL...';
 const STOPPING = 'ERR the node is stopping; nothing of the script was applied';
+const SLOW =
+  'a script is still running after busy-reply-threshold, and writers of its keys wait: SCRIPT KILL ends a script, and FUNCTION KILL a function';
 
-/** A script that took too long on the main thread, and runs again in a worker thread. */
-export interface LongScript {
-  readonly client: { readonly id: number };
+/** What clients can learn about a long script. */
+export interface ScriptState {
   readonly argv: readonly string[];
   readonly isFunction: boolean;
-  /**
-   * Runs the script. The promise never rejects, and resolves to a function that sends the reply to the
-   * client.
-   */
-  run(): Promise<() => void>;
-  /**
-   * Asks the script to end with this error line. Returns null on success, or an error line if it cannot be
-   * killed.
-   */
+  readonly durationMs: number;
+  /** True once the script has done more work than Redis does within `busy-reply-threshold`. */
+  readonly isOverdue: boolean;
+}
+
+/** A script that goes on in short turns, while other clients are served. */
+export interface LongScript extends ScriptState {
+  /** The script's SHA-1, or the function's name. */
+  readonly name: string;
+  /** The peer whose client has sent the script, or undefined for a client of this node. */
+  readonly sender: number | undefined;
+  /** Ends the script with this error line. Returns null on success, or else an error line. */
   kill(line: string): string | null;
 }
 
-/** The long scripts of this node's clients. One runs at a time, and the others wait. */
+export interface LongScriptsHost {
+  readonly clock: Pick<Clock, 'elapsed' | 'defer' | 'setTimer' | 'clearTimer'>;
+  readonly log: Pick<Log, 'warn'>;
+  /** Returns `busy-reply-threshold` in ms. 0 means no threshold. */
+  thresholdMs(): number;
+  /** Passes a notice to `LongScripts.noticed` on the peer. */
+  tell(peer: number, notice: string): void;
+}
+
+/**
+ * The long script that runs on this node, and the one that a client of this node has running on another. As in
+ * Redis, the other clients of a script's own node get BUSY once it is overdue.
+ */
 export class LongScripts {
   running: LongScript | null = null;
-  private readonly waiting: LongScript[] = [];
-  private sinceMs = 0;
-  /**
-   * The total time of the running script's finished waits for records and replicas. `waitsSinceMs` is the
-   * start of its current wait, if any.
-   */
-  private waitedMs = 0;
-  private waitsSinceMs: number | undefined;
+  private elsewhere: { readonly script: ScriptState; readonly untilMs: number } | null = null;
+  private timer: TimerHandle;
+  private isLogged = false;
   private isStopped = false;
 
-  constructor(
-    private readonly elapsed: () => number,
-    /** Returns `busy-reply-threshold` in ms. 0 means no threshold. */
-    private readonly thresholdMs: () => number,
-    private readonly limits: LuaLimits,
-  ) {}
+  constructor(private readonly host: LongScriptsHost) {}
 
-  /** How long a script may run on the main thread before it counts as long, in ms. 0 means no limit. */
-  get turnMs(): number {
-    return Math.min(this.thresholdMs(), LONGEST_TURN_MS);
+  get thresholdMs(): number {
+    return this.host.thresholdMs();
   }
 
-  /** How long the current script has been running, including `turnMs` for its attempt on the main thread. */
-  get durationMs(): number {
-    return Math.floor(this.elapsed() - this.sinceMs);
+  /** How long a script may run before it becomes a long one, in ms. */
+  get firstTurnMs(): number {
+    return Math.min(this.thresholdMs || FIRST_TURN_MS, FIRST_TURN_MS);
   }
 
-  /**
-   * Whether this node answers clients with BUSY, because a script has run past `busy-reply-threshold`. The
-   * script's waits do not count, so a slow disk or a busy leader cannot cause BUSY.
-   */
+  /** The clock of scripts' turns. The simulator replaces this and `soon`, because its Lua takes no time. */
+  elapsed(): number {
+    return this.host.clock.elapsed();
+  }
+
+  /** Schedules a long script's next turn. */
+  soon(turn: () => void): void {
+    this.host.clock.defer(turn);
+  }
+
+  /** The long script of a client of this node, wherever it runs. */
+  get ofOwnClient(): ScriptState | null {
+    const { running, elsewhere } = this;
+    if (running !== null && running.sender === undefined) return running;
+    return elsewhere !== null && this.host.clock.elapsed() < elsewhere.untilMs ? elsewhere.script : null;
+  }
+
   get isBusy(): boolean {
-    if (!this.isOverdue) return false;
-    return (this.waitsSinceMs ?? this.elapsed()) - this.sinceMs - this.waitedMs >= this.thresholdMs();
+    return this.ofOwnClient?.isOverdue === true;
   }
 
   /**
-   * Runs `work`, which fetches the running script's keys or applies its writes. This time does not count
-   * towards BUSY.
+   * Whether this client must be answered with BUSY. A client with a script under way is exempt: its later
+   * commands wait for that script.
    */
-  async waitFor<Result>(work: () => Promise<Result>): Promise<Result> {
-    if (this.waitsSinceMs !== undefined) return work();
-    const startMs = this.elapsed();
-    this.waitsSinceMs = startMs;
-    try {
-      return await work();
-    } finally {
-      this.waitedMs += this.elapsed() - startMs;
-      this.waitsSinceMs = undefined;
-    }
+  refuses(client: { readonly scriptsUnderWay: number }): boolean {
+    return this.isBusy && client.scriptsUnderWay === 0;
   }
 
-  /** Whether a script is running and has taken at least `busy-reply-threshold`, including its waits. */
-  get isOverdue(): boolean {
-    return this.running !== null && this.turnMs > 0 && this.durationMs >= this.thresholdMs();
-  }
-
-  /**
-   * Whether this client must be answered with BUSY. A client whose own long script is running or queued is
-   * exempt: its later commands wait for that script.
-   */
-  refuses(client: LongScript['client']): boolean {
-    return this.isBusy && ![this.running!, ...this.waiting].some((script) => script.client === client);
-  }
-
-  /** The BUSY error line. Use it only while a script is running. */
+  /** The BUSY error line. Use it only while `isBusy`. */
   get busyLine(): string {
-    const kill = this.running!.isFunction ? 'FUNCTION KILL' : 'SCRIPT KILL';
-    return `BUSY Redis is busy running a script. You can only call ${kill} or SHUTDOWN NOSAVE.`;
+    return busyLineOf(this.ofOwnClient!);
   }
 
-  startThread(): ScriptThread {
-    return new LuaThread(this.limits);
+  begin(script: LongScript): void {
+    this.running = script;
+    this.isLogged = false;
+    this.watch();
   }
 
-  add(script: LongScript): void {
-    if (this.isStopped) script.kill(STOPPING);
-    this.waiting.push(script);
-    if (this.running === null) this.next();
+  end(script: LongScript): void {
+    if (this.running !== script) return;
+    this.running = null;
+    this.host.clock.clearTimer(this.timer);
+    if (script.sender !== undefined) this.host.tell(script.sender, '');
+  }
+
+  /** Takes a peer's notice about the script of a client of this node. An empty notice says that it has ended. */
+  noticed(notice: string): void {
+    const untilMs = this.host.clock.elapsed() + NOTICE_VALID_MS;
+    this.elsewhere = notice === '' ? null : { script: JSON.parse(notice) as ScriptState, untilMs };
   }
 
   /** Runs SCRIPT KILL or FUNCTION KILL on this node. Returns an error line, or null on success. */
   kill(isFunction: boolean): string | null {
     const { running } = this;
     if (running === null) return NOT_BUSY;
-    return running.isFunction === isFunction ? running.kill(KILLED) : this.busyLine;
+    return running.isFunction === isFunction ? running.kill(KILLED) : busyLineOf(running);
   }
 
+  /** Ends the scripts of this node's clients. That of another node's client runs anew on the next leader. */
   stop(): void {
     this.isStopped = true;
-    for (const script of [this.running, ...this.waiting]) script?.kill(STOPPING);
+    if (this.running?.sender === undefined) this.running?.kill(STOPPING);
   }
 
-  private next(): void {
-    this.running = this.waiting.shift() ?? null;
-    this.sinceMs = this.elapsed() - this.turnMs;
-    this.waitedMs = 0;
-    void this.running?.run().then((answer) => {
-      // Move on before replying, so that the client's next command does not get BUSY for the finished script.
-      this.next();
-      answer();
-    });
+  private watch(): void {
+    const { host, thresholdMs } = this;
+    const { argv, isFunction, durationMs, isOverdue, name, sender } = this.running!;
+    if (thresholdMs > 0 && durationMs >= thresholdMs && !this.isLogged) {
+      this.isLogged = true;
+      host.log.warn({ [isFunction ? 'function' : 'script']: name, durationMs }, SLOW);
+    }
+    if (sender !== undefined) {
+      const isShort = argv.reduce((sum, { length }) => sum + length + 3, 0) <= MOST_NOTICE_BYTES;
+      const shown = !isFunction ? [] : isShort ? argv : argv.slice(0, 2);
+      host.tell(sender, JSON.stringify({ argv: shown, isFunction, durationMs, isOverdue }));
+    }
+    this.timer = host.clock.setTimer(NOTICE_EVERY_MS, () =>
+      this.isStopped && sender === undefined ? this.stop() : this.watch(),
+    );
   }
+}
+
+/** The BUSY error line, which names the command that ends the script. */
+export function busyLineOf({ isFunction }: ScriptState): string {
+  const kill = isFunction ? 'FUNCTION KILL' : 'SCRIPT KILL';
+  return `BUSY Redis is busy running a script. You can only call ${kill} or SHUTDOWN NOSAVE.`;
 }

@@ -21,6 +21,8 @@ export class LuaEngines {
   private readonly unlimited: LuaEngine;
   /** The engines of restricted users, keyed by the text of their rights, least recently used first. */
   private readonly limited = new Map<string, LuaEngine>();
+  /** The engine that serves the rights with this text while their own engine has a paused script. */
+  private standIn: { readonly text: string; readonly engine: LuaEngine } | undefined;
 
   constructor(
     private readonly make: () => LuaEngine,
@@ -31,10 +33,19 @@ export class LuaEngines {
   }
 
   get all(): LuaEngine[] {
-    return [this.forCatalogue, this.unlimited, ...this.limited.values()];
+    const { forCatalogue, unlimited, limited, standIn } = this;
+    return [forCatalogue, unlimited, ...limited.values(), ...(standIn ? [standIn.engine] : [])];
   }
 
+  /** Returns an engine for these rights that can run a script. At most one script of a node is paused. */
   of(rights: Rights): LuaEngine {
+    const own = this.ownOf(rights);
+    if (!own.isPaused) return own;
+    if (this.standIn?.text !== rights.text) this.standIn = { text: rights.text, engine: this.make() };
+    return this.standIn.engine;
+  }
+
+  private ownOf(rights: Rights): LuaEngine {
     if (rights.isAll) return this.unlimited;
     const { limited } = this;
     const engine = limited.get(rights.text) ?? this.make();

@@ -1,5 +1,5 @@
 import { globMatch } from '../formats/index.js';
-import { bulksOf } from './effects.js';
+import { bulksOf } from './reply-bulks.js';
 
 /** A key that the running script or transaction has created or deleted so far. */
 export interface OwnWrite {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { cursorAt } from '../../cluster/keyspace/index.js';
-import { bulksOf } from './effects.js';
 import { optionOf, scanReply } from './own-writes.js';
+import { bulksOf } from './reply-bulks.js';
 import { ScanPages } from './scan-pages.js';
 
 /** Lua's `unpack` takes fewer values. */

@@ -1,6 +1,6 @@
 import { cursorAt } from '../../cluster/keyspace/index.js';
-import { bulksOf } from './effects.js';
 import { optionOf, scanReply } from './own-writes.js';
+import { bulksOf } from './reply-bulks.js';
 
 const DEFAULT_COUNT = 10;
 /** The COUNT of one read-ahead SCAN, which is the most keys that a SCAN examines on disk. */
@@ -23,8 +23,8 @@ const MOST_IN_PAGE = 5000;
 /** Matches a valid SCAN cursor other than the initial 0. */
 const LATER_CURSOR = /^[1-9]\d{0,13}$/;
 /**
- * Beyond this size all cached replies are dropped. Only a long script gets that far, and it never runs again
- * with the same cache.
+ * Beyond this size all cached replies are dropped. Only a long script gets that far, and it does not restart for
+ * a missing reply.
  */
 const MOST_BYTES = 32 << 20;
 /** The approximate memory overhead of one cached reply, in addition to its text. */
@@ -48,8 +48,8 @@ interface Walk {
 }
 
 /**
- * Caches SCAN replies for a script. The disk answers asynchronously, so each uncached SCAN restarts the
- * script. After the first SCAN, many keys are therefore read at once and split into replies of COUNT matching
+ * Caches SCAN replies for a script. The disk answers asynchronously, so each uncached SCAN restarts or
+ * pauses the script. After the first SCAN, many keys are therefore read at once and split into replies of COUNT matching
  * keys. Their cursors are valid for any SCAN.
  */
 export class ScanPages {

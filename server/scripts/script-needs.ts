@@ -1,23 +1,16 @@
-import type { KeyRef } from '../execution/table/index.js';
 import { ScanPages } from './scan-pages.js';
 
-/**
- * The keys and replies that a request's scripts have turned out to need. They are kept when the scripts
- * restart.
- */
+/** What a request's scripts have turned out to need. It is kept when the scripts run anew. */
 export class ScriptNeeds {
-  /** Keys that the scripts accessed without declaring them. */
-  readonly keys: KeyRef[] = [];
   private replies: Map<string, string> | undefined;
   private pages: ScanPages | undefined;
-  /**
-   * The number of runs that were abandoned for a missing key or reply. `spentMs` is the total time of the
-   * abandoned runs and their scans.
-   */
+  /** The number of runs that were dropped for a missing key or reply, and the time that they took. */
   misses = 0;
   spentMs = 0;
-  /** True once the scripts have used up their time on the main thread. No further run is tried there. */
+  /** True once the scripts have turned out to be long. A further run holds its keys from the start. */
   isLong = false;
+  /** The error line of scripts that were killed. They must not run again. */
+  killed: string | null = null;
 
   /** Cached answers from other nodes or the disk, keyed by the request. */
   get answers(): Map<string, string> {

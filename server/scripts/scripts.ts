@@ -3,8 +3,8 @@ import type { ReplyWriter } from '../connections/resp/index.js';
 import type { Rights } from '../settings/acl/index.js';
 import { FunctionLibraries } from './functions.js';
 import type { LibraryStore } from './library-store.js';
-import { LongScripts, NOT_BUSY } from './long-scripts.js';
-import { LuaEngine, type ScriptInput, type Source } from './lua/engine.js';
+import { LongScripts, type LongScriptsHost, NOT_BUSY } from './long-scripts.js';
+import { LuaEngine, type PausedScript, type ScriptInput, type Source } from './lua/engine.js';
 import type { ScriptCalls } from './lua/redis-library.js';
 import type { LuaLimits } from './lua/state.js';
 import { LuaEngines } from './lua-engines.js';
@@ -54,6 +54,8 @@ const FLUSH = 'f';
 const KILL = 'k';
 const FUNCTION = 'f';
 const KILLED = '+';
+/** A notice about a long script, for `LongScripts.noticed`. */
+const NOTICE = 'n';
 /** The prefix of a request that carries a peer's function libraries, for `LibraryStore.take`. */
 export const LIBRARIES = 'F';
 export const YES = '1';
@@ -77,14 +79,15 @@ export class Scripts {
 
   constructor(
     private readonly others: ScriptPeers,
-    elapsed: () => number,
-    /** Returns `busy-reply-threshold` in ms. */
-    thresholdMs: () => number,
+    host: Omit<LongScriptsHost, 'tell'>,
     private readonly libraries: LibraryStore,
     limits: LuaLimits,
   ) {
-    this.long = new LongScripts(elapsed, thresholdMs, limits);
-    this.engines = new LuaEngines(() => new LuaEngine(elapsed, () => this.long.turnMs, limits), limits.bytes);
+    this.long = new LongScripts({
+      ...host,
+      tell: (peer, notice) => others.ask(peer, NOTICE + notice, () => {}),
+    });
+    this.engines = new LuaEngines(() => new LuaEngine(host.clock.elapsed, limits), limits.bytes);
     this.functions = new FunctionLibraries(this.engines, libraries);
   }
 
@@ -139,16 +142,20 @@ export class Scripts {
     return typeof script === 'object' ? script.flags : null;
   }
 
-  /**
-   * Runs a program on the main thread. Exceptions from `calls`, and `ScriptTimeout`, propagate to the caller.
-   */
-  run({ source }: Program, input: ScriptInput, calls: ScriptCalls, reply: ReplyWriter, rights: Rights): void {
-    this.engines.of(rights).runSource(source, input, calls, reply);
+  /** Runs a program, and returns it if it has paused. Exceptions from `calls` propagate to the caller. */
+  run(
+    { source }: Program,
+    input: ScriptInput,
+    calls: ScriptCalls,
+    reply: ReplyWriter,
+    rights: Rights,
+  ): PausedScript | undefined {
+    return this.engines.of(rights).run(source, input, calls, reply);
   }
 
   /**
-   * Kills this node's long script or, if it has none, those of the other nodes: a load balancer may have sent
-   * the client to any node. `done` gets an error line, or null on success.
+   * Kills the long script that runs on this node or, if there is none, those on the other nodes: a script runs
+   * on its keys' leader. `done` gets an error line, or null on success.
    */
   kill(isFunction: boolean, done: (failure: string | null) => void): void {
     if (this.long.running !== null) return done(this.long.kill(isFunction));
@@ -216,6 +223,7 @@ export class Scripts {
       const script = readScript(text);
       if (typeof script !== 'string') this.keep(script);
     } else if (question.startsWith(FLUSH)) this.forget();
+    else if (question.startsWith(NOTICE)) this.long.noticed(text);
     return YES;
   }
 

@@ -65,6 +65,27 @@ export class RecordLoads {
     this.host.plan();
   }
 
+  /** See `RecordStore.loadNow`. Damage and errors are left for `load` to find again, and to report. */
+  loadNow(entry: RecordEntry): void {
+    let value: Buffer | undefined;
+    try {
+      [value] = this.engine.getManyNow([dataKey(entry.slot, entry.db, entry.hash, entry.key)]);
+    } catch {
+      return;
+    }
+    this.host.counters.loads++;
+    const record = this.decode(entry, value);
+    if (record === null || (record !== CORRUPT && headOf(record) === undefined))
+      this.host.install(entry, record, value);
+  }
+
+  private decode(entry: RecordEntry, value: Buffer | undefined): KeyRecord | null | typeof CORRUPT {
+    if (value !== undefined)
+      return decodeRecord(entry.hash, this.stored.writers, value, 0, value.length, true);
+    this.host.counters.loadsInVain++;
+    return null;
+  }
+
   /**
    * Starts one multi-get for up to `LOADS_PER_BATCH` queued cache misses. Does nothing while the previous
    * multi-get is running. Called at the end of a turn.
@@ -103,10 +124,7 @@ export class RecordLoads {
     if (entry.record === undefined) {
       if (error !== null) this.failed(entry, error);
       else {
-        const { writers } = this.stored;
-        if (value === undefined) this.host.counters.loadsInVain++;
-        const record =
-          value === undefined ? null : decodeRecord(entry.hash, writers, value, 0, value.length, true);
+        const record = this.decode(entry, value);
         if (record !== null && record !== CORRUPT && headOf(record) !== undefined)
           return this.readBody(entry, record, value!);
         this.host.install(entry, record, value);

@@ -208,6 +208,20 @@ export class RecordStore implements CommitHost {
     this.loads.load(entry, waiter);
   }
 
+  /** Whether the key's record, or its absence, is known without a disk read. */
+  isAtHand(db: number, slot: number, key: string): boolean {
+    return this.cache.getOrMake(db, slot, key).record !== undefined;
+  }
+
+  /**
+   * Reads the record of a pinned entry at once, blocking the thread. Returns false if it needs `load`: it is a
+   * large value, is being loaded already, or cannot be read.
+   */
+  loadNow(entry: RecordEntry): boolean {
+    if (entry.record === undefined && entry.waiters === null && !entry.corrupt) this.loads.loadNow(entry);
+    return entry.record !== undefined;
+  }
+
   /**
    * Like `load`, but tries to repair a damaged record first. Use it before overwriting a record or reporting
    * its state to another node. If the entry still has no record afterwards, the caller must leave the entry

@@ -112,6 +112,7 @@ function run(tasks: readonly Task[], unstable: readonly string[] = []): void {
   batch = new SlotBatch(world, tasks, {
     replyLogs: new Map(),
     replyLogEntries: new Map(),
+    isBlocked: () => false,
     knows: ({ record }) => record !== undefined,
     lacks: () => {},
   });
@@ -147,13 +148,13 @@ describe('operations of one round', () => {
     }
   });
 
-  it('may reach for one more key while they run, if the leader holds it', () => {
+  it('may reach for one more key while they run, if it is in their slot', () => {
     bench.put(B, bench.record('5', 5));
     bench.loaded(B);
     const reached: boolean[] = [];
     const step = new Step(() => {
       reached.push(batch.reach(0, SLOT, B));
-      reached.push(batch.reach(0, SLOT, 'not looked at yet'));
+      reached.push(batch.reach(0, SLOT + 1, 'of another slot'));
       return [undefined, `${running.places[1].record?.siblings[0].payload}6`];
     });
     run([sets('1', C), task(step, A)]);
@@ -174,7 +175,7 @@ describe('what a writing operation has read', () => {
     bench.put(A, bench.record('guard', 5, bench.otherSerial));
     run([task(new Step(([, guard]) => [`because ${guard}`]), B, A)]);
     expect(proposed()).toEqual({ [A]: 'guard', [B]: 'because guard' });
-    const touched = batch.written.get(bench.loaded(A))!;
+    const touched = batch.written.read(bench.loaded(A))!;
     expect(touched.record.siblings).toEqual(bench.loaded(A).record!.siblings);
     expect(touched.record.context).toContain(touched.hlc);
     expect(touched.writer).toBe(bench.serial);
@@ -183,14 +184,14 @@ describe('what a writing operation has read', () => {
 
   it('is proposed as a tombstone when there was nothing', () => {
     run([sets('1', A, B)]);
-    const [version] = batch.written.get(bench.loaded(B))!.record.siblings;
+    const [version] = batch.written.read(bench.loaded(B))!.record.siblings;
     expect([version.type, version.payload, version.writer]).toEqual([TOMBSTONE, NEVER_WRITTEN, bench.serial]);
   });
 
   it('is not proposed anew when the round writes it anyway', () => {
     run([sets('1', A), task(new Step(([, old]) => [`saw ${old}`]), B, A)]);
     expect(proposed()).toEqual({ [A]: '1', [B]: 'saw 1' });
-    expect(batch.written.get(bench.loaded(A))!.record.siblings).toHaveLength(1);
+    expect(batch.written.read(bench.loaded(A))!.record.siblings).toHaveLength(1);
   });
 
   it('may be written by one that comes later', () => {
@@ -352,6 +353,6 @@ describe('an operation that runs a second time', () => {
     run([twice]);
     expect((twice.operation.request as Step).found).toEqual([[null], ['other']]);
     expect(proposed()).toEqual({ [A]: 'other+' });
-    expect(batch.written.get(bench.loaded(A))!.hlc).toBeGreaterThan(9);
+    expect(batch.written.read(bench.loaded(A))!.hlc).toBeGreaterThan(9);
   });
 });

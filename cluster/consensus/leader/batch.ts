@@ -1,6 +1,5 @@
 import { isLarge, largeSiblings, type RecordEntry } from '../../../storage/records/index.js';
 import {
-  hasOneWriter,
   type KeyRecord,
   NEVER_WRITTEN,
   payloadBytes,
@@ -9,14 +8,16 @@ import {
   TOMBSTONE,
   visible,
 } from '../../../storage/values/index.js';
-import { canBuildOn, isHuge, type Operation } from '../../replication/index.js';
+import { canBuildOn, isHuge, type Operation, Overlay } from '../../replication/index.js';
 import { ClusterLevel } from '../../ring/index.js';
 import { Effect, Failure, MAX_WAIT_MS, type StepId } from '../../rpc/index.js';
-import { highestHlc, supersede, witnessed } from '../../versions/index.js';
+import { contextDominates, highestHlc, merge, supersede, witnessed } from '../../versions/index.js';
 import { bytesToSend, type ProposalKey } from '../proposal.js';
 import { NOT_KEPT, ReplyLog } from '../reply-log.js';
-import { isInOrder, pinAdded, type Task } from '../task.js';
+import { knowsMoreSerial } from '../serial-names.js';
+import { isInOrder, type Task } from '../task.js';
 import { answerKey, type ReplyLogEntries } from './internal-keys.js';
+import { keyRefusal, reachKey } from './key-reach.js';
 import type { LeaderWorld } from './leader-world.js';
 import { familyOf, Moves } from './moves.js';
 
@@ -36,9 +37,11 @@ export interface BatchState {
   readonly replyLogEntries: ReplyLogEntries;
   /** Whether the entry is known to hold the key's latest record under the current lease. */
   knows(entry: RecordEntry): boolean;
+  /** Whether a suspended run holds one of the keys, so that the task must wait. */
+  isBlocked(task: Task, entries: readonly RecordEntry[]): boolean;
   /**
-   * Reports that the task's run needed something that must be fetched first. The run had no effect, and the
-   * task keeps its place in the queue.
+   * Reports that the task's run was suspended, or needed something that must be fetched first. The run has
+   * had no effect, and the task keeps its place in the queue.
    */
   lacks(task: Task): void;
   /**
@@ -52,8 +55,6 @@ export const GIVEN_UP = Failure.of(
   'NOQUORUM the node that forwarded the command gave up on this attempt, after a timeout or a failover',
   Effect.InDoubt,
 );
-export const TOO_FAR_AHEAD =
-  "the key's last write has a timestamp more than max-clock-drift ahead of the clock of the node that coordinates the key: check the clocks of all nodes";
 /**
  * The target size of a proposal, in bytes. Once it is reached, further operations wait for the next round.
  */
@@ -61,8 +62,8 @@ export const PROPOSAL_BYTES = 1 << 20;
 /** The estimated overhead of one key in a proposal (dots, context and lengths), in bytes. */
 const PROPOSAL_KEY_BYTES = 100;
 /**
- * How long a `GroupBatch` normally runs before further operations wait for the next round, in ms. It also
- * limits trial runs. A node that keeps its peers waiting longer counts as slow.
+ * How long a `GroupBatch` normally runs before further operations wait for the next round, in ms. A node
+ * that keeps its peers waiting longer counts as slow.
  */
 export const BATCH_MS = 20;
 /**
@@ -75,11 +76,6 @@ export const MAX_PROPOSAL_BYTES = 516 * (1 << 20);
  * links proposals (`chain.ts`).
  */
 const REPLY_LOGS_BYTES = 3 << 20;
-/**
- * Operations are refused on a key whose causal context has at least this many numbers (two for each writer).
- * It is half of what the format allows, and far more than normal use produces.
- */
-const MAX_CONTEXT = 1 << 16;
 
 /**
  * The operations of one round. They run in sequence on the leader's records, and each sees the writes of the
@@ -87,7 +83,7 @@ const MAX_CONTEXT = 1 << 16;
  */
 export abstract class Batch {
   /** The records that the batch has written, which the round will propose. */
-  written = new Map<RecordEntry, ProposalKey>();
+  written = new Overlay<ProposalKey>();
   /** Tasks that have run, or found their reply in a reply log, and wait to be answered. */
   readonly waiting: Task[] = [];
   /**
@@ -98,7 +94,6 @@ export abstract class Batch {
   protected bytes = 0;
   /** The time (`Clock.elapsed`) at which the batch began. */
   protected readonly begunMs: number;
-  private isDry = false;
   private moves: Moves | undefined;
   private running: { task: Task; wrote: boolean } | undefined;
 
@@ -203,13 +198,21 @@ export abstract class Batch {
    * Adds a record that the running operation has written to the proposal. The record has one new version,
    * which is newer than all others.
    */
-  write(index: number, record: KeyRecord): void {
-    const { task } = this.running!;
-    const { db, key } = task.entries[index];
-    const writer = this.world.names.of(db, key);
-    this.propose(task.entries[index], record, writer, seenOf(record, writer));
-    task.operation.places[index].found = record;
+  write(index: number, written: KeyRecord): void {
+    const { operation, entries } = this.running!.task;
+    const entry = entries[index];
+    const writer = this.world.names.of(entry.db, entry.key);
+    const record = operation.suspension === null ? written : this.withPlainWrites(entry, written);
+    this.propose(entry, record, writer, seenOf(record, writer));
+    operation.places[index].found = record;
     this.running!.wrote = true;
+  }
+
+  /** Adds, as siblings, the plain writes that other nodes have made while a suspended run held the key. */
+  private withPlainWrites(entry: RecordEntry, record: KeyRecord): KeyRecord {
+    const own = this.view(entry);
+    if (own === null || contextDominates(record.context, own.context)) return record;
+    return merge(record, own, this.world.store.writers);
   }
 
   /**
@@ -217,37 +220,26 @@ export abstract class Batch {
    * example because it must first be read from other replicas.
    */
   reach(db: number, slot: number, key: string): boolean {
-    const { operation, entries } = this.running!.task;
-    if (slot !== entries[0].slot && !this.world.topology().unsharded) return false;
-    const entry = this.world.store.pin(db, slot, key);
-    if (!(this.isDry || this.state.knows(entry)) || this.refusalReason(operation, [entry]) !== null) {
-      this.world.store.unpin(entry);
-      return false;
-    }
-    entries.push(entry);
-    operation.addKey(db, slot, key).found = this.view(entry);
-    return true;
+    const { state } = this;
+    const { task } = this.running!;
+    return reachKey(task, this.world, db, slot, key, (entry) =>
+      state.knows(entry) && !state.isBlocked(task, [entry]) ? this.view(entry) : undefined,
+    );
   }
 
   /**
-   * Runs the tasks that allow it on trial until `untilMs`, to learn which keys they will need. Their writes
-   * are discarded, and they see this node's local record of keys not yet read from a majority. Without this,
-   * scripts that each touch a new key would take one round each.
+   * Call before a task runs whose suspended run has finished. Discards that run unless its keys are as it has
+   * read them.
    */
-  protected dryRun(tasks: readonly Task[], untilMs: number): void {
-    const { written, bytes } = this;
-    this.written = new Map(written);
-    this.isDry = true;
-    for (const task of tasks) {
-      const { operation } = task;
-      if (this.world.elapsedMs() > untilMs) break;
-      if (operation.request.mayRunDry !== true || task.isHeld || this.refusal(task) !== null) continue;
-      this.runOne(task);
-      pinAdded(task, this.world.store);
-    }
-    this.isDry = false;
-    this.written = written;
-    this.bytes = bytes;
+  protected checkSuspension({ operation, entries }: Task): void {
+    const { store } = this.world;
+    const isChanged = (entry: RecordEntry, i: number): boolean => {
+      const [read, own] = [operation.places[i].found, this.view(entry)];
+      if (own === read || own === null) return false;
+      return knowsMoreSerial(own.context, read?.context ?? [], store.writers, store.flushedUpTo(entry.db));
+    };
+    if (operation.suspension !== null && (!operation.suspension.isIntact || entries.some(isChanged)))
+      operation.endSuspension();
   }
 
   protected replyLogOf({ replyLog: name }: StepId): ReplyLog {
@@ -264,13 +256,11 @@ export abstract class Batch {
 
   protected runOne(task: Task): boolean {
     const { operation, entries } = task;
-    for (let i = 0; i < entries.length; i++) {
-      operation.places[i].entry = undefined;
-      operation.places[i].found = this.view(entries[i]);
-    }
+    if (operation.suspension === null)
+      for (let i = 0; i < entries.length; i++) operation.places[i].take(entries[i], this.view(entries[i]));
     operation.wrote = false;
     const isOfSlot = operation.request.step?.id.isOfSlot === true && isInOrder(task);
-    operation.isAhead = isOfSlot && (this.written.size > 0 || this.isDry);
+    operation.isAhead = isOfSlot && this.written.size > 0;
     task.decided = false;
     this.running = { task, wrote: false };
     this.world.runs(this, operation);
@@ -285,21 +275,21 @@ export abstract class Batch {
       ? own !== null && canBuildOn(own, record)
       : isLarge(record) && isLarge(own);
     this.add(entry, { db, key, record, writer, hlc, base: isChange ? own! : undefined, entry });
-    if (!this.isDry && (isLarge(record) || largeSiblings(own) !== undefined)) this.findMoves(entry, record);
+    if (isLarge(record) || largeSiblings(own) !== undefined) this.findMoves(entry, record);
   }
 
   private findMoves(entry: RecordEntry, record: KeyRecord): void {
     this.moves ??= new Moves();
     for (const { source, target, family } of this.moves.written(entry, record)) {
-      const proposed = this.written.get(target)!;
+      const proposed = this.written.read(target)!;
       if (familyOf(proposed.record) === family)
         this.add(target, { ...proposed, base: source.record!, source });
     }
   }
 
   private add(entry: RecordEntry, proposalKey: ProposalKey): void {
-    const before = this.written.get(entry);
-    this.written.set(entry, proposalKey);
+    const before = this.written.read(entry);
+    this.written.write(entry, proposalKey);
     this.bytes +=
       bytesToSend(proposalKey) +
       (before === undefined ? PROPOSAL_KEY_BYTES + entry.key.length : -bytesToSend(before));
@@ -334,16 +324,14 @@ export abstract class Batch {
     if (deadline <= world.elapsedMs() && deadline <= world.progress.cutoff())
       return 'the command timed out while it was queued on the node that coordinates its key: try again';
     const now = world.now();
-    for (const { record } of entries) {
-      if (record == null) continue;
-      if (!hasOneWriter(record) && record.context.length >= MAX_CONTEXT)
-        return "the key's version history lists too many writers: use another key";
-      if (!world.hlc.observe(highestHlc(record), now)) return TOO_FAR_AHEAD;
+    for (const entry of entries) {
+      const reason = keyRefusal(entry, world, now);
+      if (reason !== null) return reason;
     }
     return null;
   }
 
   private view(entry: RecordEntry): KeyRecord | null {
-    return this.written.get(entry)?.record ?? entry.record ?? null;
+    return this.written.read(entry)?.record ?? entry.record ?? null;
   }
 }

@@ -1,12 +1,11 @@
-import { ONLY_GROUP } from '../../ring/index.js';
 import type { LeaderWorld } from './leader-world.js';
 
 /** The least time between the starts of two comparisons of this node's rows with a peer's, in ms. */
 const AGAIN_MS = 1000;
 
 /**
- * Brings the leader of an unsharded cluster up to date by comparing all its rows with a majority, once for
- * each lease. Those replicas have already promised, and have reported their pending proposals. Afterwards the
+ * Brings a leader up to date by comparing all the rows of its group with a majority, once for each lease.
+ * Those replicas have already promised, and have reported their pending proposals. Afterwards the
  * leader's rows contain every chosen write, so it need not ask for single keys.
  */
 export class CatchUp {
@@ -20,10 +19,13 @@ export class CatchUp {
   private isComparing = false;
   private notBeforeMs = 0;
 
-  constructor(private readonly world: LeaderWorld) {}
+  constructor(
+    private readonly group: number,
+    private readonly world: LeaderWorld,
+  ) {}
 
   isDone(lease: number): boolean {
-    return this.counts(lease) && this.compared.size + 1 >= this.world.topology().majorityOf(ONLY_GROUP);
+    return this.counts(lease) && this.compared.size + 1 >= this.world.topology().majorityOf(this.group);
   }
 
   /**
@@ -38,13 +40,13 @@ export class CatchUp {
       this.failedCommits = world.store.counters.failedCommits;
       this.compared.clear();
     }
-    const { alive, self } = world.topology();
+    const { alive, self, unsharded } = world.topology();
     const peers = [...promised].filter((one) => one !== self && alive[one] === 1 && !this.compared.has(one));
     if (peers.length === 0) return;
     const peer = peers[Math.floor(world.random.next() * peers.length)];
     this.isComparing = true;
     this.notBeforeMs = world.elapsedMs() + AGAIN_MS;
-    world.repairWith(peer, (failure) => {
+    world.repairWith(peer, unsharded ? null : this.group, (failure) => {
       this.isComparing = false;
       if (failure === null && promised.has(peer)) this.compared.add(peer);
     });

@@ -21,9 +21,6 @@ export class ReadBatch extends GroupBatch {
     if (note !== undefined) note.isEarly = true;
   }
 
-  /** Does nothing: a read batch must not run the waiting writes, even on trial. */
-  protected override dryRun(): void {}
-
   /**
    * Trims the reply logs only if no task was skipped, because a skipped step still needs the log's entry for
    * the previous step of its connection.

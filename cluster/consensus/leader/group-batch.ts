@@ -24,33 +24,31 @@ const isLarge = ({ record }: RecordEntry): boolean => hasLargeValue(record);
 export class GroupBatch extends Batch {
   /** For each reply log, the numbers of the steps that this batch has put back into the queue to wait. */
   private held: Map<number, Set<number>> | undefined;
-  private lacksKeys = false;
   /** True if a task has been put back to wait until earlier long replies have been sent. */
   lacksRoom = false;
+  /** True if the batch has ended before all its tasks had their turn. */
+  isFull = false;
   /** The result of `BatchState.builtBytes`, once a task has needed it. */
   private builtBefore: number | undefined;
   private built = 0;
 
   run(): void {
     const untilMs = this.begunMs + BATCH_MS;
-    const { tasks, world } = this;
+    const { tasks } = this;
     let next = 0;
-    while (next < tasks.length && this.bytes < PROPOSAL_BYTES && world.elapsedMs() <= untilMs)
-      this.runTask(tasks[next++]);
+    while (this.mayRun(next, PROPOSAL_BYTES, untilMs)) this.runTask(tasks[next++]);
     // Keep taking writes to a long value that the batch already proposes. Here they add almost nothing,
     // whereas each later round would send the whole value again.
     const mostBytes = Math.min(this.bytes + PROPOSAL_BYTES, MAX_PROPOSAL_BYTES / 2);
     const lastMs = untilMs + this.bytes / ROUND_BYTES_PER_MS;
-    while (
-      next < tasks.length &&
-      this.bytes < mostBytes &&
-      this.rewrites(tasks[next]) &&
-      world.elapsedMs() <= lastMs
-    )
-      this.runTask(tasks[next++]);
+    while (this.mayRun(next, mostBytes, lastMs) && this.rewrites(tasks[next])) this.runTask(tasks[next++]);
+    this.isFull = next < tasks.length;
     while (next < tasks.length) this.again.push(tasks[next++]);
-    if (this.lacksKeys) this.dryRun(this.again, this.world.elapsedMs() + BATCH_MS);
     this.trimReplyLogs();
+  }
+
+  private mayRun(next: number, mostBytes: number, untilMs: number): boolean {
+    return next < this.tasks.length && this.bytes < mostBytes && this.world.elapsedMs() <= untilMs;
   }
 
   protected trimReplyLogs(): void {
@@ -60,16 +58,18 @@ export class GroupBatch extends Batch {
 
   /** Whether the task writes a single key whose long value the batch already proposes. */
   private rewrites({ operation, entries }: Task): boolean {
-    const proposed = operation.isWrite && entries.length === 1 ? this.written.get(entries[0]) : undefined;
+    const proposed = operation.isWrite && entries.length === 1 ? this.written.read(entries[0]) : undefined;
     return proposed !== undefined && bytesToSend(proposed) >= PROPOSAL_BYTES;
   }
 
   protected runTask(task: Task): void {
     const { operation } = task;
     const id = operation.request.step?.id;
-    if (task.isHeld || (id !== undefined && this.held?.get(id.replyLog)?.has(id.after)))
+    const mustWait = task.isHeld || this.state.isBlocked(task, task.entries);
+    if (mustWait || (id !== undefined && this.held?.get(id.replyLog)?.has(id.after)))
       return this.hold(task, id);
     task.replay = undefined;
+    this.checkSuspension(task);
     const replyLog = id && this.replyLogOf(id);
     if (id !== undefined && this.isDecided(task, id, replyLog!)) return;
     const refusal = this.refusal(task) ?? this.unreachable(task);
@@ -85,7 +85,6 @@ export class GroupBatch extends Batch {
     const wrote = this.runOne(task);
     if (operation.obtain !== null) {
       pinAdded(task, this.world.store);
-      this.lacksKeys ||= !task.entries.every(this.state.knows);
       this.state.lacks(task);
       return this.hold(task, id);
     }
@@ -126,6 +125,8 @@ export class GroupBatch extends Batch {
       this.waiting.push(task);
       return true;
     }
+    // The log may have forgotten the previous step if its sender is done with it, or if this run began long ago.
+    if (id.after < replyLog.floor || task.operation.suspension !== null) return false;
     const isTooEarly = task.operation.isWrite && replyLog.isDropped(id.after);
     if (id.after === 0 || (replyLog.hasRun(id.after) && !isTooEarly)) return false;
     this.world.move(task, GIVEN_UP, OUT_OF_TURN);

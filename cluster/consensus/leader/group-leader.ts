@@ -2,20 +2,19 @@ import type { RecordEntry } from '../../../storage/records/index.js';
 import { NO_BALLOT } from '../../paxos/index.js';
 import { ONLY_GROUP } from '../../ring/index.js';
 import { lacksWriters, OUT_OF_TURN } from '../../rpc/index.js';
-import { highestHlc, stateOf } from '../../versions/index.js';
+import { highestHlc } from '../../versions/index.js';
 import { NO_VOTES, TOO_LARGE } from '../refusals.js';
 import type { ReplyLog } from '../reply-log.js';
 import { entriesOf, isRead, isStep, type Task, tooLate } from '../task.js';
-import { TOO_FAR_AHEAD } from './batch.js';
-import { CatchUp } from './catch-up.js';
 import { Chain } from './chain.js';
 import { LeaseCheck, ReadBatch } from './early-reads.js';
 import { GroupBatch } from './group-batch.js';
 import { pinReplyLogs } from './internal-keys.js';
+import { TOO_FAR_AHEAD } from './key-reach.js';
 import { LaggingKeys } from './lagging-keys.js';
 import { Leader, type LeaderHost } from './leader.js';
 import type { Question } from './prepare-phase.js';
-import type { Ask, Round } from './rounds.js';
+import type { Round } from './rounds.js';
 import { noteProgress } from './waiting.js';
 
 /**
@@ -32,11 +31,8 @@ const FORGET_MS = 5000;
 export class GroupLeader extends Leader {
   /** True while a batch is running, when its writes are not yet proposed. */
   isRunning = false;
-  private readonly catchUp: CatchUp;
   private readonly lagging: LaggingKeys;
   private readonly replyLogs = new Map<number, ReplyLog>();
-  /** The replicas that have promised since this node became leader, and have not gone down since. */
-  private readonly promised = new Set<number>();
   /**
    * The ballot round in which this leader first proposed the chain key (`chain.ts`), or Infinity if it has
    * not yet. Once that round is chosen, no earlier leader's proposal can be chosen.
@@ -67,17 +63,13 @@ export class GroupLeader extends Leader {
 
   constructor(world: LeaderHost) {
     super(ONLY_GROUP, world);
-    this.catchUp = new CatchUp(world);
     this.leaseCheck = new LeaseCheck(ONLY_GROUP, world, {
       takeId: () => world.takeId(this),
       ended: () => this.confirmed(),
       lost: (promised) => this.lose(promised),
       hopeless: () => this.lose(NO_BALLOT),
     });
-    this.lagging = new LaggingKeys(world, () => {
-      this.queue.unpark();
-      world.plan(this);
-    });
+    this.lagging = new LaggingKeys(world, () => this.wake());
   }
 
   override get waiting(): number {
@@ -108,7 +100,7 @@ export class GroupLeader extends Leader {
   }
 
   override advance(): void {
-    const { world, lagging } = this;
+    const { world } = this;
     if (world.topology().firstLive[ONLY_GROUP] === world.topology().self) this.ledMs = world.elapsedMs();
     // Another node is the coordinator, so return the steps that arrived while this node still was. Two
     // leaders would keep undoing each other's long steps.
@@ -117,13 +109,18 @@ export class GroupLeader extends Leader {
       this.doubts.returnSteps(world);
       this.giveBack(({ operation }) => isRead(operation) && !operation.request.step?.id.isRetry);
     }
-    if (!this.busy && lagging.arePossible) this.queue.park(({ entries }) => entries.some(lagging.delays));
-    if (this.hasNewReads && !this.lacksRoom) this.readEarly();
     super.advance();
   }
 
+  protected override park(): void {
+    const { lagging } = this;
+    super.park();
+    if (!this.busy && lagging.arePossible) this.queue.park(({ entries }) => entries.some(lagging.delays));
+    if (this.hasNewReads && !this.lacksRoom) this.readEarly();
+  }
+
   private readEarly(): void {
-    const { world, replyLogs, lacks, builtBytes } = this;
+    const { world, replyLogs, isBlocked, lacks, builtBytes } = this;
     this.hasNewReads = false;
     const isSteady = this.isLinked && !this.inherited.any && world.leaseVersion() === this.membershipVersion;
     if (!isSteady || this.senders.isAsking || world.store.writeError !== null || world.isPaused(this)) return;
@@ -133,6 +130,7 @@ export class GroupLeader extends Leader {
       replyLogs,
       replyLogEntries,
       knows: this.knowsSettled,
+      isBlocked,
       lacks,
       builtBytes,
     });
@@ -204,7 +202,7 @@ export class GroupLeader extends Leader {
   override tick(now: number): void {
     for (const [name, { usedMs }] of this.replyLogs)
       if (now - usedMs > FORGET_MS) this.replyLogs.delete(name);
-    if (this.isLinked) this.catchUp.goOn(this.lease, this.promised);
+    this.missed();
     this.parkLongCopies();
     this.leaseCheck.tick(now);
     super.tick(now);
@@ -212,25 +210,21 @@ export class GroupLeader extends Leader {
     if (super.idle) this.keep([]);
   }
 
-  /**
-   * Forgets the peer's promise, because the peer may return with an empty disk. It promises again only after
-   * it has recovered its rows.
-   */
   override peerDown(peer: number): void {
-    this.promised.delete(peer);
     super.peerDown(peer);
     this.leaseCheck.peerDown(peer);
   }
 
-  protected override asked(ask: Ask): void {
-    for (const peer of ask.answers.keys()) this.promised.add(peer);
+  /** The leader of an unsharded cluster always catches up, as soon as its first proposal is chosen. */
+  protected missed(): void {
+    if (this.isLinked) this.catchUp.goOn(this.lease, this.promised);
   }
 
-  protected override leaseEnded(): void {
+  protected override endLease(): void {
+    super.endLease();
     this.leaseCheck.drop();
     this.queue.putFirst(this.takeConfirming(this.confirming.length));
     this.replyLogs.clear();
-    this.promised.clear();
     this.linkRound = Number.POSITIVE_INFINITY;
   }
 
@@ -249,15 +243,23 @@ export class GroupLeader extends Leader {
     this.hasFetched = false;
     if (!world.hlc.observe(highestHlc(chain.entries[1].record ?? null), world.now()))
       return this.handOn(`NOQUORUM ${TOO_FAR_AHEAD}`);
-    const { replyLogs, lacks, lagging, builtBytes } = this;
+    const { replyLogs, isBlocked, lacks, lagging, builtBytes } = this;
     const knows = lagging.arePossible
       ? (entry: RecordEntry) => this.knows(entry) && !lagging.delays(entry)
       : this.knows;
     // Until its first proposal is chosen, a leader may adopt another leader's proposal, which would make the
     // cached reply logs stale.
     if (!this.isLinked) replyLogs.clear();
-    const batch = new GroupBatch(world, tasks, { replyLogs, replyLogEntries, knows, lacks, builtBytes });
+    const batch = new GroupBatch(world, tasks, {
+      replyLogs,
+      replyLogEntries,
+      knows,
+      isBlocked,
+      lacks,
+      builtBytes,
+    });
     this.run(batch, tasks);
+    this.hasBacklog = batch.isFull || this.queue.waiting.length > batch.again.length;
     if (batch.waiting.length > 0) this.conclude(batch, chain);
     else if (batch.again.length < tasks.length) world.plan(this);
   }
@@ -266,6 +268,7 @@ export class GroupLeader extends Leader {
     batch.writeReplyLogs();
     if (batch.isTooLarge) {
       this.replyLogs.clear();
+      this.suspended?.spoil();
       // The last operation made the batch too large. Fail it, and run the others again.
       this.world.end(batch.waiting.pop()!, TOO_LARGE);
       this.queue.putFirst(batch.waiting);
@@ -279,7 +282,7 @@ export class GroupLeader extends Leader {
     this.beforeRound = this.confirming.length;
     this.linkRound = Math.min(this.linkRound, this.ballot.round);
     for (const task of batch.waiting) task.decided = true;
-    this.propose([...batch.written.values()], batch.waiting);
+    this.propose(batch.written.values(), batch.waiting);
   }
 
   /**
@@ -304,13 +307,6 @@ export class GroupLeader extends Leader {
       .reduce((bytes, { operation }) => bytes + (operation.request.builtBytes ?? 0), 0);
 
   private readonly knowsSettled = (entry: RecordEntry): boolean => !entry.unsettled && this.knows(entry);
-
-  private readonly knows = (entry: RecordEntry): boolean => {
-    if (entry.record === undefined) return false;
-    if (stateOf(entry).lease !== this.lease && this.catchUp.isDone(this.lease))
-      stateOf(entry).lease = this.lease;
-    return stateOf(entry).lease === this.lease;
-  };
 }
 
 const NOBODY = { loaded: (): void => {} };

@@ -31,8 +31,8 @@ export interface LeaderContext extends Pick<NodeContext, 'store' | 'progress' | 
   hasRoomToReply(request: Request, builtBytes: number): boolean;
   /** Pings the peer and reports whether it answered (see `Calls`). */
   ping(peer: number, done: (isAnswered: boolean) => void): void;
-  /** Synchronizes the data rows of this node and the peer. `failure` is null on success. */
-  repairWith(peer: number, done: (failure: string | null) => void): void;
+  /** Synchronizes this node's rows of a slot (null for all) with the peer's. `failure` is null on success. */
+  repairWith(peer: number, slot: number | null, done: (failure: string | null) => void): void;
 }
 
 /** The state and the side effects that all leaders on a node share. `registers.ts` implements it. */

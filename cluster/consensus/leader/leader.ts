@@ -1,5 +1,6 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
 import { Backoff, type Ballot, compareBallots, NO_BALLOT, NO_VOTE, nextBallot } from '../../paxos/index.js';
+import type { Suspension } from '../../replication/index.js';
 import { tooFewReachable } from '../../rpc/index.js';
 import { stateOf } from '../../versions/index.js';
 import type { Vote } from '../acceptor/acceptor.js';
@@ -9,6 +10,7 @@ import { type Proposal, pinKeys, sameProposal } from '../proposal.js';
 import { DAMAGED, NO_VOTES, NOT_REPLICA, NOT_VOTING } from '../refusals.js';
 import { blockedByUnloaded, entriesOf, needing, notApplied, type Task } from '../task.js';
 import type { BatchWorld } from './batch.js';
+import { CatchUp } from './catch-up.js';
 import { CommitNotifier } from './commit-notifier.js';
 import { Duel } from './duel.js';
 import { InheritedProposals } from './inherited-proposals.js';
@@ -19,6 +21,7 @@ import { PreparePhase, type Question } from './prepare-phase.js';
 import { RetryQueue } from './retry-queue.js';
 import { type Ask, endIfUnknowable, isUnsent, Round } from './rounds.js';
 import { SenderCheck } from './sender-check.js';
+import { SuspendedTask } from './suspended-task.js';
 import { Doubts, expireTasks, leaveToOthers, noteProgress, PATIENCE_MS, VoteShortage } from './waiting.js';
 
 export type LeaderHost = BatchWorld & LeaderCalls<Leader>;
@@ -80,6 +83,15 @@ export abstract class Leader {
   protected readonly doubts = new Doubts();
   private readonly backoff = new Backoff();
   private readonly duel: Duel;
+  protected readonly catchUp: CatchUp;
+  /** The replicas that have promised since this node became leader, and have not gone down since. */
+  protected readonly promised = new Set<number>();
+  /** The task whose run goes on between the rounds, or has finished and waits for its round. */
+  protected suspended: SuspendedTask | null = null;
+  /** True if the last batch ended before all waiting steps had run. */
+  protected hasBacklog = false;
+  /** True if the parked tasks return to the queue at the next `advance`, when no batch is taking tasks from it. */
+  private isWoken = false;
 
   constructor(
     readonly slot: number,
@@ -87,6 +99,7 @@ export abstract class Leader {
   ) {
     this.leaseReads = new LeaseReads(slot, world);
     this.duel = new Duel(slot, world);
+    this.catchUp = new CatchUp(slot, world);
     this.senders = new SenderCheck(world, this.queue, () => world.plan(this));
     this.commitNotifier = new CommitNotifier(slot, world);
     this.preparePhase = new PreparePhase(slot, world, {
@@ -137,6 +150,9 @@ export abstract class Leader {
 
   /** Starts the leader's next piece of work, unless it is still waiting for the previous one. */
   advance(): void {
+    if (this.isWoken) this.queue.unpark();
+    this.isWoken = false;
+    this.park();
     if (!this.senders.busy) this.leave('asking senders');
     if (this.busy || (this.queue.length === 0 && !this.wanted && !this.inherited.any)) return;
     const topology = this.world.topology();
@@ -160,7 +176,16 @@ export abstract class Leader {
     if (this.inherited.any) return this.resolve();
     this.wanted = false;
     this.senders.parkUnanswered();
-    if (!this.isUnsettled() && !this.world.isPaused(this)) this.runNext();
+    if (this.isUnsettled() || this.world.isPaused(this)) return;
+    const unknown = this.suspended?.supply(this.lease);
+    if (unknown?.length) return this.askFor(unknown);
+    if (this.hasBacklog) this.queue.takeTurns();
+    this.runNext();
+  }
+
+  /** Sets aside the tasks that must stay out of the rounds. */
+  protected park(): void {
+    this.suspended?.parkOthers(this.queue);
   }
 
   // --- the prepare phase ---
@@ -190,8 +215,7 @@ export abstract class Leader {
     this.leave('preparing');
     const now = this.world.elapsedMs();
     this.failWaiting(reason, this.shortage.tasksToFail(this.queue.waiting, now));
-    this.lease = 0;
-    this.leaseEnded();
+    this.endLease();
     this.backoff.wait(now);
   }
 
@@ -207,7 +231,7 @@ export abstract class Leader {
     } else noteProgress(world, ask.tasks[0]);
     for (const { proposals } of ask.answers.values())
       for (const proposal of proposals) this.inherit(proposal);
-    this.asked(ask);
+    for (const peer of ask.answers.keys()) this.promised.add(peer);
     const untold = new Set(this.leaseReads.take(ask, this.lease));
     // Earlier leaders' proposals must be resolved first. If damaged records hide the outcome of one, no
     // operation can run.
@@ -266,23 +290,62 @@ export abstract class Leader {
    */
   protected abstract runNext(): void;
 
-  /** Whether the entry is known to hold the key's latest record under the current lease. */
-  protected readonly isKnown = (entry: RecordEntry): boolean =>
+  /** Whether this node has read the key from a majority under the current lease. */
+  private readonly isKnown = (entry: RecordEntry): boolean =>
     stateOf(entry).lease === this.lease && entry.record !== undefined;
 
-  /** Holds the task in its place in the queue until the data that its last run lacked has been fetched. */
+  /** Whether the entry holds the key's latest record, as all do once the leader has caught up. */
+  protected readonly knows = (entry: RecordEntry): boolean => {
+    if (entry.record === undefined) return false;
+    if (stateOf(entry).lease === this.lease) return true;
+    if (this.lease !== 0 && this.catchUp.isDone(this.lease)) this.leaseReads.learn(entry, this.lease);
+    return stateOf(entry).lease === this.lease;
+  };
+
+  protected readonly isBlocked = (task: Task, entries: readonly RecordEntry[]): boolean =>
+    this.suspended?.blocks(task, entries) === true;
+
+  /**
+   * Holds the task in its place in the queue until the data that its last run lacked has been fetched, or
+   * until its suspended run has finished.
+   */
   protected readonly lacks = (task: Task): void => {
     task.isHeld = true;
+    if (task.operation.suspension !== null) this.suspend(task, task.operation.suspension);
+    else if (!task.entries.every(this.knows)) this.missed(task);
     task.operation.obtain!(() => {
       task.isHeld = false;
-      this.world.plan(this);
+      this.wake();
     });
   };
 
-  /** Called when a majority has answered a prepare request. */
-  protected asked(_ask: Ask): void {}
+  private suspend(task: Task, suspension: Suspension): void {
+    const host = { knows: this.knows, missed: () => this.missed(task), plan: () => this.world.plan(this) };
+    this.suspended = new SuspendedTask(task, suspension, this.world, host);
+    suspension.source = this.suspended;
+    suspension.onEnd.push(() => {
+      this.suspended = null;
+      this.wake();
+    });
+    // Park the tasks that wait for it, so that those behind them get their turn.
+    this.world.plan(this);
+  }
 
-  protected leaseEnded(): void {}
+  /** Makes the leader look again at all its tasks, including the parked ones. */
+  protected wake(): void {
+    this.isWoken = true;
+    this.world.plan(this);
+  }
+
+  /** Called when a script has needed a key that must first be read from a majority. */
+  protected abstract missed(task: Task): void;
+
+  /** Forgets what holds only under the lease. */
+  protected endLease(): void {
+    this.lease = 0;
+    this.promised.clear();
+    this.suspended?.spoil();
+  }
 
   protected roundEnds(_round: Round): void {}
 
@@ -398,8 +461,7 @@ export abstract class Leader {
     this.leave('preparing');
     if (round !== null) world.over(round.id);
     this.leave('proposing');
-    this.lease = 0;
-    this.leaseEnded();
+    this.endLease();
     this.inherited.clear();
     this.keep([]);
     if (round !== null) {
@@ -456,6 +518,8 @@ export abstract class Leader {
   }
 
   peerDown(peer: number): void {
+    // The peer may return with an empty disk. It promises again only after it has recovered its rows.
+    this.promised.delete(peer);
     this.duel.end();
     this.preparePhase.peerDown(peer);
     this.commitNotifier.peerDown(peer);
@@ -475,6 +539,8 @@ export abstract class Leader {
     if (round === null) this.preparePhase.tick(now);
     else if (round.time.isOver) this.lose(NO_BALLOT);
     else round.resend(now);
+    // Tasks that wait for a long script fail once it has run for too long.
+    this.isWoken ||= this.suspended?.isOverdue === true;
     this.advance();
   }
 

@@ -59,13 +59,18 @@ export class LeaseReads {
         untold.push(entry);
         continue;
       }
-      if (stateOf(entry).lease !== lease) stateOf(entry).heard = this.isWritten(entry);
-      stateOf(entry).lease = lease;
+      this.learn(entry, lease);
       if (isHeld && isWhole && tellers === ask.answers.size) stateOf(entry).unstable = false;
       else if (!isHeld || (isHeard && !stateOf(entry).heard)) stateOf(entry).unstable = true;
       stateOf(entry).heard ||= isHeard;
     }
     return untold;
+  }
+
+  /** Notes that the entry holds the key's latest record under this lease. */
+  learn(entry: RecordEntry, lease: number): void {
+    if (stateOf(entry).lease !== lease) stateOf(entry).heard = this.isWritten(entry);
+    stateOf(entry).lease = lease;
   }
 
   /** Whether this node has written the key through the register since it became leader. */

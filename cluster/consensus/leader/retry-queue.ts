@@ -17,8 +17,8 @@ export class RetryQueue {
   private tasks: Task[] = [];
   private beaten: Task[] = [];
   /**
-   * Tasks set aside to wait for the copy of a key, for their sender, or for an earlier parked step of their
-   * connection.
+   * Tasks set aside to wait for the copy of a key, for their sender, for a long script, or for an earlier
+   * parked step of their connection.
    */
   private parked: Task[] = [];
   /** The reply log id and step number of each parked step, joined by a space. */
@@ -71,6 +71,27 @@ export class RetryQueue {
     this.tasks = this.parked.concat(this.tasks);
     this.parked = [];
     this.parkedSteps.clear();
+  }
+
+  /**
+   * Reorders the queue so that connections take turns: first the oldest step of each, then the second oldest,
+   * and so on. The steps of one connection keep their order.
+   */
+  takeTurns(): void {
+    const turns: Task[][] = [];
+    const turnOfStep = new Map<number, Map<number, number>>();
+    for (const task of this.tasks) {
+      const id = task.operation.request.step?.id;
+      let turn = 0;
+      if (id !== undefined) {
+        const ofLog = turnOfStep.get(id.replyLog) ?? new Map<number, number>();
+        turn = (ofLog.get(id.after) ?? -1) + 1;
+        turnOfStep.set(id.replyLog, ofLog.set(id.number, turn));
+      }
+      turns[turn] ??= [];
+      turns[turn].push(task);
+    }
+    this.tasks = turns.flat();
   }
 
   /** Returns the tasks for the next round, without removing them. */

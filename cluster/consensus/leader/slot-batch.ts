@@ -1,6 +1,7 @@
+import { Overlay } from '../../replication/index.js';
 import { stateOf } from '../../versions/index.js';
 import { notApplied, pinAdded, type Task } from '../task.js';
-import { BATCH_MS, Batch, GIVEN_UP, PROPOSAL_BYTES } from './batch.js';
+import { Batch, GIVEN_UP, PROPOSAL_BYTES } from './batch.js';
 import { TOLD_AT_ONCE } from './retry-queue.js';
 
 /**
@@ -19,11 +20,6 @@ export class SlotBatch extends Batch {
    * the first `TOLD_AT_ONCE`. They run again in later rounds.
    */
   readonly beaten: Task[] = [];
-  /**
-   * Tasks whose run needed something that must be fetched first, and so had no effect. They are also in
-   * `again`.
-   */
-  private readonly lacking: Task[] = [];
 
   run(): void {
     const idle: Task[] = [];
@@ -31,13 +27,19 @@ export class SlotBatch extends Batch {
     let next = 0;
     while (next < tasks.length && this.bytes < PROPOSAL_BYTES) {
       const task = tasks[next++];
+      if (this.state.isBlocked(task, task.entries)) {
+        this.again.push(task);
+        continue;
+      }
+      this.checkSuspension(task);
       const refusal = this.isOutdated(task) ? GIVEN_UP : this.refusal(task);
       task.operation.obtain = null;
       if (refusal !== null) this.world.end(task, refusal);
-      else if (!this.writes(task)) (task.operation.obtain === null ? idle : this.lacking).push(task);
+      else if (this.writes(task)) continue;
+      else if (task.operation.obtain === null) idle.push(task);
+      else this.putBack(task);
     }
     this.writeReplyLogs();
-    this.findKeys();
     const later = new Set(idle.filter((task) => this.isBeaten(task)).slice(TOLD_AT_ONCE));
     this.beaten.push(...later);
     // Tasks that only read may add keys to the proposal too, so give them a size limit of their own.
@@ -45,11 +47,11 @@ export class SlotBatch extends Batch {
     for (const task of idle) {
       if (later.has(task)) continue;
       // If the batch is too large, the leader fails the last waiting task, so add none behind it.
-      if (this.bytes < most && !this.isTooLarge) this.place(task);
+      if (this.bytes < most && !this.isTooLarge && !this.state.isBlocked(task, task.entries))
+        this.place(task);
       else this.again.push(task);
     }
     this.again.push(...tasks.slice(next));
-    for (const task of this.lacking) this.state.lacks(task);
   }
 
   /**
@@ -68,14 +70,15 @@ export class SlotBatch extends Batch {
     const { operation, entries } = task;
     const { request } = operation;
     const { bytes, written } = this;
-    const before = request.isJoint ? entries.map((entry) => written.get(entry)) : [];
-    if (!this.runOne(task)) return false;
-    for (const entry of entries) if (!written.has(entry)) this.touch(entry);
-    if (request.isJoint && this.bytes - bytes > MAX_JOINT_BYTES) {
-      for (const [i, entry] of entries.entries()) {
-        if (before[i] === undefined) written.delete(entry);
-        else written.set(entry, before[i]);
-      }
+    // A joint write gets an overlay of its own, which is discarded if the write turns out to be too large.
+    if (request.isJoint) this.written = new Overlay(written);
+    const wrote = this.runOne(task);
+    if (wrote) for (const entry of entries) if (!this.written.has(entry)) this.touch(entry);
+    const isTooLarge = request.isJoint && this.bytes - bytes > MAX_JOINT_BYTES;
+    if (request.isJoint && !isTooLarge) this.written.commit();
+    this.written = written;
+    if (!wrote) return false;
+    if (isTooLarge) {
       this.bytes = bytes;
       this.world.end(
         task,
@@ -94,19 +97,12 @@ export class SlotBatch extends Batch {
     return true;
   }
 
-  /** Finds all keys that the scripts lack, so that one prepare request can fetch them together. */
-  private findKeys(): void {
-    const { lacking, world } = this;
-    const isAnyKey = lacking.some(({ operation, entries }) => operation.count > entries.length);
-    for (const task of lacking) {
-      pinAdded(task, world.store);
-      task.confirmed = false;
-      this.again.push(task);
-    }
-    if (!isAnyKey) return;
-    const obtains = lacking.map(({ operation }) => operation.obtain);
-    this.dryRun(lacking, world.elapsedMs() + BATCH_MS);
-    for (const [i, { operation }] of lacking.entries()) operation.obtain = obtains[i];
+  /** Returns a task to the queue whose run was suspended, or needed something that must be fetched first. */
+  private putBack(task: Task): void {
+    pinAdded(task, this.world.store);
+    task.confirmed = false;
+    this.again.push(task);
+    this.state.lacks(task);
   }
 
   /**

@@ -7,8 +7,16 @@ import { SlotBatch } from './slot-batch.js';
 import { SlotStepBatch } from './slot-step-batch.js';
 
 /**
- * Leads the register of one slot of a sharded cluster. It reads each key from a majority once per lease.
- * Reads, and writes that changed nothing, are answered after a majority has confirmed the lease. Steps that
+ * A slot's leader catches up once scripts have needed this many keys that it had not read under its lease.
+ * Most slots have too few such scripts to be worth a comparison. A script of a pipeline counts as
+ * `PIPELINED_MISS` keys, because those behind it will probably need as many.
+ */
+const CATCH_UP_AFTER = 8;
+const PIPELINED_MISS = 4;
+
+/**
+ * Leads the register of one slot of a sharded cluster. It reads each key from a majority once per lease,
+ * unless it has caught up on the slot. Reads, and writes that changed nothing, are answered after a majority has confirmed the lease. Steps that
  * need ordering run in separate batches, which alternate with the other batches.
  */
 export class SlotLeader extends Leader {
@@ -18,6 +26,7 @@ export class SlotLeader extends Leader {
    * round, so that it shows the writes of earlier steps.
    */
   private scanningSteps: Task[] = [];
+  private misses = 0;
 
   override tick(now: number): void {
     super.tick(now);
@@ -26,6 +35,16 @@ export class SlotLeader extends Leader {
       this.keep([]);
       this.scanningSteps = [];
     }
+  }
+
+  protected missed(task: Task): void {
+    this.misses += isInOrder(task) ? PIPELINED_MISS : 1;
+    if (this.misses >= CATCH_UP_AFTER) this.catchUp.goOn(this.lease, this.promised);
+  }
+
+  protected override endLease(): void {
+    super.endLease();
+    this.misses = 0;
   }
 
   protected runNext(): void {
@@ -39,7 +58,7 @@ export class SlotLeader extends Leader {
   }
 
   private runSteps(tasks: readonly Task[], othersWait: boolean): void {
-    const { world, isKnown: knows, stepLacks: lacks } = this;
+    const { world, knows, isBlocked, stepLacks: lacks } = this;
     if (world.store.writeError !== null) return this.handOn(NO_VOTES);
     const replyLogEntries = this.keepReplyLogs(tasks);
     const unknown = [...replyLogEntries.values(), ...entriesOf(tasks)].filter((entry) => !knows(entry));
@@ -47,8 +66,15 @@ export class SlotLeader extends Leader {
     if (this.mustWait(tasks)) return;
     this.isTurnOfSteps = false;
     this.queue.takeOut(tasks);
-    const batch = new SlotStepBatch(world, tasks, { replyLogs: new Map(), replyLogEntries, knows, lacks });
+    const batch = new SlotStepBatch(world, tasks, {
+      replyLogs: new Map(),
+      replyLogEntries,
+      knows,
+      isBlocked,
+      lacks,
+    });
     batch.run();
+    this.hasBacklog = batch.isFull || this.queue.waiting.length > 0;
     this.queue.putFirst(batch.again);
     if (batch.isTooLarge) this.refuseLast(batch);
     else if (batch.waiting.length > 0) this.proposeAll(batch);
@@ -58,6 +84,7 @@ export class SlotLeader extends Leader {
 
   /** Fails the last task, which has made the batch too large. The others run again. */
   private refuseLast({ waiting }: Batch): void {
+    this.suspended?.spoil();
     this.world.end(waiting.pop()!, TOO_LARGE);
     this.queue.putFirst(waiting);
     this.world.plan(this);
@@ -70,18 +97,19 @@ export class SlotLeader extends Leader {
   }
 
   private readonly stepLacks = (task: Task): void => {
-    if (!task.entries.every(this.isKnown)) return this.lacks(task);
+    if (task.operation.suspension !== null || !task.entries.every(this.knows)) return this.lacks(task);
     task.isHeld = true;
     this.scanningSteps.push(task);
   };
 
   private proposeAll({ written, waiting }: Batch): void {
-    this.leaseReads.proposes(written.keys());
-    this.propose([...written.values()], waiting);
+    const keys = written.values();
+    this.leaseReads.proposes(keys.map(({ entry }) => entry!));
+    this.propose(keys, waiting);
   }
 
   private runOthers(tasks: readonly Task[]): void {
-    const { world, isKnown: knows, lacks } = this;
+    const { world, knows, isBlocked, lacks } = this;
     // With a failing disk this node cannot vote, and the round would end in doubt. Let another replica lead.
     if (world.store.writeError !== null && tasks.some((task) => !task.readsOnly))
       return this.handOn(NO_VOTES);
@@ -95,7 +123,13 @@ export class SlotLeader extends Leader {
     if (this.mustWait(tasks)) return;
     this.isTurnOfSteps = true;
     this.queue.takeOut(tasks);
-    const batch = new SlotBatch(world, tasks, { replyLogs: new Map(), replyLogEntries, knows, lacks });
+    const batch = new SlotBatch(world, tasks, {
+      replyLogs: new Map(),
+      replyLogEntries,
+      knows,
+      isBlocked,
+      lacks,
+    });
     batch.run();
     this.queue.putFirst(batch.again);
     this.queue.putAside(batch.beaten);

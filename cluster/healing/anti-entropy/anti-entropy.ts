@@ -182,10 +182,10 @@ export class AntiEntropy {
     return true;
   }
 
-  /** Repairs all slots shared with one peer. Returns false if too many repairs are queued. */
-  repairWith(peer: PeerId, done: (failure: string | null) => void): boolean {
+  /** Repairs one slot, or all that are shared, with one peer. Returns false if too many repairs are queued. */
+  repairWith(peer: PeerId, done: (failure: string | null) => void, slot: number | null = null): boolean {
     if (this.orders.length >= MAX_ORDERS) return false;
-    this.order(peer, null, done);
+    this.order(peer, slot, done);
     this.begin();
     return true;
   }

@@ -51,7 +51,7 @@ export class ReplyRoom {
     if (operation === this.current || !places.some(isLarge)) return false;
     if (this.waiting.size === 0 && this.hasRoomFor(request)) return false;
     // The sender of a forwarded request would time out, and a long command's locks would keep others waiting.
-    if (request.incoming !== undefined || request.hold !== undefined) return false;
+    if (request.incoming !== undefined || operation.hold !== undefined) return false;
     if (request.mayBuildLongReply !== true) return false;
     const releases = places.filter(isLarge).map(({ record }) => this.store.bodies.hold(record));
     operation.pending = 1;

@@ -66,9 +66,9 @@ export class SweepWaits {
     return true;
   }
 
-  private mustWait({ request, places }: Operation): boolean {
+  private mustWait({ request, places, hold }: Operation): boolean {
     // A long command must not wait for the sweeper, because its locks keep the sweeper from its keys.
-    if (request.isSweep || request.hold !== undefined) return false;
+    if (request.isSweep || hold !== undefined) return false;
     for (const { db, key, record } of places)
       if (awaitsSweep(record, request.now) && this.advances(db, key, largeOf(record)!.collection.elements))
         return true;

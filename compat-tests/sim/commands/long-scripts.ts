@@ -1,6 +1,5 @@
 import type { Clock, Random } from '../../../cluster/environment.js';
-import { type Scripts, ScriptTimeout } from '../../../server/scripts/index.js';
-import type { Asked, Job, JobEnd, ScriptThread } from '../../../server/scripts/lua-thread.js';
+import type { Scripts } from '../../../server/scripts/index.js';
 
 /**
  * A Lua script that runs each argument as a command. The server learns of undeclared keys only while it runs.
@@ -13,49 +12,36 @@ export const SCRIPT = `
     replies[i] = redis.call(unpack(words))
   end
   return replies`;
-/** A variant of `SCRIPT` that the simulator always treats as exceeding the main thread's time limit. */
+/** A variant of `SCRIPT` whose commands take long in the simulator. */
 export const LONG_SCRIPT = `${SCRIPT} -- takes long`;
 
-/** Longest time that a long script computes before each command, in ms. */
+/** Longest time between two turns of a long script, in ms. */
 const COMPUTES_MS = 60;
+/** The time that a command of `LONG_SCRIPT` seems to take, in ms. It is longer than any turn. */
+const COMMAND_MS = 600;
+/** A long script runs fewer commands than this in its first turn. */
+const MOST_QUICK = 4;
 
 /**
- * Makes `LONG_SCRIPT` time out on the main thread, which no script does by itself because simulated time
- * stands still while Lua runs. The server's real code then runs it as a long script, on a simulated thread.
+ * Makes `LONG_SCRIPT` use up its turn, which no script does by itself because simulated time stands still while
+ * Lua runs. It runs some commands in its first turn, and then one in each, with random delays between the turns.
  */
 export function simulateLongScripts(scripts: Scripts, clock: Clock, random: Random): void {
   const run = scripts.run.bind(scripts);
-  scripts.run = (program, ...rest) => {
-    if ('body' in program.source && program.source.body === LONG_SCRIPT) throw new ScriptTimeout('');
-    run(program, ...rest);
+  let spentMs = 0;
+  scripts.long.elapsed = () => spentMs;
+  scripts.long.soon = (turn) => void clock.setTimer(COMPUTES_MS * random.next() ** 2, turn);
+  scripts.run = (program, input, calls, ...rest) => {
+    if (!('body' in program.source) || program.source.body !== LONG_SCRIPT)
+      return run(program, input, calls, ...rest);
+    const command = calls.command.bind(calls);
+    let quick = Math.floor(Math.min(input.args.length, MOST_QUICK) * random.next());
+    if (quick === 0) spentMs += COMMAND_MS;
+    calls.command = (argv, canPause) => {
+      const reply = command(argv, canPause);
+      if (reply !== undefined && --quick <= 0) spentMs += COMMAND_MS;
+      return reply;
+    };
+    return run(program, input, calls, ...rest);
   };
-  scripts.long.startThread = () => new SimThread(clock, random);
-}
-
-/**
- * A stand-in for the Lua thread. It runs the commands of `LONG_SCRIPT` with random delays on the simulated
- * clock.
- */
-class SimThread implements ScriptThread {
-  constructor(
-    private readonly clock: Clock,
-    private readonly random: Random,
-  ) {}
-
-  async run({ input }: Job, serve: (asked: Asked) => Promise<string>): Promise<JobEnd> {
-    let replies = `*${input.args.length}\r\n`;
-    for (const line of input.args) {
-      await new Promise<void>((resolve) =>
-        this.clock.setTimer(COMPUTES_MS * this.random.next() ** 2, resolve),
-      );
-      const reply = await serve({ argv: line.split(' '), resp: 2 });
-      if (reply.startsWith('-')) return { reply };
-      replies += reply;
-    }
-    return { reply: replies };
-  }
-
-  // No simulated client kills a script.
-  interrupt(): void {}
-  async close(): Promise<void> {}
 }

@@ -98,8 +98,9 @@ export class SimServer {
     this.frontend.server.users.apply(new Map([[user.name, user]]));
   }
 
-  get runsLongScript(): boolean {
-    return this.frontend.server.scripts.long.running !== null;
+  /** The number of commands that scripts have run on this node, including those of dropped runs. */
+  get scriptCalls(): number {
+    return this.frontend.server.stats.scriptCallsRun;
   }
 
   forwarded(call: IncomingCall): void {

@@ -80,7 +80,7 @@ describe('scripts that follow each other on one connection and slot', () => {
       diesAt = world.queue.now + 1;
       for (const { address } of others.slice(0, cutOff)) world.network.cutBoth(leader.address, address);
     });
-    expect([leader.running, counters.proposals]).toEqual([false, 4]);
+    expect([leader.running, counters.proposals]).toEqual([false, 6]);
     expect(replies).toEqual(upTo(50));
     expect(pipeline(world, others[1], [['MGET', KEY, `${KEY}50`, `${KEY}51`]])).toEqual([['50', '50', null]]);
   });

@@ -13,6 +13,7 @@ import { largeMutants } from './large-mutants.js';
 import { leadMutants } from './lead-mutants.js';
 import { loadMutants } from './load-mutants.js';
 import { logMutants } from './log-mutants.js';
+import { longScriptMutants } from './long-script-mutants.js';
 import type { Mutant } from './mutant.js';
 import { pageMutants, pageTroubleMutants } from './page-mutants.js';
 import { quorumMutants } from './quorum-mutants.js';
@@ -48,6 +49,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     ringMutants,
     replicasMutants,
     scriptMutants,
+    longScriptMutants,
     sicknessMutants,
     handoverMutants,
     loadMutants,

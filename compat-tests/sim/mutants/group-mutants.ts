@@ -146,7 +146,17 @@ export const groupMutants: readonly Mutant[] = [
     'caught up with an empty disk',
     'a leader compares its rows with a replica that has lost its own since it promised',
     promiserLosesDisk,
-    () => replace(GroupLeader.prototype, 'peerDown', () => Leader.prototype.peerDown),
+    () =>
+      replace<{ readonly promised: Set<number> }, [number], void>(
+        Leader.prototype,
+        'peerDown',
+        (original) =>
+          function (peer) {
+            const hasPromised = this.promised.has(peer);
+            original.call(this, peer);
+            if (hasPromised) this.promised.add(peer);
+          },
+      ),
   ),
   mutant('lease not confirmed', 'a leader answers reads on its own word', deposedCoordinatorReads, () =>
     replace<{ events: { ended(ask: object): void } }, [unknown, unknown[], unknown[]], void>(

@@ -6,6 +6,7 @@ import { commandMutants } from './command-mutants.js';
 import { groupMutants } from './group-mutants.js';
 import { hunt, SHORT_RUN_SECONDS } from './hunt.js';
 import { logMutants } from './log-mutants.js';
+import { longScriptMutants } from './long-script-mutants.js';
 import { replicasMutants } from './replicas-mutants.js';
 import { serviceMutants } from './service-mutants.js';
 import { userMutants } from './user-mutants.js';
@@ -58,9 +59,14 @@ describe('a deliberate mistake in the protocol is found (all of them: npm run si
     'fork frees too much',
     ...(IS_LONG ? SLOW : []),
     ...serviceMutants.map(({ name }) => name),
-    ...[...commandMutants, ...groupMutants, ...replicasMutants, ...userMutants, ...valueMutants].map(
-      ({ name }) => name,
-    ),
+    ...[
+      ...commandMutants,
+      ...groupMutants,
+      ...longScriptMutants,
+      ...replicasMutants,
+      ...userMutants,
+      ...valueMutants,
+    ].map(({ name }) => name),
     ...logMutants.filter(({ scenario }) => scenario !== undefined).map(({ name }) => name),
   ])('%s', (name) => {
     expect(hunt(name, 30, SHORT_RUN_SECONDS)).toMatchObject(FOUND);

@@ -1,7 +1,8 @@
 import { Batch } from '../../../cluster/consensus/leader/batch.js';
 import type { LeaderWorld } from '../../../cluster/consensus/leader/leader-world.js';
 import { Coordinator } from '../../../cluster/replication/coordinator.js';
-import { type KeyPlace, Operation, type Request } from '../../../cluster/replication/operation.js';
+import { NotAtHand, Operation, type Request } from '../../../cluster/replication/operation.js';
+import { Overlay } from '../../../cluster/replication/overlay.js';
 import { DEFAULT } from '../../../cluster/ring/levels.js';
 import { stateOf } from '../../../cluster/versions/index.js';
 import type { RecordEntry } from '../../../storage/records/record-cache.js';
@@ -21,10 +22,7 @@ const CROWD = {
 const EVERY_MS = 1000;
 const IN_ROUNDS = ['proposer dies in a round', 'proposer pauses in a round', 'proposer cut off in a round'];
 
-interface Drafting {
-  readonly places: readonly KeyPlace[];
-  writeDrafts(): void;
-}
+type Drafts = Overlay<KeyRecord | null>;
 
 interface Running {
   readonly world: LeaderWorld;
@@ -36,29 +34,28 @@ const mutant = mutantsOf((plan) => ({ ...CROWD, ...plan }), EVERY_MS);
 /** Mistakes with steps that find out only while they run what they need. */
 export const scriptMutants: readonly Mutant[] = [
   mutant('traces of a first try', 'what a script wrote before it was lacking a key is kept', IN_ROUNDS, () =>
-    replace<Drafting, [() => unknown], unknown>(
+    replace<Operation, [Drafts, () => unknown], unknown>(
       Operation.prototype,
-      'runAsDraft',
+      'runOn',
       (original) =>
-        function (work) {
-          return original.call(this, () => {
-            try {
-              return work();
-            } catch (thrown) {
-              this.writeDrafts();
-              throw thrown;
-            }
-          });
+        function (overlay, work) {
+          const result = original.call(this, overlay, work);
+          if (result instanceof NotAtHand) this.commit(overlay);
+          return result;
         },
     ),
   ),
   mutant('script in part', 'of the keys there are a script changes only the first', IN_ROUNDS, () =>
-    replace<Drafting, [KeyRecord, number], void>(
+    replace<Operation, [Drafts], void>(
       Operation.prototype,
-      'writeDraft',
+      'commit',
       (original) =>
-        function (record, place) {
-          if (place === 0 || this.places[place].record === null) original.call(this, record, place);
+        function (overlay) {
+          const part: Drafts = new Overlay();
+          overlay.forEach((record, entry) => {
+            if (entry === this.places[0].cached || entry.record === null) part.write(entry, record);
+          });
+          original.call(this, part);
         },
     ),
   ),

@@ -204,7 +204,7 @@ it.each([
   [8076, 3, 'a fallback was left with a record and no hint, when the disk was full and the node died'],
   [7, 2, 'after a full disk nothing was swept until a client wrote again'],
 ])('swarm seed %i: %s minutes in which %s', async (seed, minutes) => {
-  const { violations } = await runSeed({ seed, minutes, nodes: 5, logged: false, lines: 0, twice: false });
+  const { violations } = runSeed({ seed, minutes, nodes: 5, logged: false, lines: 0, twice: false });
   expect(violations).toEqual([]);
 });
 
@@ -279,7 +279,7 @@ it('swarm seed 103069: a packet that was lost again and again comes 5 s after al
     lines: 0,
     twice: false,
   };
-  expect((await runSeed(options)).violations).toEqual([]);
+  expect(runSeed(options).violations).toEqual([]);
 });
 
 // Pushes 2, 3, 4, 1: the first waited for other replicas when its coordinator stalled, and then for its
@@ -295,7 +295,7 @@ it.each([
   [3639, 'clients that write at SERIAL bear the loss of one disk, whatever write-quorum says'],
 ])('pages seed %i: %s', async (seed) => {
   const options = { seed, minutes: 0.1, nodes: 3, pages: true, lines: 0, twice: false };
-  expect((await runSeed(options)).violations).toEqual([]);
+  expect(runSeed(options).violations).toEqual([]);
 });
 
 it.each([
@@ -303,5 +303,5 @@ it.each([
   [1765, 'a coordinator returns a plain write whose busy sender has not answered in time'],
 ])('swarm seed %i: %s', async (seed) => {
   const options = { seed, minutes: 0.2, nodes: 3, mixed: true, lines: 0, twice: false };
-  expect((await runSeed(options)).violations).toEqual([]);
+  expect(runSeed(options).violations).toEqual([]);
 });

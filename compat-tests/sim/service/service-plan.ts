@@ -50,6 +50,7 @@ export function servicePlan(options: SwarmOptions): Plan {
       thinkMs: 3 * thinkMs,
       gapMs: 50,
       depth: 3,
+      hasLongScripts: true,
       usages: unsharded ? ['default', 'serial'] : ['tagged'],
     },
     tourEveryMs: random.chance(0.3) ? 8000 : undefined,

@@ -28,7 +28,7 @@ export interface StepHabits {
   readonly replyWithinMs?: number;
   /** If true, some scripts are sent inside a transaction. */
   readonly hasQueuedScripts?: boolean;
-  /** If true, some scripts run as long scripts. Such a plan needs `simulateAsync`. */
+  /** If true, some scripts run as long scripts. */
   readonly hasLongScripts?: boolean;
 }
 

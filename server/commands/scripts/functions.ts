@@ -111,11 +111,11 @@ function list({ argv, reply, server }: ServerCall): void {
 
 function stats({ reply, server }: ServerCall): void {
   const { long } = server.scripts;
-  if (long.isBusy && !long.running!.isFunction) return reply.error(long.busyLine);
+  const running = long.ofOwnClient;
+  if (running?.isOverdue && !running.isFunction) return reply.error(long.busyLine);
   const libraries = [...server.scripts.functions.all.values()];
   reply.map(2);
   reply.bulk('running_script');
-  const { running, durationMs } = long;
   if (!running?.isFunction) reply.null();
   else {
     reply.map(3);
@@ -123,7 +123,7 @@ function stats({ reply, server }: ServerCall): void {
     reply.array(running.argv.length);
     for (const text of running.argv) reply.bulk(text);
     reply.bulk('duration_ms');
-    reply.integer(durationMs);
+    reply.integer(running.durationMs);
   }
   reply.bulk('engines');
   reply.map(1);

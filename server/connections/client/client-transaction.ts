@@ -100,9 +100,4 @@ export interface ClientTransaction {
   readsWatchedKey(row: CommandRow, argv: readonly string[]): boolean;
   /** Runs the queued commands, and replies to the EXEC command `call` at once or later. */
   exec(call: Call): void;
-  /**
-   * Runs the given commands and watches as a transaction, and passes the result to `done`. They need not be
-   * the ones that the client has queued.
-   */
-  place(call: Call, queued: readonly QueuedCommand[], watches: readonly WatchedKey[], done: ExecDone): void;
 }

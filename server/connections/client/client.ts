@@ -72,6 +72,8 @@ export class ClientState {
   /** Commands queued by MULTI, -1 outside a transaction (as CLIENT LIST prints it). */
   queued = -1;
   watching = 0;
+  /** The number of this client's scripts and transactions that have begun and have no reply yet. */
+  scriptsUnderWay = 0;
   closeAfterReply = false;
   /** True once the connection has ended, or the client has closed its sending side. */
   hasLeft = false;

@@ -31,7 +31,8 @@ const coordinator = {
   writers,
   change(operation: Operation, index: number, contentOf: (record: KeyRecord | null, dot: Dot) => Content) {
     const next = recordOf(contentOf(operation.record(index), { ...dot, hlc: ++dot.hlc }));
-    if (!operation.draft(index, next)) coordinator.replace(operation, index, next);
+    if (operation.overlay === null) coordinator.replace(operation, index, next);
+    else operation.overlay.write(operation.places[index].cached!, next);
   },
   replace(operation: Operation, index: number, next: KeyRecord) {
     records[operation.places[index].key] = next;
@@ -60,7 +61,7 @@ function run(...argv: string[]): unknown {
   call.init(argv, row, client, { ran() {}, finished() {} }, 1);
   call.takeKeys(row.keysOf(argv, 0));
   const operation = new Operation(call, coordinator);
-  for (const place of operation.places) place.found = records[place.key] ?? null;
+  for (const place of operation.places) place.take({ ...place } as never, records[place.key] ?? null);
   call.run(operation);
   return call.reply.take();
 }

@@ -1,4 +1,10 @@
-import { type Operation, type Request, RequestKeys, type Route } from '../../../cluster/replication/index.js';
+import {
+  NotAtHand,
+  type Operation,
+  type Request,
+  RequestKeys,
+  type Route,
+} from '../../../cluster/replication/index.js';
 import { DEFAULT, type Level, slotOf } from '../../../cluster/ring/index.js';
 import type { Failure } from '../../../cluster/rpc/index.js';
 import { type KeyRecord, visible } from '../../../storage/values/index.js';
@@ -15,11 +21,20 @@ import type { ExecHost } from './exec-host.js';
 import { haveDatabases, type Whole } from './key-access.js';
 import type { ScriptCaller } from './scripts/script-caller.js';
 import { ScriptTrace } from './scripts/script-trace.js';
-import { loadedBytes, registerRefusal, sizeRefusal, stepBytes } from './step-memory.js';
+import {
+  LoadedValues,
+  loadedBytes,
+  registerRefusal,
+  sizeRefusal,
+  stepBytes,
+  valuesRefusal,
+} from './step-memory.js';
 import { fingerprint, isChanged } from './transactions/watch-read.js';
 import { WorkingSet } from './working-set.js';
 
 export const NOT_LOCAL = 'ERR Script attempted to access a non local key in a cluster node';
+/** A command with up to this many undeclared keys reads those that are not cached from the disk in place. */
+const READ_IN_PLACE = 16;
 
 /** The client's request for a transaction or script. It stays the same if the request runs again. */
 export interface RunInput {
@@ -39,9 +54,8 @@ interface Publish extends QueuedCommand {
 }
 
 /**
- * Several commands that run atomically on one set of records: a transaction, a script or a SORT. An `ExecRun`
- * uses the coordinator's records, and a `DryRun` uses copies. They differ in how they `reach` an undeclared
- * key.
+ * Several commands that run atomically on one set of records: a transaction, a script or a SORT. This class
+ * runs a command on those records, and adds the keys that were not declared. `ExecRun` routes the request.
  */
 export abstract class AtomicRun implements Request, Whole {
   readonly keys = new RequestKeys();
@@ -62,7 +76,13 @@ export abstract class AtomicRun implements Request, Whole {
   /** One trace for each script that this run has started. */
   readonly traces: ScriptTrace[] = [];
   readonly withKeys: readonly QueuedCommand[];
+  /** The keys whose records were not at hand when a command last needed them. */
+  wanted: readonly KeyRef[] = [];
   protected operation: Operation | null = null;
+  /** The total size of the values that scripts have loaded. */
+  private reached: LoadedValues | undefined;
+  /** In a long script, the time by which each key's expiry is judged: that of its first use, in Unix ms. */
+  private keyTimes: number[] | undefined;
   /** The number of keys measured so far. Their names and stored values take `measuredBytes`. */
   private measuredKeys = 0;
   private measuredBytes = 0;
@@ -80,8 +100,6 @@ export abstract class AtomicRun implements Request, Whole {
 
   abstract run(operation: Operation): void;
   abstract finish(failure: Failure | null): void;
-  /** Adds undeclared keys to this run. Throws `NotAtHand` if their records have to be fetched first. */
-  protected abstract reach(refs: readonly KeyRef[]): void;
 
   /** The watched keys, and the keys that the commands name in their arguments. */
   get declared(): KeyRef[] {
@@ -129,8 +147,9 @@ export abstract class AtomicRun implements Request, Whole {
   runCommand(command: QueuedCommand, resp = this.input.settings.resp): ReplyBytes {
     const refs = command.row.keysOf(command.argv, command.db);
     if (!haveDatabases(refs, this.physical)) return this.startCall(command, resp).reply.take();
-    const places = refs.map((ref) => this.placeOf(ref));
+    const places = refs.map((ref) => this.placeOf(ref, refs));
     const frame = this.takeFrame(command);
+    if (this.keyTimes !== undefined) frame.now = this.timeOf(places, this.keyTimes);
     frame.reply.resp = resp;
     for (const place of places) {
       const { db, slot, key } = this.keys.at(place);
@@ -142,9 +161,39 @@ export abstract class AtomicRun implements Request, Whole {
     return this.endFrame(frame);
   }
 
+  /** Forgets what an earlier attempt has done. */
+  protected beginAttempt(): void {
+    this.dropEffects();
+    this.wanted = [];
+    this.reached = undefined;
+    this.keyTimes = undefined;
+  }
+
+  protected dropEffects(): void {
+    this.notices = null;
+    this.publishes.length = 0;
+    this.traces.length = 0;
+  }
+
+  /**
+   * Moves a long script's time on, for the keys that it has yet to touch. Other clients may have seen them
+   * expire meanwhile. No key expires between two uses by the script, as in Redis.
+   */
+  advanceTime(): void {
+    this.keyTimes ??= Array<number>(this.keys.count).fill(this.now);
+    this.now = this.executor.server.nowMs();
+  }
+
+  private timeOf(places: readonly number[], keyTimes: number[]): number {
+    while (keyTimes.length < this.keys.count) keyTimes.push(this.now);
+    return places.reduce((earliest, place) => Math.min(earliest, keyTimes[place]), this.now);
+  }
+
   /** Counts a script's write command. Throws a `Refusal` if the written values no longer fit into memory. */
   scriptWrote(argv: readonly string[]): void {
-    this.workingSet.scriptValues?.wrote(argv, this.operation!);
+    const values = this.workingSet.scriptValues;
+    values?.wrote(argv, this.operation!);
+    if (this.notices !== null) values?.notified(this.notices.length, this.operation!);
   }
 
   /** Adds a script's PUBLISH to `publishes`. Throws a `Refusal` if the messages no longer fit into memory. */
@@ -179,7 +228,7 @@ export abstract class AtomicRun implements Request, Whole {
   }
 
   /** Returns the frame's reply, and puts the frame back into the pool if it can be reused. */
-  protected endFrame(frame: CommandFrame): ReplyBytes {
+  endFrame(frame: CommandFrame): ReplyBytes {
     if (!frame.isCaptured) {
       frame.letGo();
       this.executor.frames.push(frame);
@@ -254,12 +303,48 @@ export abstract class AtomicRun implements Request, Whole {
     return refs.map((ref) => this.placeOf(ref));
   }
 
+  /** Adds undeclared keys to this run. Throws `NotAtHand` if their records have to be fetched first. */
+  protected reach(refs: readonly KeyRef[]): void {
+    const operation = this.operation!;
+    if (this.input.settings.isFollower !== true) this.expectValues(operation);
+    // Fetch only the first keys of a very long list at first. The size of their values predicts whether the
+    // rest will fit.
+    const isSample = refs.length > SMALL_STEP_KEYS && this.keys.count < SMALL_STEP_KEYS;
+    this.expectKeys(refs.length);
+    this.wanted = isSample ? refs.slice(0, SMALL_STEP_KEYS) : refs;
+    // Fetching many keys together is quicker than reading them one by one.
+    const isFew = refs.length <= READ_IN_PLACE;
+    for (const ref of this.wanted) {
+      if (this.has(ref)) continue;
+      const db = this.physical[ref.db];
+      if (!isFew && !this.executor.coordinator.store.isAtHand(db, slotOf(ref.key), ref.key))
+        throw new NotAtHand();
+      operation.reach(db, slotOf(ref.key), ref.key);
+    }
+    this.wanted = [];
+    if (isSample) this.reach(refs.slice(SMALL_STEP_KEYS));
+  }
+
+  /** Adds the `wanted` keys without their records, which the operation's owner then fetches. */
+  addWanted(): void {
+    for (const ref of this.wanted)
+      if (!this.has(ref)) this.operation!.addKey(this.physical[ref.db], slotOf(ref.key), ref.key);
+    this.wanted = [];
+  }
+
+  /** Throws a `Refusal` if the values that a script has loaded no longer fit into memory. */
+  private expectValues({ places }: Operation): void {
+    this.reached ??= new LoadedValues();
+    const refusal = valuesRefusal(this.executor.server, this.reached.sumOf(places));
+    if (refusal !== null) throw refusal;
+  }
+
   /**
    * Throws a `Refusal` unless `more` further keys fit into memory. Their size is estimated from the keys
    * already loaded. A total of up to `SMALL_STEP_KEYS` keys is not checked.
    */
-  protected expectKeys(more: number): void {
-    const { places } = this.operation!;
+  private expectKeys(more: number): void {
+    const { places, overlay } = this.operation!;
     const count = places.length + more;
     if (count <= SMALL_STEP_KEYS) return;
     for (; this.measuredKeys < places.length; this.measuredKeys++) {
@@ -267,21 +352,31 @@ export abstract class AtomicRun implements Request, Whole {
       this.measuredBytes += key.length + loadedBytes(record);
     }
     const textBytes = (this.measuredBytes * count) / Math.max(places.length, SMALL_STEP_KEYS);
-    const refusal = (this.serial ? registerRefusal : sizeRefusal)(this.executor.server, count, textBytes);
+    // A slot's register proposes the keys that were read too. A very long list counts in full wherever it runs.
+    const isAll = more > SMALL_STEP_KEYS || (this.serial && !this.executor.node.topology.unsharded);
+    const proposed = isAll ? count : this.serial ? (overlay?.size ?? 0) : 0;
+    const refusal = (this.serial ? registerRefusal : sizeRefusal)(
+      this.executor.server,
+      count,
+      textBytes,
+      proposed,
+    );
     if (refusal !== null) throw refusal;
-    this.workingSet.ofKeys = stepBytes(count, textBytes);
+    this.workingSet.ofKeys = stepBytes(count, textBytes, proposed);
   }
 
   protected has({ db, key }: KeyRef): boolean {
     return this.keys.indexOf(this.physical[db], key) !== -1;
   }
 
-  private placeOf(ref: KeyRef): number {
+  /** Returns the key's index. If the run lacks the key, it also adds the `others` that the command needs. */
+  private placeOf(ref: KeyRef, others: readonly KeyRef[] = []): number {
     const place = this.keys.indexOf(this.physical[ref.db], ref.key);
     if (place !== -1) return place;
-    if (this.isInOtherSlot(ref)) throw new CommandError(NOT_LOCAL);
-    this.reach([ref]);
-    return this.keys.count - 1;
+    // The first key of a run is added alone, because it decides the slot.
+    if (this.placesOf(others.length > 1 && this.keys.count > 0 ? others : [ref]) === null)
+      throw new CommandError(NOT_LOCAL);
+    return this.keys.indexOf(this.physical[ref.db], ref.key);
   }
 
   /**

@@ -56,12 +56,11 @@ export type RemoteRequest = { readonly settings: RemoteSettings } & (
 );
 
 export const GARBLED = Failure.of('ERR received a malformed answer from another node');
-/**
- * The error of a script that has exceeded its time on the main thread. The client's node then runs it again
- * as a long script. That node recognizes the error by its text, so the text must never change.
- */
-export const TURN_USED_UP = Failure.of(
-  'ERR the script ran for longer than busy-reply-threshold allows; nothing of it was applied',
+/** A leader of version 0.18.0 or older answers this for a long script, and expects the sender to run it. */
+const TURN_USED_UP =
+  'ERR the script ran for longer than busy-reply-threshold allows; nothing of it was applied';
+const LEADER_TOO_OLD = Failure.of(
+  'TRYAGAIN the script is a long one, and the node that leads its keys has an older version: finish the upgrade; nothing of it was applied',
 );
 
 const COMMAND = 'c';
@@ -225,7 +224,7 @@ export function decodeAnswer(answer: string): { outcome: ExecOutcome; reports?: 
     return { outcome: parts.slice(2), reports: decodeReports(parts[1]) };
   if (parts?.[0] === 'aborted') return { outcome: null };
   if (parts?.[1] === undefined) return { outcome: GARBLED };
-  return { outcome: parts[1] === TURN_USED_UP.line ? TURN_USED_UP : Failure.parse(parts[1]) };
+  return { outcome: parts[1] === TURN_USED_UP ? LEADER_TOO_OLD : Failure.parse(parts[1]) };
 }
 
 function decodeExec(

@@ -328,14 +328,6 @@ export class CommandCall extends CommandFrame implements Routable {
     return this.reply.short;
   }
 
-  /**
-   * Whether the register's leader may run the call on placeholder records, to discover which keys will be
-   * needed. A blocking command may not be run that way, because running it changes the wait queues.
-   */
-  get mayRunDry(): boolean {
-    return this.isWrite && this.row.fetchesKeys;
-  }
-
   wholeAnswer(): string {
     if (this.reply.short !== null) return this.reply.short;
     const reply = this.reply.take();

@@ -12,6 +12,8 @@ import { limitText } from './request-memory.js';
  * proposal.
  */
 const KEY_BYTES = 1500;
+/** The same for a key that is not proposed: its cache entry, and its place in the run. */
+const READ_KEY_BYTES = 500;
 /**
  * Each name or value is in memory three times: in the request or reply, in the message that carries it, and
  * in the record.
@@ -76,10 +78,12 @@ export function valuesRefusal(
 
 /**
  * The memory of a step that counts against `max-command-memory`, or 0 if it has at most `SMALL_STEP_KEYS`
- * keys. `textBytes` is the size of its arguments and stored values.
+ * keys. `textBytes` is the size of its arguments and stored values. Only `proposed` of the keys go to the
+ * other replicas.
  */
-export function stepBytes(keys: number, textBytes: number): number {
-  return keys <= SMALL_STEP_KEYS ? 0 : Math.ceil(keys * KEY_BYTES + textBytes * TEXT_COPIES);
+export function stepBytes(keys: number, textBytes: number, proposed = keys): number {
+  if (keys <= SMALL_STEP_KEYS) return 0;
+  return Math.ceil(proposed * KEY_BYTES + (keys - proposed) * READ_KEY_BYTES + textBytes * TEXT_COPIES);
 }
 
 /**
@@ -94,9 +98,14 @@ export function hasOlderPeers(server: ServerContext): boolean {
  * Returns a refusal if a request has more than `SMALL_STEP_KEYS` keys and exceeds `max-command-memory`, and
  * otherwise null.
  */
-export function sizeRefusal(server: ServerContext, keys: number, textBytes: number): Refusal | null {
+export function sizeRefusal(
+  server: ServerContext,
+  keys: number,
+  textBytes: number,
+  proposed = keys,
+): Refusal | null {
   if (keys <= SMALL_STEP_KEYS) return null;
-  const needed = stepBytes(keys, textBytes);
+  const needed = stepBytes(keys, textBytes, proposed);
   const most = commandBytes(server.settings.values);
   if (needed <= most) return null;
   return new Refusal(
@@ -108,8 +117,14 @@ export function sizeRefusal(server: ServerContext, keys: number, textBytes: numb
  * Like `sizeRefusal`, for a request that goes through a register. It also refuses large steps while a member
  * is too old for them.
  */
-export function registerRefusal(server: ServerContext, keys: number, textBytes: number): Refusal | null {
-  if (keys <= SMALL_STEP_KEYS || !hasOlderPeers(server)) return sizeRefusal(server, keys, textBytes);
+export function registerRefusal(
+  server: ServerContext,
+  keys: number,
+  textBytes: number,
+  proposed = keys,
+): Refusal | null {
+  if (keys <= SMALL_STEP_KEYS || !hasOlderPeers(server))
+    return sizeRefusal(server, keys, textBytes, proposed);
   return new Refusal(
     `ERR more than ${SMALL_STEP_KEYS} keys in one linearizable operation are not allowed until all nodes are upgraded`,
   );

@@ -2,7 +2,7 @@ import type { CrossSlotUses } from '../../../cluster/rebalance/index.js';
 import type { RequestKeys } from '../../../cluster/replication/index.js';
 import { SERIAL, slotOf } from '../../../cluster/ring/index.js';
 import type { QueuedCommand } from '../../connections/client/index.js';
-import { isSerial, type KeyRef, type Levels } from '../table/index.js';
+import { isSerial, type Levels } from '../table/index.js';
 import { patternsOf } from './key-patterns.js';
 
 /**
@@ -20,8 +20,6 @@ interface RanStep {
   };
   /** All keys that the transaction or script has touched. */
   readonly keys: RequestKeys;
-  /** The keys that were touched without being declared in a command's arguments. */
-  readonly needs: { readonly keys: readonly KeyRef[] };
 }
 
 /**
@@ -41,7 +39,7 @@ export class CrossSlotWatch {
     if (row.alone ? keepsToOneSlotAlone(call) : keepsToOneSlot(call, call)) this.judge(call);
   }
 
-  step({ input: { queued, watches, settings }, keys, needs }: RanStep): void {
+  step({ input: { queued, watches, settings }, keys }: RanStep): void {
     if (!this.uses.areKept || keys.inOneSlot) return;
     const [first] = queued;
     if (queued.length === 1 && watches.length === 0 && first.row.reaches) {
@@ -55,24 +53,21 @@ export class CrossSlotWatch {
     for (const command of queued)
       if (!command.row.oneKey && command.row.hasKeys && keepsToOneSlot(command, settings))
         this.judge(command);
-    if (needs.keys.length > 0) this.judgeUndeclared(queued, settings, needs.keys);
+    this.judgeUndeclared(queued, settings, keys);
   }
 
   /**
    * Checks the undeclared keys that a transaction's scripts touched. It is not known which script touched
    * which key, so a key passes if it is in the slot of any of the scripts.
    */
-  private judgeUndeclared(
-    queued: readonly QueuedCommand[],
-    levels: Levels,
-    reached: readonly KeyRef[],
-  ): void {
+  private judgeUndeclared(queued: readonly QueuedCommand[], levels: Levels, touched: RequestKeys): void {
     const scripts = queued.filter(({ row }) => row.reaches);
     const bound = scripts.find((script) => keepsToOneSlot(script, levels));
     if (bound === undefined) return;
     const declared = scripts.map(keysOf);
     const slots = new Set(declared.flat().map(slotOf));
-    const others = reached.map(({ key }) => key).filter((key) => !slots.has(slotOf(key)));
+    const named = new Set(queued.filter(({ row }) => row.hasKeys).flatMap(keysOf));
+    const others = namesOf(touched).filter((key) => !named.has(key) && !slots.has(slotOf(key)));
     // A script without declared keys is bound to the slot of the first key that it touches.
     const free = declared.filter(({ length }) => length === 0).length;
     if (new Set(others.map(slotOf)).size > free)

@@ -7,7 +7,8 @@ import type { KeyRecord } from '../../../storage/values/index.js';
  * must be added to the table after the writes are applied.
  */
 export class DraftReads {
-  private readonly reads: { readonly place: number; readonly record: KeyRecord | null }[] = [];
+  /** For each key's index in the operation, the records that its first and its latest read found. */
+  private readonly reads = new Map<number, { readonly first: KeyRecord | null; latest: KeyRecord | null }>();
   private readonly last: number[] = [];
 
   constructor(
@@ -17,7 +18,10 @@ export class DraftReads {
 
   /** Records that the client has just read the key at index `place` of the operation. */
   add(place: number): void {
-    this.reads.push({ place, record: this.operation.record(place) });
+    const latest = this.operation.record(place);
+    const read = this.reads.get(place);
+    if (read === undefined) this.reads.set(place, { first: latest, latest });
+    else read.latest = latest;
   }
 
   /**
@@ -25,14 +29,15 @@ export class DraftReads {
    * tracking table at once, so that the writes invalidate them. The other keys wait for `afterWrites`.
    */
   beforeWrites(): void {
-    for (const { place, record } of this.reads) {
-      if (record === this.operation.record(place)) this.last.push(place);
-      else this.rememberAt(place);
+    for (const [place, { first, latest }] of this.reads) {
+      const record = this.operation.record(place);
+      if (first !== record) this.rememberAt(place);
+      if (latest === record) this.last.push(place);
     }
   }
 
   afterWrites(): void {
-    for (const place of this.last) this.rememberAt(place);
+    for (const place of this.last.splice(0)) this.rememberAt(place);
   }
 
   private rememberAt(place: number): void {

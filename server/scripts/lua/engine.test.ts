@@ -1,26 +1,31 @@
 import { describe, expect, it } from 'vitest';
 import { ReplyWriter } from '../../connections/resp/reply.js';
 import { readScript, type Script } from '../script-text.js';
-import { LuaEngine, ScriptTimeout } from './engine.js';
-import { patched } from './lua-module.js';
+import { patched } from './build-binary.js';
+import { LuaEngine } from './engine.js';
 import type { ScriptCalls } from './redis-library.js';
 
 // What scripts are answered is compared with redis-server in `compat-tests/cases/scripts.ts`.
 
-const NO_CALLS: ScriptCalls = { resp: 2, command: () => '+OK\r\n', check: () => '', log: () => {} };
+const NO_CALLS: ScriptCalls = {
+  resp: 2,
+  command: () => '+OK\r\n',
+  isDue: () => false,
+  check: () => '',
+  log: () => {},
+};
+const LIMITS = { bytes: 256 << 20, copiedBytes: 256 << 20 };
 
 /** A table with 65,536 leaves, made by few instructions. */
 const NESTED = 'local t = 1 for i = 1, 16 do t = {t, t} end';
 
-function engineOf(
-  maxMs = 0,
-  elapsed = (): number => performance.now(),
-  limits = { bytes: 256 << 20, copiedBytes: 256 << 20 },
-): (body: string, calls?: ScriptCalls, args?: readonly string[]) => string {
-  const engine = new LuaEngine(elapsed, () => maxMs, limits);
+/** Runs scripts to their end, however often they pause. */
+function engineOf(limits = LIMITS): (body: string, calls?: ScriptCalls, args?: readonly string[]) => string {
+  const engine = new LuaEngine(() => 0, limits);
   return (body, calls = NO_CALLS, args = []) => {
     const reply = new ReplyWriter();
-    engine.run(readScript(body) as Script, { keys: [], args }, calls, reply);
+    const paused = engine.run(readScript(body) as Script, { keys: [], args }, calls, reply);
+    while (paused?.resume() === false) {}
     return [reply.take()].flat().join('');
   };
 }
@@ -53,28 +58,6 @@ describe('scripts in Lua', () => {
     expect(run('return 5')).toBe(':5\r\n');
   });
 
-  it('end when they take too long, wherever they are', () => {
-    const run = engineOf(20);
-    expect(() => run('while true do end')).toThrow(ScriptTimeout);
-    expect(() => run('while true do pcall(function() while true do end end) end')).toThrow(ScriptTimeout);
-    expect(() => run('local t = {} for i = 1, 1e7 do table.insert(t, 1, i) end')).toThrow(ScriptTimeout);
-    expect(() => run('coroutine.wrap(function() while true do end end)()')).toThrow(ScriptTimeout);
-    expect(run('return 5')).toBe(':5\r\n');
-  });
-
-  it.each([
-    ['cjson.decode', "cjson.decode('[' .. ('1,'):rep(1e5) .. '1]')"],
-    ['cjson.encode', `${NESTED} cjson.encode(t)`],
-    ['cmsgpack.pack', `${NESTED} cmsgpack.pack(t)`],
-    ['cmsgpack.unpack', "cmsgpack.unpack('\\220\\255\\255' .. ('1'):rep(65535))"],
-    ['a reply', `${NESTED} return t`],
-    ['table.insert', 'table.insert({}, -1e5, 1)'],
-    ['copies of long strings', "local text = ('x'):rep(1e5) for i = 1, 20 do local copy = text .. i end"],
-  ])('look at the clock within %s', (_, body) => {
-    let looks = 0;
-    expect(() => engineOf(10, () => looks++)(body)).toThrow(ScriptTimeout);
-  });
-
   it('get an error for more memory than there is for them', () => {
     const run = engineOf();
     const reply = run("local text = 'x' while true do text = text .. text end");
@@ -94,14 +77,14 @@ describe('scripts in Lua', () => {
     `${NESTED} return cjson.encode(t)`,
     `${NESTED} return cmsgpack.pack(t)`,
   ])('cannot copy more out of Lua at once than the limit allows: %s', (end) => {
-    const run = engineOf(0, undefined, { bytes: 32 << 20, copiedBytes: 1e6 });
+    const run = engineOf({ bytes: 32 << 20, copiedBytes: 1e6 });
     const table = "local t = {} for i = 1, 20 do t[i] = ('x'):rep(1e5) end";
     expect(run(`${table} ${end}`)).toMatch(/^-ERR .*not enough memory: memory-limit allows 1000000 .*\r\n$/);
     expect(run(`${table} for i = 1, 20 do cjson.encode(t[i]) end return 5`)).toBe(':5\r\n');
   });
 
   it('may encode many short values, whose overhead is not copied three times', () => {
-    const run = engineOf(0, undefined, { bytes: 32 << 20, copiedBytes: 1e6 });
+    const run = engineOf({ bytes: 32 << 20, copiedBytes: 1e6 });
     expect(run('local t = {} for i = 1, 3e4 do t[i] = 1 end return #cjson.encode(t)')).toBe(':60001\r\n');
   });
 
@@ -111,6 +94,85 @@ describe('scripts in Lua', () => {
       expect(run(change)).toContain('Attempt to modify a readonly table');
     expect(run('getmetatable(cjson.null).__index = {}')).toMatch(/^-ERR /);
     expect(run("return {rawget(_G, 'x'), #ARGV}")).toBe('*0\r\n');
+  });
+});
+
+describe('a script that pauses', () => {
+  const SPIN = 'for i = 1, 3000 do end';
+  const A = "local text = ('a'):rep(3000) ";
+
+  /** Pauses at every look at the time, and before every command. */
+  function restless(): ScriptCalls & { pauses: number } {
+    let hasPaused = false;
+    const calls = {
+      ...NO_CALLS,
+      pauses: 0,
+      isDue: (canPause: boolean) => canPause && ++calls.pauses > 0,
+      command: ([, text]: string[], canPause: boolean) => {
+        hasPaused = canPause && !hasPaused;
+        if (hasPaused) return void calls.pauses++;
+        return text === 'bad' ? '-ERR bad\r\n' : `+${text}\r\n`;
+      },
+    };
+    return calls;
+  }
+
+  it.each([
+    `local n = 0 for i = 1, 1e4 do n = n + i end return n`,
+    `return {pcall(function() ${SPIN} return redis.call('echo', 'in pcall') end)}`,
+    `return {pcall(function() redis.call('echo', 1) redis.call('echo', 'bad') end)}`,
+    `return {xpcall(function() error('x', 0) end, function(e) ${SPIN} return redis.call('echo', e) end)}`,
+    `return {xpcall(function() redis.call('echo', 'bad') end, function() ${SPIN} return redis.call('echo', 2) end)}`,
+    `local t = {3, 1, 2} table.sort(t, function(a, b) ${SPIN} redis.call('echo', a) return a < b end) return t`,
+    `return (('a b'):gsub('%a', function(word) ${SPIN} return redis.call('echo', word .. word).ok end))`,
+    `return setmetatable({}, {__index = function(_, name) ${SPIN} return redis.call('echo', name) end}).field`,
+    `local next = coroutine.wrap(function() for i = 1, 2 do ${SPIN} coroutine.yield(redis.call('echo', i)) end end)
+      return {next(), next()}`,
+    `local i = 0 return load(function() i = i + 1 ${SPIN} return ({'return ', '4', '2'})[i] end)()`,
+    `local function deep(n) if n == 0 then ${SPIN} return 0 end return select(2, pcall(deep, n - 1)) + 1 end
+      return deep(150)`,
+    "return {('a'):rep(60):find('a-a-a-(a)$')}, ('a'):rep(60):find('a-a-a-b')",
+    `local t = {} for i = 1, 2e4 do t[i] = i * 7919 % 10007 end table.sort(t) table.insert(t, 1, -1)
+      return {table.remove(t, 1), redis.sha1hex(table.concat(t, ','))}`,
+    `${SPIN} error('late')`,
+  ])('gives the reply that it gives without a pause: %s', (body) => {
+    const calls = restless();
+    const calm = { ...calls, isDue: () => false, command: (argv: string[]) => calls.command(argv, false) };
+    const expected = engineOf()(body, calm);
+    expect(engineOf()(body, calls)).toBe(expected);
+    expect(calls.pauses).toBeGreaterThan(0);
+  });
+
+  it.each([
+    'while true do end',
+    'while true do pcall(function() while true do end end) end',
+    'coroutine.wrap(function() while true do end end)()',
+    'table.insert({}, -2e9, 1)',
+    `${A} return text:find('.-.-.-.-b')`,
+    `${A} return string.match(text, 'a*a*a*a*b')`,
+    `${A} return text:gsub('(a+)%1(a*)%2b', '')`,
+    `${A} for word in text:gmatch('a*a*a*a*b') do return word end`,
+    `${A} return pcall(string.find, text, 'a?a*.-a+b')`,
+    `${A} text = text:rep(1000) return text:find(text:sub(2, 1500000) .. 'b', 1, true)`,
+  ])('can be dropped wherever it is, and others run afterwards: %s', (body) => {
+    const engine = new LuaEngine(() => 0, LIMITS);
+    const reply = new ReplyWriter();
+    const run = (text: string, calls: ScriptCalls) =>
+      engine.run(readScript(text) as Script, { keys: [], args: [] }, calls, reply);
+    const paused = run(body, restless())!;
+    for (let i = 0; i < 20; i++) expect(paused.resume()).toBe(false);
+    expect(paused.drop()).toMatch(/^(user_script:1)?$/);
+    expect([run('return 5', NO_CALLS), reply.take()]).toEqual([undefined, ':5\r\n']);
+  });
+
+  it.each([
+    ['cjson.decode', "cjson.decode('[' .. ('1,'):rep(1e4) .. '1]')"],
+    ['cmsgpack.unpack', "cmsgpack.unpack('\\220\\255\\255' .. ('1'):rep(65535))"],
+    ['a copy of a long string', "local text = ('x'):rep(1e5) .. 1"],
+  ])('does so right after %s', (_, body) => {
+    const calls = restless();
+    engineOf()(`${body} local after = 1`, calls);
+    expect(calls.pauses).toBeGreaterThan(0);
   });
 });
 

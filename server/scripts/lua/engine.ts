@@ -24,21 +24,21 @@ const ALWAYS_KEPT_BYTES = 32 << 20;
  * generate a new script for each call cannot fill it.
  */
 const MAX_FUNCTIONS = 10_000;
-/**
- * The number of Lua instructions between two timeout checks. One instruction can be slow: `table.insert` may
- * move a million elements.
- */
-const LOOK_EVERY = 1000;
 
 /** Exceptions that may leave the Lua instance corrupt, so that it must be discarded. */
 const BROKEN = [RangeError, WebAssembly.RuntimeError, LuaPanic];
 
-/** The script has run for too long. */
-export class ScriptTimeout extends Error {
-  /** `place` is where the script was stopped, such as `user_script:3`. It is empty if that is unknown. */
-  constructor(readonly place: string) {
-    super();
-  }
+/** The longest time that a library's top-level code may take, in ms, as in Redis. */
+const LOAD_MS = 500;
+
+class LoadTimeout extends Error {}
+
+/** A script that has paused. Its engine runs nothing else until the script has finished or is dropped. */
+export interface PausedScript {
+  /** Continues the script. Returns true once it has written its reply. Exceptions from its calls end it. */
+  resume(): boolean;
+  /** Ends the script. Returns the line at which it was, such as `user_script:3`, or '' if that is unknown. */
+  drop(): string;
 }
 
 /** A script, or a function with the code of its library. */
@@ -61,7 +61,8 @@ interface Loaded {
    * protects it from garbage collection.
    */
   thread: Pointer;
-  readonly watch: (L: Pointer) => void;
+  /** C's stack pointer between runs. */
+  readonly stackTop: Pointer;
   /** Maps each compiled script's SHA-1 to its reference in Lua's registry. */
   readonly scripts: Map<string, number>;
   /** Maps each loaded library's source code to its functions. */
@@ -70,18 +71,28 @@ interface Loaded {
   readonly libraryGlobals: number;
 }
 
+/** One call of a script, on the thread `L` and with `args` arguments. */
+interface Run {
+  readonly loaded: Loaded;
+  readonly L: Pointer;
+  readonly args: number;
+  readonly name: string;
+  readonly reply: ReplyWriter;
+}
+
 /** Runs scripts and functions, one after the other. */
 export class LuaEngine {
   private loaded: Loaded | undefined;
   private calls: ScriptCalls | undefined;
   private registering: Map<string, LuaFunction> | undefined;
+  /** When the library that is being loaded runs out of time. */
   private deadline = 0;
+  /** True while a script of this engine is paused. */
+  isPaused = false;
 
   constructor(
     /** A monotonic clock, in ms. */
     private readonly elapsed: () => number,
-    /** Returns the time limit of one run, in ms. 0 means no limit. */
-    private readonly maxMs: () => number,
     private readonly limits: LuaLimits,
   ) {}
 
@@ -97,48 +108,45 @@ export class LuaEngine {
   }
 
   /**
-   * Runs a script and writes its reply. Exceptions from `calls`, and `ScriptTimeout`, abort the script and
-   * propagate to the caller.
+   * Runs a script or function, and writes its reply. Returns the script if it has paused instead. Exceptions
+   * from `calls` end the script and propagate to the caller.
    */
-  run(script: Script, { keys, args }: ScriptInput, calls: ScriptCalls, reply: ReplyWriter): void {
-    const loaded = this.load();
-    const place = this.scriptIn(loaded, script);
-    if (typeof place === 'string') return reply.error(place);
+  run(source: Source, input: ScriptInput, calls: ScriptCalls, reply: ReplyWriter): PausedScript | undefined {
+    const isScript = 'sha' in source;
+    const place = isScript ? this.scriptIn(this.load(), source) : this.functionIn(source.code, source.name);
+    if (typeof place === 'string') return void reply.error(place);
+    const loaded = this.loaded!;
+    const { api } = loaded.state;
+    const name = isScript ? source.sha : source.name;
+    const L = this.enter(loaded);
     this.calls = calls;
-    this.answer(loaded, script.sha, reply, (L) => {
-      setTexts(loaded, L, 'KEYS', keys);
-      setTexts(loaded, L, 'ARGV', args);
-      this.call(loaded, L, place, [], script.sha, reply);
-    });
+    const begin = (): void => {
+      if (isScript) setTexts(loaded, L, 'KEYS', input.keys);
+      if (isScript) setTexts(loaded, L, 'ARGV', input.args);
+      else clearArguments(loaded, L);
+      api.lua_rawgeti(L, REGISTRY, loaded.sandbox.errorHandler);
+      api.lua_rawgeti(L, REGISTRY, place);
+      if (!isScript) for (const texts of [input.keys, input.args]) pushTexts(loaded.state, L, texts);
+    };
+    const run = { loaded, L, args: isScript ? 0 : 2, name, reply };
+    if (this.call(run, begin)) return undefined;
+    return {
+      resume: () => this.call(run, () => loaded.state.stack.rewind()),
+      drop: () => {
+        const place = placeIn(loaded.state);
+        this.leave(loaded, 0);
+        return place;
+      },
+    };
   }
 
-  runSource(source: Source, input: ScriptInput, calls: ScriptCalls, reply: ReplyWriter): void {
-    if ('sha' in source) this.run(source, input, calls, reply);
-    else this.runFunction(source.code, source.name, input, calls, reply);
-  }
-
-  private runFunction(
-    code: string,
-    name: string,
-    { keys, args }: ScriptInput,
-    calls: ScriptCalls,
-    reply: ReplyWriter,
-  ): void {
-    // Load the library if necessary: the Lua instance may be new.
+  /** Loads a function's library if necessary. Returns the function's registry reference or an error line. */
+  private functionIn(code: string, name: string): number | string {
     const functions = this.library(code);
-    if (typeof functions === 'string') return reply.error(functions);
-    const entry = functions.get(name);
     // A library may register other names each time it is loaded.
-    if (entry === undefined) return reply.error('ERR Function not found');
-    const loaded = this.load();
-    this.calls = calls;
-    this.answer(loaded, name, reply, (L) => {
-      for (const global of ['KEYS', 'ARGV']) {
-        loaded.state.api.lua_pushnil(L);
-        loaded.sandbox.setGlobal(L, global);
-      }
-      this.call(loaded, L, entry.place, [keys, args], name, reply);
-    });
+    return typeof functions === 'string'
+      ? functions
+      : (functions.get(name)?.place ?? 'ERR Function not found');
   }
 
   /**
@@ -152,14 +160,18 @@ export class LuaEngine {
     if (known !== undefined) return known;
     const functions = new Map<string, LuaFunction>();
     this.registering = functions;
+    this.deadline = this.elapsed() + LOAD_MS;
     let error: string | null;
+    const L = this.enter(loaded);
     try {
-      error = this.within(loaded, (L) =>
-        sandbox.withGlobals(L, libraryGlobals, () => loadLibrary(state, L, code.slice(code.indexOf('\n')))),
+      error = sandbox.withGlobals(L, libraryGlobals, () =>
+        loadLibrary(state, L, code.slice(code.indexOf('\n'))),
       );
+      this.leave(loaded, L);
     } catch (thrown) {
+      this.leave(loaded, 0, thrown);
       if (thrown instanceof CopyTooLarge) error = `ERR Error registering functions: ERR ${this.copyRefusal}`;
-      else if (thrown instanceof ScriptTimeout)
+      else if (thrown instanceof LoadTimeout)
         error = 'ERR Error registering functions: ERR FUNCTION LOAD timeout';
       else throw thrown;
     } finally {
@@ -181,76 +193,65 @@ export class LuaEngine {
   }
 
   /**
-   * Calls `run`, which writes `reply`, on the Lua thread. If the script copies too many bytes out of Lua, an
-   * error replaces the reply.
+   * Calls the script once `prepare` has set up the stack. Returns false if the script has paused. If it copies
+   * too many bytes out of Lua, an error replaces the reply.
    */
-  private answer(loaded: Loaded, name: string, reply: ReplyWriter, run: (L: Pointer) => void): void {
+  private call({ loaded, L, args, name, reply }: Run, prepare: () => void): boolean {
+    const { state } = loaded;
     try {
-      this.within(loaded, run);
+      prepare();
+      const hasFailed = state.api.lua_pcall(L, args, 1, 1) !== 0;
+      this.isPaused = state.stack.hasPaused();
+      if (this.isPaused) return false;
+      state.beginCopy();
+      if (!hasFailed) writeValue(state, L, reply, this.calls!.resp);
+      else reply.error(failureOf(state, L, name));
+      this.leave(loaded, L);
     } catch (thrown) {
+      this.leave(loaded, 0, thrown);
       if (!(thrown instanceof CopyTooLarge)) throw thrown;
       reply.take();
       reply.error(`ERR Error running script ${name}, ${this.copyRefusal}`);
     }
+    return true;
   }
 
   private get copyRefusal(): string {
     return `not enough memory: memory-limit allows ${this.limits.copiedBytes} bytes in one reply, command or encoded value of a script`;
   }
 
-  /** Calls `run` with a Lua thread, under the time limit. If `run` throws, the thread is not reused. */
-  private within<T>(loaded: Loaded, run: (L: Pointer) => T): T {
-    const { state, watch } = loaded;
-    const { api, main } = state;
-    const stack = api.stackSave();
-    const maxMs = this.maxMs();
-    this.deadline = maxMs > 0 ? this.elapsed() + maxMs : Number.POSITIVE_INFINITY;
-    let isSound = true;
-    try {
-      const L = loaded.thread || api.lua_newthread(main);
-      loaded.thread = 0;
-      watch(L);
-      state.beginCopy();
-      const result = run(L);
-      api.lua_settop(L, 0);
-      loaded.thread = L;
-      return result;
-    } catch (thrown) {
-      isSound = !BROKEN.some((kind) => thrown instanceof kind);
-      throw thrown;
-    } finally {
-      this.calls = undefined;
-      watch(0);
-      api.stackRestore(stack);
-      const keptBytes = Math.max(ALWAYS_KEPT_BYTES, this.limits.bytes * KEPT_SHARE);
-      if (!isSound || state.bytes > keptBytes) this.loaded = undefined;
-      else if (loaded.thread === 0) api.lua_settop(main, 0);
-    }
+  /** Returns a Lua thread for a run, which must end with `leave`. */
+  private enter(loaded: Loaded): Pointer {
+    const { state } = loaded;
+    const L = loaded.thread || state.api.lua_newthread(state.main);
+    loaded.thread = 0;
+    state.watch(L);
+    state.beginCopy();
+    return L;
   }
 
-  private call(
-    { state, sandbox }: Loaded,
-    L: Pointer,
-    place: number,
-    args: readonly (readonly string[])[],
-    name: string,
-    reply: ReplyWriter,
-  ): void {
-    const { api } = state;
-    const calls = this.calls!;
-    api.lua_rawgeti(L, REGISTRY, sandbox.errorHandler);
-    api.lua_rawgeti(L, REGISTRY, place);
-    for (const texts of args) pushTexts(state, L, texts);
-    const hasFailed = api.lua_pcall(L, args.length, 1, 1) !== 0;
-    state.beginCopy();
-    if (!hasFailed) writeValue(state, L, reply, calls.resp);
-    else reply.error(failureOf(state, L, name));
+  /** Ends a run. `L` is its thread, or 0 if the run was cut short, so that its thread cannot be reused. */
+  private leave(loaded: Loaded, L: Pointer, thrown?: unknown): void {
+    const { state } = loaded;
+    this.calls = undefined;
+    this.isPaused = false;
+    state.watch(0);
+    const keptBytes = Math.max(ALWAYS_KEPT_BYTES, this.limits.bytes * KEPT_SHARE);
+    if (state.bytes > keptBytes || (L === 0 && BROKEN.some((kind) => thrown instanceof kind))) {
+      this.loaded = undefined;
+      return;
+    }
+    state.api.stackRestore(loaded.stackTop);
+    state.api.lua_settop(L || state.main, 0);
+    loaded.thread = L;
   }
 
   private load(): Loaded {
     if (this.loaded !== undefined && this.loaded.scripts.size < MAX_FUNCTIONS) return this.loaded;
-    const state: LuaState = new LuaState(this.limits, (L) => {
-      if (this.elapsed() > this.deadline) throw new ScriptTimeout(L === undefined ? '' : placeIn(state, L));
+    const state: LuaState = new LuaState(this.limits, (canPause) => {
+      if (this.calls !== undefined) return this.calls.isDue(canPause, state.hostCalls);
+      if (this.registering !== undefined && this.elapsed() > this.deadline) throw new LoadTimeout();
+      return false;
     });
     const redis = redisLibrary(state, () => this.calls!);
     const libraries = {
@@ -268,7 +269,7 @@ export class LuaEngine {
       state,
       sandbox,
       thread: 0,
-      watch: state.watcher(LOOK_EVERY),
+      stackTop: state.api.stackSave(),
       scripts: new Map(),
       libraries: new Map(),
       libraryGlobals: sandbox.addGlobals(state.main, {
@@ -291,13 +292,19 @@ export class LuaEngine {
   }
 }
 
-/** Returns the source location at which the timeout hook stopped the thread, or '' if it is unavailable. */
-function placeIn(state: LuaState, L: Pointer): string {
+/** Returns the source location at which the script has paused, or '' if it is unavailable. */
+function placeIn(state: LuaState): string {
+  const { api, thread: L } = state;
   try {
-    state.api.luaL_where(L, 0);
-    return state.text(L, -1)!.replace(/: $/, '');
+    // Level 0 has no location if it is a C function, such as `redis.call`.
+    for (const level of [0, 1]) {
+      api.luaL_where(L, level);
+      const place = state.text(L, -1)!.replace(/: $/, '');
+      if (place !== '') return place;
+    }
+    return '';
   } catch {
-    // Lua has no memory for the text. That error must not propagate, because the script could catch it.
+    // Lua has no memory for the text.
     return '';
   }
 }
@@ -313,6 +320,13 @@ function pushTexts(state: LuaState, L: Pointer, texts: readonly string[]): void 
 function setTexts({ state, sandbox }: Loaded, L: Pointer, name: string, texts: readonly string[]): void {
   pushTexts(state, L, texts);
   sandbox.setGlobal(L, name);
+}
+
+function clearArguments({ state, sandbox }: Loaded, L: Pointer): void {
+  for (const name of ['KEYS', 'ARGV']) {
+    state.api.lua_pushnil(L);
+    sandbox.setGlobal(L, name);
+  }
 }
 
 /**

@@ -54,12 +54,14 @@ const LONGJMP = Number.POSITIVE_INFINITY;
 /**
  * Builds the imports that `module` declares. `surroundings` returns the instance's exports, and is called
  * only at run time. Memory cannot grow beyond `maxBytes`. `copied` gets the length of each long `memcpy`.
+ * `look` is called from long loops in C (see `build-binary.ts`).
  */
 export function importsOf(
   module: WebAssembly.Module,
   surroundings: () => Surroundings,
   maxBytes: number,
   copied: (bytes: number) => void,
+  look: () => undefined,
 ): WebAssembly.Imports {
   const provided: Record<string, (...args: number[]) => number | undefined> = {
     invoke_vii: (index, a, b) => {
@@ -83,6 +85,7 @@ export function importsOf(
       return undefined;
     },
     emscripten_resize_heap: (bytes) => (grow(surroundings().memory, bytes >>> 0, maxBytes) ? 1 : 0),
+    look,
     emscripten_date_now: () => 0,
     exit: () => {
       throw new LuaPanic('not enough memory');

@@ -16,7 +16,7 @@ const ULONG_MAX = 2n ** 64n - 1n;
 
 /**
  * Returns wrappers, by library name, for the built-in functions that mishandle large integers. `long` and
- * `ptrdiff_t` have 32 bits in WebAssembly, but 64 in Redis. A patch in `lua-module.ts` fixes the functions
+ * `ptrdiff_t` have 32 bits in WebAssembly, but 64 in Redis. A patch in `build-binary.ts` fixes the functions
  * that take an `int`.
  */
 export function integerWrappers(state: LuaState): Record<string, Record<string, Wrapper>> {
@@ -41,9 +41,6 @@ export function integerWrappers(state: LuaState): Record<string, Record<string, 
         formatLongs(state, L);
         return original(L);
       },
-    },
-    table: {
-      insert: (L, original) => (insertFarBelow(state, L) ? 0 : original(L)),
     },
   };
 }
@@ -103,22 +100,4 @@ function repeat(state: LuaState, L: Pointer): number {
   const count = Math.max(0, state.api.luaL_checkinteger(L, 2));
   state.pushRepeated(L, text, count);
   return 1;
-}
-
-/**
- * Runs `table.insert` for a negative position, with timeout checks, because it may shift billions of empty
- * entries. Returns false, and does nothing, for any other call.
- */
-function insertFarBelow(state: LuaState, L: Pointer): boolean {
-  const { api } = state;
-  if (api.lua_gettop(L) !== 3 || api.lua_type(L, 1) !== LuaType.table) return false;
-  const position = lowerBits(api.lua_tonumber(L, 2));
-  if (position >= 0) return false;
-  for (let place = api.lua_objlen(L, 1); place >= position; place--) {
-    state.step();
-    api.lua_rawgeti(L, 1, place);
-    api.lua_rawseti(L, 1, place + 1);
-  }
-  api.lua_rawseti(L, 1, position);
-  return true;
 }

@@ -12,12 +12,14 @@ export interface ScriptCalls {
   resp: 2 | 3;
   /**
    * Runs a command and returns its encoded reply. An exception ends the script, and `pcall` cannot catch it.
+   * If `canPause`, it may return undefined to pause the script, and is called again when the script resumes.
    */
-  command(argv: string[]): string;
+  command(argv: string[], canPause: boolean): string | undefined;
   /**
-   * Queues a `redis.call` whose result the script ignores. It may run later, but before the next `command`.
+   * Called about every thousand instructions. If `canPause`, it may return true to pause the script. An
+   * exception ends the script. `hostCalls` counts the calls of JavaScript functions, and only ever rises.
    */
-  send?(argv: string[]): void;
+  isDue(canPause: boolean, hostCalls: number): boolean;
   /**
    * Implements `redis.acl_check_cmd`. Returns `ALLOWED`, '' if the command is denied, or an error message if
    * the command is invalid.
@@ -129,11 +131,11 @@ function command(state: LuaState, L: Pointer, calls: ScriptCalls, raises: boolea
     pushError(state, L, argv);
     return raises ? api.lua_error(L) : 1;
   }
-  if (raises && calls.send !== undefined && state.isResultUnused(L)) {
-    calls.send(argv);
+  const reply = calls.command(argv, state.stack.hostFrames === 1);
+  if (reply === undefined) {
+    state.pause(L);
     return 0;
   }
-  const reply = calls.command(argv);
   if (state.isResultUnused(L) && !isError(reply)) return 0;
   api.lua_settop(L, 0);
   pushReply(state, L, reply);

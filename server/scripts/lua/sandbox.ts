@@ -1,7 +1,16 @@
 import { clampPosition, integerWrappers, type Wrapper } from './integer-arguments.js';
 import { NumberSequence } from './number-sequence.js';
-import { PatternGuard, SEARCHES } from './pattern-guard.js';
-import { asSource, GLOBALS, type LuaApi, type LuaState, LuaType, type Pointer, REGISTRY } from './state.js';
+import {
+  asSource,
+  GLOBALS,
+  type HostFunction,
+  type LuaApi,
+  type LuaState,
+  LuaType,
+  type Pointer,
+  REGISTRY,
+  type Surrounding,
+} from './state.js';
 
 /** The standard Lua globals that are removed, because scripts in Redis do not have them. */
 const REMOVED = [
@@ -96,7 +105,6 @@ export class Sandbox {
     this.wrapIntegers(L);
     this.wrapFunctions(L);
     this.refuseCompiledCode(L);
-    this.guardSearches(L);
     this.replaceRandom(L);
     for (const name of ['string', 'table', 'math', 'coroutine', ...Object.keys(libraries)]) {
       state.getField(L, GLOBALS, name);
@@ -251,6 +259,10 @@ export class Sandbox {
       for (const [name, wrapper] of Object.entries(wrappers)) this.wrap(L, name, wrapper, -1);
       state.pop(L);
     }
+    state.getField(L, GLOBALS, 'string');
+    for (const name of ['find', 'match'])
+      this.surround(L, name, { before: (caller) => clampPosition(state, caller, 3) }, -1);
+    state.pop(L);
   }
 
   /**
@@ -259,14 +271,14 @@ export class Sandbox {
    */
   private wrapFunctions(L: Pointer): void {
     const { api, state } = this;
-    const change = (caller: Pointer, original: (L: Pointer) => number): number => {
-      if (!this.behind.has(api.lua_topointer(caller, 1))) return original(caller);
+    const refuseReadOnly = (caller: Pointer): void => {
+      if (!this.behind.has(api.lua_topointer(caller, 1))) return;
       state.pushText(caller, READ_ONLY);
-      return api.lua_error(caller);
+      api.lua_error(caller);
     };
-    for (const name of ['rawset', 'setmetatable']) this.wrap(L, name, change);
+    for (const name of ['rawset', 'setmetatable']) this.surround(L, name, { before: refuseReadOnly });
     state.getField(L, GLOBALS, 'table');
-    this.wrap(L, 'insert', change, -1);
+    this.surround(L, 'insert', { before: refuseReadOnly }, -1);
     state.pop(L);
     const lookBehind = (caller: Pointer): void => {
       const place = this.behind.get(api.lua_topointer(caller, 1));
@@ -276,11 +288,7 @@ export class Sandbox {
     };
     state.getField(L, GLOBALS, 'next');
     const next = api.luaL_ref(L, REGISTRY);
-    for (const name of ['rawget', 'next'])
-      this.wrap(L, name, (caller, original) => {
-        lookBehind(caller);
-        return original(caller);
-      });
+    for (const name of ['rawget', 'next']) this.surround(L, name, { before: lookBehind });
     this.wrap(L, 'pairs', (caller) => {
       api.luaL_checktype(caller, 1, LuaType.table);
       lookBehind(caller);
@@ -289,14 +297,12 @@ export class Sandbox {
       api.lua_pushnil(caller);
       return 3;
     });
-    this.wrap(L, 'pcall', (caller, original) => {
-      const results = original(caller);
-      if (api.lua_toboolean(caller, -results) !== 0 || api.lua_type(caller, -1) !== LuaType.table)
-        return results;
+    const toMessage = (caller: Pointer, results: number): void => {
+      if (api.lua_toboolean(caller, -results) !== 0 || api.lua_type(caller, -1) !== LuaType.table) return;
       if (state.getField(caller, -1, 'err') === LuaType.string) api.lua_replace(caller, -2);
       else state.pop(caller);
-      return results;
-    });
+    };
+    this.surround(L, 'pcall', { after: toMessage });
   }
 
   private refuseCompiledCode(L: Pointer): void {
@@ -308,7 +314,7 @@ export class Sandbox {
     });
     if (state.load(L, SOURCE_READER, '=reader') !== null) throw new Error('the reader is no Lua');
     const reader = api.luaL_ref(L, REGISTRY);
-    this.wrap(L, 'load', (caller, original) => {
+    const guardReader = (caller: Pointer): void => {
       api.luaL_checktype(caller, 1, LuaType.function);
       // CVE-2025-49844: the parser does not protect the chunk's name from garbage collection while the reader
       // runs. Keeping the name on the stack protects it.
@@ -318,36 +324,28 @@ export class Sandbox {
       api.lua_rawgeti(caller, REGISTRY, reader);
       api.lua_pushvalue(caller, 1);
       api.lua_pushnumber(caller, state.maxBytes);
-      if (api.lua_pcall(caller, 2, 1, 0) !== 0) return api.lua_error(caller);
+      if (api.lua_pcall(caller, 2, 1, 0) !== 0) api.lua_error(caller);
       api.lua_replace(caller, 1);
-      return original(caller);
-    });
+    };
+    this.surround(L, 'load', { before: guardReader });
   }
 
-  /** Wraps the pattern functions with a timeout check, because Lua cannot be interrupted during a search. */
-  private guardSearches(L: Pointer): void {
-    const guard = new PatternGuard(this.state);
-    this.state.getField(L, GLOBALS, 'string');
-    for (const name of SEARCHES)
-      this.wrap(
-        L,
-        name,
-        (caller, original) => {
-          if (name === 'find' || name === 'match') clampPosition(this.state, caller, 3);
-          guard.check(caller, name);
-          return original(caller);
-        },
-        -1,
-      );
-    this.state.pop(L);
-  }
-
+  /** Replaces a built-in function. The script cannot pause within the replacement. */
   private wrap(L: Pointer, name: string, run: Wrapper, table = GLOBALS): void {
+    this.replace(L, name, table, (original) => this.state.pushFunction(L, (caller) => run(caller, original)));
+  }
+
+  /** Adds steps before or after a built-in function, within which the script can still pause. */
+  private surround(L: Pointer, name: string, steps: Surrounding, table = GLOBALS): void {
+    this.replace(L, name, table, (original) => this.state.pushSurrounded(L, original, steps));
+  }
+
+  private replace(L: Pointer, name: string, table: number, push: (original: HostFunction) => void): void {
     const { api, state } = this;
     state.getField(L, table, name);
     const original = api.__indirect_function_table.get(api.lua_tocfunction(L, -1));
     state.pop(L);
-    state.pushFunction(L, (caller) => run(caller, original));
+    push(original);
     state.setField(L, table === GLOBALS ? table : table - 1, name);
   }
 

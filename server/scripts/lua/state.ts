@@ -1,3 +1,5 @@
+import { countWork } from '../../../storage/values/index.js';
+import { CallStack, type StackApi } from './call-stack.js';
 import { asWasm, importsOf } from './imports.js';
 import { CALL_OF_THREAD, luaModule, RESULTS_OF_CALL } from './lua-module.js';
 
@@ -5,12 +7,10 @@ import { CALL_OF_THREAD, luaModule, RESULTS_OF_CALL } from './lua-module.js';
 export type Pointer = number;
 
 /** The functions of Lua's C interface that are used here (https://www.lua.org/manual/5.1/manual.html#3.7). */
-export interface LuaApi {
-  readonly memory: WebAssembly.Memory;
+export interface LuaApi extends StackApi {
   readonly __indirect_function_table: WebAssembly.Table;
   __wasm_call_ctors(): void;
   emscripten_stack_init(): void;
-  stackSave(): number;
   stackRestore(pointer: number): void;
   setThrew(threw: number, value: number): void;
   malloc(bytes: number): Pointer;
@@ -83,6 +83,8 @@ export const LuaType = {
 export const REGISTRY = -10000;
 export const GLOBALS = -10002;
 const MASK_COUNT = 8;
+/** The number of Lua instructions between two looks at the time. */
+const LOOK_EVERY = 1000;
 /** The size of the reusable buffer through which strings are copied into Lua. Longer strings use `malloc`. */
 const SCRATCH_BYTES = 64 * 1024;
 /** Up to this length, a JavaScript loop over a string's bytes is faster than a native call into Node.js. */
@@ -93,11 +95,11 @@ const SHORT_BYTES = 48;
  */
 const SEEN_TEXTS = 1024;
 /**
- * The number of values that library functions process between two timeout checks: about a millisecond's work.
+ * A library function that processes this many values, about a millisecond's work, triggers a look at the time.
  */
 const STEPS_PER_LOOK = 4096;
 /**
- * A memory copy of at least this size triggers a timeout check. It takes as long as thousands of
+ * A memory copy of at least this size triggers a look at the time. It takes as long as thousands of
  * instructions.
  */
 const LONG_COPY_BYTES = 64 * 1024;
@@ -137,7 +139,13 @@ export function asSource(code: string): string {
  * A JavaScript function that Lua can call. It reads its arguments from the thread's stack, and returns the
  * number of results that it has pushed.
  */
-type HostFunction = (L: Pointer) => number;
+export type HostFunction = (L: Pointer) => number;
+
+/** Steps that change the arguments of a built-in function, or its `results` values on the stack. */
+export interface Surrounding {
+  before?(L: Pointer): void;
+  after?(L: Pointer, results: number): void;
+}
 
 /**
  * One Lua instance with its own memory. It exposes the C API, and copies bytes in and out as latin1 strings.
@@ -145,6 +153,11 @@ type HostFunction = (L: Pointer) => number;
 export class LuaState {
   readonly api: LuaApi;
   readonly main: Pointer;
+  readonly stack: CallStack;
+  /** The number of calls from Lua into the functions of `pushFunction` so far. */
+  hostCalls = 0;
+  /** While the script is paused, the Lua thread in which it has paused. */
+  thread: Pointer = 0;
   private heap: Buffer;
   private readonly scratch: Pointer;
   /** The address at which C functions such as `lua_tolstring` store a string's length. */
@@ -155,13 +168,14 @@ export class LuaState {
   private steps = 0;
   private copiedBytes = 0;
   readonly maxBytes: number;
-  /** Makes the running Lua thread check for a timeout before its next instruction. */
-  private hurry = (): void => {};
+  /** The thread of the running script, or 0. Its coroutines have threads of their own. */
+  private running: Pointer = 0;
+  private readonly hook: number;
 
   constructor(
     private readonly limits: LuaLimits,
-    /** Throws when the script has run for too long. */
-    readonly look: (L?: Pointer) => void,
+    /** Looks at the time. Returns true to pause the script, but only if `canPause`. Throws to end it. */
+    private readonly isDue: (canPause: boolean) => boolean,
   ) {
     this.maxBytes = limits.bytes;
     const module = luaModule();
@@ -169,14 +183,21 @@ export class LuaState {
     const copied = (bytes: number): void => {
       if (bytes >= LONG_COPY_BYTES) this.hurry();
     };
-    const instance = new WebAssembly.Instance(module, importsOf(module, surroundings, limits.bytes, copied));
+    const imports = importsOf(module, surroundings, limits.bytes, copied, () => void this.look(this.running));
+    const instance = new WebAssembly.Instance(module, imports);
     this.api = instance.exports as unknown as LuaApi;
     this.heap = Buffer.from(this.api.memory.buffer);
     this.api.emscripten_stack_init();
     this.api.__wasm_call_ctors();
+    this.stack = new CallStack(this.api);
     this.scratch = this.api.malloc(SCRATCH_BYTES);
     this.length = this.api.malloc(8);
     this.main = this.api.luaL_newstate();
+    const hook = (L: Pointer): void => {
+      this.api.lua_sethook(L, this.hook, MASK_COUNT, LOOK_EVERY);
+      this.look(L);
+    };
+    this.hook = this.tabled(asWasm(hook, 2, false));
   }
 
   /** The size of the instance's WebAssembly memory, which never shrinks. */
@@ -184,18 +205,41 @@ export class LuaState {
     return this.api.memory.buffer.byteLength;
   }
 
-  /**
-   * Counts one unit of work, and periodically checks for a timeout. Library functions call it for each value,
-   * because Lua counts a whole call as one instruction.
-   */
-  step(): void {
-    if (++this.steps < STEPS_PER_LOOK) return;
-    this.steps = 0;
-    this.look();
+  /** Makes a Lua thread, and its coroutines, look at the time regularly. Pass 0 when no thread is running. */
+  watch(L: Pointer): void {
+    this.running = L;
+    if (L !== 0) this.api.lua_sethook(L, this.hook, MASK_COUNT, LOOK_EVERY);
+  }
+
+  /** Makes the running Lua thread look at the time before its next instruction. */
+  private hurry(): void {
+    if (this.running !== 0) this.api.lua_sethook(this.running, this.hook, MASK_COUNT, 1);
+  }
+
+  private look(L: Pointer): void {
+    const { stack } = this;
+    if (!stack.hasResumed() && this.isDue(stack.hostFrames === 0)) this.pause(L);
+  }
+
+  /** Pauses the script. The calling function must return to Lua at once. */
+  pause(L: Pointer): void {
+    this.thread = L;
+    this.stack.unwind();
   }
 
   /**
-   * Counts a value that is copied out of Lua, towards both the next timeout check and the limit on copied
+   * Counts one unit of work. Library functions call it for each value, because Lua counts a whole call as one
+   * instruction. After much work, Lua looks at the time as soon as the function has returned.
+   */
+  step(): void {
+    countWork();
+    if (++this.steps < STEPS_PER_LOOK) return;
+    this.steps = 0;
+    this.hurry();
+  }
+
+  /**
+   * Counts a value that is copied out of Lua, towards both the next look at the time and the limit on copied
    * bytes.
    */
   stepOut(): void {
@@ -335,33 +379,46 @@ export class LuaState {
     return message;
   }
 
+  /**
+   * Pushes a JavaScript function. If the function pauses the script, it is called again from its start when
+   * the script resumes.
+   */
   pushFunction(L: Pointer, run: HostFunction): void {
-    const counted = (caller: Pointer): number => {
+    const { stack } = this;
+    this.pushClosure(L, (caller) => {
+      stack.hasResumed();
       this.beginCopy();
-      return run(caller);
-    };
-    this.api.lua_pushcclosure(L, this.tabled(asWasm(counted, 1, true)), 0);
+      this.hostCalls++;
+      stack.hostFrames++;
+      try {
+        return run(caller);
+      } finally {
+        stack.hostFrames--;
+      }
+    });
   }
 
-  /**
-   * Returns a function that makes a Lua thread, and its coroutines, check for a timeout every `count`
-   * instructions. Call that function with 0 when no thread is running.
-   */
-  watcher(count: number): (L: Pointer) => void {
-    const { api } = this;
-    const look = (L: Pointer): void => {
-      api.lua_sethook(L, hook, MASK_COUNT, count);
-      this.look(L);
-    };
-    const hook = this.tabled(asWasm(look, 2, false));
-    let running = 0;
-    this.hurry = () => {
-      if (running !== 0) api.lua_sethook(running, hook, MASK_COUNT, 1);
-    };
-    return (L) => {
-      running = L;
-      if (L !== 0) api.lua_sethook(L, hook, MASK_COUNT, count);
-    };
+  /** Pushes a function that calls the built-in `original` between two steps. The script can pause within it. */
+  pushSurrounded(L: Pointer, original: HostFunction, { before, after }: Surrounding): void {
+    const { stack } = this;
+    this.pushClosure(L, (caller) => {
+      if (before !== undefined && stack.phase === 'running') {
+        this.beginCopy();
+        stack.hostFrames++;
+        try {
+          before(caller);
+        } finally {
+          stack.hostFrames--;
+        }
+      }
+      const results = original(caller);
+      if (stack.phase === 'running') after?.(caller, results);
+      return results;
+    });
+  }
+
+  private pushClosure(L: Pointer, run: HostFunction): void {
+    this.api.lua_pushcclosure(L, this.tabled(asWasm(run, 1, true)), 0);
   }
 
   /** Whether the running function was called as a statement, so that its results are discarded. */

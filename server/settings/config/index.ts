@@ -13,7 +13,6 @@ export {
   heapGrowthWithin,
   heapRoomBytes,
   loadedStringBytes,
-  longScriptBytes,
   luaBytes,
   luaLimits,
   MOST_LUA_BYTES,

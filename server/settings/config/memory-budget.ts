@@ -91,19 +91,11 @@ export function requestBytes(values: Limit): number {
 }
 
 /**
- * Returns the memory limit of one Lua interpreter, at most half of a request's limit. A script briefly has
- * two interpreters when it restarts in another thread, and its values need room too.
+ * Returns the memory limit of one Lua interpreter, at most half of a request's limit. A second interpreter
+ * runs beside a long script, and their values need room too.
  */
 export function luaBytes(values: Limit): number {
   return Math.min(MOST_LUA_BYTES, Math.floor(requestBytes(values) / 2 / MB) * MB);
-}
-
-/**
- * Returns the memory that a long script may always keep in keys and write commands. A single node has them in
- * memory once. A cluster holds about four copies while it applies them, so it allows less.
- */
-export function longScriptBytes(values: Limit, isInCluster: boolean): number {
-  return Math.min(MOST_LUA_BYTES, Math.floor(requestBytes(values) * (isInCluster ? 3 / 8 : 1)));
 }
 
 /**

@@ -1,13 +1,10 @@
-import { ONLY_GROUP, slotOf } from '../../../../cluster/ring/index.js';
+import { slotOf } from '../../../../cluster/ring/index.js';
 import { Failure, hasSlotSteps, type Lanes } from '../../../../cluster/rpc/index.js';
-import type { ExecDone } from '../../../connections/client/index.js';
 import { hasPeers } from '../../call/index.js';
 import { countedKeys } from '../../table/index.js';
-import { TURN_USED_UP } from '../call-codec.js';
 import type { CommandCall } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
 import { ExecRun } from '../transactions/exec-run.js';
-import { finishOrRunLong } from './long-script.js';
 import { callerOf, withScriptReports } from './script-caller.js';
 
 /**
@@ -48,21 +45,14 @@ export function startScript(executor: ExecHost, call: CommandCall, lanes?: Lanes
   const queued = [{ argv, row: reader === undefined ? row : server.table.named(reader)!, db }];
   const caller = callerOf(server, client, queued, call.remembered);
   const input = { client, settings, queued, watches: [], caller };
-  const answer = withScriptReports(server, input, (outcome) => {
+  client.scriptsUnderWay++;
+  const done = withScriptReports(server, input, (outcome) => {
+    client.scriptsUnderWay--;
     if (outcome instanceof Failure) return call.finish(outcome);
     call.reply.raw(outcome![0]);
     call.finish(null);
   });
-  const done: ExecDone = (outcome, reports) => {
-    // If the script continues as a long script, hold back the connection's later steps until it ends.
-    const release =
-      outcome === TURN_USED_UP ? lanes?.of(call.isSlotStep ? call.keys.slot : ONLY_GROUP).hold() : undefined;
-    finishOrRunLong(run, outcome, reports, (...last) => {
-      answer(...last);
-      release?.(server.preciseNow());
-    });
-  };
-  const run: ExecRun = new ExecRun(executor, input, now, done);
+  const run = new ExecRun(executor, input, now, done);
   run.serial ||= call.serial;
   let latest = run;
   run.hasRun = () => {
@@ -72,7 +62,8 @@ export function startScript(executor: ExecHost, call: CommandCall, lanes?: Lanes
     latest = next;
     if (next.mayBeJoint) next.makeJoint();
     if (server.hotReads.on && next.isWrite) server.hotReads.written(next.keys);
-    if (next.keys.count === 0) next.start();
+    // In a cluster, a script without keys starts here, and moves on with its first key.
+    if (next.keys.count === 0 && !executor.node.topology.alone) next.start();
     else next.route(lanes);
   };
   run.begin(run);

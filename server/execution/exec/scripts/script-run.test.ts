@@ -2,12 +2,12 @@ import { expect, it } from 'vitest';
 import { NotAtHand } from '../../../../cluster/replication/operation.js';
 import { ReplyWriter } from '../../../connections/resp/reply.js';
 import type { LibraryStore } from '../../../scripts/library-store.js';
+import type { LongScriptsHost } from '../../../scripts/long-scripts.js';
 import { ScriptNeeds } from '../../../scripts/script-needs.js';
 import { Scripts } from '../../../scripts/scripts.js';
 import { ALL_RIGHTS } from '../../../settings/acl/index.js';
 import type { AtomicRun } from '../atomic-run.js';
-import type { CommandCall } from '../command-call.js';
-import { runScript } from './script-run.js';
+import { ScriptRun } from './script-run.js';
 import { ScriptTrace } from './script-trace.js';
 
 const BODY = 'return 7';
@@ -24,35 +24,31 @@ function start(unanswered: number, answer: string): { run(): string; fetch(): vo
     later: (run: () => void) => run(),
   };
   const libraries = { fact: {} } as unknown as LibraryStore;
-  const scripts = new Scripts(
-    others,
-    () => 0,
-    () => 500,
-    libraries,
-    { bytes: 256 << 20, copiedBytes: 256 << 20 },
-  );
+  const host = { clock: { elapsed: () => 0 } } as LongScriptsHost;
+  const scripts = new Scripts(others, host, libraries, { bytes: 256 << 20, copiedBytes: 256 << 20 });
+  const server = { scripts, topology: () => ({ alone: false }) };
+  const command = { argv: ['EVALSHA', SHA, '0'], row: { spec: { name: 'evalsha', script: 'writes' } } };
   const needs = new ScriptNeeds();
   const atomic = {
     needs,
     input: {},
     rights: ALL_RIGHTS,
-    publishes: [],
+    takeFrame: () => ({ ...command, server, reply: new ReplyWriter() }),
+    endFrame: ({ reply }: { reply: ReplyWriter }) => reply.take(),
     newTrace: () => new ScriptTrace(undefined),
   } as unknown as AtomicRun;
   let lacks: NotAtHand | undefined;
   return {
     run() {
-      const reply = new ReplyWriter();
-      const server = { scripts, topology: () => ({ alone: false }) };
-      const row = { spec: { name: 'evalsha', script: 'writes' } };
       try {
-        runScript(atomic, { argv: ['EVALSHA', SHA, '0'], reply, server, row } as unknown as CommandCall);
+        return String(
+          new ScriptRun(atomic, command as never, { pace: undefined, waitsFor: () => false }).goOn(),
+        );
       } catch (thrown) {
         if (!(thrown instanceof NotAtHand)) throw thrown;
         lacks = thrown;
         return 'lacks it';
       }
-      return String(reply.take());
     },
     fetch: () => lacks!.obtain(() => {}),
   };

@@ -1,17 +1,16 @@
 import { NotAtHand } from '../../../../cluster/replication/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
 import { denialOf } from '../../../commands/index.js';
-import { Kind } from '../../../connections/client/index.js';
+import { Kind, type QueuedCommand } from '../../../connections/client/index.js';
 import { CommandError, Errors, isError, Refusal, type ReplyBytes } from '../../../connections/resp/index.js';
 import { globMatch, parseInt64 } from '../../../formats/index.js';
 import {
   ALLOWED,
   LOOKS_AT_ALL,
   needsMemory,
+  type PausedScript,
   type Program,
   type ScriptCalls,
-  type ScriptInput,
-  ScriptTimeout,
   withOwnWrites,
 } from '../../../scripts/index.js';
 import { type Denial, denialLine } from '../../../settings/acl/index.js';
@@ -19,14 +18,14 @@ import { luaBytes, MOST_LUA_BYTES, memoryLimitOf, requestBytes } from '../../../
 import { hasPeers, NO_REPLICAS, type ServerContext } from '../../call/index.js';
 import { type CommandRow, countedKeys } from '../../table/index.js';
 import { type AtomicRun, NOT_LOCAL } from '../atomic-run.js';
-import { TURN_USED_UP } from '../call-codec.js';
 import { replyingTo } from '../command-call.js';
 import type { CommandFrame } from '../command-frame.js';
+import type { ScriptPace } from './script-pace.js';
 import type { ScriptTrace } from './script-trace.js';
 
 const NO_SCRIPT = 'NOSCRIPT No matching script. Please use EVAL.';
 const FLUSHES = 'ERR FLUSHALL, FLUSHDB and SWAPDB are not allowed from script';
-export const ENDED = 'nothing of it was applied';
+const ENDED = 'nothing of it was applied';
 /**
  * Matches the RingKV errors that a script may catch. Redis Cluster also gives the first, Lua itself raises
  * the second, and the third asks the script to merge siblings.
@@ -50,22 +49,10 @@ const NOTICE = 2;
 const PUBLISHES: ReadonlySet<string> = new Set(['publish', 'spublish']);
 
 /**
- * Runs the script of an EVAL or FCALL, and writes its reply. If this throws, the caller must discard all
- * writes of the run.
- */
-export function runScript(atomic: AtomicRun, call: CommandFrame): void {
-  const trace = atomic.newTrace();
-  const prepared = prepareScript(atomic, call, trace);
-  if (typeof prepared === 'string') return call.reply.error(prepared);
-  call.server.scripts.run(prepared.program, prepared.input, prepared.calls, call.reply, atomic.rights);
-  call.reply.raw(finalReply(call.reply.take(), trace, call.server));
-}
-
-/**
  * Returns the reply of a finished script. Throws a `Refusal` if the script ended with one of RingKV's
  * `CATCHABLE` errors.
  */
-export function finalReply(reply: ReplyBytes, trace: ScriptTrace, server: ServerContext): ReplyBytes {
+function finalReply(reply: ReplyBytes, trace: ScriptTrace, server: ServerContext): ReplyBytes {
   if (!isError(reply)) return reply;
   if (CATCHABLE.test(asText(reply))) throw refusalOf(withLuaLimit(asText(reply), server));
   trace.counts.endedWith(asText(reply));
@@ -93,17 +80,11 @@ function refusalOf(errorReply: string): Refusal {
   return new Refusal(Failure.inReply(errorReply)!.reasonOfRead);
 }
 
-export interface Prepared {
-  readonly program: Program;
-  readonly input: ScriptInput;
-  readonly calls: ScriptCalls & { readonly db: number };
-}
-
 /**
  * Finds the script and checks its arguments and flags. Returns an error line if it cannot run. Throws
  * `NotAtHand` if the script must first be fetched from other nodes.
  */
-export function prepareScript(atomic: AtomicRun, call: CommandFrame, trace: ScriptTrace): Prepared | string {
+function checkedProgram(atomic: AtomicRun, call: CommandFrame): Program | string {
   const { argv, server } = call;
   const isFunction = call.row.spec.name.startsWith('fcall');
   const program = isFunction
@@ -123,21 +104,12 @@ export function prepareScript(atomic: AtomicRun, call: CommandFrame, trace: Scri
   const isFull = atomic.input.caller?.isOutOfMemory === true;
   // The client's node has already made this check, unless it did not know the script's flags.
   if (isFull && needsMemory(flags)) return Errors.outOfMemory;
-  const keys = countedKeys(2, argv);
-  const calls = new ScriptRun(
-    atomic,
-    call,
-    trace,
-    isReader || flags?.has('no-writes') === true,
-    isFull && flags === null,
-  );
-  return { program, input: { keys, args: argv.slice(3 + keys.length) }, calls };
+  return program;
 }
 
 /** Returns the error line for a script that was aborted by an exception. */
 export function endOfScript(thrown: unknown): string {
   if (thrown instanceof Refusal) return thrown.message;
-  if (thrown instanceof ScriptTimeout) return TURN_USED_UP.line;
   return `ERR the script was aborted (${(thrown as Error).message}); ${ENDED}`;
 }
 
@@ -163,29 +135,110 @@ function programOf({ needs, rights }: AtomicRun, { argv, row, server }: CommandF
   );
 }
 
-/** Implements `redis.call` and the related functions for one run of a script. */
-class ScriptRun implements ScriptCalls {
+/** The attempt that a script belongs to. */
+export interface ScriptHost {
+  readonly pace: ScriptPace | undefined;
+  /** Returns true if the script is to pause until the lacking data is there, and then ask again. */
+  waitsFor(lack: NotAtHand): boolean;
+}
+
+/** One run of the script of an EVAL or FCALL. It implements `redis.call` and the related functions. */
+export class ScriptRun implements ScriptCalls {
   resp: 2 | 3 = 2;
-  db: number;
+  /** The script's SHA-1, or the function's name. */
+  name = '';
+  private db: number;
+  private readonly whole: CommandFrame;
+  private readonly trace: ScriptTrace;
   private readonly names: { find(argv: string[]): CommandRow | undefined };
+  private paused: PausedScript | undefined;
+  private isReader = false;
+  /**
+   * True while commands that need memory are refused with OOM. The script's first write clears it, so that the
+   * script is not stopped half-way.
+   */
+  private lacksMemory = false;
+  /** The count of calls into JavaScript at the last look at the time. */
+  private hostCalls = -1;
 
   constructor(
     private readonly atomic: AtomicRun,
-    private readonly whole: CommandFrame,
-    private readonly trace: ScriptTrace,
-    private readonly isReader: boolean,
-    /**
-     * True while commands that need memory are refused with OOM. The script's first write clears it, so that
-     * the script is not stopped half-way.
-     */
-    private lacksMemory: boolean,
+    readonly request: QueuedCommand,
+    private readonly host: ScriptHost,
   ) {
-    this.db = whole.db;
+    this.whole = atomic.takeFrame(request);
+    this.trace = atomic.newTrace();
+    this.db = request.db;
+    const { table } = this.whole.server;
     const renames = atomic.input.caller?.renames ?? [];
-    this.names = renames.length === 0 ? whole.server.table : whole.server.table.namesWith(renames);
+    this.names = renames.length === 0 ? table : table.namesWith(renames);
   }
 
-  command(argv: string[]): string {
+  /**
+   * Starts or resumes the script. Returns its reply, or undefined if it has paused. If this throws, the caller
+   * must discard all writes of the run.
+   */
+  goOn(): ReplyBytes | undefined {
+    const { atomic, whole, paused } = this;
+    this.paused = undefined;
+    if (paused === undefined) {
+      const program = this.program();
+      if (program === undefined) return undefined;
+      if (typeof program !== 'string') this.start(program);
+      else {
+        whole.reply.error(program);
+        return atomic.endFrame(whole);
+      }
+    } else if (!paused.resume()) this.paused = paused;
+    return this.paused === undefined
+      ? finalReply(atomic.endFrame(whole), this.trace, whole.server)
+      : undefined;
+  }
+
+  /** Ends a paused script. Returns the line at which it was, or '' if that is unknown. */
+  drop(): string {
+    const place = this.paused?.drop() ?? '';
+    this.paused = undefined;
+    return place;
+  }
+
+  private program(): Program | string | undefined {
+    try {
+      return checkedProgram(this.atomic, this.whole);
+    } catch (thrown) {
+      if (thrown instanceof NotAtHand && this.host.waitsFor(thrown)) return undefined;
+      throw thrown;
+    }
+  }
+
+  private start(program: Program): void {
+    const { atomic, whole } = this;
+    const { flags, source } = program;
+    this.name = 'sha' in source ? source.sha : source.name;
+    this.isReader = whole.row.spec.script === 'reads' || flags?.has('no-writes') === true;
+    this.lacksMemory = atomic.input.caller?.isOutOfMemory === true && flags === null;
+    const keys = countedKeys(2, whole.argv);
+    const input = { keys, args: whole.argv.slice(3 + keys.length) };
+    this.paused = whole.server.scripts.run(program, input, this, whole.reply, atomic.rights);
+  }
+
+  isDue(canPause: boolean, hostCalls: number): boolean {
+    const isOfCommands = hostCalls !== this.hostCalls;
+    this.hostCalls = hostCalls;
+    return this.host.pace!.isDue(canPause, isOfCommands);
+  }
+
+  command(argv: string[], canPause: boolean): string | undefined {
+    if (this.host.pace!.isDue(canPause, true)) return undefined;
+    try {
+      return this.checkAndRun(argv);
+    } catch (thrown) {
+      if (thrown instanceof NotAtHand && canPause && this.host.waitsFor(thrown)) return undefined;
+      throw thrown;
+    }
+  }
+
+  private checkAndRun(argv: string[]): string {
     const row = this.names.find(argv);
     const denial = row?.arityFits(argv.length) ? this.atomic.rights.denial(row, argv) : null;
     const objection = this.objection(row, argv, denial);
@@ -263,7 +316,7 @@ class ScriptRun implements ScriptCalls {
   }
 
   /**
-   * Defers a PUBLISH until the script has taken effect, so that it happens once even if the script restarts.
+   * Defers a PUBLISH until the script has taken effect, so that it happens once even if the script runs anew.
    * Returns the current number of subscribers as the reply.
    */
   private publish(argv: readonly string[], row: CommandRow): string {
@@ -276,29 +329,29 @@ class ScriptRun implements ScriptCalls {
   }
 
   private scan(argv: readonly string[], row: CommandRow): string {
-    const { atomic, db, whole } = this;
+    const { atomic, db } = this;
     const { needs } = atomic;
     const page = needs.scans.find(db, argv);
     if (page !== undefined) return page;
-    const ask = (asked: readonly string[], tell: (reply: string) => void): void => {
-      const startMs = whole.server.preciseNow();
-      const owner = replyingTo((reply) => {
-        needs.spentMs += whole.server.preciseNow() - startMs;
-        tell(asText(reply));
-      });
-      atomic.startCall({ argv: asked, row, db }, 2, owner);
-    };
+    const ask = (asked: readonly string[], tell: (reply: string) => void): void =>
+      void atomic.startCall(
+        { argv: asked, row, db },
+        2,
+        replyingTo((reply) => tell(asText(reply))),
+      );
     throw new NotAtHand((done) => needs.scans.read(db, argv, ask, done));
   }
 
   /**
    * Runs a command without keys. If it has to wait for other nodes or the disk, throws `NotAtHand`, and the
-   * script restarts once the answer is there.
+   * script asks again once the answer is there.
    */
   private runWithoutKeys(argv: readonly string[], row: CommandRow): string {
     const { answers } = this.atomic.needs;
     const question = `${this.db} ${this.resp} ${argv.join('\0')}`;
     const known = answers.get(question);
+    // A long script does not run anew for the next answer, and may be waiting for this one to change.
+    if (this.atomic.needs.isLong) answers.delete(question);
     if (known !== undefined) return known;
     if (this.atomic.isAhead && LOOKS_AT_ALL.has(row.spec.name)) throw new NotAtHand();
     // Restore the client's database afterwards, because a SELECT in a script applies only to that script.
@@ -319,6 +372,6 @@ class ScriptRun implements ScriptCalls {
   }
 }
 
-export function asText(reply: ReplyBytes): string {
+function asText(reply: ReplyBytes): string {
   return typeof reply === 'string' ? reply : reply.join('');
 }

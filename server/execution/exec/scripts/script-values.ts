@@ -9,6 +9,8 @@ import { valueMemory, valuesRefusal } from '../step-memory.js';
  */
 const UNMEASURED_BYTES = 1 << 20;
 const UNMEASURED_SHARE = 1 / 32;
+/** The memory of a deferred message or notification, in addition to its text. */
+const DEFERRED_BYTES = 200;
 
 /**
  * Counts the values that the scripts of one request have written and still hold. They are not part of the
@@ -24,6 +26,7 @@ export class ScriptValues {
   private unmeasured = 0;
   /** The bytes of deferred messages. Each is in memory once, until the script has taken effect. */
   private published = 0;
+  private notices = 0;
   /** The measured bytes by stored database and key. It includes the earlier pieces of a long transaction. */
   private byKey: Map<string, number> | undefined;
   private ofAllKeys = 0;
@@ -39,7 +42,14 @@ export class ScriptValues {
 
   /** Counts a deferred message. Throws a `Refusal` like `wrote`. */
   deferred(message: string, operation: Operation): void {
-    this.published += message.length;
+    this.published += message.length + DEFERRED_BYTES;
+    if (this.published > UNMEASURED_BYTES) this.expectRoom(operation);
+  }
+
+  /** Counts the keyspace notifications so far. Throws a `Refusal` like `wrote`. */
+  notified(notices: number, operation: Operation): void {
+    this.published += (notices - this.notices) * DEFERRED_BYTES;
+    this.notices = notices;
     if (this.published > UNMEASURED_BYTES) this.expectRoom(operation);
   }
 

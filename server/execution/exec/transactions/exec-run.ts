@@ -1,55 +1,41 @@
 import { askAgain, NotAtHand, Operation } from '../../../../cluster/replication/index.js';
-import { slotOf } from '../../../../cluster/ring/index.js';
+import { ONLY_GROUP, slotOf } from '../../../../cluster/ring/index.js';
 import { Failure, type Lanes } from '../../../../cluster/rpc/index.js';
 import { largeSiblings } from '../../../../storage/records/index.js';
-import type {
-  ExecDone,
-  ExecOutcome,
-  QueuedCommand,
-  ScriptReport,
-} from '../../../connections/client/index.js';
-import { CommandError, isError, Refusal, type ReplyBytes } from '../../../connections/resp/index.js';
+import type { ExecDone, ExecOutcome, ScriptReport } from '../../../connections/client/index.js';
+import type { ReplyBytes } from '../../../connections/resp/index.js';
 import { DraftReads } from '../../../messaging/tracking/index.js';
-import { ScriptNeeds, ScriptTimeout } from '../../../scripts/index.js';
-import { SMALL_STEP_KEYS } from '../../../settings/config/index.js';
+import { ScriptNeeds } from '../../../scripts/index.js';
 import { hasPeers, withInternal } from '../../call/index.js';
-import { isSerial, type KeyRef } from '../../table/index.js';
+import { isSerial } from '../../table/index.js';
 import { AtomicRun, type RunInput } from '../atomic-run.js';
-import { decodeAnswer, encodeExec, encodeOutcome, GARBLED, TURN_USED_UP } from '../call-codec.js';
+import { decodeAnswer, encodeExec, encodeOutcome, GARBLED } from '../call-codec.js';
 import { replyingTo } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
 import { isJoint, retryAsPlainRead } from '../joint.js';
 import type { Routable } from '../routable.js';
 import { routeAnySize } from '../router.js';
-import { KeyGuess } from '../scripts/dry-run.js';
 import { callerToForward } from '../scripts/script-caller.js';
-import { endOfScript, runScript } from '../scripts/script-run.js';
-import { LoadedValues, stepBytes, valuesRefusal } from '../step-memory.js';
+import type { PacedRun } from '../scripts/script-pace.js';
+import { stepBytes } from '../step-memory.js';
 import { WorkingSet } from '../working-set.js';
+import { Attempt, type AttemptEnd, PAUSED } from './attempt.js';
+import { LongAttempt } from './long-attempt.js';
 import { Trial } from './trial.js';
 
-/**
- * After a script has restarted this many times for missing data, its next keys are predicted. Most scripts
- * miss only a key or two.
- */
-const GUESS_AFTER = 4;
-/**
- * A script is restarted in a worker thread, as a long script, once its attempts together have taken this many
- * times the limit for one run on the main thread.
- */
-const TURNS = 2;
+/** A long script that starts anew takes only this many of its keys along, which decide where it runs. */
+const KEYS_TO_ROUTE = 64;
 /** The outcome of a trial, or of a run that has put its replies directly into `replies`. */
 const NO_REPLIES: ReplyBytes[] = [];
 /** Commands that can create a long string from short arguments, by padding it. */
 const PADS: ReadonlySet<string> = new Set(['setbit', 'setrange', 'bitfield']);
-const OUT_OF_TIME = new NotAtHand();
 
 /**
  * Runs the commands of an EXEC, or a single script or SORT, atomically on all their records at once. In a
  * cluster the run is linearizable if a key is watched or one of its commands is linearizable. A `Refusal` of
  * one command aborts the run, and nothing is applied.
  */
-export class ExecRun extends AtomicRun implements Routable {
+export class ExecRun extends AtomicRun implements Routable, PacedRun {
   doubtful = false;
   /**
    * Called once the commands have run. `aborted` is true if they were skipped because a watched key had
@@ -76,8 +62,8 @@ export class ExecRun extends AtomicRun implements Routable {
   private remoteReports: readonly ScriptReport[] | undefined;
   /** The number of keyless commands that have not replied yet, plus one for all commands with keys. */
   private unfinished = 1;
-  /** The total size of the values that scripts have loaded. */
-  private reached: LoadedValues | undefined;
+  /** The attempt that the operation's suspension belongs to. */
+  private long: LongAttempt | undefined;
 
   constructor(
     executor: ExecHost,
@@ -99,8 +85,11 @@ export class ExecRun extends AtomicRun implements Routable {
       hasPeers(executor.server);
     const { declared } = this;
     this.isKeyless = declared.length === 0;
-    for (const ref of declared.concat(needs.keys))
-      if (!this.has(ref)) this.keys.add(this.physical[ref.db], slotOf(ref.key), ref.key);
+    for (const ref of declared) this.addKey(this.physical[ref.db], ref.key);
+  }
+
+  private addKey(db: number, key: string): void {
+    if (this.keys.indexOf(db, key) === -1) this.keys.add(db, slotOf(key), key);
   }
 
   get isFollower(): boolean {
@@ -109,14 +98,6 @@ export class ExecRun extends AtomicRun implements Routable {
 
   get isTrial(): boolean {
     return this.trial !== null || this.input.settings.stage === 'trial';
-  }
-
-  /**
-   * Whether the register's leader may run the request on placeholder records, to discover which keys will be
-   * needed. FCALL may not be run that way, because a library could keep placeholder data in its variables.
-   */
-  get mayRunDry(): boolean {
-    return !this.input.queued.some(({ row }) => row.spec.name.startsWith('fcall'));
   }
 
   get repeatable(): Routable['repeatable'] {
@@ -172,7 +153,15 @@ export class ExecRun extends AtomicRun implements Routable {
    */
   start(): void {
     if (this.keys.count > 0 || this.step !== undefined) return this.executor.coordinator.begin(this);
-    this.run(new Operation(this, this.executor.coordinator));
+    this.runWithoutKeys(new Operation(this, this.executor.coordinator));
+  }
+
+  private runWithoutKeys(operation: Operation): void {
+    operation.obtain = null;
+    this.run(operation);
+    if (this.long !== undefined && this.long.end === undefined)
+      return this.long.complete(() => this.runWithoutKeys(operation));
+    operation.endSuspension();
     this.finish(null);
   }
 
@@ -190,44 +179,65 @@ export class ExecRun extends AtomicRun implements Routable {
 
   run(operation: Operation): void {
     this.operation = operation;
-    this.reached = undefined;
-    this.dropEffects();
-    const outcome = this.hasWatchedChange ? null : this.runAttributed();
+    if (operation.suspension === null) this.long = undefined;
+    const outcome = this.runAttributed();
     this.outcome = outcome;
     if (outcome instanceof NotAtHand) return this.waitInPlace(operation, outcome);
     this.executor.server.crossSlot.step(this);
     this.hasRun(outcome === null);
   }
 
-  private dropEffects(): void {
-    this.notices = null;
-    this.publishes.length = 0;
-    this.traces.length = 0;
-  }
-
   /**
-   * Runs the commands, and marks the writes of scripts as such, because CLIENT TRACKING treats them
-   * differently from a client's own writes.
+   * Runs the commands, or commits the long attempt that has run them. Marks the writes of scripts as such,
+   * because CLIENT TRACKING treats them differently from a client's own writes.
    */
   private runAttributed(): ExecOutcome | NotAtHand {
-    const { client, queued } = this.input;
-    const isScripted =
-      client.tracking !== null && queued.some(({ row, isOfScript }) => row.isScript || isOfScript);
-    return isScripted ? this.executor.server.tracking.scripted(() => this.runWhole()) : this.runWhole();
+    const { long, input } = this;
+    const run = (): ExecOutcome | NotAtHand =>
+      long === undefined ? this.runAnew() : this.conclude(long.attempt, long.end!);
+    const isScripted = input.client.tracking !== null && input.queued.some(({ row }) => row.isScript);
+    return isScripted ? this.executor.server.tracking.scripted(run) : run();
   }
 
   /**
-   * Keeps the run's place in the register's queue while its missing data is fetched, so that no later command
-   * of its connection overtakes it.
+   * Keeps the run's place while it is suspended, and in the register's queue also while its missing data is
+   * fetched. So no later command of its connection overtakes it.
    */
   private waitInPlace(operation: Operation, lacks: NotAtHand): void {
-    if (!operation.mayWait || lacks === OUT_OF_TIME) return;
-    // A read that uses the register only to see its keys at one moment (see `joint.ts`) does not wait here if
-    // it needs a key of another slot. It falls back to a plain read.
-    if (this.isJoint && this.needs.keys.some(({ key }) => slotOf(key) !== this.keys.slot)) return;
-    for (const ref of this.needs.keys)
-      if (!this.has(ref)) operation.addKey(this.physical[ref.db], slotOf(ref.key), ref.key);
-    operation.obtain = lacks.obtain;
+    if (operation.suspension !== null) operation.obtain = lacks.obtain;
+    else if (operation.mayWait && !this.leavesSlot) {
+      this.addWanted();
+      operation.obtain = lacks.obtain;
+    }
+  }
+
+  /**
+   * Whether a read that uses the register only to see its keys at one moment (see `joint.ts`) needs a key of
+   * another slot. It then falls back to a plain read.
+   */
+  private get leavesSlot(): boolean {
+    return this.isJoint && this.wanted.some(({ key }) => slotOf(key) !== this.keys.slot);
+  }
+
+  get mayStay(): boolean {
+    const { keys, wanted, executor } = this;
+    if (!this.operation!.isBegun) return wanted.length === 0;
+    if (this.operation!.mayWait) return !this.leavesSlot;
+    // Only a register can hold the keys of a cluster against all writers.
+    if (executor.node.topology.unsharded) return !this.mayBecomeStep;
+    return wanted.length === 0 || !keys.inOneSlot || !isJoint(executor.node, this, keys.slot, keys.count + 1);
+  }
+
+  /** Whether a plain run of this node's client can be sent to the leader of an unsharded cluster instead. */
+  private get mayBecomeStep(): boolean {
+    const { topology } = this.executor.node;
+    if (!topology.hasSteps || this.incoming !== undefined) return false;
+    return topology.liveReplicas(ONLY_GROUP) >= topology.majorityOf(ONLY_GROUP);
+  }
+
+  restartAsLong(): NotAtHand {
+    this.needs.isLong = true;
+    return new NotAtHand(this.mayStay ? (done) => this.executor.coordinator.holds.whenFree(done) : undefined);
   }
 
   finish(failure: Failure | null): void {
@@ -235,7 +245,6 @@ export class ExecRun extends AtomicRun implements Routable {
     if (failure !== null && retryAsPlainRead(this.executor.coordinator, this, failure)) return;
     if (failure !== null) return this.done(this.doubtful ? failure.doubted() : failure);
     const { outcome } = this;
-    if (outcome === OUT_OF_TIME) return this.done(TURN_USED_UP);
     if (outcome instanceof NotAtHand) return outcome.obtain(() => this.follow());
     if (outcome === null || outcome instanceof Failure || this.isTrial) return this.done(outcome);
     this.countCalls();
@@ -256,18 +265,19 @@ export class ExecRun extends AtomicRun implements Routable {
    * Runs all commands. Their writes are held back as drafts if the request is linearizable or has a script or
    * SORT. If a command may be refused, drafts or an earlier trial run ensure that a refusal leaves no writes.
    */
-  private runWhole(): ExecOutcome | NotAtHand {
+  private runAnew(): ExecOutcome | NotAtHand {
     const { queued } = this.input;
     const { server } = this.executor;
+    this.beginAttempt();
+    if (this.needs.killed !== null) return Failure.parse(this.needs.killed);
+    if (this.hasWatchedChange) return null;
     this.workingSet.clear();
-    if (this.serial) this.workingSet.ofKeys = stepBytes(this.keys.count, 0);
+    if (this.serial && !this.needs.isLong) this.workingSet.ofKeys = stepBytes(this.keys.count, 0);
     if (this.isTrial) return this.runTrial(this.trial ?? new Trial());
     const mayBeRefused =
       queued.some(({ row }) => row.mayBeRefused) || (this.hold === undefined && this.hasLargeValue);
-    // A draft may run several times, so it leaves out the keyless commands, whose effects must not be
-    // repeated.
     if (this.mayReach || this.serial || (mayBeRefused && queued.every(({ row }) => row.hasKeys)))
-      return this.runAsDraft(() => this.withKeys.map((command) => this.replyTo(command)));
+      return this.attempt();
     // A piece of a long EXEC needs no trial here, because `LongExec` has run one.
     const outcome = mayBeRefused && this.hold === undefined ? this.runTrial(new Trial()) : NO_REPLIES;
     this.workingSet = new WorkingSet(server, false);
@@ -284,122 +294,72 @@ export class ExecRun extends AtomicRun implements Routable {
     return this.operation!.places.some(({ record }) => largeSiblings(record) !== undefined);
   }
 
-  /** Runs a command that has keys, counts its reply against the memory limit, and returns the reply. */
-  private replyTo(command: QueuedCommand): ReplyBytes {
-    const reply = command.row.isScript ? this.runScript(command) : this.runCommand(command);
-    if (typeof reply === 'string') this.workingSet.replied(reply.length);
-    else for (const { length } of reply) this.workingSet.replied(length);
-    // The command comes from `ringkv import --follow`, and the source Redis ran it without an error. Refuse
-    // the whole batch, so that the importer's position does not advance past it.
-    if (this.input.settings.isFollower && isError(reply))
-      throw new Refusal(`${String(reply).slice(1, -2)} (in ${command.row.spec.name.toUpperCase()})`);
-    return reply;
-  }
-
   private runTrial(trial: Trial): ExecOutcome | NotAtHand {
-    const { physical } = this;
-    const operation = this.operation!;
-    const { stats } = this.executor.server;
-    const { hits, misses } = stats;
     trial.workingSet ??= this.workingSet;
     this.workingSet = trial.workingSet;
-    const outcome = this.runAsDraft(() => {
-      trial.show(operation);
-      for (const command of this.input.queued) {
-        const { name } = command.row.spec;
-        if (command.row.hasKeys) this.replyTo(command);
-        else if (name === 'flushall') trial.flush(operation, physical);
-        else if (name === 'flushdb') trial.flush(operation, [physical[command.db]]);
-      }
-      this.workingSet.scriptValues?.measure(operation);
-      trial.take(operation);
-      return NO_REPLIES;
-    });
-    Object.assign(stats, { hits, misses });
-    this.notices = null;
-    return outcome;
+    return this.attempt(trial);
   }
 
   /**
-   * Runs `work` with its writes held as drafts. The register then gets each key once, and a run that is
-   * refused or lacks data leaves no writes.
+   * Runs the commands with keys on an overlay. The register then gets each key once, and a run that is refused
+   * or lacks data leaves no writes.
    */
-  private runAsDraft(work: () => ReplyBytes[]): ExecOutcome | NotAtHand {
-    const { needs, executor } = this;
-    const startMs = executor.server.preciseNow();
-    const replies = needs.isLong ? OUT_OF_TIME : this.draftOrRefuse(work);
-    if (!(replies instanceof NotAtHand)) return replies;
-    if (replies !== OUT_OF_TIME && ++needs.misses >= GUESS_AFTER) this.guessKeys();
-    needs.spentMs += executor.server.preciseNow() - startMs;
-    const { turnMs } = executor.server.scripts.long;
-    needs.isLong =
-      replies === OUT_OF_TIME || (this.mayTakeLong && turnMs > 0 && needs.spentMs > TURNS * turnMs);
-    return needs.isLong ? OUT_OF_TIME : replies;
-  }
-
-  private draftOrRefuse(work: () => ReplyBytes[]): ExecOutcome | NotAtHand {
-    try {
-      return this.input.client.tracking === null ? this.operation!.runAsDraft(work) : this.draftTracked(work);
-    } catch (thrown) {
-      if (!(thrown instanceof CommandError)) throw thrown;
-      return Failure.parse(thrown.message);
-    } finally {
-      this.draftReads = undefined;
-    }
-  }
-
-  private draftTracked(work: () => ReplyBytes[]): ReplyBytes[] | NotAtHand {
-    const { client } = this.input;
+  private attempt(trial?: Trial): ExecOutcome | NotAtHand {
+    const { needs, input } = this;
+    const operation = this.operation!;
     const { tracking } = this.executor.server;
-    const reads = new DraftReads(this.operation!, (key, slot) => tracking.remember(client, key, slot));
-    this.draftReads = reads;
-    const draft = (): ReplyBytes[] => {
-      const replies = work();
-      // Do not track the reads of a trial, because the client never sees their results.
-      if (replies !== NO_REPLIES) reads.beforeWrites();
-      return replies;
-    };
-    const outcome = tracking.writing(client, () => this.operation!.runAsDraft(draft));
-    reads.afterWrites();
-    return outcome;
+    const remember = (key: string, slot: number): void => tracking.remember(input.client, key, slot);
+    this.draftReads = input.client.tracking === null ? undefined : new DraftReads(operation, remember);
+    const attempt = new Attempt(this, operation, trial);
+    // A script that has been long before waits for its turn without running.
+    if (needs.isLong && operation.isBegun && !(this.mayStay && operation.suspend()))
+      return this.restartAsLong();
+    const end = operation.suspension === null ? attempt.goOn() : PAUSED;
+    if (end !== PAUSED) return this.conclude(attempt, end);
+    this.long = new LongAttempt(
+      this,
+      attempt,
+      operation.suspension!,
+      this.hold === undefined || this.isTrial,
+    );
+    return new NotAtHand(this.long.complete);
   }
 
-  /**
-   * Whether a slow script may restart in a worker thread, as a long script. A piece of a long EXEC may not,
-   * because that EXEC has begun to write and holds locks. Nor may a batch of `ringkv import --follow`,
-   * because other threads do not know the internal key that records the importer's position.
-   */
-  private get mayTakeLong(): boolean {
-    const { queued, settings } = this.input;
-    return this.hold === undefined && !settings.isFollower && queued.some(({ row }) => row.isScript);
-  }
-
-  /**
-   * Predicts the keys that a single EVAL will need. Functions are excluded, because a library could keep
-   * made-up data in its variables.
-   */
-  private guessKeys(): void {
-    const { queued } = this.input;
-    if (queued.length === 1 && this.keys.count > 0 && queued[0].row.spec.name.startsWith('eval'))
-      new KeyGuess(this).guess(this.operation!);
-  }
-
-  private runScript(command: QueuedCommand): ReplyBytes {
-    const frame = this.takeFrame(command);
-    try {
-      runScript(this, frame);
-    } catch (thrown) {
-      if (thrown instanceof NotAtHand) throw thrown;
-      if (thrown instanceof ScriptTimeout && this.mayTakeLong) throw OUT_OF_TIME;
-      throw new CommandError(endOfScript(thrown));
+  /** Commits the overlay of an attempt that has its replies, or leaves it in the trial. */
+  private conclude({ overlay, pace, trial }: Attempt, end: AttemptEnd): ExecOutcome | NotAtHand {
+    const { needs, draftReads } = this;
+    const operation = this.operation!;
+    const { scripts, tracking } = this.executor.server;
+    this.draftReads = undefined;
+    if (end instanceof NotAtHand) {
+      needs.misses++;
+      if (pace !== undefined) needs.spentMs += scripts.long.elapsed() - pace.begunMs;
+      this.long = undefined;
+      operation.endSuspension();
     }
-    return this.endFrame(frame);
+    if (!Array.isArray(end)) return end;
+    if (trial !== undefined) {
+      overlay.commit();
+      this.notices = null;
+      return NO_REPLIES;
+    }
+    if (draftReads === undefined) operation.commit(overlay);
+    else {
+      operation.runOn(overlay, () => draftReads.beforeWrites());
+      tracking.writing(this.input.client, () => operation.commit(overlay));
+      draftReads.afterWrites();
+    }
+    return end;
   }
 
   /** Starts a new attempt, with the keys and answers that this attempt lacked. */
   private follow(): void {
     const next = new ExecRun(this.executor, this.input, this.now, this.done, this.physical, this.needs);
-    next.serial = this.serial && (this.isWrite || !this.isJoint);
+    const { keys, needs } = this;
+    for (let i = 0; i < (needs.isLong ? Math.min(KEYS_TO_ROUTE, keys.count) : keys.count); i++)
+      next.addKey(keys.at(i).db, keys.at(i).key);
+    for (const { db, key } of this.wanted) next.addKey(this.physical[db], key);
+    next.serial = this.serial ? this.isWrite || !this.isJoint : needs.isLong && this.mayBecomeStep;
     next.hasRun = this.hasRun;
     next.begin = this.begin;
     next.trial = this.trial;
@@ -429,30 +389,5 @@ export class ExecRun extends AtomicRun implements Routable {
 
   private finishOne(): void {
     if (--this.unfinished === 0) this.done(this.replies, this.remoteReports ?? this.reports);
-  }
-
-  /** Throws a `Refusal` if the values that a script has loaded no longer fit into memory. */
-  private expectValues({ places }: Operation): void {
-    if (this.isFollower) return;
-    this.reached ??= new LoadedValues();
-    const refusal = valuesRefusal(this.executor.server, this.reached.sumOf(places));
-    if (refusal !== null) throw refusal;
-  }
-
-  protected reach(refs: readonly KeyRef[]): void {
-    if (!this.mayReach) throw new Error('a transaction touches a key it has not fetched');
-    const operation = this.operation!;
-    this.expectValues(operation);
-    // Fetch only the first keys of a very long list at first. The size of their values predicts whether the
-    // rest will fit.
-    const isSample = refs.length > SMALL_STEP_KEYS && this.keys.count < SMALL_STEP_KEYS;
-    if (this.serial || refs.length > SMALL_STEP_KEYS) this.expectKeys(refs.length);
-    const next = isSample ? refs.slice(0, SMALL_STEP_KEYS) : refs;
-    for (const ref of next) this.needs.keys.push(ref);
-    for (const { db, key } of next) {
-      const place = operation.reach(this.physical[db], slotOf(key), key);
-      this.trial?.show(operation, place);
-    }
-    if (isSample) this.reach(refs.slice(SMALL_STEP_KEYS));
   }
 }

@@ -15,7 +15,6 @@ import type { CommandCall } from '../command-call.js';
 import type { Executor } from '../executor.js';
 import { RequestMemory, takesAnySize } from '../request-memory.js';
 import { becomesStep, inOneGroup, routeAnySize } from '../router.js';
-import { finishOrRunLong } from '../scripts/long-script.js';
 import { callerOf, keysOf, withScriptReports } from '../scripts/script-caller.js';
 import { CrossSlotExec, type CrossSlotHost, Parts, trySlots } from './cross-slot-exec.js';
 import { ExecRun } from './exec-run.js';
@@ -34,11 +33,6 @@ const RUN_INSIDE_MULTI = new Set(['exec', 'discard', 'multi', 'watch', 'quit', '
  * served in between. An unsharded cluster never does that.
  */
 const LONG_EXEC = 1024;
-/**
- * On a single node, a long script's writes are applied in pieces if they have more arguments than this.
- * Arguments are counted because its commands are merged.
- */
-const LONG_EFFECTS = 20_000;
 /**
  * The number of commands that are sorted by slot before yielding. `REPLIES_AT_ONCE` is the same for joining
  * replies.
@@ -253,7 +247,9 @@ export class Transaction implements ClientTransaction {
     for (const { row, argv } of queued)
       if (row.spec.name === 'script|load') call.server.scripts.take(argv[2], this.client.user.rights);
     const late = call.later();
+    this.client.scriptsUnderWay++;
     this.place(call, queued, watches, (outcome) => {
+      this.client.scriptsUnderWay--;
       this.letGo(kept.splice(0));
       const { stats } = this.executor.server;
       if (outcome instanceof Failure) {
@@ -326,7 +322,7 @@ export class Transaction implements ClientTransaction {
    * Runs the commands as a transaction, here or on their coordinator. A very long transaction is processed in
    * pieces where possible, so that other clients are served in between.
    */
-  place(
+  private place(
     call: CommandCall,
     queued: readonly QueuedCommand[],
     watches: readonly WatchedKey[],
@@ -337,13 +333,7 @@ export class Transaction implements ClientTransaction {
     // Never split a batch of `ringkv import --follow`: its commands must reach the disk together with the key
     // that records the importer's position.
     if (!node.ready || call.isFollower) return atOnce();
-    const isOfLongScript =
-      queued[0]?.isOfScript && queued.reduce((sum, { argv }) => sum + argv.length, 0) > LONG_EFFECTS;
-    if (
-      queued.length <= LONG_EXEC &&
-      !(node.topology.alone && (isOfLongScript || flushesBesideDrafts(queued)))
-    )
-      return atOnce();
+    if (queued.length <= LONG_EXEC && !(node.topology.alone && flushesBesideDrafts(queued))) return atOnce();
     if (node.topology.alone) {
       const objection = this.executor.objection(call);
       if (objection !== null) return done(Failure.parse(objection));
@@ -376,8 +366,7 @@ export class Transaction implements ClientTransaction {
       if (hotReads.on) hotReads.written(run.keys);
       if (run.repeatable === 'no')
         syncedCopies.wrote(this.client, run.serial ? SERIAL : run.writeLevel, call.startedAt);
-      if (run.isTrial) done(outcome);
-      else finishOrRunLong(run, outcome, reports, done);
+      done(outcome, reports);
     };
     const run = new ExecRun(executor, input, call.now, end);
     if (run.keys.count === 0) return this.startWithoutKeys(call, run);
@@ -399,9 +388,9 @@ export class Transaction implements ClientTransaction {
     // moment. Such a transaction is not atomic anyway, and would need a consensus round in each slot.
     if (run.mayBeJoint && part === undefined) run.makeJoint();
     run.begin = (next) => {
-      if (!next.mayBeJoint) return next.start();
-      next.makeJoint();
-      next.route();
+      if (next.mayBeJoint) next.makeJoint();
+      if (next.isJoint || (next.serial && !run.serial)) next.route();
+      else next.start();
     };
     run.route();
   }

@@ -1,0 +1,47 @@
+import type { RecordEntry } from '../../storage/records/index.js';
+
+/**
+ * Writes that only one run sees, by key: those of a script, a transaction, a trial or a batch of steps. An
+ * overlay can lie on another, whose writes it sees too. Dropping an overlay discards its writes.
+ */
+export class Overlay<Write> {
+  /** Most runs of a read write nothing, so the map is made on demand. */
+  private writes: Map<RecordEntry, Write> | undefined;
+
+  constructor(private readonly below?: Overlay<Write>) {}
+
+  /** The number of keys written in this overlay, not counting the ones below. */
+  get size(): number {
+    return this.writes?.size ?? 0;
+  }
+
+  /** Returns the key's latest write, here or below, or undefined if it has none. */
+  read(entry: RecordEntry): Write | undefined {
+    const own = this.writes?.get(entry);
+    return own === undefined ? this.below?.read(entry) : own;
+  }
+
+  has(entry: RecordEntry): boolean {
+    return this.read(entry) !== undefined;
+  }
+
+  write(entry: RecordEntry, write: Write): void {
+    this.writes ??= new Map();
+    this.writes.set(entry, write);
+  }
+
+  /** Moves the writes into the overlay below. */
+  commit(): void {
+    this.forEach((write, entry) => void this.below!.write(entry, write));
+    this.writes = undefined;
+  }
+
+  /** Visits this overlay's own writes, in the order in which their keys were first written. */
+  forEach(visit: (write: Write, entry: RecordEntry) => void): void {
+    this.writes?.forEach(visit);
+  }
+
+  values(): Write[] {
+    return this.writes === undefined ? [] : [...this.writes.values()];
+  }
+}

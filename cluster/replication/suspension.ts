@@ -1,0 +1,74 @@
+import { largeSiblings, type RecordStore } from '../../storage/records/index.js';
+import type { Hold } from './holds.js';
+import type { Operation } from './operation.js';
+
+/** Supplies the records of further keys to a suspended run. The owner of the operation implements it. */
+export interface KeySource {
+  /** Adds a key to the operation if its record can be had at once. Otherwise returns false. */
+  reach(operation: Operation, db: number, slot: number, key: string): boolean;
+  /** Fetches the records of the operation's keys from index `from` on. If that fails, it is no longer intact. */
+  fetch(from: number, done: () => void): void;
+  /** Whether the records given so far are still a valid basis for writes. */
+  readonly isIntact: boolean;
+}
+
+/**
+ * The state of a run that goes on over several turns, as a long script does. The run holds each key from its
+ * first touch: other writers of the key wait, and readers see the old value. The run's writes stay in its
+ * overlay, and the operation commits them in one more call of `Request.run`.
+ *
+ * Promise: at that commit, no held key has been changed by this node since it was first touched. If that
+ * cannot be kept, as after a flush or a lost lease, the suspension ends and the request runs anew.
+ */
+export class Suspension {
+  /** Set by the operation's owner when the first turn of the run has returned. Null for a run without keys. */
+  source: KeySource | null = null;
+  /** Called when the suspension ends: with the operation, or because the request has to run anew. */
+  readonly onEnd: (() => void)[] = [];
+  /** The number of the operation's keys that are held. */
+  private heldKeys = 0;
+  private afterFetch: (() => void) | null = null;
+  /** The flush mark of each database of those keys, when its first key was held. */
+  private readonly flushMarks = new Map<number, number>();
+
+  constructor(
+    private readonly operation: Operation,
+    readonly hold: Hold,
+    private readonly store: RecordStore,
+  ) {
+    this.holdNewKeys();
+  }
+
+  get isIntact(): boolean {
+    for (const [db, mark] of this.flushMarks) if (this.store.flushedUpTo(db) !== mark) return false;
+    return this.source?.isIntact !== false;
+  }
+
+  /** Fetches and holds the keys that were added to the operation without their records. */
+  fetch(done: () => void): void {
+    this.afterFetch = done;
+    this.source!.fetch(this.heldKeys, () => {
+      const { afterFetch } = this;
+      this.afterFetch = null;
+      if (this.operation.suspension !== this) return;
+      this.holdNewKeys();
+      afterFetch!();
+    });
+  }
+
+  /** Calls `run` once no fetch is under way, instead of the callback of that fetch. */
+  whenFetched(run: () => void): void {
+    if (this.afterFetch === null) run();
+    else this.afterFetch = run;
+  }
+
+  holdNewKeys(): void {
+    const { operation, store, flushMarks } = this;
+    for (; this.heldKeys < operation.count; this.heldKeys++) {
+      const { db, cached, record } = operation.places[this.heldKeys];
+      this.hold.keep(cached);
+      if (largeSiblings(record) !== undefined) this.onEnd.push(store.bodies.hold(record));
+      if (cached !== undefined && !flushMarks.has(db)) flushMarks.set(db, store.flushedUpTo(db));
+    }
+  }
+}

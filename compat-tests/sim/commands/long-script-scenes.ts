@@ -1,0 +1,225 @@
+import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
+import type { SimNode } from '../world/sim-node.js';
+import { ClientLink, type Command, errorIn, type Reply } from './client-link.js';
+import { LONG_SCRIPT } from './long-scripts.js';
+
+/** A directed scenario. It returns the violations that it found. */
+type Scene = (seed: number) => readonly string[];
+export type Mode = 'unsharded' | 'sharded';
+export type Outage = 'dies' | 'hands over' | 'is cut off' | 'has a rival';
+
+/** The commands of a long script. It runs for about two seconds. */
+const CALLS = 100;
+/** A time in ms after which a long script has touched its first keys, and is far from its end. */
+const BEGUN_MS = 400;
+/** A time in ms that is enough for a few runs of a long script. */
+const PATIENCE_MS = 20_000;
+/** The longest time in ms that a client may wait for a key that no script holds: a few rounds. */
+const PROMPT_MS = 30;
+
+const times = <T>(count: number, item: T): T[] => Array<T>(count).fill(item);
+/** A long script that declares `{t}declared`, and computes all other keys. */
+const longScript = (lines: readonly string[]): Command => ['EVAL', LONG_SCRIPT, '1', '{t}declared', ...lines];
+const COUNTING = longScript(times(CALLS, 'INCR {t}n'));
+
+/** Three nodes in the order in which they lead the slot of `{t}`. */
+class Stage extends ThreeNodes {
+  readonly leader: SimNode;
+  readonly next: SimNode;
+  readonly last: SimNode;
+
+  constructor(seed: number, mode: Mode = 'unsharded', cacheBytes = 64 << 20) {
+    super(seed, { sharding: mode === 'sharded' ? 'yes' : 'auto', cacheBytes });
+    [this.leader, this.next, this.last] =
+      mode === 'sharded' ? this.world.replicasOf('{t}') : [this.first, this.second, this.third];
+  }
+
+  /** Sends a pipeline. The returned function waits for its replies, but not for ever. */
+  begin(node: SimNode, ...commands: Command[]): () => readonly Reply[] {
+    let replies: readonly Reply[] | undefined;
+    new ClientLink(node).send(commands, (all) => {
+      replies = all;
+    });
+    return () => {
+      for (let ms = 0; replies === undefined && ms < PATIENCE_MS; ms++) this.world.runFor(1);
+      return replies ?? [new Error('no answer')];
+    };
+  }
+
+  /** Starts a client that repeats a command. The returned function stops it, and tells how it has fared. */
+  repeat(node: SimNode, line: string): () => { replies: number; errors: string; longestMs: number } {
+    const { queue } = this.world;
+    const link = new ClientLink(node);
+    const fared = { replies: 0, errors: '', longestMs: 0 };
+    let state: 'on' | 'ending' | 'over' = 'on';
+    const ask = (): void => {
+      const askedAt = queue.now;
+      link.send([line.split(' ')], ([reply]) => {
+        fared.errors ||= errorIn(reply) ?? '';
+        fared.replies++;
+        fared.longestMs = Math.max(fared.longestMs, queue.now - askedAt);
+        if (state === 'on') queue.after(20, ask);
+        else state = 'over';
+      });
+    };
+    ask();
+    return () => {
+      state = 'ending';
+      this.world.runUntil(() => state !== 'ending');
+      return fared;
+    };
+  }
+
+  /** Checks that nothing came between the increments of `COUNTING`. */
+  expectCounted(reply: Reply): void {
+    const counts = Array.isArray(reply) ? reply : [];
+    const isWhole = counts.length === CALLS && counts.every((count, i) => count === counts[0] + i);
+    this.expect('the increments of the script', isWhole ? 'in a row' : String(reply), 'in a row');
+  }
+
+  sum(of: (instance: NonNullable<SimNode['instance']>) => number): number {
+    return this.world.nodes.reduce((sum, { instance }) => sum + (instance ? of(instance) : 0), 0);
+  }
+}
+
+/** A long script runs once beside a writer of its key. Readers, and writers of other keys, do not wait. */
+export function besideWriters(mode: Mode): Scene {
+  return (seed) => {
+    const stage = new Stage(seed, mode);
+    const { world, leader, next, last } = stage;
+    const writer = stage.repeat(next, 'INCR {t}n');
+    const others = [stage.repeat(leader, 'INCR {t}other'), stage.repeat(next, 'MGET {t}n {t}other')];
+    world.runFor(BEGUN_MS);
+    const [counted, after] = stage.begin(last, COUNTING, ['GETSET', '{t}declared', 'x'])();
+    stage.expectCounted(counted);
+    stage.expect('the command behind the script', String(after), 'null');
+    const { replies, errors } = writer();
+    stage.expect("the errors of the key's writer", errors, '');
+    stage.expect('the count', stage.ask(last, 'GET {t}n'), String(CALLS + replies));
+    stage.expect(
+      'the commands that scripts ran',
+      String(stage.sum(({ server }) => server!.scriptCalls)),
+      `${CALLS}`,
+    );
+    for (const { errors, longestMs } of others.map((stop) => stop()))
+      stage.expect('another client', errors || (longestMs > PROMPT_MS ? `waited ${longestMs} ms` : ''), '');
+    return stage.violations;
+  };
+}
+
+/** The leader fails in the middle of a long script, which takes effect once and as a whole. */
+export function leaderFails(outage: Outage, mode: Mode = 'unsharded'): Scene {
+  return (seed) => {
+    const stage = new Stage(seed, mode);
+    const { world, leader, next, last } = stage;
+    const script = stage.begin(outage === 'has a rival' ? leader : last, COUNTING);
+    world.runFor(BEGUN_MS);
+    if (outage === 'dies') leader.crash(true);
+    else if (outage === 'hands over') stage.putFirst(next);
+    else if (outage === 'is cut off') stage.isolate(leader);
+    else world.network.reset(leader.address, next.address);
+    if (outage === 'has a rival') world.network.cutBoth(leader.address, next.address);
+    const write = stage.begin(next, ['EVAL', "return redis.call('INCRBY', KEYS[1], 1000)", '1', '{t}n']);
+    stage.expectCounted(script()[0]);
+    stage.expect('the other write', errorIn(write()) ?? '', '');
+    world.healFaults();
+    world.runFor(NOTICED_MS);
+    for (const node of world.nodes) stage.expect('the count', stage.ask(node, 'GET {t}n'), `${CALLS + 1000}`);
+    return stage.violations;
+  };
+}
+
+/** A flush does not wait for a long script, and leaves all of its writes or none. */
+export const flushInTheMiddle: Scene = (seed) => {
+  const stage = new Stage(seed);
+  const { world, next, last } = stage;
+  stage.ask(last, 'SET {t}n 1000');
+  const script = stage.begin(last, longScript(['SET {t}early 1', ...times(CALLS, 'INCR {t}n')]));
+  world.runFor(BEGUN_MS);
+  const askedAt = world.queue.now;
+  stage.expect('the flush', stage.ask(next, 'FLUSHALL'), 'OK');
+  stage.expect('the flush waited', String(world.queue.now - askedAt > BEGUN_MS), 'false');
+  script();
+  stage.expect('the keys of the script', stage.ask(last, 'MGET {t}early {t}n'), `[1 ${CALLS}]`);
+  return stage.violations;
+};
+
+/** A plain write that another node has coordinated during a long script becomes a sibling. */
+export const plainWriteElsewhere: Scene = (seed) => {
+  const stage = new Stage(seed);
+  const { world, leader, next } = stage;
+  const script = stage.begin(leader, longScript(times(4 * CALLS, 'SADD {t}set ours')));
+  world.runFor(BEGUN_MS);
+  world.network.reset(leader.address, next.address);
+  world.network.cutBoth(leader.address, next.address);
+  world.runFor(NOTICED_MS);
+  stage.expect('the plain write', stage.ask(next, 'KV.AT ONE SADD {t}set theirs'), '1');
+  world.healFaults();
+  stage.expect('the script', errorIn(script()) ?? '', '');
+  world.runFor(NOTICED_MS);
+  for (const node of world.nodes) stage.expect('the set', stage.ask(node, 'KV.AT ONE SCARD {t}set'), '2');
+  return stage.violations;
+};
+
+/**
+ * BUSY comes only after as much work as Redis does within the threshold, and on the client's node. A killed
+ * script leaves nothing.
+ */
+export const busyAndKilled: Scene = (seed) => {
+  const stage = new Stage(seed);
+  const { world, next, last } = stage;
+  // The commands of `COUNTING` seem to take a minute.
+  for (const node of world.nodes) stage.ask(node, 'CONFIG SET busy-reply-threshold 10000');
+  const bystander = stage.repeat(last, 'PING');
+  stage.expectCounted(stage.begin(last, COUNTING)()[0]);
+  stage.expect('another client of its node', bystander().errors, '');
+  const endless = stage.begin(last, longScript(times(100 * CALLS, 'INCR {t}n')));
+  world.runFor(BEGUN_MS);
+  stage.expect('a writer of its key', stage.ask(next, 'INCR {t}n').slice(0, 4), 'BUSY');
+  world.runFor(BEGUN_MS);
+  stage.expect('a client of its node', stage.ask(last, 'GET other').slice(0, 4), 'BUSY');
+  stage.expect('a client of another node', stage.ask(next, 'GET {t}n', 'SCRIPT KILL'), `${CALLS} OK`);
+  stage.expect('the script', String(errorIn(endless())).slice(0, 17), 'ERR Script killed');
+  stage.expect('the count', stage.ask(last, 'INCR {t}n'), `${CALLS + 1}`);
+  return stage.violations;
+};
+
+const ADD = `local id = redis.call('incr', KEYS[1])
+  return {redis.call('append', '{t}job' .. id, ARGV[1])}`;
+
+/** Pipelined scripts share their rounds, although each computes a key that is only on the disk. */
+export function computedKeys(mode: Mode): Scene {
+  return (seed) => {
+    const stage = new Stage(seed, mode, 0);
+    const jobs = Array.from({ length: 500 }, (_, i) => [`{t}job${i + 1}`, 'x']);
+    stage.begin(stage.last, ['MSET', ...jobs.flat()])();
+    stage.world.runFor(NOTICED_MS);
+    const rounds = (): number => stage.sum(({ assembly }) => assembly.registers.counters.proposals) / 2;
+    const before = rounds();
+    const replies = stage.begin(stage.last, ...times(jobs.length, ['EVAL', ADD, '1', '{t}id', 'y']))();
+    stage.expect('the replies', [...new Set(replies.map(String))].join(), '2');
+    stage.expect('the rounds', rounds() - before > 20 ? `${rounds() - before}` : 'few', 'few');
+    return stage.violations;
+  };
+}
+
+/** Beside a pipeline that fills many rounds, another client's write waits for a round or two. */
+export const connectionsTakeTurns: Scene = (seed) => {
+  const stage = new Stage(seed);
+  const { world, leader, last } = stage;
+  for (const { disk } of world.nodes) disk.delay = () => 5;
+  const rounds = (): number => leader.instance!.assembly.registers.counters.proposals / 2;
+  const pipeline = stage.begin(last, ...times(600, ['EVAL', ADD, '1', '{t}id', 'y'.repeat(20_000)]));
+  const begun = rounds();
+  world.runUntil(() => rounds() > begun);
+  const before = rounds();
+  stage.ask(last, 'SET unrelated 1');
+  stage.expect(
+    'the rounds that a write waited',
+    rounds() - before > 3 ? `${rounds() - before}` : 'few',
+    'few',
+  );
+  stage.expect('the pipeline', errorIn(pipeline()) ?? stage.ask(last, 'GET {t}id'), '600');
+  stage.expect('the pipeline was long', String(rounds() - before > 8), 'true');
+  return stage.violations;
+};

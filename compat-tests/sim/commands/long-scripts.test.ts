@@ -1,0 +1,39 @@
+import { describe, expect, it } from 'vitest';
+import {
+  besideWriters,
+  busyAndKilled,
+  computedKeys,
+  connectionsTakeTurns,
+  flushInTheMiddle,
+  leaderFails,
+  plainWriteElsewhere,
+} from './long-script-scenes.js';
+
+const SEEDS = [1, 2];
+
+describe.each(['unsharded', 'sharded'] as const)('a long script in a cluster that is %s', (mode) => {
+  it.each(SEEDS)('runs once beside writers of its keys (seed %i)', (seed) => {
+    expect(besideWriters(mode)(seed)).toEqual([]);
+  });
+
+  it.each(['dies', 'is cut off', 'has a rival'] as const)('takes effect once if its leader %s', (outage) => {
+    for (const seed of SEEDS) expect(leaderFails(outage, mode)(seed)).toEqual([]);
+  });
+
+  it('reads the keys that it computes in place', () => {
+    expect(computedKeys(mode)(1)).toEqual([]);
+  });
+});
+
+it.each(SEEDS)('a long script takes effect once if its leader hands over (seed %i)', (seed) => {
+  expect(leaderFails('hands over')(seed)).toEqual([]);
+});
+
+it.each([
+  ['a flush leaves all writes of a long script or none', flushInTheMiddle],
+  ['a plain write at another node is kept beside those of a long script', plainWriteElsewhere],
+  ['a long script causes BUSY late, and can be killed from any node', busyAndKilled],
+  ['connections take turns in the rounds', connectionsTakeTurns],
+])('%s', (_, scene) => {
+  expect(scene(1)).toEqual([]);
+});

@@ -1,0 +1,120 @@
+import { Batch } from '../../../cluster/consensus/leader/batch.js';
+import { RetryQueue } from '../../../cluster/consensus/leader/retry-queue.js';
+import { SlotLeader } from '../../../cluster/consensus/leader/slot-leader.js';
+import { SuspendedTask } from '../../../cluster/consensus/leader/suspended-task.js';
+import type { Task } from '../../../cluster/consensus/task.js';
+import { Holds } from '../../../cluster/replication/holds.js';
+import { Suspension } from '../../../cluster/replication/suspension.js';
+import { ScriptPace } from '../../../server/execution/exec/scripts/script-pace.js';
+import type { AttemptEnd } from '../../../server/execution/exec/transactions/attempt.js';
+import { LongAttempt } from '../../../server/execution/exec/transactions/long-attempt.js';
+import { LongScripts } from '../../../server/scripts/long-scripts.js';
+import { RecordStore } from '../../../storage/records/record-store.js';
+import {
+  besideWriters,
+  busyAndKilled,
+  computedKeys,
+  connectionsTakeTurns,
+  flushInTheMiddle,
+  leaderFails,
+} from '../commands/long-script-scenes.js';
+import { inScene, type Mutant, replace, replaceGetter, type Undo } from './mutant.js';
+
+function mutant(name: string, mistake: string, scenario: Mutant['scenario'], make: () => Undo): Mutant {
+  return inScene(`long script: ${name}`, mistake, scenario, make);
+}
+
+function all(...undos: Undo[]): Undo {
+  return () => {
+    for (const undo of undos) undo();
+  };
+}
+
+const notHeld = (): Undo => replace(SuspendedTask.prototype, 'blocks', () => () => false);
+const notChecked = (): Undo => replace(Batch.prototype, 'checkSuspension', () => () => {});
+
+/** Mistakes with scripts that run over many turns and hold their keys. */
+export const longScriptMutants: readonly Mutant[] = [
+  mutant(
+    'keys not held',
+    'steps write the keys of a script, which starts again',
+    besideWriters('unsharded'),
+    notHeld,
+  ),
+  mutant(
+    'keys not held or checked',
+    'a script overwrites what steps have written',
+    besideWriters('unsharded'),
+    () => all(notHeld(), notChecked()),
+  ),
+  mutant('plain writes not held', 'plain writes of its slot pass a script', besideWriters('sharded'), () =>
+    replace(Holds.prototype, 'blocks', () => () => false),
+  ),
+  mutant('everybody waits', 'all steps wait for a script', besideWriters('unsharded'), () =>
+    replace<{ readonly task: Task }, [Task], boolean>(
+      SuspendedTask.prototype,
+      'blocks',
+      () =>
+        function (task) {
+          return task !== this.task;
+        },
+    ),
+  ),
+  mutant(
+    'outlives its ballot',
+    'a script goes on after another node has led',
+    leaderFails('has a rival', 'sharded'),
+    () =>
+      all(
+        replace(SuspendedTask.prototype, 'spoil', () => () => {}),
+        notChecked(),
+      ),
+  ),
+  mutant('outlives a flush', 'a script goes on with what it has read before a flush', flushInTheMiddle, () =>
+    replaceGetter(Suspension.prototype, 'isIntact', () => true),
+  ),
+  mutant('busy too early', 'our own slowness counts towards BUSY', busyAndKilled, () =>
+    replace<ScriptPace, [boolean, boolean], boolean>(
+      ScriptPace.prototype,
+      'isDue',
+      (original) =>
+        function (canPause) {
+          return original.call(this, canPause, false);
+        },
+    ),
+  ),
+  mutant(
+    'busy on the leader alone',
+    "the client's node does not learn of an overdue script",
+    busyAndKilled,
+    () => replace(LongScripts.prototype, 'noticed', () => () => {}),
+  ),
+  mutant('killed but applied', 'a killed script keeps its writes', busyAndKilled, () =>
+    replace<LongAttempt, [AttemptEnd | undefined], void>(
+      LongAttempt.prototype,
+      'finish',
+      (original) =>
+        function (end) {
+          original.call(this, end === undefined || Array.isArray(end) ? end : ['-ERR Script killed\r\n']);
+        },
+    ),
+  ),
+  mutant('a round for a read', 'a computed key is not read in place', computedKeys('unsharded'), () =>
+    replace(
+      RecordStore.prototype,
+      'loadNow',
+      () =>
+        ({ record }: { record: unknown }) =>
+          record !== undefined,
+    ),
+  ),
+  mutant(
+    'slot never caught up',
+    'a leader asks a majority for each computed key',
+    computedKeys('sharded'),
+    () => replace(SlotLeader.prototype, 'missed', () => () => {}),
+  ),
+  mutant('no turns', 'a write waits for all of an earlier pipeline', connectionsTakeTurns, () =>
+    replace(RetryQueue.prototype, 'takeTurns', () => () => {}),
+  ),
+];

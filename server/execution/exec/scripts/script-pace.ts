@@ -1,0 +1,92 @@
+import type { NotAtHand, Operation } from '../../../../cluster/replication/index.js';
+import { Refusal } from '../../../connections/resp/index.js';
+import type { LongScripts, ScriptNeeds } from '../../../scripts/index.js';
+
+/** The usual length of a long script's turn, in ms. Other clients are served between two turns. */
+const TURN_MS = 8;
+/** A turn is as long as the pause before it, up to this many ms, so that a busy node does not starve the script. */
+const LONGEST_TURN_MS = 50;
+/**
+ * While another long script runs, a script may keep the thread for this many ms. After that it is dropped, and
+ * waits for the other's end. So a short script does not wait because the process lost the processor for a moment.
+ */
+const ALONGSIDE_MS = 500;
+/** A script that has been dropped this often for missing data becomes a long one, and waits for data in place. */
+const MOST_MISSES = 4;
+/** A script that cannot be paused is ended this many ms after its turn. */
+const UNPAUSABLE_MS = 10_000;
+/**
+ * Our Lua takes up to this many times as long as Redis's, and our commands and libraries up to
+ * `COMMAND_SLOWDOWN` times. Only the time that Redis would have needed counts towards BUSY.
+ */
+const LUA_SLOWDOWN = 3;
+const COMMAND_SLOWDOWN = 20;
+
+/** The part of a run that decides where it may become a long one. */
+export interface PacedRun {
+  readonly needs: ScriptNeeds;
+  /** Whether the run may hold its keys on this node, and wait here for those that it lacks. */
+  readonly mayStay: boolean;
+  /** Returns the exception that drops the run, so that it starts again as a long script when it can. */
+  restartAsLong(): NotAtHand;
+}
+
+/** Decides when the scripts of one attempt pause, and measures how much work they have done. */
+export class ScriptPace {
+  /** The time that Redis would at least have needed for the work so far, in ms. */
+  redisMs = 0;
+  readonly begunMs: number;
+  private lookedMs: number;
+  private untilMs: number;
+
+  constructor(
+    private readonly run: PacedRun,
+    private readonly operation: Operation,
+    private readonly long: LongScripts,
+  ) {
+    this.begunMs = long.elapsed();
+    this.lookedMs = this.begunMs;
+    this.untilMs = this.begunMs + long.firstTurnMs;
+  }
+
+  beginTurn(): void {
+    const now = this.long.elapsed();
+    this.untilMs = now + Math.min(Math.max(TURN_MS, now - this.lookedMs), LONGEST_TURN_MS);
+    this.lookedMs = now;
+  }
+
+  /**
+   * Returns true if the script is to pause, because its turn is over. `isOfCommands` says that the time since
+   * the last call went into commands or libraries too.
+   */
+  isDue(canPause: boolean, isOfCommands: boolean): boolean {
+    const now = this.long.elapsed();
+    this.redisMs += (now - this.lookedMs) / (isOfCommands ? COMMAND_SLOWDOWN : LUA_SLOWDOWN);
+    this.lookedMs = now;
+    if (now < this.untilMs) return false;
+    if (!canPause) return this.goOnUnpaused(now);
+    if (this.becomesLong()) return true;
+    if (this.run.mayStay && now < this.begunMs + ALONGSIDE_MS) return false;
+    throw this.run.restartAsLong();
+  }
+
+  /** Returns true if the script is to pause until it has the data that it lacks. Otherwise it must be dropped. */
+  waitsForData(): boolean {
+    const { needs } = this.run;
+    if (this.operation.suspension === null && needs.misses < MOST_MISSES) return false;
+    if (this.becomesLong()) return true;
+    if (needs.misses >= MOST_MISSES && needs.spentMs > ALONGSIDE_MS) throw this.run.restartAsLong();
+    return false;
+  }
+
+  private becomesLong(): boolean {
+    return this.run.mayStay && this.operation.suspend();
+  }
+
+  private goOnUnpaused(now: number): boolean {
+    if (now < this.untilMs + UNPAUSABLE_MS) return false;
+    throw new Refusal(
+      `ERR the script has spent ${UNPAUSABLE_MS / 1000} s in an error handler of xpcall, where other clients cannot be served: do that work after xpcall has returned`,
+    );
+  }
+}
