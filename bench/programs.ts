@@ -16,6 +16,10 @@ export const BENCHMARKS: Programs = {
   gossip: ['compat-tests/sim/gossip-main.ts', 'failure detection with up to 1,000 simulated nodes'],
   heavy: ['bench/heavy/run.ts', 'other clients beside heavy commands; --walk tries the whole command table'],
   hints: ['bench/hints.ts', 'hint delivery'],
+  housekeeping: [
+    'bench/heavy/housekeeping.ts',
+    'BullMQ, Bull and Sidekiq clean up 50,000 jobs beside live workers',
+  ],
   import: ['bench/moving/import.ts', 'importing an RDB file beside Redis and redis-cli --pipe'],
   install: ['bench/install.ts', 'installation from a tarball and from git'],
   jobs: ['bench/jobs.ts', 'job queues: latency, and losses while nodes are killed'],
