@@ -28,7 +28,7 @@ const rows = loads.map(({ title }) => [title]);
 for (const count of options.nodes.split(',').map(Number)) {
   const systems: System[] = [];
   try {
-    for (const build of ['.', ...command.args]) systems.push(await ringkv(count, { sharding: 'yes' }, build));
+    for (const build of ['.', ...command.args]) systems.push(await ringkv(count, {}, build));
     for (const system of systems) await warmUp(system);
     heads.push(systems[0].name, ...commits.map((commit) => `times \`${commit}\``));
     for (const [i, load] of loads.entries()) rows[i].push(...(await compare(systems, load)));

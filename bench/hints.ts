@@ -61,7 +61,7 @@ async function main(keys: number): Promise<void> {
 }
 
 async function drain(keys: number, throttle: string): Promise<Drained> {
-  const cluster = await RingCluster.start(3, { sharding: 'yes', 'hint-throttle': throttle, ...NO_REPAIR });
+  const cluster = await RingCluster.start(3, { 'hint-throttle': throttle, ...NO_REPAIR });
   try {
     const [first, second, victim] = cluster.nodes;
     await victim.process.stop('SIGKILL');

@@ -76,9 +76,7 @@ async function times(): Promise<void> {
   const report = new Report();
   report.head('system', 'p50 ms', 'p99 ms', 'slowest ms');
   for (const system of options.systems.split(',')) {
-    const server = await (system === 'redis'
-      ? redis()
-      : ringkv(Number(system), system === '1' ? {} : { sharding: 'yes' }));
+    const server = await (system === 'redis' ? redis() : ringkv(Number(system)));
     try {
       const all = await latencies(
         server,

@@ -67,7 +67,7 @@ async function beyond(): Promise<void> {
 }
 
 async function limit(): Promise<void> {
-  const system = await start(3, { ...LIMITED, sharding: 'yes' });
+  const system = await start(3, LIMITED);
   await measure(system, { test: 'set', keys: 2e9, clients: 200, pipeline: 16, requests: 500_000 });
   tellPeak('three nodes, 200 clients that pipeline SETs of new keys', system);
 }

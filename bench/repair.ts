@@ -12,7 +12,6 @@ twice as many, and once with nothing left on its disk. Writes bench/RESULTS.md (
 const DIFFERENT = 100;
 /** Nothing else heals: a node that is down is kept no hints, and repair waits to be told. */
 const SETTINGS = {
-  sharding: 'yes',
   'repair-interval': '0',
   'max-hints-bytes': '0',
 };

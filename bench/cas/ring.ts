@@ -10,7 +10,7 @@ export async function startRing(
   name: string,
   settings: Record<string, string>,
 ): Promise<Store> {
-  const cluster = await RingCluster.start(count, { sharding: 'yes', ...settings });
+  const cluster = await RingCluster.start(count, settings);
   return {
     name,
     ports: cluster.nodes.map((node) => node.port),

@@ -61,7 +61,7 @@ async function start(system: string): Promise<Server> {
     const server = await RedisServer.start('--appendonly', 'yes', '--appendfsync', 'everysec');
     return { name: 'redis', ports: [server.port], processes: [server.process], stop: () => server.stop() };
   }
-  const cluster = await RingCluster.start(Number(system), { sharding: 'yes' });
+  const cluster = await RingCluster.start(Number(system));
   const { nodes } = cluster;
   return {
     name: system === '1' ? 'one node' : `${system} nodes`,

@@ -5,7 +5,7 @@ import { Campaign, type Judgement } from './campaign.js';
 import { Chaos } from './chaos.js';
 
 /** Others take over sooner than by default, so that it happens more often. */
-const SETTINGS = { sharding: 'yes', 'heartbeat-interval': '50', 'request-timeout': '1000' };
+const SETTINGS = { 'heartbeat-interval': '50', 'request-timeout': '1000' };
 const CALM_PATIENCE_MS = 30_000;
 const ASK_EVERY_MS = 100;
 
