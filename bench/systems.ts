@@ -88,7 +88,7 @@ export async function ringkv(
   build = '.',
 ): Promise<RingSystem> {
   const main = resolve(build, 'dist/server/main.js');
-  const cluster = await RingCluster.start(count, { sharding: 'auto', ...settings }, undefined, main);
+  const cluster = await RingCluster.start(count, settings, undefined, main);
   return {
     nodes: cluster.nodes,
     name: count === 1 ? 'one node' : `${count} nodes`,

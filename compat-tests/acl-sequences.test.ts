@@ -20,7 +20,6 @@ const MUST_OCCUR = [
   'rules changed',
   'ACL failure in script',
 ];
-const UNSHARDED = { sharding: 'auto' };
 
 interface Server {
   connect(): Promise<RespConnection>;
@@ -104,7 +103,7 @@ describe.runIf(process.env['NEWEST_REDIS'])('users are what they are in the newe
   ])('on $nodes of our nodes', ({ nodes, seeds }) => {
     let cluster: RingCluster;
     beforeAll(async () => {
-      cluster = await RingCluster.start(nodes, UNSHARDED);
+      cluster = await RingCluster.start(nodes);
       // Until each node hears all others.
       for (const node of cluster.nodes)
         await vi.waitUntil(

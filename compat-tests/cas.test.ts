@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parseReply } from './differential/reply-tree.js';
 import type { RespConnection } from './harness/connection.js';
+import { BOTH_MODES, startAs } from './harness/layouts.js';
 import { RingCluster } from './harness/servers.js';
 import { settles } from './harness/waiting.js';
 
@@ -8,13 +9,18 @@ import { settles } from './harness/waiting.js';
  * What is compared and set, on a node alone and on a cluster, whichever of its nodes is asked: of five, two
  * hold nothing of a key.
  */
-describe.each([1, 3, 5])('on %i nodes', (count) => {
+describe.each([
+  ['one node', 1, false],
+  ['three nodes', 3, false],
+  ['three sharded nodes', 3, true],
+  ['five sharded nodes', 5, true],
+])('on %s', (_, count, isSharded) => {
   let ring: RingCluster;
   let clients: RespConnection[];
   let asked = 0;
 
   beforeAll(async () => {
-    ring = await RingCluster.start(count);
+    ring = await RingCluster.start(count, isSharded ? { sharding: 'yes' } : {});
     clients = await Promise.all(ring.nodes.map((node) => node.connect()));
   });
   afterAll(() => {
@@ -105,7 +111,7 @@ describe.each([1, 3, 5])('on %i nodes', (count) => {
     expect(await client.command('MSET', 'a{t}', '1', 'b{t}', '2')).toBe('+OK\r\n');
     expect(await client.command('MGET', 'a{t}', 'b{t}')).toBe('*2\r\n$1\r\n1\r\n$1\r\n2\r\n');
     expect(await client.command('DEL', 'a{t}', 'b{t}')).toBe(':2\r\n');
-    const crossing = count > 1 ? /^-CROSSSLOT/ : /^[+*:]/;
+    const crossing = isSharded ? /^-CROSSSLOT/ : /^[+*:]/;
     for (const line of ['MSET a 1 b 2', 'MGET a b', 'DEL a b', 'EXISTS a b'])
       expect(await client.command(...line.split(' ')), line).toMatch(crossing);
     client.close();
@@ -199,8 +205,8 @@ async function expectRefusals(client: RespConnection): Promise<void> {
 }
 
 describe('while most home replicas of a key are away', () => {
-  it('nothing linearizable is done, and the answer says so; a plain read goes on', async () => {
-    const ring = await RingCluster.start(3);
+  it.each(BOTH_MODES)('%s do nothing linearizable, and say so; a plain read goes on', async (layout) => {
+    const ring = await startAs(layout);
     try {
       const client = await ring.nodes[0].connect();
       expect(await client.command('SET', 'k', 'v')).toBe('+OK\r\n');

@@ -11,7 +11,7 @@ const KEYS = Array.from({ length: 1000 }, (_, i) => `key:${i}`);
 
 /** The first node's table has a row whose name lies behind all records. */
 async function withDamagedName(count: number) {
-  const cluster = await RingCluster.start(count, { sharding: 'auto' });
+  const cluster = await RingCluster.start(count);
   onTestFinished(() => cluster.stop());
   const [node] = cluster.nodes;
   // RocksDB cannot compress these values, so the names stand in the file as they are.

@@ -134,7 +134,7 @@ it('takes REDIS_PASSWORD only where it would refuse to start without', async () 
 
 it.each([1, 3])('has 255 databases on %i nodes, also after a restart and in a backup', async (count) => {
   const [ring, redis] = await Promise.all([
-    RingCluster.start(count, { databases: '255', sharding: 'auto' }),
+    RingCluster.start(count, { databases: '255' }),
     RedisServer.start('--databases', '255'),
   ]);
   onTestFinished(async () => void (await Promise.all([ring.stop(), redis.stop()])));

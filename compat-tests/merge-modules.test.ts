@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { leaderOf } from './harness/cluster-sight.js';
 import { RingCluster, temporaryFolder } from './harness/servers.js';
 
 const folder = temporaryFolder();
@@ -17,7 +18,8 @@ afterAll(async () => {
 });
 
 it('a merge that fails does so for each reader, but fills no log', async () => {
-  const [node] = cluster.nodes;
+  // The leader runs the reads of a pipeline, and so the merges.
+  const node = await leaderOf(cluster.nodes);
   const client = await node.connect();
   for (const value of ['a', 'b']) await client.command('KV.PUT', 'k', '', value);
   const replies = await client.pipeline(Array.from({ length: 200 }, () => ['GET', 'k']));

@@ -16,7 +16,7 @@ import { key, rdbFile, string } from './saved/bytes.js';
 const commands = (text: string) => text.split(/[;\n] */).map((line) => line.split(' '));
 
 async function startNodes(count: number, settings: Record<string, string> = {}) {
-  const cluster = await RingCluster.start(count, { sharding: 'auto', ...settings });
+  const cluster = await RingCluster.start(count, settings);
   onTestFinished(() => cluster.stop());
   return cluster.nodes;
 }

@@ -14,7 +14,7 @@ describe.skipIf(browser === undefined)('the page (skipped where there is no Chro
   let cluster: RingCluster;
   let page: BrowserPage;
   beforeAll(async () => {
-    cluster = await RingCluster.start(3, { 'http-port': '0', 'stream-throttle': '64kb' });
+    cluster = await RingCluster.start(3, { sharding: 'yes', 'http-port': '0', 'stream-throttle': '64kb' });
     page = await BrowserPage.open(browser!, await cluster.nodes[0].httpUrl(), LAPTOP);
   });
   afterAll(async () => {

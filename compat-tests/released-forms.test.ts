@@ -52,7 +52,7 @@ describe.runIf(OLDER).each([1, 3])('with %i nodes, the last release and this one
   let clusters: RingCluster[] = [];
   beforeAll(async () => {
     for (const main of [resolve(OLDER!, 'dist/server/main.js'), MAIN]) {
-      const cluster = await RingCluster.start(count, { sharding: 'auto' }, undefined, main);
+      const cluster = await RingCluster.start(count, {}, undefined, main);
       clusters = [...clusters, cluster];
       await becomes(cluster.nodes[0], ['KV.AT', 'ALL', 'SET', 'key', 'value'], /^\+OK/);
     }

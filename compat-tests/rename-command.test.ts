@@ -60,7 +60,8 @@ describe('rename-command, on three nodes whose files differ', () => {
     const ofMute = ['PING', 'KV.RING', 'KV.NODES', 'MULTI'].map((name) => [name, '']);
     [redis, cluster] = await Promise.all([
       RedisServer.start(...flags),
-      RingCluster.start(3, {}, undefined, MAIN, [
+      // Sharded, each node runs the commands of some keys.
+      RingCluster.start(3, { sharding: 'yes' }, undefined, MAIN, [
         { 'rename-command': textOf(RENAMES) },
         {},
         { 'rename-command': textOf(ofMute), 'http-port': '0' },

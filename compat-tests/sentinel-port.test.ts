@@ -42,7 +42,7 @@ describe('beside real Sentinels', () => {
     await becomes(first, ['INFO', 'replication'], /online.*online/s);
     for (const replica of servers.slice(1)) await becomes(replica, ['ROLE'], /connected/);
     group = await SentinelGroup.start(3, first.port, 3000);
-    ring = await RingCluster.start(3, { sharding: 'auto', 'sentinel-port': '0', 'sentinel-name': 'shop' });
+    ring = await RingCluster.start(3, { 'sentinel-port': '0', 'sentinel-name': 'shop' });
     await Promise.all([group.say(/\+sentinel.*\+sentinel/s), agreedPrimary(ring.nodes, 'shop')]);
     // A Sentinel announces its peers and replicas before it has connected to them.
     for (const kind of ['SENTINELS', 'REPLICAS'])

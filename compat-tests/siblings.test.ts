@@ -340,7 +340,7 @@ describe('versions of a cluster', () => {
   let cluster: RingCluster;
   let ask: Ask;
   beforeAll(async () => {
-    cluster = await RingCluster.start(3, { sharding: 'auto', 'conflict-policy': 'sib:* siblings' });
+    cluster = await RingCluster.start(3, { 'conflict-policy': 'sib:* siblings' });
     ask = asker(await cluster.nodes[0].connect());
   });
   afterAll(() => cluster.stop());

@@ -1,8 +1,8 @@
 import { connect } from 'node:net';
-import { Redis } from 'ioredis';
 import { expect, it } from 'vitest';
+import { leaderOf } from './harness/cluster-sight.js';
 import { encode } from './harness/connection.js';
-import { RingCluster } from './harness/servers.js';
+import { BOTH_MODES, startAs } from './harness/layouts.js';
 
 const GETS = 600;
 
@@ -22,28 +22,27 @@ function lastLine(port: number, commands: readonly string[][]): Promise<string> 
   });
 }
 
-it('a transaction whose replies fill no string is an error where they would have to travel, and costs nobody anything', async () => {
-  const ring = await RingCluster.start(3);
-  try {
-    const writer = await ring.nodes[0].connect();
-    expect(await writer.command('SET', 'k', 'x'.repeat(1 << 20))).toBe('+OK\r\n');
-    const gets = Array.from({ length: GETS }, () => ['GET', 'k']);
-    const redis = new Redis({ port: ring.nodes[0].port, host: '127.0.0.1' });
-    const slot = await redis.cluster('KEYSLOT', 'k');
-    const ranges = await redis.cluster('SLOTS');
-    const [, , [, coordinator]] = ranges.find(([from, to]) => from <= slot && slot <= to)!;
-    await redis.quit();
-    for (const { port } of ring.nodes)
-      if (port !== coordinator)
-        expect(await lastLine(port, [['MULTI'], ...gets, ['EXEC']])).toMatch(
-          /^-ERR the command was run, but its reply is longer/,
-        );
-    for (const node of ring.nodes) {
-      const connection = await node.connect();
-      expect(await connection.command('STRLEN', 'k')).toBe(`:${1 << 20}\r\n`);
-      connection.close();
+it.each(BOTH_MODES)(
+  'on %s, replies of a transaction that fill no string are an error where they would have to travel',
+  async (layout) => {
+    const ring = await startAs(layout);
+    try {
+      const writer = await ring.nodes[0].connect();
+      expect(await writer.command('SET', 'k', 'x'.repeat(1 << 20))).toBe('+OK\r\n');
+      const gets = Array.from({ length: GETS }, () => ['GET', 'k']);
+      const { port: coordinator } = await leaderOf(ring.nodes, 'k');
+      for (const { port } of ring.nodes)
+        if (port !== coordinator)
+          expect(await lastLine(port, [['MULTI'], ...gets, ['EXEC']])).toMatch(
+            /^-ERR the command was run, but its reply is longer/,
+          );
+      for (const node of ring.nodes) {
+        const connection = await node.connect();
+        expect(await connection.command('STRLEN', 'k')).toBe(`:${1 << 20}\r\n`);
+        connection.close();
+      }
+    } finally {
+      await ring.stop();
     }
-  } finally {
-    await ring.stop();
-  }
-});
+  },
+);

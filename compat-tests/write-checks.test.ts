@@ -20,10 +20,7 @@ describe.each([1, 3])('%i nodes, as Redis', (count) => {
   let cluster: RingCluster;
   let redis: RedisServer;
   beforeAll(async () => {
-    [cluster, redis] = await Promise.all([
-      RingCluster.start(count, { sharding: 'auto' }),
-      RedisServer.startNewest(),
-    ]);
+    [cluster, redis] = await Promise.all([RingCluster.start(count), RedisServer.startNewest()]);
   });
   afterAll(() => Promise.all([cluster.stop(), redis.stop()]));
 

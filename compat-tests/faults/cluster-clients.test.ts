@@ -14,7 +14,7 @@ let cluster: RingCluster;
 afterEach(() => cluster?.stop());
 
 async function start(settings: Record<string, string> = {}): Promise<void> {
-  cluster = await RingCluster.start(3, settings);
+  cluster = await RingCluster.start(3, { sharding: 'yes', ...settings });
 }
 
 /** Writes that came to another node than their coordinator, all nodes together. */

@@ -9,7 +9,7 @@ const SCALE = 0.42;
 const AFTERMATH_MS = 100;
 
 it('heavy commands fail nobody on three nodes with default settings', { timeout: 300_000 }, async () => {
-  const cluster = await RingCluster.start(3, { sharding: 'auto' });
+  const cluster = await RingCluster.start(3);
   onTestFinished(() => cluster.stop());
   const ports = cluster.nodes.map(({ port }) => port);
   const leader = await leaderOf(cluster.nodes);

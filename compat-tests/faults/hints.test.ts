@@ -1,6 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
-import { asked } from '../harness/cluster-sight.js';
+import { asked, leaderFirst } from '../harness/cluster-sight.js';
+import { BOTH_MODES, type Layout, startAs } from '../harness/layouts.js';
 import { RingCluster, type RingNode } from '../harness/servers.js';
 import { becomes, settles } from '../harness/waiting.js';
 
@@ -23,6 +24,13 @@ async function hintsOn(nodes: readonly RingNode[]): Promise<number> {
     for (const [, count] of reply.matchAll(/\$5\r\nhints\r\n:(\d+)\r\n/g)) sum += Number(count);
   }
   return sum;
+}
+
+/** One hint for each key. An unsharded cluster adds a few for its own records: the chain key and reply logs. */
+async function expectHints(layout: Layout, nodes: readonly RingNode[], keys: number): Promise<void> {
+  const further = (await hintsOn(nodes)) - keys;
+  expect(further).toBeGreaterThanOrEqual(0);
+  expect(further).toBeLessThanOrEqual(layout === 'three nodes' ? 1 + nodes.length : 0);
 }
 
 async function drained(nodes: readonly RingNode[]): Promise<void> {
@@ -66,24 +74,25 @@ async function expectComplete(node: RingNode, count = KEYS): Promise<void> {
 }
 
 describe('a node that was away', { timeout: 180_000 }, () => {
-  it('has every key by itself once the hints are drained', async () => {
-    cluster = await RingCluster.start(3, NO_REPAIR);
+  it.each(BOTH_MODES)('has every key by itself once the hints are drained (%s)', async (layout) => {
+    cluster = await startAs(layout, NO_REPAIR);
     const [victim, ...others] = cluster.nodes;
     await victim.process.stop('SIGKILL');
     await noticed(others);
     await writeBy(others, 5000);
-    expect(await hintsOn(others)).toBe(5000);
+    await expectHints(layout, others, 5000);
     await victim.start();
     await drained(others);
     await expectComplete(victim, 5000);
-    const [figures] = await Promise.all(others.map((node) => node.command('INFO', 'ringkv')));
-    expect(figures).toMatch(/hints_delivered:[1-9]\d*\r\n/);
-    expect(figures).toMatch(/hints_dropped:0\r\n/);
+    const figures = await Promise.all(others.map((node) => node.command('INFO', 'ringkv')));
+    expect(figures.join('')).toMatch(/hints_delivered:[1-9]\d*\r\n/);
+    for (const text of figures) expect(text).toMatch(/hints_dropped:0\r\n/);
   });
 
   it('is shown by KV.HINTS with what it lacks and since when', async () => {
     cluster = await RingCluster.start(3, NO_REPAIR);
-    const [victim, one, two] = cluster.nodes;
+    // The leader keeps all hints.
+    const [one, two, victim] = await leaderFirst(cluster.nodes);
     expect(await one.command('KV.HINTS')).toBe('*0\r\n');
     await victim.process.stop('SIGKILL');
     await noticed([one, two]);
@@ -121,46 +130,49 @@ describe('a node that was away', { timeout: 180_000 }, () => {
 });
 
 describe('kill -9', { timeout: 180_000 }, () => {
-  it('of who keeps the hints, before the delivery, loses none', async () => {
-    cluster = await RingCluster.start(3, NO_REPAIR);
+  it.each(BOTH_MODES)('of who keeps the hints, before the delivery, loses none (%s)', async (layout) => {
+    cluster = await startAs(layout, NO_REPAIR);
     const [victim, ...others] = cluster.nodes;
     await victim.process.stop('SIGKILL');
     await noticed(others);
     await writeBy(others);
-    expect(await hintsOn(others)).toBe(KEYS);
+    await expectHints(layout, others, KEYS);
     await Promise.all(others.map((node) => node.process.stop('SIGKILL')));
     await cluster.startAll();
     await drained(others);
     await expectComplete(victim);
   });
 
-  it('of who keeps the hints and of who gets them, during the delivery, loses none', async () => {
-    cluster = await RingCluster.start(3, SLOW);
-    const [victim, ...others] = cluster.nodes;
-    await victim.process.stop('SIGKILL');
-    await noticed(others);
-    await writeBy(others);
-    await victim.start();
-    await victim.serves();
-    await settles(
-      () => hintsOn(others),
-      (left) => left < KEYS,
-      PATIENCE_MS,
-    );
-    for (const dies of [others[0], victim, others[1]]) {
-      await pause(500);
-      expect(await hintsOn(cluster.nodes)).toBeGreaterThan(0);
-      await dies.process.stop('SIGKILL');
-      await pause(300);
-      await dies.start();
-      await dies.serves();
-    }
-    const before = await hintsOn(others);
-    expect(before).toBeGreaterThan(0);
-    expect(before).toBeLessThan(KEYS);
-    for (const node of cluster.nodes)
-      expect(await node.command('CONFIG', 'SET', 'hint-throttle', '10mb')).toBe('+OK\r\n');
-    await drained(others);
-    await expectComplete(victim);
-  });
+  it.each(BOTH_MODES)(
+    'of who keeps the hints and of who gets them, during the delivery, loses none (%s)',
+    async (layout) => {
+      cluster = await startAs(layout, SLOW);
+      const [victim, ...others] = cluster.nodes;
+      await victim.process.stop('SIGKILL');
+      await noticed(others);
+      await writeBy(others);
+      await victim.start();
+      await victim.serves();
+      await settles(
+        () => hintsOn(others),
+        (left) => left < KEYS,
+        PATIENCE_MS,
+      );
+      for (const dies of [others[0], victim, others[1]]) {
+        await pause(500);
+        expect(await hintsOn(cluster.nodes)).toBeGreaterThan(0);
+        await dies.process.stop('SIGKILL');
+        await pause(300);
+        await dies.start();
+        await dies.serves();
+      }
+      const before = await hintsOn(others);
+      expect(before).toBeGreaterThan(0);
+      expect(before).toBeLessThan(KEYS);
+      for (const node of cluster.nodes)
+        expect(await node.command('CONFIG', 'SET', 'hint-throttle', '10mb')).toBe('+OK\r\n');
+      await drained(others);
+      await expectComplete(victim);
+    },
+  );
 });

@@ -9,7 +9,7 @@ const SPIN =
 
 /** Three nodes whose scripts keep the main thread for as long as they run. */
 async function start(settings: Record<string, string>) {
-  const cluster = await RingCluster.start(3, { sharding: 'auto', 'busy-reply-threshold': '0', ...settings });
+  const cluster = await RingCluster.start(3, { 'busy-reply-threshold': '0', ...settings });
   onTestFinished(() => cluster.stop());
   await cluster.nodes[0].command('SET', 'n', '0');
   const leader = await leaderOf(cluster.nodes);

@@ -1,6 +1,8 @@
 import { rmSync } from 'node:fs';
 import { afterEach, describe, expect, it } from 'vitest';
+import { leaderFirst } from '../harness/cluster-sight.js';
 import type { RespConnection } from '../harness/connection.js';
+import { BOTH_MODES, startAs } from '../harness/layouts.js';
 import { bulk } from '../harness/replies.js';
 import { RingCluster, type RingNode } from '../harness/servers.js';
 
@@ -36,9 +38,9 @@ function figure(reply: string, name: string): number {
 }
 
 describe('KV.REPAIR', () => {
-  it('refills a node that lost its disk', async () => {
-    cluster = await RingCluster.start(3, SETTINGS);
-    const [first, , lost] = cluster.nodes;
+  it.each(BOTH_MODES)('refills one of %s that lost its disk', async (layout) => {
+    cluster = await startAs(layout, SETTINGS);
+    const [first, , lost] = await leaderFirst(cluster.nodes);
     await set(first, KEYS, (key) => `value of ${key}`);
     await lost.process.stop('SIGKILL');
     rmSync(lost.dir, { recursive: true });
@@ -47,12 +49,14 @@ describe('KV.REPAIR', () => {
     const connection = await lost.connect();
     const reply = await connection.command('KV.REPAIR', 'ALL', 'WAIT', '60000');
     expect(reply).toContain('$5\r\nstate\r\n$4\r\ndone\r\n');
-    expect(figure(reply, 'keys-received')).toBe(KEYS.length);
+    // An unsharded cluster has two records of its own: the chain key, and the reply log of the first node.
+    const records = KEYS.length + (layout === 'three nodes' ? 2 : 0);
+    expect(figure(reply, 'keys-received')).toBe(records);
     expect(await own(connection, KEYS)).toEqual(KEYS.map((key) => bulk(`value of ${key}`)));
     const again = await connection.command('KV.REPAIR', 'ALL', 'WAIT', '60000');
     expect(figure(again, 'keys-differing')).toBe(0);
     const info = await connection.command('INFO', 'ringkv');
-    expect(info).toMatch(/repair_keys_received:3000\r\n/);
+    expect(info).toContain(`repair_keys_received:${records}\r\n`);
     connection.close();
   });
 

@@ -10,7 +10,7 @@ import { QUICK_MOVES } from '../workload/workload.js';
 
 let cluster: RingCluster;
 beforeAll(async () => {
-  cluster = await RingCluster.start(3, { ...QUICK_MOVES, sharding: 'auto' });
+  cluster = await RingCluster.start(3, QUICK_MOVES);
 }, 120_000);
 afterAll(() => cluster?.stop());
 

@@ -8,7 +8,6 @@ import { WiredCluster } from '../harness/wired-cluster.js';
 import { bullmq, type Queue, type Worker } from '../programs/bullmq-library.js';
 
 const SETTINGS = {
-  sharding: 'auto',
   // Only faults move the lead.
   'handover-min-writes': '0',
 };

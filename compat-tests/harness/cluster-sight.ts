@@ -31,11 +31,17 @@ export async function coordinators(node: RingNode): Promise<number[]> {
 }
 
 /**
- * The leader of an unsharded cluster whose nodes are all up; in a sharded one, the coordinator of some slot.
+ * The leader of an unsharded cluster whose nodes are all up; in a sharded one, the coordinator of the key.
  */
-export async function leaderOf(nodes: readonly RingNode[]): Promise<RingNode> {
-  const [, replicas] = parseReply(await nodes[0].command('KV.WHERE', 'key')).elements;
+export async function leaderOf(nodes: readonly RingNode[], key = 'key'): Promise<RingNode> {
+  const [, replicas] = parseReply(await nodes[0].command('KV.WHERE', key)).elements;
   return nodes.find(({ port }) => replicas.elements[0].text.endsWith(`:${port}`))!;
+}
+
+/** The same nodes, with that leader first. */
+export async function leaderFirst(nodes: readonly RingNode[]): Promise<RingNode[]> {
+  const leader = await leaderOf(nodes);
+  return [leader, ...nodes.filter((node) => node !== leader)];
 }
 
 /** The client sends these keys where this node says they belong. */

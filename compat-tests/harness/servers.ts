@@ -95,7 +95,7 @@ export class RingNode {
   }
 }
 
-/** Nodes of a test's own: one alone, or a cluster. */
+/** Nodes of a test's own, with the product's defaults: one alone, or a cluster. Up to three are unsharded. */
 export class RingCluster {
   private readonly joined: RingNode[] = [];
 
@@ -117,11 +117,7 @@ export class RingCluster {
     const folder = temporaryFolder();
     const buses = ports.slice(count);
     const seeds = buses.map((port) => `${seedHost}:${port}`).join(',');
-    // Most tests of several nodes are about slots. The others say `sharding: 'auto'`. Another build may not
-    // know the setting.
-    const mode: Record<string, string> = main === MAIN ? { sharding: 'yes' } : {};
-    const ofCluster: Record<string, string> =
-      count > 1 ? { seeds, 'cluster-secret': 'of the tests', ...mode } : {};
+    const ofCluster: Record<string, string> = count > 1 ? { seeds, 'cluster-secret': 'of the tests' } : {};
     const shared = { ...ofCluster, ...settings };
     const nodes = buses.map(
       (bus, i) =>
