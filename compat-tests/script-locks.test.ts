@@ -4,8 +4,10 @@ import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { createClient, defineScript } from 'redis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { leaderFirst } from './harness/cluster-sight.js';
+import { LAYOUTS, startAs } from './harness/layouts.js';
 import { python } from './harness/redis-py.js';
-import { RingCluster } from './harness/servers.js';
+import type { RingCluster, RingNode } from './harness/servers.js';
 
 /** Two threads take turns at one lock. */
 const PYTHON_LOCKS = `
@@ -27,13 +29,17 @@ print(count)
 `;
 
 /** Libraries whose locks are scripts, as their users have them. */
-describe.each([1, 3])('on %i nodes', (count) => {
+describe.each(LAYOUTS)('on %s', (layout) => {
+  const count = layout === 'one node' ? 1 : 3;
   let ring: RingCluster;
+  /** The leader comes last. */
+  let nodes: RingNode[];
   let clients: Redis[];
 
   beforeAll(async () => {
-    ring = await RingCluster.start(count);
-    clients = ring.nodes.map(({ port }) => new Redis(port));
+    ring = await startAs(layout);
+    nodes = (await leaderFirst(ring.nodes)).reverse();
+    clients = nodes.map(({ port }) => new Redis(port));
     // One node dies on purpose.
     for (const client of clients) client.on('error', () => {});
   });
@@ -102,7 +108,7 @@ describe.each([1, 3])('on %i nodes', (count) => {
       }
     };
     const works = Array.from({ length: 8 }, (_, i) => work(clients[i % Math.max(1, count - 1)], i));
-    const victim = ring.nodes[count - 1];
+    const victim = nodes[count - 1];
     const goesOn = (): Promise<void> => {
       const before = taken;
       return expect.poll(() => taken, { timeout: 10_000 }).toBeGreaterThan(before + 10);

@@ -1,5 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
+import { leaderOf } from '../harness/cluster-sight.js';
+import { BOTH_MODES, LAYOUTS, startAs } from '../harness/layouts.js';
 import { WriteLoad } from '../harness/load.js';
 import { IS_LONG } from '../harness/long.js';
 import { RingCluster, type RingNode } from '../harness/servers.js';
@@ -42,17 +44,17 @@ describe('kill -9 under a load of writes', { timeout: 180_000 }, () => {
     }
   });
 
-  it('lets two nodes go on without the third', async () => {
-    cluster = await RingCluster.start(3);
+  it.each(BOTH_MODES)('lets two of %s go on without the third', async (layout) => {
+    cluster = await startAs(layout);
     const { nodes } = cluster;
     const loads: WriteLoad[] = [];
     for (let round = 0; round < (IS_LONG ? 3 : 1); round++) {
       const load = new WriteLoad(`round ${round}`);
       loads.push(load);
-      const victim = nodes[round];
-      const others = nodes.filter((node) => node !== victim);
       await loadOn(load, nodes);
       await load.reaches(ENOUGH + 1000 * Math.random());
+      const victim = layout === 'three nodes' ? await leaderOf(nodes) : nodes[round];
+      const others = nodes.filter((node) => node !== victim);
       await victim.process.stop('SIGKILL');
       await checkWhileWriting(others);
       await pause(300);
@@ -64,8 +66,8 @@ describe('kill -9 under a load of writes', { timeout: 180_000 }, () => {
     }
   });
 
-  it('keeps every acknowledged write when all three nodes die at once', async () => {
-    cluster = await RingCluster.start(3);
+  it.each(BOTH_MODES)('keeps every acknowledged write when all %s die at once', async (layout) => {
+    cluster = await startAs(layout);
     const { nodes } = cluster;
     const load = new WriteLoad('all');
     await loadOn(load, nodes);
@@ -92,11 +94,11 @@ async function checkWhileWriting(nodes: readonly RingNode[]): Promise<void> {
 }
 
 describe('SIGTERM', () => {
-  it.each([1, 3])(
-    'answers what is under way, ends with 0, and the data is there again (%i nodes)',
-    async (count) => {
-      cluster = await RingCluster.start(count);
-      const [node] = cluster.nodes;
+  it.each(LAYOUTS)(
+    'answers what is under way, ends with 0, and the data is there again (%s)',
+    async (layout) => {
+      cluster = await startAs(layout);
+      const node = await leaderOf(cluster.nodes);
       const connection = await node.connect();
       const values = Array.from({ length: 800 }, (_, i) => `value ${i}`);
       const replies = values.map((value, i) => connection.command('SET', `drained ${i}`, value));

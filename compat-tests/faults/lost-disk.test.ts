@@ -1,16 +1,18 @@
 import { rmSync } from 'node:fs';
 import { afterEach, describe, expect, it } from 'vitest';
-import { RingCluster } from '../harness/servers.js';
+import { leaderFirst } from '../harness/cluster-sight.js';
+import { BOTH_MODES, startAs } from '../harness/layouts.js';
+import type { RingCluster } from '../harness/servers.js';
 
 const KEYS = Array.from({ length: 300 }, (_, i) => `key ${i}`);
 let cluster: RingCluster;
 afterEach(() => cluster.stop());
 
-describe('a node whose disk was lost', () => {
+describe.each(BOTH_MODES)('one of %s whose disk was lost', (layout) => {
   it('comes back empty under its address, and every acknowledged write is read through it', async () => {
-    cluster = await RingCluster.start(3);
-    const [first, , lost] = cluster.nodes;
-    const writer = await first.connect();
+    cluster = await startAs(layout);
+    const [lost, other] = await leaderFirst(cluster.nodes);
+    const writer = await other.connect();
     await writer.pipeline(KEYS.map((key) => ['SET', key, key]));
     await lost.process.stop('SIGKILL');
     rmSync(lost.dir, { recursive: true });

@@ -1,5 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
+import { leaderFirst } from '../harness/cluster-sight.js';
 import type { RespConnection } from '../harness/connection.js';
 import { andIfLong } from '../harness/long.js';
 import { RingCluster } from '../harness/servers.js';
@@ -67,21 +68,24 @@ class Clients {
 
 describe('kill -9 of a node under the load of clients of another one', { timeout: 120_000 }, () => {
   it.each(
-    andIfLong<[number, string, number]>(
+    andIfLong<[string, number, Record<string, string>, number]>(
       [
-        [3, 'no', 1],
+        // Without handovers the lead does not move to the clients' node, so the leader dies.
+        ['one of three', 3, { 'handover-min-writes': '0' }, 1],
+        ['one of three sharded nodes', 3, { sharding: 'yes', sloppy: 'no' }, 1],
         // With fallbacks a second one may die once the first is known to be dead.
-        [5, 'yes', 2],
+        ['two of five, with fallbacks', 5, { sloppy: 'yes' }, 2],
       ],
-      [[5, 'no', 1]],
+      [['one of five', 5, { sloppy: 'no' }, 1]],
     ),
-  )('%i nodes, sloppy %s, %i of them die: no SET, GET or walk fails', async (count, sloppy, deaths) => {
-    cluster = await RingCluster.start(count, { sloppy });
-    const [node, ...others] = cluster.nodes;
+  )('%s: no SET, GET or walk fails', async (_, count, settings, deaths) => {
+    cluster = await RingCluster.start(count, settings);
+    const nodes = await leaderFirst(cluster.nodes);
+    const node = nodes[count - 1];
     const clients = new Clients(await Promise.all(Array.from({ length: CONNECTIONS }, () => node.connect())));
     await clients.reach(3000);
     const walks = clients.walk(await node.connect());
-    for (const victim of others.slice(0, deaths)) {
+    for (const victim of nodes.slice(0, deaths)) {
       await victim.process.stop('SIGKILL');
       const reached = clients.done;
       await clients.reach(reached + 3000);

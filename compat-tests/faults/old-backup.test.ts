@@ -1,7 +1,9 @@
 import { cpSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { RingCluster } from '../harness/servers.js';
+import { leaderFirst } from '../harness/cluster-sight.js';
+import { BOTH_MODES, startAs } from '../harness/layouts.js';
+import type { RingCluster } from '../harness/servers.js';
 import { until } from '../harness/waiting.js';
 
 const KEYS = Array.from({ length: 200 }, (_, i) => `key ${i}`);
@@ -9,10 +11,10 @@ let cluster: RingCluster | undefined;
 afterEach(() => cluster?.stop());
 
 /** riak_kv#679: the node has forgotten writes of its own which others still have. */
-describe('a node whose data folder was set back to an old backup', () => {
+describe.each(BOTH_MODES)('one of %s whose data folder was set back to an old backup', (layout) => {
   it('goes on under a new incarnation, and covers nothing that was acknowledged', async () => {
-    cluster = await RingCluster.start(3);
-    const [first, second, third] = cluster.nodes;
+    cluster = await startAs(layout);
+    const [first, second, third] = await leaderFirst(cluster.nodes);
     const before = await first.connect();
     await before.pipeline(KEYS.map((key) => ['SET', key, 'old']));
     before.close();
@@ -40,8 +42,8 @@ describe('a node whose data folder was set back to an old backup', () => {
   });
 
   it('brings no key back whose tombstone is forgotten, though the copy is of its last run', async () => {
-    cluster = await RingCluster.start(3, { 'gc-grace': '1' });
-    const [first, second] = cluster.nodes;
+    cluster = await startAs(layout, { 'gc-grace': '1' });
+    const [first, second] = await leaderFirst(cluster.nodes);
     const [deleted, kept] = [KEYS.slice(0, 100), KEYS.slice(100)];
     const client = await second.connect();
     await client.pipeline(KEYS.map((key) => ['KV.AT', 'ALL', 'SET', key, 'old']));

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { failures } from '../../bench/serial/report.js';
 import { trial } from '../../bench/serial/trial.js';
-import { IS_LONG } from '../harness/long.js';
 
 /** `npm run bench -- serial` does the same for minutes. */
 const SECONDS = 15;
 
 describe('random kill -9, SIGSTOP and cut wires under clients of everything that is linearizable', () => {
-  it.each(IS_LONG ? [3, 5] : [5])(
+  // Three nodes are unsharded, and five are sharded.
+  it.each([3, 5])(
     '%i nodes: some order of all operations explains every answer',
     { timeout: 180_000 },
     async (nodes) => {

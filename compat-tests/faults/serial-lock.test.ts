@@ -7,7 +7,6 @@ import { Tally } from '../../bench/serial/tally.js';
 import { seeded } from '../harness/seeded.js';
 import { WiredCluster } from '../harness/wired-cluster.js';
 
-const NODES = 5;
 const CLIENTS = 20;
 const LOCK_MS = 2000;
 /** The partition moves so often at least, and goes on until the lock has been held often enough. */
@@ -31,15 +30,16 @@ function actors(tally: Tally): Actor[] {
 }
 
 describe('20 clients fight for SET lock id NX PX 2000', { timeout: 120_000 }, () => {
-  it('across a partition of five nodes that moves every second', async () => {
-    cluster = await WiredCluster.start(NODES);
+  // Three nodes are unsharded, and five are sharded.
+  it.each([3, 5])('across a partition of %i nodes that moves every second', async (count) => {
+    cluster = await WiredCluster.start(count);
     const tally = new Tally();
     const fight = new LockFight('lock', LOCK_MS);
     const clients = actors(tally);
     const fighting = Promise.all(clients.map((actor) => fight.fight(actor)));
     for (let round = 0; round < (fight.holds.length < ENOUGH_HOLDS ? MOST_ROUNDS : LEAST_ROUNDS); round++) {
-      // Two nodes are cut off in turn: the majority can always go on.
-      const alone = [round % NODES, (round + 2) % NODES];
+      // A minority is cut off in turn: the majority can always go on.
+      const alone = count === 3 ? [round % count] : [round % count, (round + 2) % count];
       cluster.wires.heal();
       cluster.wires.part(
         alone,

@@ -1,7 +1,9 @@
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
+import { leaderFirst } from '../harness/cluster-sight.js';
 import { RespConnection } from '../harness/connection.js';
+import { BOTH_MODES, startAs } from '../harness/layouts.js';
 import { freePorts } from '../harness/ports.js';
 import { TestProcess } from '../harness/process.js';
 import { RingCluster, temporaryFolder } from '../harness/servers.js';
@@ -51,25 +53,28 @@ it('the nodes of a cluster for trying out end with its terminal', async () => {
 });
 
 describe('a node that stops', { timeout: 60_000 }, () => {
-  it('knows, for clients that work on, what others have written meanwhile', async () => {
-    cluster = await RingCluster.start(3);
-    const [stopping, , other] = cluster.nodes;
-    const here = await stopping.connect();
-    await here.command('HELLO', '3');
-    expect(await here.command(...MOVES)).toBe('+OK\r\n');
-    await here.pipeline(KEYS.map((key) => ['SET', key, 'of before']));
-    stopping.process.signal('SIGTERM');
-    expect(await here.next()).toContain('MOVING');
-    const there = await other.connect();
-    await there.pipeline(KEYS.map((key) => ['SET', key, 'new']));
-    const lengths = await here.pipeline(KEYS.map((key) => ['APPEND', key, '!']));
-    expect(new Set(lengths)).toEqual(new Set([':4\r\n']));
-    expect(new Set(await there.pipeline(KEYS.map((key) => ['GET', key])))).toEqual(
-      new Set(['$4\r\nnew!\r\n']),
-    );
-    here.close();
-    expect(await stopping.process.ended()).toBe(0);
-  });
+  it.each(BOTH_MODES)(
+    'knows, for clients that work on, what others have written meanwhile (%s)',
+    async (layout) => {
+      cluster = await startAs(layout);
+      const [stopping, other] = await leaderFirst(cluster.nodes);
+      const here = await stopping.connect();
+      await here.command('HELLO', '3');
+      expect(await here.command(...MOVES)).toBe('+OK\r\n');
+      await here.pipeline(KEYS.map((key) => ['SET', key, 'of before']));
+      stopping.process.signal('SIGTERM');
+      expect(await here.next()).toContain('MOVING');
+      const there = await other.connect();
+      await there.pipeline(KEYS.map((key) => ['SET', key, 'new']));
+      const lengths = await here.pipeline(KEYS.map((key) => ['APPEND', key, '!']));
+      expect(new Set(lengths)).toEqual(new Set([':4\r\n']));
+      expect(new Set(await there.pipeline(KEYS.map((key) => ['GET', key])))).toEqual(
+        new Set(['$4\r\nnew!\r\n']),
+      );
+      here.close();
+      expect(await stopping.process.ended()).toBe(0);
+    },
+  );
 
   it('does not do so for a SIGHUP, which others take for a wish to read files anew', async () => {
     cluster = await RingCluster.start(1);
