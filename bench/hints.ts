@@ -1,5 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { leaderFirst } from '../compat-tests/harness/cluster-sight.js';
 import type { RespConnection } from '../compat-tests/harness/connection.js';
 import { RingCluster, type RingNode } from '../compat-tests/harness/servers.js';
 import { fill, filledKey } from './fill.js';
@@ -33,7 +34,7 @@ interface Drained {
   readonly hints: number;
   /** Until the last was delivered. */
   readonly seconds: number;
-  /** Of one holder while it had any, on the average, bytes per second. */
+  /** Bytes per second. */
   readonly rate: number;
   /** Of all three nodes while it lasted, µs per hint. */
   readonly cpu: number;
@@ -48,14 +49,7 @@ else await main(Number(options.keys));
 
 async function main(keys: number): Promise<void> {
   const report = new Report();
-  report.head(
-    '`hint-throttle`',
-    'hints',
-    'drained in',
-    'MB/s of each holder',
-    'CPU µs/hint',
-    'keys that differ',
-  );
+  report.head('`hint-throttle`', 'hints', 'drained in', 'MB/s', 'CPU µs/hint', 'keys that differ');
   for (const throttle of THROTTLES) report.row(...cellsOf(await drain(keys, throttle)));
   if (!options.dry) report.save('hints');
 }
@@ -63,23 +57,24 @@ async function main(keys: number): Promise<void> {
 async function drain(keys: number, throttle: string): Promise<Drained> {
   const cluster = await RingCluster.start(3, { 'hint-throttle': throttle, ...NO_REPAIR });
   try {
-    const [first, second, victim] = cluster.nodes;
+    const [leader, , victim] = await leaderFirst(cluster.nodes);
     await victim.process.stop('SIGKILL');
-    await fill(first.port, keys);
-    const holders = [await first.connect(), await second.connect()];
-    const counts = await Promise.all(holders.map(count));
+    await fill(leader.port, keys);
+    // The leader keeps all hints.
+    const holder = await leader.connect();
+    const hints = await count(holder);
     await victim.start();
     const pids = cluster.nodes.map((node) => node.process.pid);
     const before = cpuSeconds(pids);
-    const drained = await Promise.all(holders.map((holder, i) => secondsToDrain(holder, counts[i])));
+    const seconds = await secondsToDrain(holder, hints);
     const cpu = cpuSeconds(pids) - before;
-    const bytes = await Promise.all(holders.map((holder) => holder.figure('handoff_sent_bytes', 'ringkv')));
+    const bytes = await holder.figure('handoff_sent_bytes', 'ringkv');
     return {
       throttle,
-      hints: counts[0] + counts[1],
-      seconds: Math.max(...drained),
-      rate: (bytes[0] / drained[0] + bytes[1] / drained[1]) / 2,
-      cpu: (cpu * 1e6) / (counts[0] + counts[1]),
+      hints,
+      seconds,
+      rate: bytes / seconds,
+      cpu: (cpu * 1e6) / hints,
       differing: await differing(cluster.nodes, keys),
       repaired: await repaired(victim),
     };
