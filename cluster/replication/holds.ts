@@ -1,5 +1,6 @@
 import type { RecordEntry, RecordStore } from '../../storage/records/index.js';
 import type { Clock } from '../environment.js';
+import { stateOf } from '../versions/index.js';
 import type { Operation } from './operation.js';
 import { Suspension } from './suspension.js';
 
@@ -12,7 +13,6 @@ const LET_GO_AT_ONCE = 2000;
  */
 export class Hold {
   readonly entries: RecordEntry[] = [];
-  readonly held = new Set<RecordEntry | undefined>();
   /** Operations that wait because they need one of the locked keys. */
   readonly waiting: Operation[] = [];
   /** If set, operations fail with this error line instead of waiting: a script has run for too long. */
@@ -26,8 +26,8 @@ export class Hold {
   ) {}
 
   keep(entry: RecordEntry | undefined): void {
-    if (entry === undefined || this.held.has(entry)) return;
-    this.held.add(entry);
+    if (entry === undefined || stateOf(entry).held) return;
+    stateOf(entry).held = true;
     entry.pins++;
     this.entries.push(entry);
   }
@@ -90,6 +90,7 @@ export class Holds {
    */
   release(hold: Hold, soon: (run: () => void) => void): void {
     this.current = null;
+    for (const entry of hold.entries) stateOf(entry).held = false;
     for (const operation of hold.waiting) this.goOn(operation);
     this.letGo(hold, soon);
     this.next();
@@ -116,7 +117,7 @@ export class Holds {
   blocks(operation: Operation, entry: RecordEntry | undefined): boolean {
     const hold = this.current;
     if (hold === null || hold === operation.hold) return false;
-    return (hold.isWrite || operation.isWrite) && hold.held.has(entry);
+    return (hold.isWrite || operation.isWrite) && entry !== undefined && stateOf(entry).held;
   }
 
   private lock(isWrite: boolean): Hold {

@@ -4,6 +4,7 @@ import type { KeyRecord } from '../../storage/values/index.js';
 const GATED = FREE_FLAG;
 const HEARD = FREE_FLAG << 1;
 const UNSTABLE = FREE_FLAG << 2;
+const HELD = FREE_FLAG << 3;
 
 /**
  * A cache entry with the coordinator's and the register's state of its key. The store knows nothing of that
@@ -61,6 +62,15 @@ export class ReplicaEntry extends RecordEntry {
 
   set unstable(is: boolean) {
     this.flags = is ? this.flags | UNSTABLE : this.flags & ~UNSTABLE;
+  }
+
+  /** Whether the running long command or script has locked the key (see `Holds`). */
+  get held(): boolean {
+    return (this.flags & HELD) !== 0;
+  }
+
+  set held(is: boolean) {
+    this.flags = is ? this.flags | HELD : this.flags & ~HELD;
   }
 
   override get needsBytes(): boolean {

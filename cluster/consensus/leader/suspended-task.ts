@@ -126,9 +126,10 @@ export class SuspendedTask implements KeySource {
    */
   blocks(task: Task, entries: readonly RecordEntry[]): boolean {
     if (task === this.task) return false;
-    const { held } = this.suspension.hold;
     const { unsharded } = this.world.topology();
     const writes = unsharded ? !isRead(task.operation) : task.operation.isWrite || isInOrder(task);
-    return entries.some((entry) => held.has(entry) && (writes || (!unsharded && stateOf(entry).unstable)));
+    return entries.some(
+      (entry) => stateOf(entry).held && (writes || (!unsharded && stateOf(entry).unstable)),
+    );
   }
 }

@@ -35,6 +35,7 @@ import { WorkingSet } from './working-set.js';
 export const NOT_LOCAL = 'ERR Script attempted to access a non local key in a cluster node';
 /** A command with up to this many undeclared keys reads those that are not cached from the disk in place. */
 const READ_IN_PLACE = 16;
+const NO_KEYS: readonly KeyRef[] = [];
 
 /** The client's request for a transaction or script. It stays the same if the request runs again. */
 export interface RunInput {
@@ -77,7 +78,7 @@ export abstract class AtomicRun implements Request, Whole {
   readonly traces: ScriptTrace[] = [];
   readonly withKeys: readonly QueuedCommand[];
   /** The keys whose records were not at hand when a command last needed them. */
-  wanted: readonly KeyRef[] = [];
+  wanted: readonly KeyRef[] = NO_KEYS;
   protected operation: Operation | null = null;
   /** The total size of the values that scripts have loaded. */
   private reached: LoadedValues | undefined;
@@ -112,7 +113,7 @@ export abstract class AtomicRun implements Request, Whole {
   get hasWatchedChange(): boolean {
     const { writers } = this.executor.coordinator;
     return this.input.watches.some((watched) =>
-      isChanged(watched.state, fingerprint(this.operation!.record(this.placeOf(watched)), this.now, writers)),
+      isChanged(watched.state, fingerprint(this.operation!.record(this.indexOf(watched)), this.now, writers)),
     );
   }
 
@@ -147,7 +148,8 @@ export abstract class AtomicRun implements Request, Whole {
   runCommand(command: QueuedCommand, resp = this.input.settings.resp): ReplyBytes {
     const refs = command.row.keysOf(command.argv, command.db);
     if (!haveDatabases(refs, this.physical)) return this.startCall(command, resp).reply.take();
-    const places = refs.map((ref) => this.placeOf(ref, refs));
+    const places = this.placesOf(refs);
+    if (places === null) throw new CommandError(NOT_LOCAL);
     const frame = this.takeFrame(command);
     if (this.keyTimes !== undefined) frame.now = this.timeOf(places, this.keyTimes);
     frame.reply.resp = resp;
@@ -164,7 +166,7 @@ export abstract class AtomicRun implements Request, Whole {
   /** Forgets what an earlier attempt has done. */
   protected beginAttempt(): void {
     this.dropEffects();
-    this.wanted = [];
+    this.wanted = NO_KEYS;
     this.reached = undefined;
     this.keyTimes = undefined;
   }
@@ -296,40 +298,47 @@ export abstract class AtomicRun implements Request, Whole {
     return writes;
   }
 
-  placesOf(refs: readonly KeyRef[]): readonly number[] | null {
-    const lacking = refs.filter((ref) => !this.has(ref));
+  /** Returns the indexes of the keys, and adds those that were not declared. See `Whole.placesOf`. */
+  placesOf(refs: readonly KeyRef[]): number[] | null {
+    const places = refs.map((ref) => this.indexOf(ref));
+    if (!places.includes(-1)) return places;
+    // The first key of a run is added alone, because it decides the slot.
+    const isFirst = this.keys.count === 0;
+    const lacking = isFirst ? refs.slice(0, 1) : refs.filter((_, i) => places[i] === -1);
     if (lacking.some((ref) => this.isInOtherSlot(ref))) return null;
-    if (lacking.length > 0) this.reach(lacking);
-    return refs.map((ref) => this.placeOf(ref));
+    this.reach(lacking);
+    if (isFirst) return this.placesOf(refs);
+    for (let i = 0; i < places.length; i++) if (places[i] === -1) places[i] = this.indexOf(refs[i]);
+    return places;
   }
 
   /** Adds undeclared keys to this run. Throws `NotAtHand` if their records have to be fetched first. */
-  protected reach(refs: readonly KeyRef[]): void {
+  private reach(refs: readonly KeyRef[]): void {
     const operation = this.operation!;
+    const { store } = this.executor.coordinator;
     if (this.input.settings.isFollower !== true) this.expectValues(operation);
+    this.expectKeys(refs.length);
     // Fetch only the first keys of a very long list at first. The size of their values predicts whether the
     // rest will fit.
     const isSample = refs.length > SMALL_STEP_KEYS && this.keys.count < SMALL_STEP_KEYS;
-    this.expectKeys(refs.length);
     this.wanted = isSample ? refs.slice(0, SMALL_STEP_KEYS) : refs;
-    // Fetching many keys together is quicker than reading them one by one.
-    const isFew = refs.length <= READ_IN_PLACE;
     for (const ref of this.wanted) {
-      if (this.has(ref)) continue;
-      const db = this.physical[ref.db];
-      if (!isFew && !this.executor.coordinator.store.isAtHand(db, slotOf(ref.key), ref.key))
-        throw new NotAtHand();
-      operation.reach(db, slotOf(ref.key), ref.key);
+      // A command may name a key twice.
+      if (ref !== refs[0] && this.indexOf(ref) !== -1) continue;
+      const [db, slot] = [this.physical[ref.db], slotOf(ref.key)];
+      // Fetching many keys together is quicker than reading them one by one.
+      if (refs.length > READ_IN_PLACE && !store.isAtHand(db, slot, ref.key)) throw new NotAtHand();
+      operation.reach(db, slot, ref.key);
     }
-    this.wanted = [];
-    if (isSample) this.reach(refs.slice(SMALL_STEP_KEYS));
+    this.wanted = NO_KEYS;
+    if (isSample) this.reach(refs.slice(SMALL_STEP_KEYS).filter((ref) => this.indexOf(ref) === -1));
   }
 
   /** Adds the `wanted` keys without their records, which the operation's owner then fetches. */
   addWanted(): void {
     for (const ref of this.wanted)
-      if (!this.has(ref)) this.operation!.addKey(this.physical[ref.db], slotOf(ref.key), ref.key);
-    this.wanted = [];
+      if (this.indexOf(ref) === -1) this.operation!.addKey(this.physical[ref.db], slotOf(ref.key), ref.key);
+    this.wanted = NO_KEYS;
   }
 
   /** Throws a `Refusal` if the values that a script has loaded no longer fit into memory. */
@@ -365,18 +374,8 @@ export abstract class AtomicRun implements Request, Whole {
     this.workingSet.ofKeys = stepBytes(count, textBytes, proposed);
   }
 
-  protected has({ db, key }: KeyRef): boolean {
-    return this.keys.indexOf(this.physical[db], key) !== -1;
-  }
-
-  /** Returns the key's index. If the run lacks the key, it also adds the `others` that the command needs. */
-  private placeOf(ref: KeyRef, others: readonly KeyRef[] = []): number {
-    const place = this.keys.indexOf(this.physical[ref.db], ref.key);
-    if (place !== -1) return place;
-    // The first key of a run is added alone, because it decides the slot.
-    if (this.placesOf(others.length > 1 && this.keys.count > 0 ? others : [ref]) === null)
-      throw new CommandError(NOT_LOCAL);
-    return this.keys.indexOf(this.physical[ref.db], ref.key);
+  private indexOf({ db, key }: KeyRef): number {
+    return this.keys.indexOf(this.physical[db], key);
   }
 
   /**

@@ -10,6 +10,8 @@ import { patternsOf } from './key-patterns.js';
  * of several slots.
  */
 const ALONE_IN_ONE_SLOT: ReadonlySet<string> = new Set(['watch', 'blmove', 'brpoplpush']);
+/** The most keys of one request from which its key patterns are derived. */
+const MOST_JUDGED = 1000;
 
 /** A transaction or a script that has run. */
 interface RanStep {
@@ -109,6 +111,14 @@ function keysOf({ row, argv, db }: QueuedCommand): string[] {
   return row.keysOf(argv, db).map(({ key }) => key);
 }
 
+/** Returns the first keys, and one of another slot than the first if those have none. */
 function namesOf(keys: RequestKeys): string[] {
-  return Array.from({ length: keys.count }, (_, i) => keys.at(i).key);
+  const names: string[] = [];
+  let hasOtherSlot = false;
+  for (let i = 0; i < keys.count && (i < MOST_JUDGED || !hasOtherSlot); i++) {
+    const { slot, key } = keys.at(i);
+    hasOtherSlot ||= slot !== keys.slot;
+    if (i < MOST_JUDGED || hasOtherSlot) names.push(key);
+  }
+  return names;
 }

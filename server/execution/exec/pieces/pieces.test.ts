@@ -167,7 +167,7 @@ describe('a long MGET', () => {
     const others: [name: string, reply: () => ReplyBytes][] = [];
     const reply = start('MGET', ...Array.from({ length: 3000 }, (_, i) => `k${i}`));
     betweenTurns = () => {
-      if (others.length === 0 && executor.coordinator.holds.current?.held.has(core.store.peek(0, 'k0')))
+      if (others.length === 0 && executor.coordinator.holds.current?.entries.some(({ key }) => key === 'k0'))
         others.push(['MGET', reply], ['GET', start('GET', 'k0')], ['SET', start('SET', 'k0', 'v')]);
       for (const [name, answered] of others) if (answered() !== '' && !ends.includes(name)) ends.push(name);
     };
