@@ -1,6 +1,6 @@
 import type { KeyRecord } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
-import type { Operation, QuorumReads, ReadOwner } from '../replication/index.js';
+import type { KeySource, Operation, QuorumReads, ReadOwner } from '../replication/index.js';
 import { ALL, type Level, ONLY_GROUP, QUORUM, SERIAL } from '../ring/index.js';
 import { Effect, Failure } from '../rpc/index.js';
 import { sameRecord } from '../versions/index.js';
@@ -21,9 +21,10 @@ export interface DisklessWorld extends Pick<NodeContext, 'store' | 'topology' | 
  * Guarantee: the step sees all its keys as of one moment. It repeats quorum reads of all keys until two
  * passes find the same versions (the double collect of Afek et al. 1993). A quorum read waits for pending
  * proposals, so it misses nothing that was chosen. At `SERIAL` all replicas are asked, since any of them may
- * hold a write that is still in doubt.
+ * hold a write that is still in doubt. A long script reads further keys as it goes, and counts only if one
+ * more pass after its end finds no change.
  */
-export class DisklessRead implements ReadOwner {
+export class DisklessRead implements ReadOwner, KeySource {
   private unanswered = 0;
   /**
    * How many keys the operation had in the previous pass. A key that was added since makes another pass
@@ -31,6 +32,8 @@ export class DisklessRead implements ReadOwner {
    */
   private known = 0;
   private hasChanged = false;
+  /** Set while keys are read for a long script, which this callback resumes. */
+  private whenFetched: (() => void) | null = null;
   /** Callbacks that release the pages held for the records read so far. */
   private readonly releases: (() => void)[] = [];
 
@@ -39,24 +42,42 @@ export class DisklessRead implements ReadOwner {
     private readonly operation: Operation,
   ) {}
 
+  get isIntact(): boolean {
+    return this.operation.failure === null;
+  }
+
+  reach(): boolean {
+    return false;
+  }
+
+  fetch(from: number, done: () => void): void {
+    this.whenFetched = done;
+    this.read(from);
+  }
+
   /** Starts one pass of quorum reads over all keys. */
   readonly collect = (): void => {
+    this.hasChanged = this.operation.count > this.known;
+    this.read(0);
+  };
+
+  private read(from: number): void {
     const { places, request, needed: aboveMajority } = this.operation;
     const topology = this.world.topology();
     const level: Level = request.readLevel === SERIAL || aboveMajority > 0 ? ALL : QUORUM;
     const needed = topology.needed(ONLY_GROUP, level, level);
-    this.hasChanged = places.length > this.known;
-    this.unanswered = places.length + 1;
-    for (const [index, { db, slot, key }] of places.entries())
-      this.world.reads().start(this, index, db, slot, key, needed, topology, false, level);
+    this.unanswered = places.length - from + 1;
+    for (const [i, { db, slot, key }] of places.slice(from).entries())
+      this.world.reads().start(this, from + i, db, slot, key, needed, topology, false, level);
     this.answered();
-  };
+  }
 
   readDone({ index }: { readonly index: number }, record: KeyRecord | null, failure: string | null): void {
     const place = this.operation.places[index];
     this.operation.failure ??= failure;
     if (!sameRecord(place.found, record)) {
       this.hasChanged = true;
+      if (this.whenFetched === null) this.operation.endSuspension();
       place.found = record;
       this.releases.push(this.world.store.bodies.hold(record));
     }
@@ -65,9 +86,11 @@ export class DisklessRead implements ReadOwner {
 
   private answered(): void {
     if (--this.unanswered > 0) return;
-    const { operation, world } = this;
+    const { operation, world, whenFetched } = this;
     this.known = operation.count;
-    if (operation.failure !== null) this.end(Failure.parse(operation.failure));
+    this.whenFetched = null;
+    if (whenFetched !== null) whenFetched();
+    else if (operation.failure !== null) this.end(Failure.parse(operation.failure));
     else if (!this.hasChanged) this.run();
     else if (operation.deadline <= world.progress.cutoff()) this.end(KEEPS_CHANGING);
     else world.clock.defer(this.collect);
@@ -75,9 +98,11 @@ export class DisklessRead implements ReadOwner {
 
   private run(): void {
     const { operation } = this;
+    if (operation.suspension?.isIntact === false) operation.endSuspension();
     operation.request.now = this.world.clock.now();
     operation.request.run(operation);
-    const { obtain } = operation;
+    const { obtain, suspension } = operation;
+    if (suspension !== null) suspension.source = this;
     operation.obtain = null;
     if (obtain === null) this.end(null);
     else obtain(this.collect);

@@ -120,8 +120,10 @@ export function leaderFails(outage: Outage, mode: Mode = 'unsharded'): Scene {
     else world.network.reset(leader.address, next.address);
     if (outage === 'has a rival') world.network.cutBoth(leader.address, next.address);
     const write = stage.begin(next, ['EVAL', "return redis.call('INCRBY', KEYS[1], 1000)", '1', '{t}n']);
-    stage.expectCounted(script()[0]);
-    stage.expect('the other write', errorIn(write()) ?? '', '');
+    const [counted] = script();
+    stage.expectCounted(counted);
+    const isFirst = Array.isArray(counted) && counted[0] === 1;
+    stage.expect('the other write', String(write()), `${isFirst ? CALLS + 1000 : 1000}`);
     world.healFaults();
     world.runFor(NOTICED_MS);
     for (const node of world.nodes) stage.expect('the count', stage.ask(node, 'GET {t}n'), `${CALLS + 1000}`);
@@ -158,6 +160,19 @@ export const plainWriteElsewhere: Scene = (seed) => {
   stage.expect('the script', errorIn(script()) ?? '', '');
   world.runFor(NOTICED_MS);
   for (const node of world.nodes) stage.expect('the set', stage.ask(node, 'KV.AT ONE SCARD {t}set'), '2');
+  return stage.violations;
+};
+
+/** While no majority can store a vote, a long script still reads (seed 160 of `--steps`). */
+export const readsWithFullDisks: Scene = (seed) => {
+  const stage = new Stage(seed);
+  const { world, leader, next, last } = stage;
+  stage.ask(last, 'MSET {t}a 1 {t}b 2 {t}c 3');
+  for (const { disk } of [leader, next]) disk.full = true;
+  stage.ask(last, 'SET refused 1');
+  world.runFor(NOTICED_MS);
+  const [, ...rest] = longScript([...times(5, 'GET {t}a'), 'GET {t}b', 'GET {t}c']);
+  stage.expect('the script', String(stage.begin(last, ['EVAL_RO', ...rest])()), '1,1,1,1,1,2,3');
   return stage.violations;
 };
 

@@ -7,6 +7,7 @@ import {
   flushInTheMiddle,
   leaderFails,
   plainWriteElsewhere,
+  readsWithFullDisks,
 } from './long-script-scenes.js';
 
 const SEEDS = [1, 2];
@@ -33,6 +34,7 @@ it.each([
   ['a flush leaves all writes of a long script or none', flushInTheMiddle],
   ['a plain write at another node is kept beside those of a long script', plainWriteElsewhere],
   ['a long script causes BUSY late, and can be killed from any node', busyAndKilled],
+  ['a long script reads while the disks are full', readsWithFullDisks],
   ['connections take turns in the rounds', connectionsTakeTurns],
 ])('%s', (_, scene) => {
   expect(scene(1)).toEqual([]);
