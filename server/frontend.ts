@@ -103,7 +103,14 @@ export class Frontend {
       () => node.id,
     );
     this.server = this.makeContext();
-    this.executor = new Executor(this.server, node, () => joining.waitsFor, host.backPressure, clock.defer);
+    this.executor = new Executor(
+      this.server,
+      node,
+      () => joining.waitsFor,
+      host.backPressure,
+      clock.defer,
+      () => cluster.followTraffic.succession.stepUp(),
+    );
     this.blocking = new BlockingCommands(this.executor, host.blocking);
     this.remote = new RemoteCommands(this.executor);
     this.listener = this.makeListener();

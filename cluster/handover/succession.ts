@@ -74,6 +74,15 @@ export class Succession {
     return true;
   }
 
+  /** Takes the lead without a handover, from a leader whose version cannot serve a client of this node. */
+  stepUp(): void {
+    const topology = this.context.topology();
+    const { self, alive } = topology;
+    if (!hasLine(topology) || topology.isReplica[ONLY_GROUP] === 0) return;
+    const others = [...topology.successors(ONLY_GROUP)].filter((one) => one !== self && alive[one] === 1);
+    this.node.members.line.announce(this.nextTerm(), [self, ...others]);
+  }
+
   /**
    * Returns the term (version number) for a new line of succession. It is at least the current Unix time in
    * ms, so it also exceeds older terms that only an absent member remembers.

@@ -105,6 +105,11 @@ export abstract class ForwardedRequest {
     return false;
   }
 
+  /** Returns true if the answer says that the node has not applied the request, and that another may. */
+  isDeclinedBy(_answer: string): boolean {
+    return false;
+  }
+
   /** Encodes the request for the coordinator. Returns undefined if it is too long to send. */
   abstract payload(): string | undefined;
   /**

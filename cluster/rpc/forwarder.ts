@@ -344,7 +344,8 @@ export class Forwarder {
     const isLarge = payload.length > LARGE_STEP;
     this.underWay++;
     laneEntry?.lane.sent(owner, id?.replyLog);
-    const done: CallDone = (answer, failure) => {
+    const done: CallDone = (given, failure) => {
+      const answer = given !== null && request.isDeclinedBy(given) ? DECLINED : given;
       this.underWay--;
       laneEntry?.lane.returned(answer !== null && !isBounce(answer));
       const isLost = failure === 'connection-lost' && !request.awaitsOutcome;

@@ -3,6 +3,7 @@ import { rmSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { expect, it, onTestFailed, onTestFinished } from 'vitest';
 import { NEWEST_CLUSTER_LEVEL } from '../../cluster/ring/index.js';
+import { leaderOf } from '../harness/cluster-sight.js';
 import { MAIN, RingCluster, type RingNode } from '../harness/servers.js';
 import { becomes } from '../harness/waiting.js';
 import { Workload } from '../workload/workload.js';
@@ -41,6 +42,17 @@ async function restart(node: RingNode, main: string): Promise<void> {
 async function modeOf(node: RingNode): Promise<string> {
   return /^ring_mode:(\w+)/m.exec(await node.command('INFO', 'ring'))![1];
 }
+
+it.runIf(OLDER)('a long script runs through every node while the versions are mixed', async () => {
+  const { nodes } = await clusterOf(mainOf(OLDER!));
+  const leader = await leaderOf(nodes);
+  const upgraded = nodes.find((node) => node !== leader)!;
+  await restart(upgraded, MAIN);
+  for (const one of nodes) await becomes(one, ['KV.NODES'], ALL_UP);
+  const script = `local begun = os.clock() while os.clock() < begun + 0.7 do end return redis.call('incr', KEYS[1])`;
+  for (const [i, node] of [upgraded, ...nodes].entries())
+    expect(await node.command('EVAL', script, '1', 'key')).toBe(`:${i + 1}\r\n`);
+});
 
 it.runIf(OLDER)(
   'a rolling upgrade under load, and unsharding after it, cost no error and no write',

@@ -56,11 +56,9 @@ export type RemoteRequest = { readonly settings: RemoteSettings } & (
 );
 
 export const GARBLED = Failure.of('ERR received a malformed answer from another node');
-/** A leader of version 0.18.0 or older answers this for a long script, and expects the sender to run it. */
-const TURN_USED_UP =
-  'ERR the script ran for longer than busy-reply-threshold allows; nothing of it was applied';
-const LEADER_TOO_OLD = Failure.of(
-  'TRYAGAIN the script is a long one, and the node that leads its keys has an older version: finish the upgrade; nothing of it was applied',
+/** The answer of version 0.18.0 and older to a long script. They expect its sender to run it, and apply nothing. */
+export const SCRIPT_TOO_LONG = encodeOutcome(
+  Failure.of('ERR the script ran for longer than busy-reply-threshold allows; nothing of it was applied'),
 );
 
 const COMMAND = 'c';
@@ -224,7 +222,7 @@ export function decodeAnswer(answer: string): { outcome: ExecOutcome; reports?: 
     return { outcome: parts.slice(2), reports: decodeReports(parts[1]) };
   if (parts?.[0] === 'aborted') return { outcome: null };
   if (parts?.[1] === undefined) return { outcome: GARBLED };
-  return { outcome: parts[1] === TURN_USED_UP ? LEADER_TOO_OLD : Failure.parse(parts[1]) };
+  return { outcome: Failure.parse(parts[1]) };
 }
 
 function decodeExec(

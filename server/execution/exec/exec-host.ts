@@ -18,6 +18,8 @@ export interface ExecHost {
   readonly largeSteps: LargeSteps;
   /** A pool of unused frames, which transactions and scripts reuse. */
   readonly frames: CommandFrame[];
+  /** Makes this node the leader of an unsharded cluster. */
+  takeLead(): void;
   newCall(): CommandCall;
   /**
    * Creates a call for a part of `whole`, with the same client, database and consistency levels. The caller

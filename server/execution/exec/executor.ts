@@ -54,6 +54,7 @@ export class Executor implements ExecHost {
     /** Runs a piece of a long write, at once or after a delay if RocksDB is falling behind. */
     disk: { pace(piece: () => void): void } = { pace: (piece) => piece() },
     readonly defer: Clock['defer'] = setImmediate,
+    readonly takeLead: () => void = () => {},
   ) {
     this.redirects = new Redirects(server);
     this.work = new LongWork({ elapsed: () => server.preciseNow(), defer });

@@ -2,6 +2,7 @@ import { ONLY_GROUP, type Topology } from '../../../cluster/ring/index.js';
 import { type Bounce, Failure, ForwardedRequest, type Lanes, type Step } from '../../../cluster/rpc/index.js';
 import { Errors } from '../../connections/resp/index.js';
 import type { Levels } from '../table/index.js';
+import { SCRIPT_TOO_LONG } from './call-codec.js';
 import type { ExecHost } from './exec-host.js';
 import { demoteToPlainWrite } from './joint.js';
 import type { Commands } from './large-steps.js';
@@ -76,6 +77,13 @@ export class Forwarded extends ForwardedRequest {
     request.deadline = this.deadline;
     request.doubtful = this.doubtful;
     this.host.coordinator.begin(request);
+  }
+
+  /** During an upgrade a long script needs a leader of this version. This node offers to be that leader. */
+  override isDeclinedBy(answer: string): boolean {
+    if (answer !== SCRIPT_TOO_LONG || !this.serial) return false;
+    this.host.takeLead();
+    return true;
   }
 
   answered(answer: string): void {

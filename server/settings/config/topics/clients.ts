@@ -63,7 +63,7 @@ export const CLIENTS = {
   'busy-reply-threshold': row(
     integer(0, 3_600_000),
     '5000',
-    'After a script has run this long, the other clients of its node get BUSY until it ends or is killed. 0 = never, and a script blocks its node for as long as it runs.',
+    'A script that runs longer is logged. Once it has done more than Redis does in this time, the other clients of its node and the writers of its keys get BUSY, until it ends or is killed. 0 = never.',
     mutableMs,
   ),
   'tracking-table-max-keys': row(
