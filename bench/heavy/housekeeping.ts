@@ -2,7 +2,7 @@ import { parseArgs } from 'node:util';
 import type { Operation } from '../../compat-tests/workload/housekeeping/operation.js';
 import { available, OPERATIONS } from '../../compat-tests/workload/housekeeping/operations.js';
 import { type Outcome, summaryOf, trial } from '../../compat-tests/workload/housekeeping/trial.js';
-import { head, row, say, whole } from '../report.js';
+import { head, Report, row, say, whole } from '../report.js';
 import { redis, ringkv } from '../systems.js';
 
 /** An operation should take at most so many times Redis's time on three nodes. The last lines name others. */
@@ -15,6 +15,7 @@ Runs the housekeeping of job queues beside live workers, a producer and an unrel
 
 --only      libraries or operations
 --kill      runs each operation once more on three nodes, and kills the leader after half of the first run's time
+--save      writes the table into bench/RESULTS.md
 --patience  seconds after which a trial fails
 
 Nodes and libraries have their default settings. Any error, lost lock or lost job makes the exit code 1.
@@ -28,6 +29,7 @@ const { values: options } = parseArgs({
     systems: { type: 'string', default: 'redis,1,3' },
     kill: { type: 'boolean', default: false },
     patience: { type: 'string', default: '600' },
+    save: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 });
@@ -52,15 +54,16 @@ function named(word: string): Operation[] {
 
 async function compare(operations: readonly Operation[]): Promise<void> {
   const titles = [...systems.map((system) => TITLES[system]), ...(options.kill ? [KILLED] : [])];
-  say(`${whole(jobs)} jobs. The operation's time (an unrelated client's longest wait), ms:\n`);
-  say(head(['operation', ...titles, '3 nodes / Redis', 'errors']));
+  const report = new Report();
+  report.say(`${whole(jobs)} jobs. The operation's time (an unrelated client's longest wait), ms:\n`);
+  report.say(head(['operation', ...titles, '3 nodes / Redis', 'errors']));
   const notes: string[] = [];
   for (const operation of operations) {
     const outcomes = await onAll(operation);
     const ratio = (outcomes.get(TITLES[3])?.tookMs ?? NaN) / (outcomes.get(TITLES['redis'])?.tookMs ?? NaN);
     const errors = [...outcomes.values()].reduce((sum, { problems }) => sum + problems.length, 0);
     const cells = titles.map((title) => cellOf(outcomes.get(title)));
-    say(row([operation.name, ...cells, Number.isNaN(ratio) ? '-' : ratio.toFixed(1), whole(errors)]));
+    report.say(row([operation.name, ...cells, Number.isNaN(ratio) ? '-' : ratio.toFixed(1), whole(errors)]));
     for (const [title, { problems }] of outcomes)
       for (const problem of summaryOf(problems).slice(0, MOST_SHOWN))
         notes.push(`${operation.name}, ${title}: ${problem}`);
@@ -70,6 +73,7 @@ async function compare(operations: readonly Operation[]): Promise<void> {
       notes.push(`${operation.name}: over ${MOST_TIMES_REDIS} times Redis's time`);
     if (errors > 0) process.exitCode = 1;
   }
+  if (options.save) report.save('housekeeping');
   if (notes.length > 0) say(`\n${notes.join('\n')}`);
 }
 

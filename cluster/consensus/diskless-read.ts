@@ -50,7 +50,7 @@ export class DisklessRead implements ReadOwner, KeySource {
     return false;
   }
 
-  fetch(from: number, done: () => void): void {
+  supply(from: number, done: () => void): void {
     this.whenFetched = done;
     this.read(from);
   }

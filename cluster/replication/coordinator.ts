@@ -2,22 +2,21 @@ import type { RecordEntry } from '../../storage/records/index.js';
 import type { KeyRecord } from '../../storage/values/index.js';
 import { DEFAULT, ONLY_GROUP, type Topology } from '../ring/index.js';
 import type { HybridClock, OwnWriters } from '../versions/index.js';
-import { stateOf } from '../versions/index.js';
 import { CommitWaiters } from './commit-waiters.js';
 import type { CoordinatorContext, CoordinatorOptions } from './coordinator-options.js';
 import { FreshnessGates } from './freshness-gates.js';
 import type { Hints } from './hints.js';
-import { Holds } from './holds.js';
+import { Holds } from './holds/holds.js';
+import { PlainSource } from './holds/plain-source.js';
 import { ColdPages, type ColdPath } from './large/cold-pages.js';
 import { ReplyRoom } from './large/reply-room.js';
 import { awaitsSweep, SweepWaits } from './large/sweep-waits.js';
+import { answersAlone, mayWrite, reachLocal } from './local-copy.js';
 import { Operation, type Request } from './operation.js';
 import { hideDamaged, lostWhileWaiting, showDamaged } from './overwrite.js';
 import { PeerRoom } from './peer-room.js';
-import { PlainSource } from './plain-source.js';
 import { clockRefusal, othersSuffice, QuorumPrecheck } from './quorum-precheck.js';
 import { QuorumReads } from './reads/quorum-reads.js';
-import type { StoredKey } from './request-keys.js';
 import { Sequencer } from './sequencer.js';
 import { Shipments } from './shipments.js';
 import { recallUnwritten } from './unwritten.js';
@@ -213,7 +212,7 @@ export class Coordinator extends Versioning {
   }
 
   /**
-   * Resumes an operation that waited for keys locked by a long command (`holds.ts`), with a fresh time and
+   * Resumes an operation that waited for keys locked by a long command (`holds/`), with a fresh time and
    * deadline. Redis would not even have read the waiting command yet.
    */
   private beginLate(operation: Operation): void {
@@ -384,20 +383,12 @@ export class Coordinator extends Versioning {
 
   reach(operation: Operation, db: number, slot: number, key: string): boolean {
     if (operation.mayWait) return this.registers!.reach(operation, db, slot, key);
-    const { store } = this;
     const topology = this.topology();
-    const { isWrite, request } = operation;
-    const needed = topology.needed(slot, request.readLevel, this.options.readQuorum());
-    if (isWrite ? store.writeError !== null : needed > 1 || !topology.answersAlone(slot)) return false;
-    const entry = store.pin(db, slot, key);
-    const isFree = !stateOf(entry).gated && !entry.unsettled && !this.holds.blocks(operation, entry);
-    if (!isFree || !store.loadNow(entry) || (isWrite && !this.mayWrite(entry, slot, topology))) {
-      store.unpin(entry);
-      return false;
-    }
-    if (operation.hold === this.holds.current) this.holds.current.keep(entry);
-    operation.addKey(db, slot, key).entry = entry;
-    return true;
+    const needed = topology.needed(slot, operation.request.readLevel, this.options.readQuorum());
+    const isLocal = operation.isWrite
+      ? this.store.writeError === null
+      : needed === 1 && topology.answersAlone(slot);
+    return isLocal && reachLocal(operation, { db, slot, key }, this, topology);
   }
 
   fetchKey(operation: Operation, index: number): void {
@@ -412,19 +403,9 @@ export class Coordinator extends Versioning {
   private fetchToRead(operation: Operation, index: number, topology: Topology): void {
     const place = operation.places[index];
     const needed = topology.needed(place.slot, operation.request.readLevel, this.options.readQuorum());
-    if (needed === 1 && this.answersAlone(place, topology)) this.fetchLocal(operation, index, topology);
+    if (needed === 1 && answersAlone(place, this.store, topology))
+      this.fetchLocal(operation, index, topology);
     else this.fetchQuorum(operation, index, needed, topology);
-  }
-
-  /**
-   * Whether the local record is enough at level ONE. On a node that is filling a new disk, it is if the node
-   * has verified it for a write. Another replica might lack that write, even if the same client has made it.
-   */
-  private answersAlone({ db, slot, key }: StoredKey, topology: Topology): boolean {
-    if (topology.answersAlone(slot)) return true;
-    const entry =
-      topology.coordinates(slot) && topology.isReplica[slot] === 1 ? this.store.peek(db, key) : undefined;
-    return entry !== undefined && stateOf(entry).verifiedEpoch === topology.membershipVersion;
   }
 
   /**
@@ -469,7 +450,7 @@ export class Coordinator extends Versioning {
     const place = operation.places[index];
     const entry = this.store.pin(place.db, place.slot, place.key);
     place.entry = entry;
-    if (!stateOf(entry).gated && this.mayWrite(entry, place.slot, topology)) return;
+    if (mayWrite(entry, topology)) return;
     // Raise `pending` first, because the operation may resume before `wait` returns.
     operation.pending++;
     this.freshnessGates.wait(entry, operation, topology);
@@ -510,12 +491,6 @@ export class Coordinator extends Versioning {
   private checkDisk(operation: Operation, topology: Topology): void {
     if (this.store.idle || othersSuffice(operation, topology)) return;
     operation.failure = `MISCONF Errors writing to disk: ${this.store.writeError!.message}; the write was not applied`;
-  }
-
-  private mayWrite(entry: RecordEntry, slot: number, topology: Topology): boolean {
-    if (entry.record === undefined || entry.unsettled) return false;
-    if (topology.sizeOf(slot) === 1) return true;
-    return stateOf(entry).verifiedEpoch === topology.membershipVersion && topology.coordinates(slot);
   }
 
   private finishRead(operation: Operation): void {

@@ -4,7 +4,8 @@ export { applyRecord } from './apply.js';
 export { Coordinator } from './coordinator.js';
 export type { CoordinatorOptions } from './coordinator-options.js';
 export { HintAnswer, type Hints } from './hints.js';
-export type { Hold, Holds } from './holds.js';
+export type { Hold } from './holds/hold.js';
+export type { KeySource, Suspension } from './holds/suspension.js';
 export { ColdChanges } from './large/cold-pages.js';
 export {
   type CollectionChange,
@@ -32,7 +33,6 @@ export { LOOK_MS, type QuorumReads } from './reads/quorum-reads.js';
 export { Replica } from './replica.js';
 export { RequestKeys, type StoredKey } from './request-keys.js';
 export type { SerialOperations } from './serial-operations.js';
-export type { KeySource, Suspension } from './suspension.js';
 export { isUnwritten, recall, Unwritten } from './unwritten.js';
 export { WriteOrder } from './write-order.js';
 export type { AskOwner, WritePause } from './write-pause.js';

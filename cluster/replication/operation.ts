@@ -3,11 +3,11 @@ import type { KeyRecord } from '../../storage/values/index.js';
 import type { Level } from '../ring/index.js';
 import { type Bounce, Failure, type IncomingCall, type Step } from '../rpc/index.js';
 import { stateOf } from '../versions/index.js';
+import type { Suspension } from './holds/suspension.js';
 import { isHuge } from './large/huge.js';
 import { Overlay } from './overlay.js';
 import type { KeyRead, ReadOwner } from './reads/key-read.js';
 import type { RequestKeys, StoredKey } from './request-keys.js';
-import type { Suspension } from './suspension.js';
 import type { Place, WriteOrder } from './write-order.js';
 
 /**
@@ -228,8 +228,8 @@ export class Operation implements LoadWaiter, ReadOwner {
   needed = 0;
   wrote = false;
   /**
-   * The writes of a tentative run, its *drafts*, or null if writes take effect at once. A null draft makes its
-   * key look absent, and is never committed.
+   * The writes of a tentative run, its *drafts*, or null if writes take effect at once. A null draft makes
+   * its key look absent, and is never committed.
    */
   overlay: Overlay<KeyRecord | null> | null = null;
   /** Set while the run goes on over several turns, and from then until the operation ends. */
@@ -375,8 +375,11 @@ export class Operation implements LoadWaiter, ReadOwner {
    * slot as the others. Throws `NotAtHand` if its record must be fetched first.
    */
   reach(db: number, slot: number, key: string): number {
-    const source = this.suspension?.source ?? this.owner;
-    if (!this.isBegun || !source.reach(this, db, slot, key)) throw new NotAtHand();
+    const source = this.suspension?.source;
+    const isAdded = source
+      ? source.reach(db, slot, key)
+      : this.isBegun && this.owner.reach(this, db, slot, key);
+    if (!isAdded) throw new NotAtHand();
     this.suspension?.holdNewKeys();
     return this.count - 1;
   }

@@ -7,7 +7,7 @@ import { importsOf, isProgram, type SourceFile } from './sources.js';
 const ENTRANCES = new Set([
   'server/main.ts',
   'server/cli/docs/main.ts',
-  'server/scripts/lua-worker.ts',
+  'server/scripts/lua/build-binary.ts',
   'cluster/transport/pulse-worker.ts',
   'server/child-node.ts',
   'server/start-node.ts',
@@ -106,6 +106,7 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
     /^server\/monitoring\/http\//,
     /^(server\/|cluster\/|node:|redis-parser$|hono(\/|$)|@hono\/node-server$|prom-client$)/,
   ],
+  [/^server\/scripts\/lua\/build-binary\.ts$/, /^(server\/scripts\/lua\/|node:|binaryen$)/],
   [/^server\//, /^(server\/|cluster\/|storage\/|node:|pino|zod$|commander$)/],
   [
     /^bench\//,

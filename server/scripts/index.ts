@@ -4,7 +4,7 @@ export type { RestorePolicy } from './functions.js';
 export { dumpLibraries } from './library-dump.js';
 export { isLibrary, LIBRARIES_ROW, LibraryStore, type StoredLibrary } from './library-store.js';
 export { busyLineOf, type LongScript, type LongScripts, UNKILLABLE } from './long-scripts.js';
-export type { PausedScript, ScriptInput } from './lua/engine.js';
+export type { PausedScript } from './lua/engine.js';
 export { ALLOWED, type ScriptCalls } from './lua/redis-library.js';
 export { LOOKS_AT_ALL, type OwnWrite, withOwnWrites } from './own-writes.js';
 export { ScriptNeeds } from './script-needs.js';

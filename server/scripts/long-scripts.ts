@@ -47,8 +47,8 @@ export interface LongScriptsHost {
 }
 
 /**
- * The long script that runs on this node, and the one that a client of this node has running on another. As in
- * Redis, the other clients of a script's own node get BUSY once it is overdue.
+ * The long script that runs on this node, and the one that a client of this node has running on another. As
+ * in Redis, the other clients of a script's own node get BUSY once it is overdue.
  */
 export class LongScripts {
   running: LongScript | null = null;
@@ -115,7 +115,9 @@ export class LongScripts {
     if (script.sender !== undefined) this.host.tell(script.sender, '');
   }
 
-  /** Takes a peer's notice about the script of a client of this node. An empty notice says that it has ended. */
+  /**
+   * Takes a peer's notice about the script of a client of this node. An empty notice says that it has ended.
+   */
   noticed(notice: string): void {
     const untilMs = this.host.clock.elapsed() + NOTICE_VALID_MS;
     this.elsewhere = notice === '' ? null : { script: JSON.parse(notice) as ScriptState, untilMs };

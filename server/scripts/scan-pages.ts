@@ -23,8 +23,8 @@ const MOST_IN_PAGE = 5000;
 /** Matches a valid SCAN cursor other than the initial 0. */
 const LATER_CURSOR = /^[1-9]\d{0,13}$/;
 /**
- * Beyond this size all cached replies are dropped. Only a long script gets that far, and it does not restart for
- * a missing reply.
+ * Beyond this size all cached replies are dropped. Only a long script gets that far, and it does not restart
+ * for a missing reply.
  */
 const MOST_BYTES = 32 << 20;
 /** The approximate memory overhead of one cached reply, in addition to its text. */
@@ -48,9 +48,9 @@ interface Walk {
 }
 
 /**
- * Caches SCAN replies for a script. The disk answers asynchronously, so each uncached SCAN restarts or
- * pauses the script. After the first SCAN, many keys are therefore read at once and split into replies of COUNT matching
- * keys. Their cursors are valid for any SCAN.
+ * Caches SCAN replies for a script. The disk answers asynchronously, so each uncached SCAN restarts or pauses
+ * the script. After the first SCAN, many keys are therefore read at once and split into replies of COUNT
+ * matching keys. Their cursors are valid for any SCAN.
  */
 export class ScanPages {
   private readonly walks = new Map<string, Walk>();

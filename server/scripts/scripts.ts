@@ -154,8 +154,8 @@ export class Scripts {
   }
 
   /**
-   * Kills the long script that runs on this node or, if there is none, those on the other nodes: a script runs
-   * on its keys' leader. `done` gets an error line, or null on success.
+   * Kills the long script that runs on this node or, if there is none, those on the other nodes: a script
+   * runs on its keys' leader. `done` gets an error line, or null on success.
    */
   kill(isFunction: boolean, done: (failure: string | null) => void): void {
     if (this.long.running !== null) return done(this.long.kill(isFunction));

@@ -214,8 +214,8 @@ export class RecordStore implements CommitHost {
   }
 
   /**
-   * Reads the record of a pinned entry at once, blocking the thread. Returns false if it needs `load`: it is a
-   * large value, is being loaded already, or cannot be read.
+   * Reads the record of a pinned entry at once, blocking the thread. Returns false if it needs `load`: it is
+   * a large value, is being loaded already, or cannot be read.
    */
   loadNow(entry: RecordEntry): boolean {
     if (entry.record === undefined && entry.waiters === null && !entry.corrupt) this.loads.loadNow(entry);

@@ -75,6 +75,7 @@ beforeEach(() => {
     hlc: new HybridClock(0, () => MAX_DRIFT),
     names: new SerialNames(bench.serial, () => bench.otherSerial),
     now: () => NOW,
+    topology: () => ({ unsharded: false }),
     progress: { cutoff: () => Number.POSITIVE_INFINITY },
     elapsedMs: () => elapsed,
     runs: (_: Batch, operation: Operation) => {

@@ -90,7 +90,10 @@ export abstract class Leader {
   protected suspended: SuspendedTask | null = null;
   /** True if the last batch ended before all waiting steps had run. */
   protected hasBacklog = false;
-  /** True if the parked tasks return to the queue at the next `advance`, when no batch is taking tasks from it. */
+  /**
+   * True if the parked tasks return to the queue at the next `advance`, when no batch is taking tasks from
+   * it.
+   */
   private isWoken = false;
 
   constructor(
@@ -177,7 +180,7 @@ export abstract class Leader {
     this.wanted = false;
     this.senders.parkUnanswered();
     if (this.isUnsettled() || this.world.isPaused(this)) return;
-    const unknown = this.suspended?.supply(this.lease);
+    const unknown = this.suspended?.deliver(this.lease);
     if (unknown?.length) return this.askFor(unknown);
     if (this.hasBacklog) this.queue.takeTurns();
     this.runNext();

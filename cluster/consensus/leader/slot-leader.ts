@@ -16,8 +16,9 @@ const PIPELINED_MISS = 4;
 
 /**
  * Leads the register of one slot of a sharded cluster. It reads each key from a majority once per lease,
- * unless it has caught up on the slot. Reads, and writes that changed nothing, are answered after a majority has confirmed the lease. Steps that
- * need ordering run in separate batches, which alternate with the other batches.
+ * unless it has caught up on the slot. Reads, and writes that changed nothing, are answered after a majority
+ * has confirmed the lease. Steps that need ordering run in separate batches, which alternate with the other
+ * batches.
  */
 export class SlotLeader extends Leader {
   private isTurnOfSteps = false;

@@ -1,5 +1,5 @@
 import { loadAll, type RecordEntry } from '../../../storage/records/index.js';
-import type { KeySource, Operation, Suspension } from '../../replication/index.js';
+import type { KeySource, Suspension } from '../../replication/index.js';
 import { Failure } from '../../rpc/index.js';
 import { stateOf } from '../../versions/index.js';
 import { isInOrder, isRead, pinAdded, type Task } from '../task.js';
@@ -53,13 +53,13 @@ export class SuspendedTask implements KeySource {
     this.endFetch();
   }
 
-  reach(_: Operation, db: number, slot: number, key: string): boolean {
+  reach(db: number, slot: number, key: string): boolean {
     return reachKey(this.task, this.world, db, slot, key, (entry) =>
       !entry.unsettled && this.host.knows(entry) ? entry.record : undefined,
     );
   }
 
-  fetch(from: number, done: () => void): void {
+  supply(from: number, done: () => void): void {
     const { task, world } = this;
     pinAdded(task, world.store);
     const entries = task.entries.slice(from);
@@ -74,7 +74,7 @@ export class SuspendedTask implements KeySource {
    * Call between rounds, when no proposal is pending. Gives the run the records that it waits for, or returns
    * the entries that the leader must first read from a majority.
    */
-  supply(lease: number): readonly RecordEntry[] {
+  deliver(lease: number): readonly RecordEntry[] {
     const { task, fetching } = this;
     if (fetching === null) return [];
     const entries = task.entries.slice(fetching.from);
@@ -121,8 +121,8 @@ export class SuspendedTask implements KeySource {
   }
 
   /**
-   * Whether the task must wait because one of these keys is held. In a sharded cluster that includes the reads
-   * for which the leader would write the key again.
+   * Whether the task must wait because one of these keys is held. In a sharded cluster that includes the
+   * reads for which the leader would write the key again.
    */
   blocks(task: Task, entries: readonly RecordEntry[]): boolean {
     if (task === this.task) return false;

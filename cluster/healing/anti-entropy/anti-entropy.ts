@@ -182,7 +182,9 @@ export class AntiEntropy {
     return true;
   }
 
-  /** Repairs one slot, or all that are shared, with one peer. Returns false if too many repairs are queued. */
+  /**
+   * Repairs one slot, or all that are shared, with one peer. Returns false if too many repairs are queued.
+   */
   repairWith(peer: PeerId, done: (failure: string | null) => void, slot: number | null = null): boolean {
     if (this.orders.length >= MAX_ORDERS) return false;
     this.order(peer, slot, done);

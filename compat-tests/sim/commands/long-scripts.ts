@@ -23,8 +23,9 @@ const COMMAND_MS = 600;
 const MOST_QUICK = 4;
 
 /**
- * Makes `LONG_SCRIPT` use up its turn, which no script does by itself because simulated time stands still while
- * Lua runs. It runs some commands in its first turn, and then one in each, with random delays between the turns.
+ * Makes `LONG_SCRIPT` use up its turn, which no script does by itself because simulated time stands still
+ * while Lua runs. It runs some commands in its first turn, and then one in each, with random delays between
+ * the turns.
  */
 export function simulateLongScripts(scripts: Scripts, clock: Clock, random: Random): void {
   const run = scripts.run.bind(scripts);

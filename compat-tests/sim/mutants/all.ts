@@ -1,3 +1,4 @@
+import { longScriptMutants } from '../commands/long-script-mutants.js';
 import { valueMutants } from '../large-values/mutants.js';
 import { blockingMutants } from './blocking-mutants.js';
 import { collectionMutants } from './collection-mutants.js';
@@ -13,7 +14,6 @@ import { largeMutants } from './large-mutants.js';
 import { leadMutants } from './lead-mutants.js';
 import { loadMutants } from './load-mutants.js';
 import { logMutants } from './log-mutants.js';
-import { longScriptMutants } from './long-script-mutants.js';
 import type { Mutant } from './mutant.js';
 import { pageMutants, pageTroubleMutants } from './page-mutants.js';
 import { quorumMutants } from './quorum-mutants.js';

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { IS_LONG } from '../../harness/long.js';
+import { longScriptMutants } from '../commands/long-script-mutants.js';
 import { valueMutants } from '../large-values/mutants.js';
 import { MUTANTS } from './all.js';
 import { commandMutants } from './command-mutants.js';
 import { groupMutants } from './group-mutants.js';
 import { hunt, SHORT_RUN_SECONDS } from './hunt.js';
 import { logMutants } from './log-mutants.js';
-import { longScriptMutants } from './long-script-mutants.js';
 import { replicasMutants } from './replicas-mutants.js';
 import { serviceMutants } from './service-mutants.js';
 import { userMutants } from './user-mutants.js';

@@ -361,7 +361,8 @@ export abstract class AtomicRun implements Request, Whole {
       this.measuredBytes += key.length + loadedBytes(record);
     }
     const textBytes = (this.measuredBytes * count) / Math.max(places.length, SMALL_STEP_KEYS);
-    // A slot's register proposes the keys that were read too. A very long list counts in full wherever it runs.
+    // A slot's register proposes the keys that were read too. A very long list counts in full wherever it
+    // runs.
     const isAll = more > SMALL_STEP_KEYS || (this.serial && !this.executor.node.topology.unsharded);
     const proposed = isAll ? count : this.serial ? (overlay?.size ?? 0) : 0;
     const refusal = (this.serial ? registerRefusal : sizeRefusal)(

@@ -56,7 +56,10 @@ export type RemoteRequest = { readonly settings: RemoteSettings } & (
 );
 
 export const GARBLED = Failure.of('ERR received a malformed answer from another node');
-/** The answer of version 0.18.0 and older to a long script. They expect its sender to run it, and apply nothing. */
+/**
+ * The answer of version 0.18.0 and older to a long script. They expect its sender to run it, and apply
+ * nothing.
+ */
 export const SCRIPT_TOO_LONG = encodeOutcome(
   Failure.of('ERR the script ran for longer than busy-reply-threshold allows; nothing of it was applied'),
 );

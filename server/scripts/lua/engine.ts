@@ -193,8 +193,8 @@ export class LuaEngine {
   }
 
   /**
-   * Calls the script once `prepare` has set up the stack. Returns false if the script has paused. If it copies
-   * too many bytes out of Lua, an error replaces the reply.
+   * Calls the script once `prepare` has set up the stack. Returns false if the script has paused. If it
+   * copies too many bytes out of Lua, an error replaces the reply.
    */
   private call({ loaded, L, args, name, reply }: Run, prepare: () => void): boolean {
     const { state } = loaded;

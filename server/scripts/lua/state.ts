@@ -95,7 +95,8 @@ const SHORT_BYTES = 48;
  */
 const SEEN_TEXTS = 1024;
 /**
- * A library function that processes this many values, about a millisecond's work, triggers a look at the time.
+ * A library function that processes this many values, about a millisecond's work, triggers a look at the
+ * time.
  */
 const STEPS_PER_LOOK = 4096;
 /**
@@ -398,7 +399,9 @@ export class LuaState {
     });
   }
 
-  /** Pushes a function that calls the built-in `original` between two steps. The script can pause within it. */
+  /**
+   * Pushes a function that calls the built-in `original` between two steps. The script can pause within it.
+   */
   pushSurrounded(L: Pointer, original: HostFunction, { before, after }: Surrounding): void {
     const { stack } = this;
     this.pushClosure(L, (caller) => {

@@ -4,14 +4,20 @@ import type { LongScripts, ScriptNeeds } from '../../../scripts/index.js';
 
 /** The usual length of a long script's turn, in ms. Other clients are served between two turns. */
 const TURN_MS = 8;
-/** A turn is as long as the pause before it, up to this many ms, so that a busy node does not starve the script. */
+/**
+ * A turn is as long as the pause before it, up to this many ms, so that a busy node does not starve the
+ * script.
+ */
 const LONGEST_TURN_MS = 50;
 /**
- * While another long script runs, a script may keep the thread for this many ms. After that it is dropped, and
- * waits for the other's end. So a short script does not wait because the process lost the processor for a moment.
+ * While another long script runs, a script may keep the thread for this many ms. After that it is dropped,
+ * and waits for the other's end. So a short script does not wait because the process lost the processor for a
+ * moment.
  */
 const ALONGSIDE_MS = 500;
-/** A script that has been dropped this often for missing data becomes a long one, and waits for data in place. */
+/**
+ * A script that has been dropped this often for missing data becomes a long one, and waits for data in place.
+ */
 const MOST_MISSES = 4;
 /** A script that cannot be paused is ended this many ms after its turn. */
 const UNPAUSABLE_MS = 10_000;
@@ -70,7 +76,9 @@ export class ScriptPace {
     throw this.run.restartAsLong();
   }
 
-  /** Returns true if the script is to pause until it has the data that it lacks. Otherwise it must be dropped. */
+  /**
+   * Returns true if the script is to pause until it has the data that it lacks. Otherwise it must be dropped.
+   */
   waitsForData(): boolean {
     const { needs } = this.run;
     if (this.operation.suspension === null && needs.misses < MOST_MISSES) return false;

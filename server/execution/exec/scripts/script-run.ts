@@ -154,8 +154,8 @@ export class ScriptRun implements ScriptCalls {
   private paused: PausedScript | undefined;
   private isReader = false;
   /**
-   * True while commands that need memory are refused with OOM. The script's first write clears it, so that the
-   * script is not stopped half-way.
+   * True while commands that need memory are refused with OOM. The script's first write clears it, so that
+   * the script is not stopped half-way.
    */
   private lacksMemory = false;
   /** The count of calls into JavaScript at the last look at the time. */
@@ -175,8 +175,8 @@ export class ScriptRun implements ScriptCalls {
   }
 
   /**
-   * Starts or resumes the script. Returns its reply, or undefined if it has paused. If this throws, the caller
-   * must discard all writes of the run.
+   * Starts or resumes the script. Returns its reply, or undefined if it has paused. If this throws, the
+   * caller must discard all writes of the run.
    */
   goOn(): ReplyBytes | undefined {
     const { atomic, whole, paused } = this;

@@ -55,7 +55,9 @@ export class Attempt {
     }
   }
 
-  /** Returns true if the attempt pauses for the data that it lacks. Otherwise the caller must throw `lack`. */
+  /**
+   * Returns true if the attempt pauses for the data that it lacks. Otherwise the caller must throw `lack`.
+   */
   waitsFor(lack: NotAtHand): boolean {
     if (this.pace?.waitsForData() !== true) return false;
     this.lack = lack;

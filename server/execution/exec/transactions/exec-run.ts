@@ -301,8 +301,8 @@ export class ExecRun extends AtomicRun implements Routable, PacedRun {
   }
 
   /**
-   * Runs the commands with keys on an overlay. The register then gets each key once, and a run that is refused
-   * or lacks data leaves no writes.
+   * Runs the commands with keys on an overlay. The register then gets each key once, and a run that is
+   * refused or lacks data leaves no writes.
    */
   private attempt(trial?: Trial): ExecOutcome | NotAtHand {
     const { needs, input } = this;

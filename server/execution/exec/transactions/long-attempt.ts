@@ -7,10 +7,13 @@ import { type Attempt, type AttemptEnd, PAUSED } from './attempt.js';
 
 /**
  * Continues an attempt whose script has paused, turn by turn, while its operation is suspended and holds its
- * keys. When the attempt has ended, the operation's owner runs the request once more, which commits the overlay.
+ * keys. When the attempt has ended, the operation's owner runs the request once more, which commits the
+ * overlay.
  */
 export class LongAttempt implements LongScript {
-  /** Undefined until the attempt has ended, and if it was dropped because its suspension did not stay intact. */
+  /**
+   * Undefined until the attempt has ended, and if it was dropped because its suspension did not stay intact.
+   */
   end: AttemptEnd | undefined;
   readonly sender: number | undefined;
   private command: QueuedCommand;
@@ -76,7 +79,7 @@ export class LongAttempt implements LongScript {
     lack.obtain(() => {
       if (this.isOver) return;
       run.addWanted();
-      if (isOfKeys) suspension.fetch(turn);
+      if (isOfKeys) suspension.fetchAdded(turn);
       else turn();
     });
   }

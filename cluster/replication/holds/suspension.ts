@@ -1,13 +1,25 @@
-import { largeSiblings, type RecordStore } from '../../storage/records/index.js';
-import type { Hold } from './holds.js';
-import type { Operation } from './operation.js';
+import { largeSiblings, type RecordEntry, type RecordStore } from '../../../storage/records/index.js';
+import type { KeyRecord } from '../../../storage/values/index.js';
+import type { Hold } from './hold.js';
+
+/** The part of an `Operation` that its suspension uses. */
+interface Suspended {
+  readonly suspension: Suspension | null;
+  readonly places: readonly {
+    readonly db: number;
+    readonly cached: RecordEntry | undefined;
+    readonly record: KeyRecord | null;
+  }[];
+}
 
 /** Supplies the records of further keys to a suspended run. The owner of the operation implements it. */
 export interface KeySource {
   /** Adds a key to the operation if its record can be had at once. Otherwise returns false. */
-  reach(operation: Operation, db: number, slot: number, key: string): boolean;
-  /** Fetches the records of the operation's keys from index `from` on. If that fails, it is no longer intact. */
-  fetch(from: number, done: () => void): void;
+  reach(db: number, slot: number, key: string): boolean;
+  /**
+   * Fetches the records of the operation's keys from index `from` on. If that fails, it is no longer intact.
+   */
+  supply(from: number, done: () => void): void;
   /** Whether the records given so far are still a valid basis for writes. */
   readonly isIntact: boolean;
 }
@@ -21,7 +33,9 @@ export interface KeySource {
  * cannot be kept, as after a flush or a lost lease, the suspension ends and the request runs anew.
  */
 export class Suspension {
-  /** Set by the operation's owner when the first turn of the run has returned. Null for a run without keys. */
+  /**
+   * Set by the operation's owner when the first turn of the run has returned. Null for a run without keys.
+   */
   source: KeySource | null = null;
   /** Called when the suspension ends: with the operation, or because the request has to run anew. */
   readonly onEnd: (() => void)[] = [];
@@ -32,7 +46,7 @@ export class Suspension {
   private readonly flushMarks = new Map<number, number>();
 
   constructor(
-    private readonly operation: Operation,
+    private readonly operation: Suspended,
     readonly hold: Hold,
     private readonly store: RecordStore,
   ) {
@@ -45,9 +59,9 @@ export class Suspension {
   }
 
   /** Fetches and holds the keys that were added to the operation without their records. */
-  fetch(done: () => void): void {
+  fetchAdded(done: () => void): void {
     this.afterFetch = done;
-    this.source!.fetch(this.heldKeys, () => {
+    this.source!.supply(this.heldKeys, () => {
       const { afterFetch } = this;
       this.afterFetch = null;
       if (this.operation.suspension !== this) return;
@@ -64,7 +78,7 @@ export class Suspension {
 
   holdNewKeys(): void {
     const { operation, store, flushMarks } = this;
-    for (; this.heldKeys < operation.count; this.heldKeys++) {
+    for (; this.heldKeys < operation.places.length; this.heldKeys++) {
       const { db, cached, record } = operation.places[this.heldKeys];
       this.hold.keep(cached);
       if (largeSiblings(record) !== undefined) this.onEnd.push(store.bodies.hold(record));

@@ -3,13 +3,13 @@ import { RetryQueue } from '../../../cluster/consensus/leader/retry-queue.js';
 import { SlotLeader } from '../../../cluster/consensus/leader/slot-leader.js';
 import { SuspendedTask } from '../../../cluster/consensus/leader/suspended-task.js';
 import type { Task } from '../../../cluster/consensus/task.js';
-import { Holds } from '../../../cluster/replication/holds.js';
-import { Suspension } from '../../../cluster/replication/suspension.js';
+import { Holds } from '../../../cluster/replication/holds/holds.js';
+import { Suspension } from '../../../cluster/replication/holds/suspension.js';
 import { ScriptPace } from '../../../server/execution/exec/scripts/script-pace.js';
 import type { AttemptEnd } from '../../../server/execution/exec/transactions/attempt.js';
 import { LongAttempt } from '../../../server/execution/exec/transactions/long-attempt.js';
 import { LongScripts } from '../../../server/scripts/long-scripts.js';
-import { RecordStore } from '../../../storage/records/record-store.js';
+import { inScene, type Mutant, replace, replaceGetter, type Undo } from '../mutants/mutant.js';
 import {
   besideWriters,
   busyAndKilled,
@@ -17,8 +17,7 @@ import {
   connectionsTakeTurns,
   flushInTheMiddle,
   leaderFails,
-} from '../commands/long-script-scenes.js';
-import { inScene, type Mutant, replace, replaceGetter, type Undo } from './mutant.js';
+} from './long-script-scenes.js';
 
 function mutant(name: string, mistake: string, scenario: Mutant['scenario'], make: () => Undo): Mutant {
   return inScene(`long script: ${name}`, mistake, scenario, make);
@@ -100,13 +99,7 @@ export const longScriptMutants: readonly Mutant[] = [
     ),
   ),
   mutant('a round for a read', 'a computed key is not read in place', computedKeys('unsharded'), () =>
-    replace(
-      RecordStore.prototype,
-      'loadNow',
-      () =>
-        ({ record }: { record: unknown }) =>
-          record !== undefined,
-    ),
+    replace(Batch.prototype, 'reach', () => () => false),
   ),
   mutant(
     'slot never caught up',

@@ -1,8 +1,9 @@
-import type { Operation } from './operation.js';
+import type { Operation } from '../operation.js';
 import type { KeySource } from './suspension.js';
 
 /** The coordinator's methods that supply keys to a plain operation. */
-export interface PlainHost extends Pick<KeySource, 'reach'> {
+export interface PlainHost {
+  reach(operation: Operation, db: number, slot: number, key: string): boolean;
   /** Starts to fetch the record of one key. The operation's `pending` counts the wait. */
   fetchKey(operation: Operation, index: number): void;
   fetched(operation: Operation): void;
@@ -27,11 +28,11 @@ export class PlainSource implements KeySource {
     return failure === null && (!isWrite || this.host.writeEpoch() === this.epoch);
   }
 
-  reach(operation: Operation, db: number, slot: number, key: string): boolean {
-    return this.host.reach(operation, db, slot, key);
+  reach(db: number, slot: number, key: string): boolean {
+    return this.host.reach(this.operation, db, slot, key);
   }
 
-  fetch(from: number, done: () => void): void {
+  supply(from: number, done: () => void): void {
     const { operation, host } = this;
     this.whenFetched = done;
     operation.pending = 1;
@@ -39,7 +40,7 @@ export class PlainSource implements KeySource {
     host.fetched(operation);
   }
 
-  /** Call when the operation waits for nothing more. Returns true if that was the end of a `fetch`. */
+  /** Call when the operation waits for nothing more. Returns true if that was the end of a `supply`. */
   fetchEnds(): boolean {
     const done = this.whenFetched;
     this.whenFetched = null;

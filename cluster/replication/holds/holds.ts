@@ -1,37 +1,12 @@
-import type { RecordEntry, RecordStore } from '../../storage/records/index.js';
-import type { Clock } from '../environment.js';
-import { stateOf } from '../versions/index.js';
-import type { Operation } from './operation.js';
+import type { RecordEntry, RecordStore } from '../../../storage/records/index.js';
+import type { Clock } from '../../environment.js';
+import { stateOf } from '../../versions/index.js';
+import type { Operation } from '../operation.js';
+import { Hold } from './hold.js';
 import { Suspension } from './suspension.js';
 
 /** The most keys that are unpinned in one turn when a long command ends. */
 const LET_GO_AT_ONCE = 2000;
-
-/**
- * The keys that a long command or script (one that runs over several turns) has touched so far. They stay
- * pinned and locked until it ends.
- */
-export class Hold {
-  readonly entries: RecordEntry[] = [];
-  /** Operations that wait because they need one of the locked keys. */
-  readonly waiting: Operation[] = [];
-  /** If set, operations fail with this error line instead of waiting: a script has run for too long. */
-  refusal: string | null = null;
-
-  constructor(
-    /** When the command began, in Unix ms. All its expiry checks use this time. */
-    readonly now: number,
-    /** True if the keys are written one after the other, so that their readers must wait too. */
-    readonly isWrite: boolean,
-  ) {}
-
-  keep(entry: RecordEntry | undefined): void {
-    if (entry === undefined || stateOf(entry).held) return;
-    stateOf(entry).held = true;
-    entry.pins++;
-    this.entries.push(entry);
-  }
-}
 
 /**
  * Locks for long scripts, and for long commands on a single node, which run in pieces. Each locks the keys
@@ -81,7 +56,7 @@ export class Holds {
   /** Fails the operations that need the keys of `hold` with this error line, or with null ends that. */
   refuseOthers(hold: Hold, line: string | null): void {
     hold.refusal = line;
-    if (line !== null) for (const operation of hold.waiting.splice(0)) this.goOn(operation);
+    if (line !== null) for (const goOn of hold.waiting.splice(0)) goOn();
   }
 
   /**
@@ -91,7 +66,7 @@ export class Holds {
   release(hold: Hold, soon: (run: () => void) => void): void {
     this.current = null;
     for (const entry of hold.entries) stateOf(entry).held = false;
-    for (const operation of hold.waiting) this.goOn(operation);
+    for (const goOn of hold.waiting) goOn();
     this.letGo(hold, soon);
     this.next();
   }
@@ -108,7 +83,7 @@ export class Holds {
     if (!places.some(({ entry }) => this.blocks(operation, entry))) return false;
     operation.pending = 1;
     operation.failure = hold.refusal;
-    if (hold.refusal === null) hold.waiting.push(operation);
+    if (hold.refusal === null) hold.waiting.push(() => this.goOn(operation));
     else this.goOn(operation);
     return true;
   }

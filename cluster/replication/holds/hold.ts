@@ -1,0 +1,28 @@
+import type { RecordEntry } from '../../../storage/records/index.js';
+import { stateOf } from '../../versions/index.js';
+
+/**
+ * The keys that a long command or script (one that runs over several turns) has touched so far. They stay
+ * pinned and locked until it ends.
+ */
+export class Hold {
+  readonly entries: RecordEntry[] = [];
+  /** Resumes each operation that waits because it needs one of the locked keys. */
+  readonly waiting: (() => void)[] = [];
+  /** If set, operations fail with this error line instead of waiting: a script has run for too long. */
+  refusal: string | null = null;
+
+  constructor(
+    /** When the command began, in Unix ms. All its expiry checks use this time. */
+    readonly now: number,
+    /** True if the keys are written one after the other, so that their readers must wait too. */
+    readonly isWrite: boolean,
+  ) {}
+
+  keep(entry: RecordEntry | undefined): void {
+    if (entry === undefined || stateOf(entry).held) return;
+    stateOf(entry).held = true;
+    entry.pins++;
+    this.entries.push(entry);
+  }
+}

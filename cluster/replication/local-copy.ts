@@ -1,0 +1,47 @@
+// Decides when this node's own copy of a key is enough for a plain operation.
+
+import type { RecordEntry, RecordStore } from '../../storage/records/index.js';
+import type { Topology } from '../ring/index.js';
+import { stateOf } from '../versions/index.js';
+import type { Holds } from './holds/holds.js';
+import type { Operation } from './operation.js';
+import type { StoredKey } from './request-keys.js';
+
+/** Whether a write may build on the entry's record without asking other replicas first. */
+export function mayWrite(entry: RecordEntry, topology: Topology): boolean {
+  if (entry.record === undefined || entry.unsettled || stateOf(entry).gated) return false;
+  if (topology.sizeOf(entry.slot) === 1) return true;
+  return stateOf(entry).verifiedEpoch === topology.membershipVersion && topology.coordinates(entry.slot);
+}
+
+/**
+ * Whether the local record is enough at level ONE. On a node that is filling a new disk, it is if the node
+ * has verified it for a write. Another replica might lack that write, even if the same client has made it.
+ */
+export function answersAlone({ db, slot, key }: StoredKey, store: RecordStore, topology: Topology): boolean {
+  if (topology.answersAlone(slot)) return true;
+  const entry =
+    topology.coordinates(slot) && topology.isReplica[slot] === 1 ? store.peek(db, key) : undefined;
+  return entry !== undefined && stateOf(entry).verifiedEpoch === topology.membershipVersion;
+}
+
+/**
+ * Adds a key to a running plain operation, and reads its record from the disk if it is not cached. Returns
+ * false if the operation would have to wait for the key.
+ */
+export function reachLocal(
+  operation: Operation,
+  { db, slot, key }: StoredKey,
+  { store, holds }: { readonly store: RecordStore; readonly holds: Holds },
+  topology: Topology,
+): boolean {
+  const entry = store.pin(db, slot, key);
+  const isFree = !entry.unsettled && !holds.blocks(operation, entry);
+  if (!isFree || !store.loadNow(entry) || (operation.isWrite && !mayWrite(entry, topology))) {
+    store.unpin(entry);
+    return false;
+  }
+  if (operation.hold === holds.current) holds.current.keep(entry);
+  operation.addKey(db, slot, key).entry = entry;
+  return true;
+}
