@@ -1,5 +1,6 @@
 // @module-tag redis
 import { createHash } from 'node:crypto';
+import { setTimeout as wait } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { RespConnection } from './harness/connection.js';
 import { LAYOUTS, startAs } from './harness/layouts.js';
@@ -207,6 +208,98 @@ describe.each(LAYOUTS)('long scripts on %s', (layout) => {
     const script = `redis.call('set', KEYS[1], 'v', 'px', 20) ${LONG} return redis.call('get', KEYS[1])`;
     expect(await caller.command('EVAL', script, '1', 'brief')).toBe('$1\r\nv\r\n');
     expect(await caller.command('GET', 'brief')).toBe('$-1\r\n');
+  });
+
+  it('sees no expired key return beside a key that it has touched earlier', async () => {
+    const script = `redis.call('get', KEYS[1]) ${LONG} ${LONG} ${LONG}
+      local late = KEYS[1] .. 'late' return {redis.call('exists', late), redis.call('exists', KEYS[1], late)}`;
+    const [, reply] = await caller.pipeline([
+      ['SET', '{e}late', 'v', 'PX', '150'],
+      ['EVAL', script, '1', '{e}'],
+    ]);
+    expect(reply).toBe('*2\r\n:0\r\n:0\r\n');
+  });
+
+  /** Starts the commands, and returns a function that lets their script end and resolves with the replies. */
+  async function paused(client: RespConnection, ...commands: string[][]) {
+    await onAll('CONFIG', 'SET', 'busy-reply-threshold', '600000');
+    const end = client.pipeline(commands);
+    await untilLong();
+    return async () => {
+      const subscriber = await ring.nodes[0].connect();
+      await subscriber.command('SUBSCRIBE', 'go');
+      const replies = await end;
+      subscriber.close();
+      await expect.poll(() => other.command('PUBSUB', 'NUMSUB', 'go'), PATIENCE).toMatch(/:0\r\n$/);
+      return replies;
+    };
+  }
+
+  it('may renew a lock that expires under it, which neither the sweeper nor a reader finds gone', async () => {
+    const script = `redis.call('get', KEYS[1]) ${UNTIL_GO} return redis.call('pexpire', KEYS[1], 60000)`;
+    const go = await paused(caller, ['SET', 'lock', 'mine', 'PX', '1000'], ['EVAL', script, '1', 'lock']);
+    await wait(2500);
+    // A quorum read asks the replicas, which know nothing of the script.
+    const read = sharded ? undefined : far.command('MGET', 'lock', 'none');
+    await wait(50);
+    expect(await go()).toEqual(['+OK\r\n', ':1\r\n']);
+    expect(await (read ?? far.command('GET', 'lock'))).toContain('$4\r\nmine\r\n');
+  });
+
+  it.each([...Array(count).keys()])(
+    'in a transaction at level ONE through node %i loses no write',
+    async (node) => {
+      const client = await ring.nodes[node].connect();
+      const key = `appended${node}`;
+      const transaction = [['MULTI'], ['APPEND', key, 'a'], ['EVAL_RO', UNTIL_GO, '1', key], ['EXEC']];
+      await client.command('KV.CONSISTENCY', 'READ', 'ONE', 'WRITE', 'ONE');
+      const go = await paused(client, ...transaction);
+      const written = far.command('EVAL', "return redis.call('append', KEYS[1], 'b')", '1', key);
+      await wait(200);
+      expect([(await go())[3], await written]).toEqual(['*2\r\n:1\r\n$-1\r\n', ':2\r\n']);
+      expect(await far.command('GET', key)).toBe('$2\r\nab\r\n');
+      client.close();
+    },
+  );
+
+  it('that reads at level ONE sees no key change between two uses', async () => {
+    const client = await ring.nodes[0].connect();
+    const script = `local first = redis.call('get', KEYS[1]) ${UNTIL_GO} return {first, redis.call('get', KEYS[1])}`;
+    await client.command('KV.CONSISTENCY', 'READ', 'ONE', 'WRITE', 'ALL');
+    await client.command('SET', 'steady', '0');
+    const go = await paused(client, ['EVAL_RO', script, '1', 'steady']);
+    const written = far.command('EVAL', "return redis.call('incr', KEYS[1])", '1', 'steady');
+    await wait(200);
+    expect([await go(), await written]).toEqual([['*2\r\n$1\r\n0\r\n$1\r\n0\r\n'], ':1\r\n']);
+    client.close();
+  });
+
+  it('does not hold up the eviction of other keys', async () => {
+    await onAll('CONFIG', 'SET', 'maxmemory-policy', 'volatile-ttl', 'maxmemory', '3mb');
+    await caller.command('SET', 'coldest', 'kept', 'EX', '1000');
+    const script = `redis.call('get', KEYS[1]) ${UNTIL_GO} return redis.call('set', KEYS[1], 'new', 'get')`;
+    const go = await paused(caller, ['EVAL', script, '1', 'coldest']);
+    for (let i = 0; i < 100; i++)
+      expect(await other.command('SET', `filler${i}`, 'x'.repeat(60_000), 'EX', '2000')).toBe('+OK\r\n');
+    expect(await go()).toEqual(['$4\r\nkept\r\n']);
+    await onAll('CONFIG', 'SET', 'maxmemory', '0');
+  });
+
+  it('leaves a client blocked whose target it holds, also when it is overdue', async () => {
+    await onAll('CONFIG', 'SET', 'busy-reply-threshold', THRESHOLD_MS);
+    const mover = await ring.nodes[count - 1].connect();
+    const moved = mover.command('BLMOVE', '{q}source', '{q}target', 'LEFT', 'LEFT', '0');
+    await expect.poll(() => far.command('INFO', 'clients'), PATIENCE).toContain('blocked_clients:1');
+    const end = caller.command('EVAL', "redis.call('llen', KEYS[1]) while true do end", '1', '{q}target');
+    await untilBusy(other);
+    const pushed = await far.command('RPUSH', '{q}source', 'job');
+    await wait(200);
+    await far.command('SCRIPT', 'KILL');
+    await end;
+    await expect.poll(() => far.command('PING'), PATIENCE).toBe('+PONG\r\n');
+    if (pushed.startsWith('-BUSY')) await far.command('RPUSH', '{q}source', 'job');
+    expect(await moved).toBe('$3\r\njob\r\n');
+    mover.close();
   });
 
   it("as a function keeps its library's variables", async () => {

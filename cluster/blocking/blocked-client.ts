@@ -71,7 +71,7 @@ const UNBLOCKED_IN_DOUBT =
   'UNBLOCKED the wait has ended because the node that coordinates the key failed or timed out during the pop; an element may have been taken';
 
 /** Matches transient errors of the cluster. Any other error comes from the command itself. */
-const PASSING = /^(NOQUORUM|OVERLOADED|CLUSTERDOWN|MISCONF)/;
+const PASSING = /^(NOQUORUM|OVERLOADED|CLUSTERDOWN|MISCONF|BUSY )/;
 const MAY_HAVE_TAKEN = /may have been applied/;
 /** The longest delay that a timer supports, in ms. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;

@@ -100,6 +100,7 @@ export class RegistersBench {
       copies: { pull: () => {}, offer: () => {} },
       reads: () => ({ start: () => {} }),
       diskLags: () => {},
+      currentHold: () => null,
       hasRoomToReply: () => true,
       ping: (_, done) => done(true),
       leaseVersion: () => this.topology.membershipVersion,

@@ -3,7 +3,7 @@ import { type RecordEntry, visitRecords } from '../../storage/records/index.js';
 import type { NodeContext } from '../node-part.js';
 import { type Coordinator, RequestKeys } from '../replication/index.js';
 import { QUORUM } from '../ring/index.js';
-import { digestA } from '../versions/index.js';
+import { digestA, stateOf } from '../versions/index.js';
 import type { Candidate, Candidates } from './candidates.js';
 import type { Policy } from './policy.js';
 import type { Victim, VictimDeletes } from './victim-deletes.js';
@@ -118,8 +118,8 @@ export class Evictor {
   }
 
   /**
-   * Evicts a batch of chosen keys to free `wanted` bytes. It skips keys that can no longer be evicted, or
-   * whose eviction priority has dropped too far since they were chosen.
+   * Evicts a batch of chosen keys to free `wanted` bytes. It skips keys that can no longer be evicted, that
+   * a long script holds, or whose eviction priority has dropped too far since they were chosen.
    */
   private evict(policy: Policy, wanted: number): void {
     const { store, clock } = this.context;
@@ -133,7 +133,7 @@ export class Evictor {
     const visit = (entry: RecordEntry, i: number): boolean => {
       const { db, slot, key, record } = entry;
       const { coldness } = taken[i];
-      const fresh = this.candidates.of(policy, entry, record, now);
+      const fresh = stateOf(entry).held ? undefined : this.candidates.of(policy, entry, record, now);
       if (fresh === undefined || fresh.coldness < Math.min(coldness, coldness * STILL_COLD)) {
         this.candidates.keepIfLive(entry, record);
         return true;

@@ -16,7 +16,7 @@ import {
 } from '../replication/index.js';
 import { DEFAULT, type Level, NOBODY, slotOf } from '../ring/index.js';
 import type { CallDone, Failure, PeerId } from '../rpc/index.js';
-import { digestA } from '../versions/index.js';
+import { digestA, stateOf } from '../versions/index.js';
 import { liveVersion } from './policy.js';
 
 /**
@@ -113,11 +113,22 @@ export class VictimDeletes {
     );
   }
 
-  private deleteHere(victims: readonly Victim[], done: Deleted): void {
+  private isHeld({ db, slot, key }: Victim): boolean {
+    const { store } = this.context;
+    const entry = store.pin(db, slot, key);
+    const { held } = stateOf(entry);
+    store.unpin(entry);
+    return held;
+  }
+
+  private deleteHere(chosen: readonly Victim[], done: Deleted): void {
     const topology = this.context.topology();
+    // The keys of a long script are spared, or all eviction would wait for its end.
+    const victims =
+      this.node.coordinator.holds.current === null ? chosen : chosen.filter((one) => !this.isHeld(one));
     const own =
       this.node.objection() === null ? victims.filter(({ slot }) => topology.coordinates(slot)) : [];
-    if (own.length === 0) return done(0, true);
+    if (own.length === 0) return done(0, victims.length > 0 || chosen.length === 0);
     const serial = this.isStep();
     // A plain write goes to one set of replicas, so each victim needs a write of its own.
     const writes = serial || topology.alone ? [own] : own.map((victim) => [victim]);

@@ -28,6 +28,7 @@ import {
   type Version,
 } from '../../storage/values/index.js';
 import type { Clock } from '../environment.js';
+import { stateOf } from '../versions/index.js';
 
 /**
  * A version is swept no sooner than this many ms after it expires, so that a replica with a fast clock does
@@ -228,10 +229,12 @@ export class Sweeper {
 
   /**
    * Sweeps the entry's versions or hash fields that expire at `expireAt`, the time of this expiry index
-   * `row`. The row stays while the record is unreadable or waits for a replicated write.
+   * `row`. The row stays while the record is unreadable, is held by a long script, or waits for a replicated
+   * write.
    */
   private expire(entry: RecordEntry, expireAt: number, row: Buffer): void {
     const { record } = entry;
+    if (stateOf(entry).held) return this.expects(expireAt);
     if (record?.siblings.some((version) => firstFieldExpiry(version) === expireAt)) {
       // The index row is removed later, by the write that removes the expired fields.
       if (!this.sweepFields(entry)) this.expects(expireAt);

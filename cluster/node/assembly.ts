@@ -317,6 +317,7 @@ export class Assembly {
       copies: this.urgentCopies,
       reads: () => this.node.coordinator.reads,
       diskLags: () => this.slowMembers.diskLags(),
+      currentHold: () => this.node.coordinator.holds.current,
       hasRoomToReply: ({ incoming }, builtBytes) => {
         const queuedBytes = incoming === undefined ? 0 : this.context.transport.queuedBytes(incoming.from);
         return this.node.coordinator.replyRoom.hasRoomBeside(builtBytes + queuedBytes);

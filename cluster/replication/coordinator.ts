@@ -196,7 +196,7 @@ export class Coordinator extends Versioning {
     if (request.readAtOnce === undefined || keys.count !== 1 || request.serial) return false;
     const { db, slot, key } = keys.at(0);
     if (topology.needed(slot, request.readLevel, this.options.readQuorum()) !== 1) return false;
-    if (!topology.answersAlone(slot) || this.holds.current?.isWrite) return false;
+    if (!topology.answersAlone(slot) || this.holds.current !== null) return false;
     const record = this.store.logged(db, key);
     if (record === undefined || awaitsSweep(record, request.now)) return false;
     this.counters.localReads++;
@@ -266,6 +266,7 @@ export class Coordinator extends Versioning {
     if (operation.isWrite && this.flow.waiters.delays(operation)) return this.setDeadline(operation);
     if (this.pause.isOn && this.isPaused(operation)) return;
     if (this.sweepWaits.delays(operation, this) || this.replyRoom.delays(operation)) return;
+    if (operation.suspension?.thaw() && operation.isWrite) operation.endSuspension();
     if (hasDiskTrouble && operation.isWrite) recallUnwritten(this.store, operation);
     if (hasDiskTrouble && request.overwrites) showDamaged(operation);
     this.sequencer.ends(operation);

@@ -132,6 +132,8 @@ export class KeyPlace implements StoredKey {
   found: KeyRecord | null = null;
   /** The local group commit that must be logged before `found` may be shown to the client. */
   foundSeq = 0;
+  /** True while `found` stands in for the record of `entry`, which replication may change. */
+  private isFrozen = false;
 
   constructor(
     readonly db: number,
@@ -152,7 +154,20 @@ export class KeyPlace implements StoredKey {
   }
 
   get record(): KeyRecord | null {
-    return this.entry === undefined ? this.found : (this.entry.record ?? null);
+    return this.entry === undefined || this.isFrozen ? this.found : (this.entry.record ?? null);
+  }
+
+  /** Keeps the record as it is, for a run that goes on in later turns. */
+  freeze(): void {
+    this.found = this.record;
+    this.isFrozen = true;
+  }
+
+  /** Ends `freeze`. Returns true if the record has changed meanwhile. */
+  thaw(): boolean {
+    const frozen = this.record;
+    this.isFrozen = false;
+    return this.record !== frozen;
   }
 
   /**

@@ -62,7 +62,6 @@ export const LONG_FILES: readonly string[] = [
   'compat-tests/follow-faults',
   'compat-tests/follow-replicated',
   'compat-tests/large-requests',
-  'compat-tests/long-scripts',
   'compat-tests/long-stores',
   'compat-tests/many-keys',
   'compat-tests/memory-limit',

@@ -16,7 +16,7 @@ export const UNKILLABLE =
 const KILLED = 'ERR Script killed by user with SCRIPT KILL...';
 const STOPPING = 'ERR the node is stopping; nothing of the script was applied';
 const SLOW =
-  'a script is still running after busy-reply-threshold, and writers of its keys wait: SCRIPT KILL ends a script, and FUNCTION KILL a function';
+  'a script is still running after busy-reply-threshold, and holds up the writers of its keys: SCRIPT KILL ends a script, and FUNCTION KILL a function';
 
 /** What clients can learn about a long script. */
 export interface ScriptState {
@@ -52,6 +52,8 @@ export interface LongScriptsHost {
  */
 export class LongScripts {
   running: LongScript | null = null;
+  /** When a script was last dropped to wait for the running one, by `elapsed`. */
+  droppedMs = Number.NEGATIVE_INFINITY;
   private elsewhere: { readonly script: ScriptState; readonly untilMs: number } | null = null;
   private timer: TimerHandle;
   private isLogged = false;

@@ -125,8 +125,8 @@ export class GroupBatch extends Batch {
       this.waiting.push(task);
       return true;
     }
-    // The log may have forgotten the previous step if its sender is done with it, or if this run began long
-    // ago.
+    // The log may have forgotten the previous step if its sender is done with it. A suspended script has
+    // passed this check when it began.
     if (id.after < replyLog.floor || task.operation.suspension !== null) return false;
     const isTooEarly = task.operation.isWrite && replyLog.isDropped(id.after);
     if (id.after === 0 || (replyLog.hasRun(id.after) && !isTooEarly)) return false;

@@ -231,7 +231,10 @@ export class GroupLeader extends Leader {
   protected runNext(): void {
     const { world } = this;
     const first = this.queue.first();
-    if (first.length === 0) return;
+    // A suspended script proposes nothing until it ends, but needs the catch-up that follows the first
+    // proposal.
+    const mustLink = this.suspended !== null && !this.isLinked && world.store.writeError === null;
+    if (first.length === 0 && !mustLink) return;
     // With a failing disk this node cannot vote, and the round would end in doubt. Let another replica lead.
     if (world.store.writeError !== null) return this.handOn(NO_VOTES);
     const chain = new Chain(world.store);
@@ -239,7 +242,8 @@ export class GroupLeader extends Leader {
     const own = [...chain.entries, ...replyLogEntries.values()];
     this.keep(own);
     const tasks = this.readyTasks(first, own);
-    if (tasks.length === 0 || this.mustWait(tasks)) return;
+    const isLinkAlone = first.length === 0 && own.every(this.knows);
+    if ((tasks.length === 0 && !isLinkAlone) || this.mustWait(tasks)) return;
     this.hasFetched = false;
     if (!world.hlc.observe(highestHlc(chain.entries[1].record ?? null), world.now()))
       return this.handOn(`NOQUORUM ${TOO_FAR_AHEAD}`);
@@ -260,7 +264,7 @@ export class GroupLeader extends Leader {
     });
     this.run(batch, tasks);
     this.hasBacklog = batch.isFull || this.queue.waiting.length > batch.again.length;
-    if (batch.waiting.length > 0) this.conclude(batch, chain);
+    if (batch.waiting.length > 0 || isLinkAlone) this.conclude(batch, chain);
     else if (batch.again.length < tasks.length) world.plan(this);
   }
 

@@ -22,8 +22,8 @@ export function keyRefusal({ record }: RecordEntry, world: LeaderWorld, now = wo
 
 /**
  * Adds a key that the running task turns out to need, and reads it from the disk if it is not cached.
- * `recordOf` returns the record that the task may use, or undefined if it must wait, for example for a
- * majority's word on the key. Returns whether the key was added.
+ * `recordOf` returns the record that the task may use, or undefined if it must wait, for example until
+ * the key has been read from a majority. Returns whether the key was added.
  */
 export function reachKey(
   { operation, entries }: Task,

@@ -1,5 +1,5 @@
 import type { NodeContext } from '../../node-part.js';
-import type { Request, UrgentCopies } from '../../replication/index.js';
+import type { Hold, Request, UrgentCopies } from '../../replication/index.js';
 import type { Bounce, Failure } from '../../rpc/index.js';
 import type { HybridClock } from '../../versions/index.js';
 import type { Acceptor } from '../acceptor/acceptor.js';
@@ -29,6 +29,8 @@ export interface LeaderContext extends Pick<NodeContext, 'store' | 'progress' | 
    * their round (see `ReplyRoom`).
    */
   hasRoomToReply(request: Request, builtBytes: number): boolean;
+  /** Returns the locks of the long script that runs on this node, or null. */
+  currentHold(): Hold | null;
   /** Pings the peer and reports whether it answered (see `Calls`). */
   ping(peer: number, done: (isAnswered: boolean) => void): void;
   /** Synchronizes this node's rows of a slot (null for all) with the peer's. `failure` is null on success. */

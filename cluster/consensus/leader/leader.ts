@@ -13,6 +13,7 @@ import type { BatchWorld } from './batch.js';
 import { CatchUp } from './catch-up.js';
 import { CommitNotifier } from './commit-notifier.js';
 import { Duel } from './duel.js';
+import { HeldKeys } from './held-keys.js';
 import { InheritedProposals } from './inherited-proposals.js';
 import { votesFirst } from './lagging-keys.js';
 import type { LeaderCalls } from './leader-world.js';
@@ -83,6 +84,7 @@ export abstract class Leader {
   protected readonly doubts = new Doubts();
   private readonly backoff = new Backoff();
   private readonly duel: Duel;
+  private readonly heldKeys: HeldKeys;
   protected readonly catchUp: CatchUp;
   /** The replicas that have promised since this node became leader, and have not gone down since. */
   protected readonly promised = new Set<number>();
@@ -102,6 +104,7 @@ export abstract class Leader {
   ) {
     this.leaseReads = new LeaseReads(slot, world);
     this.duel = new Duel(slot, world);
+    this.heldKeys = new HeldKeys(world, () => this.wake());
     this.catchUp = new CatchUp(slot, world);
     this.senders = new SenderCheck(world, this.queue, () => world.plan(this));
     this.commitNotifier = new CommitNotifier(slot, world);
@@ -188,7 +191,7 @@ export abstract class Leader {
 
   /** Sets aside the tasks that must stay out of the rounds. */
   protected park(): void {
-    this.suspended?.parkOthers(this.queue);
+    this.heldKeys.park(this.queue, this.suspended !== null);
   }
 
   // --- the prepare phase ---
@@ -306,7 +309,7 @@ export abstract class Leader {
   };
 
   protected readonly isBlocked = (task: Task, entries: readonly RecordEntry[]): boolean =>
-    this.suspended?.blocks(task, entries) === true;
+    this.heldKeys.blocks(task, entries);
 
   /**
    * Holds the task in its place in the queue until the data that its last run lacked has been fetched, or
@@ -324,7 +327,7 @@ export abstract class Leader {
 
   private suspend(task: Task, suspension: Suspension): void {
     const host = { knows: this.knows, missed: () => this.missed(task), plan: () => this.world.plan(this) };
-    this.suspended = new SuspendedTask(task, suspension, this.world, host);
+    this.suspended = new SuspendedTask(task, this.world, host);
     suspension.source = this.suspended;
     suspension.onEnd.push(() => {
       this.suspended = null;
@@ -542,8 +545,6 @@ export abstract class Leader {
     if (round === null) this.preparePhase.tick(now);
     else if (round.time.isOver) this.lose(NO_BALLOT);
     else round.resend(now);
-    // Tasks that wait for a long script fail once it has run for too long.
-    this.isWoken ||= this.suspended?.isOverdue === true;
     this.advance();
   }
 

@@ -8,8 +8,8 @@ import { SlotStepBatch } from './slot-step-batch.js';
 
 /**
  * A slot's leader catches up once scripts have needed this many keys that it had not read under its lease.
- * Most slots have too few such scripts to be worth a comparison. A script of a pipeline counts as
- * `PIPELINED_MISS` keys, because those behind it will probably need as many.
+ * In most slots, reading those few keys costs less than comparing all rows with the replicas. If more scripts
+ * wait in the same pipeline, one missed key counts as `PIPELINED_MISS`, because they will miss keys too.
  */
 const CATCH_UP_AFTER = 8;
 const PIPELINED_MISS = 4;

@@ -1,11 +1,8 @@
 import { loadAll, type RecordEntry } from '../../../storage/records/index.js';
-import type { KeySource, Suspension } from '../../replication/index.js';
-import { Failure } from '../../rpc/index.js';
-import { stateOf } from '../../versions/index.js';
-import { isInOrder, isRead, pinAdded, type Task } from '../task.js';
+import type { KeySource } from '../../replication/index.js';
+import { pinAdded, type Task } from '../task.js';
 import { keyRefusal, reachKey } from './key-reach.js';
 import type { LeaderWorld } from './leader-world.js';
-import type { RetryQueue } from './retry-queue.js';
 
 /** The leader's methods that a suspended task uses. */
 export interface SuspendedHost {
@@ -31,7 +28,6 @@ export class SuspendedTask implements KeySource {
 
   constructor(
     private readonly task: Task,
-    private readonly suspension: Suspension,
     private readonly world: LeaderWorld,
     private readonly host: SuspendedHost,
   ) {
@@ -41,10 +37,6 @@ export class SuspendedTask implements KeySource {
   /** The run's dots are valid only under the writer names that it has used. */
   get isIntact(): boolean {
     return !this.isSpoiled && this.world.names.changes === this.nameChanges;
-  }
-
-  get isOverdue(): boolean {
-    return this.suspension.hold.refusal !== null;
   }
 
   /** Makes the task run anew, because what it has read may not have been chosen or may have changed. */
@@ -84,7 +76,7 @@ export class SuspendedTask implements KeySource {
       this.host.missed();
       return unknown;
     }
-    // A key is damaged or cannot be used. The ordinary way of a task repairs it or reports the error.
+    // A key is damaged or cannot be used. Running the task anew repairs the key or reports the error.
     if (unknown.length > 0 || entries.some((entry) => keyRefusal(entry, this.world) !== null))
       this.isSpoiled = true;
     for (const [i, entry] of entries.entries())
@@ -99,37 +91,5 @@ export class SuspendedTask implements KeySource {
     const done = this.fetching?.done;
     this.fetching = null;
     done?.();
-  }
-
-  /**
-   * Keeps the tasks out of the rounds that wait for this one, with the later steps of their connections. If
-   * the script has run for too long, they fail instead.
-   */
-  parkOthers(queue: RetryQueue): void {
-    const { refusal } = this.suspension.hold;
-    const refused: Task[] = [];
-    queue.park((task) => {
-      if (task.isHeld) return true;
-      if (!this.blocks(task, task.entries)) return false;
-      // An error would not tell the sender of a retry whether an earlier attempt was applied.
-      if (refusal === null || task.operation.request.step?.id.isRetry) return true;
-      refused.push(task);
-      return false;
-    });
-    if (refused.length > 0)
-      for (const task of queue.takeOut(refused)) this.world.end(task, Failure.of(refusal!));
-  }
-
-  /**
-   * Whether the task must wait because one of these keys is held. In a sharded cluster that includes the
-   * reads for which the leader would write the key again.
-   */
-  blocks(task: Task, entries: readonly RecordEntry[]): boolean {
-    if (task === this.task) return false;
-    const { unsharded } = this.world.topology();
-    const writes = unsharded ? !isRead(task.operation) : task.operation.isWrite || isInOrder(task);
-    return entries.some(
-      (entry) => stateOf(entry).held && (writes || (!unsharded && stateOf(entry).unstable)),
-    );
   }
 }

@@ -1,4 +1,5 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
+import { expiriesOf } from '../../../storage/values/index.js';
 import { stateOf } from '../../versions/index.js';
 
 /**
@@ -17,7 +18,18 @@ export class Hold {
     readonly now: number,
     /** True if the keys are written one after the other, so that their readers must wait too. */
     readonly isWrite: boolean,
+    /** True for a script that may write, and so may extend the life of a key. */
+    private readonly mayRenew: boolean,
   ) {}
+
+  /**
+   * Whether readers of this locked key must wait too. A key that has expired under a script is still there
+   * for the script, so nobody may see it gone.
+   */
+  hides({ record }: RecordEntry, now: number): boolean {
+    if (this.isWrite || !this.mayRenew || record == null) return this.isWrite;
+    return record.siblings.some((version) => expiriesOf(version).some((at) => at >= this.now && at <= now));
+  }
 
   keep(entry: RecordEntry | undefined): void {
     if (entry === undefined || stateOf(entry).held) return;

@@ -30,7 +30,7 @@ export class Holds {
 
   /** Queues a long command. `begin` is called once the earlier long commands have ended. */
   take(isWrite: boolean, begin: (hold: Hold) => void): void {
-    this.whenFree(() => begin(this.lock(isWrite)));
+    this.whenFree(() => begin(this.lock(new Hold(this.clock.now(), isWrite, false))));
   }
 
   /** Calls `run` once the earlier long commands have ended. */
@@ -46,10 +46,11 @@ export class Holds {
   suspend(operation: Operation): Suspension | null {
     if (operation.request.hold !== undefined) return new Suspension(operation, this.current!, this.store);
     if (this.current !== null) return null;
-    const suspension = new Suspension(operation, this.lock(false), this.store);
+    const hold = this.lock(new Hold(operation.request.now, false, operation.isWrite));
+    const suspension = new Suspension(operation, hold, this.store);
     const soon = (run: () => void): void => this.clock.defer(run);
     // A suspension can end in the middle of a register's batch, during which no plain write may run.
-    suspension.onEnd.push(() => soon(() => this.release(suspension.hold, soon)));
+    suspension.onEnd.push(() => soon(() => this.release(hold, soon)));
     return suspension;
   }
 
@@ -92,12 +93,13 @@ export class Holds {
   blocks(operation: Operation, entry: RecordEntry | undefined): boolean {
     const hold = this.current;
     if (hold === null || hold === operation.hold) return false;
-    return (hold.isWrite || operation.isWrite) && entry !== undefined && stateOf(entry).held;
+    if (entry === undefined || !stateOf(entry).held) return false;
+    return operation.isWrite || hold.hides(entry, this.clock.now());
   }
 
-  private lock(isWrite: boolean): Hold {
-    this.current = new Hold(this.clock.now(), isWrite);
-    return this.current;
+  private lock(hold: Hold): Hold {
+    this.current = hold;
+    return hold;
   }
 
   private next(): void {

@@ -9,6 +9,8 @@ interface Suspended {
     readonly db: number;
     readonly cached: RecordEntry | undefined;
     readonly record: KeyRecord | null;
+    freeze(): void;
+    thaw(): boolean;
   }[];
 }
 
@@ -51,6 +53,7 @@ export class Suspension {
     private readonly store: RecordStore,
   ) {
     this.holdNewKeys();
+    this.onEnd.push(() => this.thaw());
   }
 
   get isIntact(): boolean {
@@ -76,10 +79,22 @@ export class Suspension {
     else this.afterFetch = run;
   }
 
+  /**
+   * Makes the keys show this node's current records again. Returns true if one of those has changed under the
+   * run, as by a write of another coordinator.
+   */
+  thaw(): boolean {
+    let hasChanged = false;
+    for (const place of this.operation.places) if (place.thaw()) hasChanged = true;
+    return hasChanged;
+  }
+
   holdNewKeys(): void {
     const { operation, store, flushMarks } = this;
     for (; this.heldKeys < operation.places.length; this.heldKeys++) {
-      const { db, cached, record } = operation.places[this.heldKeys];
+      const place = operation.places[this.heldKeys];
+      const { db, cached, record } = place;
+      place.freeze();
       this.hold.keep(cached);
       if (largeSiblings(record) !== undefined) this.onEnd.push(store.bodies.hold(record));
       if (cached !== undefined && !flushMarks.has(db)) flushMarks.set(db, store.flushedUpTo(db));

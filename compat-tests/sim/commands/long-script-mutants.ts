@@ -1,4 +1,6 @@
 import { Batch } from '../../../cluster/consensus/leader/batch.js';
+import { HeldKeys } from '../../../cluster/consensus/leader/held-keys.js';
+import type { LeaderWorld } from '../../../cluster/consensus/leader/leader-world.js';
 import { RetryQueue } from '../../../cluster/consensus/leader/retry-queue.js';
 import { SlotLeader } from '../../../cluster/consensus/leader/slot-leader.js';
 import { SuspendedTask } from '../../../cluster/consensus/leader/suspended-task.js';
@@ -29,7 +31,7 @@ function all(...undos: Undo[]): Undo {
   };
 }
 
-const notHeld = (): Undo => replace(SuspendedTask.prototype, 'blocks', () => () => false);
+const notHeld = (): Undo => replace(HeldKeys.prototype, 'blocks', () => () => false);
 const notChecked = (): Undo => replace(Batch.prototype, 'checkSuspension', () => () => {});
 
 /** Mistakes with scripts that run over many turns and hold their keys. */
@@ -50,12 +52,13 @@ export const longScriptMutants: readonly Mutant[] = [
     replace(Holds.prototype, 'blocks', () => () => false),
   ),
   mutant('everybody waits', 'all steps wait for a script', besideWriters('unsharded'), () =>
-    replace<{ readonly task: Task }, [Task], boolean>(
-      SuspendedTask.prototype,
+    replace<{ readonly world: LeaderWorld }, [Task], boolean>(
+      HeldKeys.prototype,
       'blocks',
       () =>
         function (task) {
-          return task !== this.task;
+          const hold = this.world.currentHold();
+          return hold !== null && hold !== task.operation.hold;
         },
     ),
   ),

@@ -218,6 +218,19 @@ export function computedKeys(mode: Mode): Scene {
   };
 }
 
+/** A new leader whose only step is a long script catches up, and does not ask a majority for each key. */
+export const firstStepOfLeader: Scene = (seed) => {
+  const stage = new Stage(seed);
+  const { world, leader, next, last } = stage;
+  const script = stage.begin(last, longScript(times(CALLS, '').map((_, i) => `INCR {t}new${i}`)));
+  world.runFor(BEGUN_MS);
+  leader.crash(true);
+  stage.expect('the replies', String(script()), String(times(CALLS, 1)));
+  const { asks } = next.instance!.assembly.registers.counters;
+  stage.expect('the questions to a majority', asks > CALLS / 2 ? `${asks}` : 'few', 'few');
+  return stage.violations;
+};
+
 /** Beside a pipeline that fills many rounds, another client's write waits for a round or two. */
 export const connectionsTakeTurns: Scene = (seed) => {
   const stage = new Stage(seed);

@@ -4,6 +4,7 @@ import {
   busyAndKilled,
   computedKeys,
   connectionsTakeTurns,
+  firstStepOfLeader,
   flushInTheMiddle,
   leaderFails,
   plainWriteElsewhere,
@@ -35,6 +36,7 @@ it.each([
   ['a plain write at another node is kept beside those of a long script', plainWriteElsewhere],
   ['a long script causes BUSY late, and can be killed from any node', busyAndKilled],
   ['a long script reads while the disks are full', readsWithFullDisks],
+  ['a new leader catches up beside a long script', firstStepOfLeader],
   ['connections take turns in the rounds', connectionsTakeTurns],
 ])('%s', (_, scene) => {
   expect(scene(1)).toEqual([]);

@@ -7,7 +7,7 @@ import {
 } from '../../../cluster/replication/index.js';
 import { DEFAULT, type Level, slotOf } from '../../../cluster/ring/index.js';
 import type { Failure } from '../../../cluster/rpc/index.js';
-import { type KeyRecord, visible } from '../../../storage/values/index.js';
+import { expiriesOf, type KeyRecord, visible } from '../../../storage/values/index.js';
 import type { ClientState, QueuedCommand, ScriptReport, WatchedKey } from '../../connections/client/index.js';
 import { CommandError, type ReplyBytes } from '../../connections/resp/index.js';
 import type { OwnWrite, ScriptNeeds } from '../../scripts/index.js';
@@ -186,9 +186,20 @@ export abstract class AtomicRun implements Request, Whole {
     this.now = this.executor.server.nowMs();
   }
 
+  /**
+   * Returns the time for a command on these keys: that of the key which was touched last, so that no expired
+   * key returns. It is set back if one of the other keys would have expired since its own first use.
+   */
   private timeOf(places: readonly number[], keyTimes: number[]): number {
     while (keyTimes.length < this.keys.count) keyTimes.push(this.now);
-    return places.reduce((earliest, place) => Math.min(earliest, keyTimes[place]), this.now);
+    if (places.length === 0) return this.now;
+    let time = places.reduce((latest, place) => Math.max(latest, keyTimes[place]), 0);
+    for (const place of places) {
+      if (keyTimes[place] >= time) continue;
+      for (const at of this.operation!.record(place)?.siblings.flatMap(expiriesOf) ?? [])
+        if (at >= keyTimes[place]) time = Math.min(time, Math.max(at - 1, keyTimes[place]));
+    }
+    return time;
   }
 
   /** Counts a script's write command. Throws a `Refusal` if the written values no longer fit into memory. */
@@ -361,8 +372,8 @@ export abstract class AtomicRun implements Request, Whole {
       this.measuredBytes += key.length + loadedBytes(record);
     }
     const textBytes = (this.measuredBytes * count) / Math.max(places.length, SMALL_STEP_KEYS);
-    // A slot's register proposes the keys that were read too. A very long list counts in full wherever it
-    // runs.
+    // A slot's register proposes the keys that were read too. A command with very many keys
+    // may write them all.
     const isAll = more > SMALL_STEP_KEYS || (this.serial && !this.executor.node.topology.unsharded);
     const proposed = isAll ? count : this.serial ? (overlay?.size ?? 0) : 0;
     const refusal = (this.serial ? registerRefusal : sizeRefusal)(

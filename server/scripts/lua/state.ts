@@ -405,6 +405,7 @@ export class LuaState {
   pushSurrounded(L: Pointer, original: HostFunction, { before, after }: Surrounding): void {
     const { stack } = this;
     this.pushClosure(L, (caller) => {
+      this.hostCalls++;
       if (before !== undefined && stack.phase === 'running') {
         this.beginCopy();
         stack.hostFrames++;

@@ -11,8 +11,9 @@ const TURN_MS = 8;
 const LONGEST_TURN_MS = 50;
 /**
  * While another long script runs, a script may keep the thread for this many ms. After that it is dropped,
- * and waits for the other's end. So a short script does not wait because the process lost the processor for a
- * moment.
+ * and waits for the other's end. The allowance is generous because a short script can seem long when the
+ * process loses the processor. After a drop there is none for as long again, so that many long scripts
+ * cannot block the node.
  */
 const ALONGSIDE_MS = 500;
 /**
@@ -72,7 +73,9 @@ export class ScriptPace {
     if (now < this.untilMs) return false;
     if (!canPause) return this.goOnUnpaused(now);
     if (this.becomesLong()) return true;
-    if (this.run.mayStay && now < this.begunMs + ALONGSIDE_MS) return false;
+    if (!this.run.mayStay) throw this.run.restartAsLong();
+    if (now < this.begunMs + ALONGSIDE_MS && this.begunMs > this.long.droppedMs + ALONGSIDE_MS) return false;
+    this.long.droppedMs = now;
     throw this.run.restartAsLong();
   }
 

@@ -219,6 +219,7 @@ export class ExecRun extends AtomicRun implements Routable, PacedRun {
     return this.isJoint && this.wanted.some(({ key }) => slotOf(key) !== this.keys.slot);
   }
 
+  /** Whether the run may become a long one on this node, instead of starting again in a register. */
   get mayStay(): boolean {
     const { keys, wanted, executor } = this;
     if (!this.operation!.isBegun) return wanted.length === 0;
