@@ -12,7 +12,10 @@ it('npm run build compiles what has changed, and leaves nothing old', () => {
   for (const name of ['copy-binaries', 'rocksdb-binding'])
     cpSync(`storage/engine/${name}.ts`, join(project, `storage/engine/${name}.ts`));
   symlinkSync(resolve('node_modules'), join(project, 'node_modules'));
-  mkdirSync(join(project, 'server'));
+  for (const name of ['build-binary', 'imports', 'lua-module'])
+    cpSync(`server/scripts/lua/${name}.ts`, join(project, `server/scripts/lua/${name}.ts`));
+  // The Lua binary takes seconds to build, and is up to date.
+  for (const path of ['dist/lua', 'dist/.lua-stamp']) cpSync(path, join(project, path), { recursive: true });
   mkdirSync(join(project, 'server/page'));
   cpSync('server/page/tsconfig.json', join(project, 'server/page/tsconfig.json'));
   writeFileSync(join(project, 'server/page/main.ts'), 'export const title = document.title;\n');

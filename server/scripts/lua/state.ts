@@ -297,16 +297,9 @@ export class LuaState {
     return bytes === 0 ? undefined : this.slice(bytes);
   }
 
-  /**
-   * Returns the address of the string at stack `index`, and sets `lengthFound` to its length. Both are valid
-   * until the next call into Lua.
-   */
+  /** Returns the address of the string at stack `index`. It is valid until the next call into Lua. */
   locate(L: Pointer, index: number): Pointer {
     return this.api.lua_tolstring(L, index, this.length);
-  }
-
-  get lengthFound(): number {
-    return this.fresh().readUInt32LE(this.length);
   }
 
   get memory(): Uint8Array {
