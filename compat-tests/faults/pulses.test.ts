@@ -3,13 +3,14 @@ import { certificates } from '../harness/certificates.js';
 import { leaderOf } from '../harness/cluster-sight.js';
 import { RingCluster, temporaryFolder } from '../harness/servers.js';
 
+/** Lua that keeps the main thread while `body` runs: it cannot pause in the handler of a sandbox error. */
+const unpaused = (body: string): string => `xpcall(function() return unknown end, function() ${body} end)`;
 /** Spins for so many seconds of processor time, and then counts. */
-const SPIN =
-  "local stop = os.clock() + ARGV[1] while os.clock() < stop do end return redis.call('incr', KEYS[1])";
+const SPIN = `local stop = os.clock() + ARGV[1] ${unpaused('while os.clock() < stop do end')}
+  return redis.call('incr', KEYS[1])`;
 
-/** Three nodes whose scripts keep the main thread for as long as they run. */
 async function start(settings: Record<string, string>) {
-  const cluster = await RingCluster.start(3, { 'busy-reply-threshold': '0', ...settings });
+  const cluster = await RingCluster.start(3, settings);
   onTestFinished(() => cluster.stop());
   await cluster.nodes[0].command('SET', 'n', '0');
   const leader = await leaderOf(cluster.nodes);
@@ -38,7 +39,7 @@ it('peers wait for a leader in a long task, also over TLS', async () => {
 
 it('a leader whose main thread hangs is replaced after hang-timeout', async () => {
   const { leader, followers } = await start({ 'hang-timeout': '1000' });
-  leader.command('EVAL_RO', 'while true do end', '0').catch(() => {});
+  leader.command('EVAL_RO', unpaused('while true do end'), '0').catch(() => {});
   try {
     for (let i = 1; !followers[0].process.output.includes('member is suspect'); i++)
       expect(await followers[0].command('INCR', 'n')).toBe(`:${i}\r\n`);
