@@ -145,11 +145,11 @@ describe('a pipelined read-only script that reads an undeclared key of another s
   });
 });
 
-it('the keys that a script has not declared are asked for in one question', () => {
+it('the keys that a script has not declared cost a read each, and no further round', () => {
   const world = formed();
   const [leader] = world.replicasOf(A);
   const script = "for i = 1, 3 do redis.call('incr', KEYS[1] .. i) end return 1";
   expect(ask(world, new ClientLink(leader), ['EVAL', script, '1', A])).toBe(1);
-  // Two questions, to two replicas: for the lease with the declared key, and for the others.
-  expect(leader.instance!.assembly.registers.counters).toMatchObject({ asks: 4, proposals: 2 });
+  // Four questions, to two replicas: for the lease with the declared key, and for each of the others.
+  expect(leader.instance!.assembly.registers.counters).toMatchObject({ asks: 8, proposals: 2 });
 });

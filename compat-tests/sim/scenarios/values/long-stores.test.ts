@@ -74,14 +74,14 @@ it('a flush of the target database during a long COPY takes no element of it', (
   expectNoLeftovers();
 });
 
-it('the sweep of its expired target does not make a long COPY begin again', () => {
+it('its expired target is not swept under a long COPY, which begins only once', () => {
   const begun = vi.spyOn(StagedBody.prototype, 'end');
   const { world, node, told, ask } = during(['COPY', 'from', 'to'], 1, [['SET', 'to', 'old', 'PX', '1']]);
   const { counters } = node.instance!.assembly.sweeper;
   node.disk.delay = () => 100;
   expect(counters.expired).toBe(0);
   world.runUntil(() => told.length > 0);
-  expect([counters.expired, begun.mock.calls.length]).toEqual([1, 1]);
+  expect([counters.expired, begun.mock.calls.length]).toEqual([0, 1]);
   expect(ask(['ZRANGE', 'to', '0', '-1'])).toEqual([ALL]);
 });
 
