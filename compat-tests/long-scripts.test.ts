@@ -239,8 +239,8 @@ describe.each(LAYOUTS)('long scripts on %s', (layout) => {
     const script = `redis.call('get', KEYS[1]) ${UNTIL_GO} return redis.call('pexpire', KEYS[1], 60000)`;
     const go = await paused(caller, ['SET', 'lock', 'mine', 'PX', '1000'], ['EVAL', script, '1', 'lock']);
     await wait(2500);
-    // A quorum read asks the replicas, which know nothing of the script.
-    const read = sharded ? undefined : far.command('MGET', 'lock', 'none');
+    // A plain read of a sharded cluster asks the replicas, which know nothing of the script.
+    const read = sharded ? undefined : far.command('GET', 'lock');
     await wait(50);
     expect(await go()).toEqual(['+OK\r\n', ':1\r\n']);
     expect(await (read ?? far.command('GET', 'lock'))).toContain('$4\r\nmine\r\n');

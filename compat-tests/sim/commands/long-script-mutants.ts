@@ -7,6 +7,7 @@ import { SuspendedTask } from '../../../cluster/consensus/leader/suspended-task.
 import type { Task } from '../../../cluster/consensus/task.js';
 import { Holds } from '../../../cluster/replication/holds/holds.js';
 import { Suspension } from '../../../cluster/replication/holds/suspension.js';
+import { CommandCall } from '../../../server/execution/exec/command-call.js';
 import { ScriptPace } from '../../../server/execution/exec/scripts/script-pace.js';
 import type { AttemptEnd } from '../../../server/execution/exec/transactions/attempt.js';
 import { LongAttempt } from '../../../server/execution/exec/transactions/long-attempt.js';
@@ -19,6 +20,7 @@ import {
   connectionsTakeTurns,
   flushInTheMiddle,
   leaderFails,
+  renewedUnderReaders,
 } from './long-script-scenes.js';
 
 function mutant(name: string, mistake: string, scenario: Mutant['scenario'], make: () => Undo): Mutant {
@@ -74,6 +76,17 @@ export const longScriptMutants: readonly Mutant[] = [
   ),
   mutant('outlives a flush', 'a script goes on with what it has read before a flush', flushInTheMiddle, () =>
     replaceGetter(Suspension.prototype, 'isIntact', () => true),
+  ),
+  mutant('expired too soon', 'a quorum read decides an expiry without the leader', renewedUnderReaders, () =>
+    replace<CommandCall, [unknown], void>(
+      CommandCall.prototype,
+      'run',
+      (original) =>
+        function (operation) {
+          this.askLeader = null;
+          original.call(this, operation);
+        },
+    ),
   ),
   mutant('busy too early', 'our own slowness counts towards BUSY', busyAndKilled, () =>
     replace<ScriptPace, [boolean, boolean], boolean>(

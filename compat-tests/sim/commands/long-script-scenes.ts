@@ -146,6 +146,28 @@ export const flushInTheMiddle: Scene = (seed) => {
   return stage.violations;
 };
 
+/** No reader finds a key or a field expired whose life a long script is about to extend. */
+export const renewedUnderReaders: Scene = (seed) => {
+  const stage = new Stage(seed);
+  const { world, last } = stage;
+  const life = ['PEXPIRE {t}lock MS', 'HPEXPIRE {t}hash MS FIELDS 1 f'];
+  const lasting = (ms: number): string[] => life.map((line) => line.replace('MS', `${ms}`));
+  stage.ask(last, 'SET {t}lock mine', 'HSET {t}hash f mine g 1', ...lasting(BEGUN_MS));
+  stage.begin(last, longScript([...times(3 * CALLS, 'EXISTS {t}lock {t}hash'), ...lasting(PATIENCE_MS)]));
+  const reads: (() => string)[] = [];
+  // The second reads come after the followers have swept the key.
+  for (const ms of [2 * BEGUN_MS, NOTICED_MS]) {
+    world.runFor(ms);
+    for (const node of world.nodes)
+      reads.push(stage.send(node, 'GET {t}lock'), stage.send(node, 'HGET {t}hash f'));
+  }
+  for (const read of reads) stage.expect('a read during the script', read(), 'mine');
+  world.runFor(PATIENCE_MS);
+  for (const node of world.nodes)
+    stage.expect('a read after the expiry', stage.ask(node, 'GET {t}lock'), 'nil');
+  return stage.violations;
+};
+
 /** A plain write that another node has coordinated during a long script becomes a sibling. */
 export const plainWriteElsewhere: Scene = (seed) => {
   const stage = new Stage(seed);

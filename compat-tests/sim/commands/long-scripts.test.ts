@@ -9,6 +9,7 @@ import {
   leaderFails,
   plainWriteElsewhere,
   readsWithFullDisks,
+  renewedUnderReaders,
 } from './long-script-scenes.js';
 
 const SEEDS = [1, 2];
@@ -36,6 +37,7 @@ it.each([
   ['a plain write at another node is kept beside those of a long script', plainWriteElsewhere],
   ['a long script causes BUSY late, and can be killed from any node', busyAndKilled],
   ['a long script reads while the disks are full', readsWithFullDisks],
+  ['no reader finds a key expired that a long script renews', renewedUnderReaders],
   ['a new leader catches up beside a long script', firstStepOfLeader],
   ['connections take turns in the rounds', connectionsTakeTurns],
 ])('%s', (_, scene) => {

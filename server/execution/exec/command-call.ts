@@ -22,6 +22,7 @@ import {
 } from '../table/index.js';
 import { encodeCommand, encodeReply, type RemoteSettings } from './call-codec.js';
 import { CommandFrame, LONG_REPLY, mayReplyAtLength } from './command-frame.js';
+import { restsOnExpiry } from './expired-read.js';
 import { retryAsPlainRead } from './joint.js';
 import { declineIfLong } from './long-parts.js';
 import type { Routable } from './routable.js';
@@ -133,6 +134,9 @@ export class CommandCall extends CommandFrame implements Routable {
   } | null = null;
   /** Takes over the call if its handler has thrown `STAGE_FIRST` to build a long collection on disk. */
   storeLong: ((call: CommandCall) => void) | undefined;
+  /** Sends a quorum read to the leader if it finds an expiry (`expired-read.ts`). Null for other calls. */
+  askLeader: ((call: CommandCall) => void) | null = null;
+  private mustAskLeader = false;
   private isLate = false;
 
   init(argv: readonly string[], row: CommandRow, client: ClientState, owner: CallOwner, now: number): void {
@@ -162,6 +166,8 @@ export class CommandCall extends CommandFrame implements Routable {
   }
 
   private leaveRoute(): void {
+    this.askLeader = null;
+    this.mustAskLeader = false;
     this.operation = null;
     this.found = null;
     this.deadline = 0;
@@ -295,6 +301,8 @@ export class CommandCall extends CommandFrame implements Routable {
   run(operation: Operation | null): void {
     this.operation = operation;
     this.notices = null;
+    this.mustAskLeader = this.askLeader !== null && restsOnExpiry(this, this.record(0));
+    if (this.mustAskLeader) return;
     // Discard the reply of an earlier attempt that was certainly not applied.
     if (this.serial || this.isPromoted) this.reply.take();
     if (this.hotSince > 0)
@@ -368,6 +376,11 @@ export class CommandCall extends CommandFrame implements Routable {
   }
 
   finish(failure: Failure | null): void {
+    if (this.mustAskLeader && failure === null) {
+      const { askLeader } = this;
+      this.leaveRoute();
+      return askLeader!(this);
+    }
     if (this.mustStage) {
       this.mustStage = false;
       if (failure === null && this.hold === undefined) return this.storeLong!(this);

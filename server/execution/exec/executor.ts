@@ -85,6 +85,11 @@ export class Executor implements ExecHost {
 
   private readonly storeLong = (call: CommandCall): void => new LongStore(this, call).start();
 
+  private readonly askLeader = (call: CommandCall): void => {
+    call.promote();
+    route(this, call);
+  };
+
   partOf(
     whole: CommandCall,
     argv: readonly string[],
@@ -176,6 +181,8 @@ export class Executor implements ExecHost {
     const { keys } = call;
     if (keys.count > 1 && keys.inOneSlot && isJoint(this.node, call, keys.slot, keys.count))
       call.promote(true);
+    if (!call.serial && !call.isWrite && keys.count === 1 && becomesStep(this, call, true))
+      call.askLeader = this.askLeader;
     const isCut = !topology.alone && row.isWrite && !call.serial && row.spec.fanout !== undefined;
     if (isCut && call.keys.count > 1) this.split(call);
     else if (this.mustForwardRead(call)) this.node.forwarder.start(new ForwardedRead(this, call));
