@@ -81,6 +81,7 @@ export class ProgressReports implements NodePart {
       progress.made();
       this.wasBusy ||= now - this.before.atMs >= LONG_TURN_MS;
     }
+    store.engine.tick();
     if (this.isDiskWorking(now, processorMs)) progress.made();
     this.watchLinks(topology, now);
     const { counters, bodies, committedSeq } = store;
@@ -97,7 +98,7 @@ export class ProgressReports implements NodePart {
   }
 
   private isDiskWorking(now: number, processorMs: number): boolean {
-    const { store, progress } = this.context;
+    const { store } = this.context;
     const isWriting = store.committedSeq < store.currentSeq - 1;
     const hasCommitted = store.committedSeq > this.before.committedSeq;
     const hasBacklog = now - this.diskIdleMs >= BACKLOG_MS;
@@ -105,14 +106,24 @@ export class ProgressReports implements NodePart {
     if (!isWriting || hasCommitted) this.committed = { atMs: now, processorMs };
     if (store.counters.loads - this.before.loads >= MANY_LOADS) return true;
     if (store.bodies.continuedLoads > this.before.continuedLoads) return true;
+    const readMs = store.engine.readTicks * TICK_MS;
+    if (readMs >= BACKLOG_MS && this.isStallAwaited(readMs, now)) return true;
     if (!hasBacklog || store.writeError !== null) return false;
     if (hasCommitted || !isWriting) return hasCommitted;
     const waitedMs = now - this.committed.atMs;
     if (processorMs - this.committed.processorMs >= DATABASE_SHARE * waitedMs) return true;
-    // A sync shows no progress until it ends. Shortly after other progress it may simply be long, so it
-    // counts as work until `hangTimeout`. In a quiet cluster the disk counts as stuck.
+    return this.isStallAwaited(waitedMs, now);
+  }
+
+  /**
+   * A sync or a read shows no progress until it ends, so it counts as work for `hang-timeout`. After that the
+   * disk counts as stuck, unless the cluster may need it: a peer is down, or is waiting for its disk too.
+   */
+  private isStallAwaited(stallMs: number, now: number): boolean {
     const { requestTimeout, hangTimeout } = this.settings;
-    return progress.quietMs < requestTimeout() && waitedMs < hangTimeout;
+    if (stallMs < hangTimeout || now - this.context.progress.peersMs < requestTimeout()) return true;
+    const { peers, alive } = this.context.topology();
+    return peers.some((peer) => alive[peer] === 0);
   }
 
   private watchLinks({ peers, alive }: Topology, now: number): void {

@@ -34,6 +34,8 @@ const MAX_NAMED = 16;
  * accepts some writes. A disk that delayed a consensus round also counts as slow for at least this long.
  */
 const DISK_REST_MS = 3000;
+/** A node whose disk has not ended a read for this many ms names itself as slow. */
+const STALLED_READ_MS = 2000;
 
 /** For each member, the members that it finds slow. */
 type Accusations = ReadonlyMap<PeerId, readonly PeerId[]>;
@@ -104,7 +106,7 @@ export class SlowMembers implements NodePart {
   isDiskFailing = false;
   private isCopying = false;
   /**
-   * Set while this node's disk counts as slow because it delayed a consensus round. `committedSeq` is the
+   * Set while this node's disk counts as slow because it delayed a round or a read. `committedSeq` is the
    * last commit that had finished by then. `untilMs` is when this state ends, and is put off while the disk
    * is stuck on the next commit.
    */
@@ -196,15 +198,18 @@ export class SlowMembers implements NodePart {
     this.lag = { committedSeq: store.committedSeq, untilMs: clock.elapsed() + DISK_REST_MS };
     log.warn(
       {},
-      'the disk is much slower than those of other replicas: they coordinate in place of this node for a while; check the disk if this repeats',
+      'the disk is much slower than those of other replicas, or has stalled: they coordinate in place of this node for a while if they can; check the disk if this repeats',
     );
     tell();
   }
 
   private checkLag(now: number): void {
-    const { store, tell } = this.options;
+    const { store, topology, tell } = this.options;
+    const isReadStalled = store.engine.readTicks * TICK_MS >= STALLED_READ_MS;
+    if (isReadStalled && !topology().alone) this.diskLags();
     if (this.lag === null) return;
-    if (!store.idle && store.committedSeq === this.lag.committedSeq) this.lag.untilMs = now + DISK_REST_MS;
+    const isCommitStalled = !store.idle && store.committedSeq === this.lag.committedSeq;
+    if (isReadStalled || isCommitStalled) this.lag.untilMs = now + DISK_REST_MS;
     if (now < this.lag.untilMs) return;
     this.lag = null;
     tell();

@@ -116,7 +116,8 @@ export class Assembly {
     this.store = store;
     const topology = () => this.node.topology;
     const requests = new RequestNumbers(inputs.firstRequest);
-    const progress = new Progress(clock, inputs.vitals, settings.requestTimeout);
+    const isAlone = (): boolean => this.node.ready && this.node.topology.alone;
+    const progress = new Progress(clock, inputs.vitals, settings.requestTimeout, isAlone);
     this.context = { store, topology, transport, clock, random, log, requests, progress };
     this.clocks = new ClockGuard(settings.maxClockDrift, () => clock.now(), log);
     this.damaged = this.makeDamaged();

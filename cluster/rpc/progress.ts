@@ -21,7 +21,8 @@ export class Progress {
   // All times in this class are on the `Clock.elapsed` clock.
   /** When this node last made progress on a backlog. */
   ownMs = Number.NEGATIVE_INFINITY;
-  private peersMs = Number.NEGATIVE_INFINITY;
+  /** When a peer last reported progress. */
+  peersMs = Number.NEGATIVE_INFINITY;
   private readonly busyMs: number[] = [];
   private tickedMs = Number.POSITIVE_INFINITY;
   private stoppedAtTick = 0;
@@ -33,6 +34,8 @@ export class Progress {
     private readonly vitals: Pick<Vitals, 'stoppedMs'>,
     /** Returns `request-timeout`, in ms. */
     private readonly requestTimeout: () => number,
+    /** Whether this node has no peers. */
+    private readonly isAlone: () => boolean = () => false,
   ) {}
 
   /** Records that this node has done a slice of some long work that requests may be waiting for. */
@@ -66,9 +69,12 @@ export class Progress {
    * Returns the time up to which deadlines count as expired. That is the current time once no member has made
    * progress for `patienceMs`. Until then, a deadline expires only if it is `MAX_WAIT_MS` old, or passed
    * before the end of a suspension of this process that lasted `request-timeout` or longer.
+   *
+   * A single node has nobody to fail over to, so its clients wait through any stall, as those of Redis do.
    */
   cutoff(patienceMs = this.requestTimeout()): number {
     const now = this.clock.elapsed();
+    if (this.isAlone()) return now - MAX_WAIT_MS;
     return this.quietMs >= patienceMs ? now : Math.max(now - MAX_WAIT_MS, this.resumedMs);
   }
 

@@ -24,6 +24,7 @@ import { RowCache } from './row-cache.js';
 import type { RecordObserver } from './store-listener.js';
 import { NO_LISTENER, type StoreListener } from './store-listener.js';
 import { Uncached } from './uncached.js';
+import { WatchedEngine } from './watched-engine.js';
 
 /** Statistics of the record store since the process started. */
 export class StoreCounters {
@@ -52,6 +53,7 @@ export class StoreCounters {
 export class RecordStore implements CommitHost {
   readonly counters = new StoreCounters();
   readonly listener: Readonly<StoreListener> = { ...NO_LISTENER };
+  readonly engine: WatchedEngine;
   readonly uncached: Uncached;
   readonly rows: RowCache;
   readonly forgotten: ForgottenDots;
@@ -71,11 +73,13 @@ export class RecordStore implements CommitHost {
   private reloading = 0;
 
   constructor(
-    private readonly engine: StorageEngine,
+    disk: StorageEngine,
     readonly writers: WriterTable,
     private readonly observer: RecordObserver,
     private readonly options: RecordStoreOptions,
   ) {
+    const engine = new WatchedEngine(disk);
+    this.engine = engine;
     this.uncached = new Uncached(options.cacheBytes);
     this.forgotten = new ForgottenDots(writers);
     this.rows = new RowCache(options.rowCacheBytes);
