@@ -1,3 +1,4 @@
+import { assert } from '../../storage/invariants.js';
 import { packStrings, unpackStrings } from '../../storage/values/index.js';
 import type { StepId } from '../rpc/index.js';
 
@@ -118,6 +119,7 @@ export class ReplyLog {
    * is not a retried write, and belongs to an unsharded cluster.
    */
   note({ number, after, isRetry, isOfSlot }: StepId, answer: string, wrote: boolean, mayWrite = true): void {
+    assert(this.noteOf(number)?.isKept !== true, 'a step is applied once');
     const fits = answer.length <= SHORT_ANSWER || this.bytes + answer.length <= MAX_BYTES;
     const isNeeded = wrote || isOfSlot || (isRetry && mayWrite);
     // A read that follows a dropped reply is dropped too. Otherwise it would show an older state than the

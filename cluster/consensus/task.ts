@@ -1,3 +1,4 @@
+import { assert } from '../../storage/invariants.js';
 import { type RecordEntry, type RecordStore, whenLogged } from '../../storage/records/index.js';
 import type { Operation } from '../replication/index.js';
 import { Effect, Failure, NOT_JOINT } from '../rpc/index.js';
@@ -26,6 +27,10 @@ export class Task {
    * as soon as the round is chosen.
    */
   decided = false;
+  /** True from the proposal of the task's writes until that proposal is chosen, or cannot be chosen. */
+  isInDoubt = false;
+  /** Whether the task's last run only read, and saw a record that was neither logged here nor chosen. */
+  sawUnlogged = false;
   /**
    * Whether the task keeps its place in the queue while something that its last run lacked is fetched, or
    * while its suspended run goes on.
@@ -73,6 +78,12 @@ const UNWRITTEN =
 
 export function notApplied(reason: string, { isWrite }: Operation): Failure {
   return Failure.of(reason, isWrite ? Effect.NotApplied : Effect.Untouched);
+}
+
+/** Notes that the tasks' proposal is chosen, or cannot be chosen. Returns the tasks. */
+export function outOfDoubt(tasks: Task[]): Task[] {
+  for (const task of tasks) task.isInDoubt = false;
+  return tasks;
 }
 
 /** Pins the keys that the operation added during its last run. */
@@ -183,10 +194,17 @@ export interface EndWorld {
 
 /**
  * Ends the task and replies to its client. A result decided by a round is already on a majority's disks. A
- * result that was only read is sent once those records are in this node's commit log.
+ * result that was only read is sent once those records are chosen, or are in this node's commit log.
  */
 export function endTask({ store, confirm }: EndWorld, task: Task, failure: Failure | null): void {
   const { operation, entries, decided, replay } = task;
+  if (task.isInDoubt) {
+    assert(failure !== null, 'a write is acknowledged only when its proposal is chosen');
+    assert(
+      failure?.isNotApplied !== true,
+      'a write whose proposal may be chosen is not called "not applied"',
+    );
+  }
   const needsMore = failure === null && replay === undefined && operation.wrote && operation.needed > 0;
   if (needsMore) confirm(operation, entries);
   for (const entry of entries) store.unpin(entry);
@@ -201,11 +219,10 @@ export function endTask({ store, confirm }: EndWorld, task: Task, failure: Failu
     return operation.end(NOT_ON_ALL);
   if (failure === null && replay !== undefined)
     return replay === NOT_KEPT ? operation.end(Failure.of(REPLY_LOST)) : operation.replay(replay);
-  if (failure !== null || decided || operation.wrote) return operation.end(failure);
+  if (failure !== null || decided || !task.sawUnlogged) return operation.end(failure);
   // A failed group commit has dropped one of the records that the task read, which also reset its `lease` to
   // 0.
   if (entries.some((entry) => stateOf(entry).lease === 0)) return operation.end(Failure.of(UNWRITTEN));
-  if (entries.every(({ dirtySeq }) => dirtySeq <= store.committedSeq)) return operation.end(null);
   whenLogged(store, entries, (error) =>
     operation.end(error === null ? null : Failure.of(`MISCONF Errors writing to disk: ${error.message}`)),
   );

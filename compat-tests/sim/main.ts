@@ -160,10 +160,13 @@ async function huntMutants({ workers, mutant }: Options): Promise<number> {
     return true;
   });
   caught.sort((a, b) => names.indexOf(a.name) - names.indexOf(b.name));
-  print('\n| mutant | mistake | seed | found by |\n|---|---|---|---|');
-  for (const { name, mistake, seed, violation } of caught)
-    print(`| ${name} | ${mistake} | ${seed ?? '-'} | ${violation.split('\n')[0].slice(0, 160)} |`);
-  print(`\n${names.length - escaped} of ${names.length} found`);
+  print('\n| mutant | mistake | seed | found by | broken assertion |\n|---|---|---|---|---|');
+  for (const { name, mistake, seed, violation, assertion } of caught)
+    print(
+      `| ${name} | ${mistake} | ${seed ?? '-'} | ${violation.split('\n')[0].slice(0, 160)} | ${assertion} |`,
+    );
+  const asserted = caught.filter(({ assertion }) => assertion !== '').length;
+  print(`\n${names.length - escaped} of ${names.length} found; the assertions alone find ${asserted}`);
   return escaped > 0 ? 1 : 0;
 }
 

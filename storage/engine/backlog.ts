@@ -74,6 +74,8 @@ export class Backlog {
    * The error of the last write to the database, or null if it succeeded. Refused rows are kept and retried.
    */
   refusal: Error | null = null;
+  /** The number of the last log frame whose rows the database has synced. */
+  syncedSeq = 0;
 
   /** `seq` is the number of the last log frame that the database has already applied. */
   constructor(
@@ -208,10 +210,12 @@ export class Backlog {
       countWork();
       row.addTo(batch);
     }
-    putLogged(batch, pending?.seq ?? this.seq);
+    const seq = pending?.seq ?? this.seq;
+    putLogged(batch, seq);
     batch.write(sync, (error) => {
       this.writing = false;
       this.refusal = error;
+      if (error === null && sync) this.syncedSeq = seq;
       if (error === null && pending !== undefined) {
         this.batches.shift();
         this.bytes -= pending.bytes;

@@ -1,3 +1,4 @@
+import { assert } from '../invariants.js';
 import { AppendStalls } from './append-stalls.js';
 import type { DroppedLog } from './dropped-log.js';
 import type { Done } from './engine.js';
@@ -51,6 +52,9 @@ export class CommitLog {
   /** True if the next sync must cover the inactive file too, because that file may have unsynced changes. */
   private otherUnsynced = false;
   private syncing = false;
+  /** The number of finished appends, and how many of them a sync has covered. */
+  private appends = 0;
+  private syncedAppends = 0;
   /** The callbacks that wait for the next sync, which serves them all. */
   private readonly waitingForSync: Done[] = [];
 
@@ -66,15 +70,22 @@ export class CommitLog {
     return this.file.size + this.other.size;
   }
 
+  /** Whether a sync has covered all appends. */
+  get isSynced(): boolean {
+    return this.syncedAppends === this.appends;
+  }
+
   /**
    * Appends a frame completely or not at all: a partial write is truncated again. `done` may be called
    * synchronously.
    */
   append(bytes: Buffer, done: Done, willSync = false): void {
+    assert(!this.isBroken, 'nothing is appended to the log after a failed sync');
     const { file } = this;
     const from = file.size;
     const end = (error: Error | null): void => {
-      if (error !== null) this.cut(from);
+      if (error === null) this.appends++;
+      else this.cut(from);
       done(error && refusalOf(error));
     };
     const began = this.clock.elapsed();
@@ -122,8 +133,10 @@ export class CommitLog {
       for (const done of waiting) done(error);
     };
     if (this.isBroken) return this.clock.defer(() => end(new Error(NOT_SYNCED)));
+    const { appends } = this;
     this.syncFiles((error) => {
-      if (error !== null) this.isBroken = true;
+      if (error === null) this.syncedAppends = appends;
+      else this.isBroken = true;
       end(error);
     });
   }

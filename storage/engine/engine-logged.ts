@@ -1,3 +1,4 @@
+import { assert } from '../invariants.js';
 import { Backlog, LOGGED_ROW, putLogged } from './backlog.js';
 import type { CommitLog } from './commit-log.js';
 import type { DroppedLog } from './dropped-log.js';
@@ -14,6 +15,7 @@ import { CLOSED } from './rocks-calls.js';
 const MISSING_ROW = Buffer.concat([Buffer.alloc(15, 0xff), Buffer.alloc(1, 0xfe)]);
 /** The approximate size of each batch that is written to the database while the log is replayed. */
 const REPLAY_BYTES = 4 << 20;
+const KEEPS_FRAMES = 'the log keeps a frame until the database has synced its rows';
 
 type Frames = ReturnType<CommitLog['framesAfter']>;
 
@@ -232,8 +234,14 @@ export class LoggedEngine implements StorageEngine {
     const { log } = this;
     const from = log.end;
     const end = (error: Error | null): void => {
-      if (error === null) this.taken(frame, sync, done);
-      else this.tell(done, error);
+      if (error === null) {
+        assert(log.end === from + bytes.length, 'an acknowledged batch is in the log');
+        assert(!sync || log.isSynced, 'a batch that asks for a sync is acknowledged only after it');
+        this.taken(frame, sync, done);
+      } else {
+        assert(log.end === from || log.isBroken, 'a refused batch leaves nothing in the log');
+        this.tell(done, error);
+      }
       this.next();
     };
     const appended = (error: Error | null): void => {
@@ -260,10 +268,12 @@ export class LoggedEngine implements StorageEngine {
   }
 
   private release(): void {
+    const { seq } = this;
     this.releasing = true;
     this.backlog.settle((error) => {
       this.releasing = false;
       if (error !== null) return;
+      assert(this.backlog.syncedSeq >= seq, KEEPS_FRAMES);
       this.hasFullFile = false;
       this.log.release();
     });
@@ -274,15 +284,19 @@ export class LoggedEngine implements StorageEngine {
    * an error if that fails.
    */
   private whenSound(done: Done): void {
-    if (this.log.isBroken) this.renew(done);
-    else if (this.backlog.refusal !== null) this.backlog.settle(done);
-    else done(null);
+    if (!this.log.isBroken && this.backlog.refusal === null) return done(null);
+    // An earlier sync may fail during the repair.
+    const repaired: Done = (error) =>
+      error === null && this.log.isBroken ? this.whenSound(done) : done(error);
+    if (this.log.isBroken) this.renew(repaired);
+    else this.backlog.settle(repaired);
   }
 
   /** Writes all pending rows to the database, syncs it, and restarts the log empty. */
   private renew(done: Done): void {
     this.backlog.settle((refusal) => {
       if (refusal !== null) return done(refusal);
+      assert(this.backlog.syncedSeq >= this.seq, KEEPS_FRAMES);
       const hadFrames = this.log.bytes > 0;
       const error = errorOf(() => this.log.clear(this.seq));
       if (error !== null) return done(error);
@@ -321,6 +335,7 @@ export class LoggedEngine implements StorageEngine {
         this.noteMissing(value, batch);
         return true;
       }
+      assert(value.seq <= this.seq + 1, 'a replay of the log skips no frame');
       copyRows(value, batch);
       this.seq = value.seq;
       bytes += value.length;

@@ -1,3 +1,4 @@
+import { assert } from '../../../storage/invariants.js';
 import { checked, type RecordStore } from '../../../storage/records/index.js';
 import { type Ballot, compareBallots, NO_BALLOT, NO_VOTE, nextBallot, refusal } from '../../paxos/index.js';
 import { ifReadable } from '../../replication/index.js';
@@ -40,6 +41,15 @@ class Promised {
    * failed.
    */
   waiting: ((vote: Vote) => void)[] | null = null;
+
+  /** Wraps the receiver of a vote in the check that a yes is durable. */
+  checking(done: (vote: Vote) => void): (vote: Vote) => void {
+    return (vote) => {
+      const isDurable = vote.vote !== 'yes' || compareBallots(this.safe, vote.promised) >= 0;
+      assert(isDurable, 'a vote is synced before it is sent');
+      done(vote);
+    };
+  }
 }
 
 /**
@@ -127,7 +137,7 @@ export class Acceptor {
     if (refused !== undefined) return done(refused);
     promised.ballot = ballot;
     if (compareBallots(promised.safe, ballot) >= 0) return done({ vote: 'yes', promised: ballot });
-    this.persist(slot, promised, done);
+    this.persist(slot, promised, promised.checking(done));
   }
 
   /** Votes on a proposal. `encoded` is the proposal in its wire form. */
@@ -135,7 +145,8 @@ export class Acceptor {
     const { slot, ballot } = proposal;
     if (!this.mayVote(slot)) return done(NO_VOTE);
     const promised = this.promiseOf(slot);
-    if (compareBallots(ballot, promised.accepted) === 0) return this.acceptAgain(promised, done);
+    if (compareBallots(ballot, promised.accepted) === 0)
+      return this.acceptAgain(promised, promised.checking(done));
     const refused = refusal(ballot, promised.ballot);
     if (refused !== undefined) return done(refused);
     if (this.held.of(slot).length >= MAX_PROPOSALS && !this.held.knows(proposal)) return done(NO_VOTE);
@@ -143,10 +154,11 @@ export class Acceptor {
     const isSafe = !hasChanges || this.bases.areSafe(proposal);
     const row = isSafe ? { proposal, bytes: encoded } : ifReadable(() => rebased(proposal, this.store));
     if (row === undefined) return done(NO_VOTE);
+    assert(compareBallots(ballot, promised.safe) >= 0, 'no ballot below a promise is accepted');
     promised.ballot = nextBallot(ballot);
     promised.accepted = ballot;
     promised.kept = false;
-    const waiting = [done];
+    const waiting = [promised.checking(done)];
     promised.waiting = waiting;
     const isFirstVote = !this.held.mayHaveVoted(proposal);
     // Write the row first, because `hold` may decide the proposal and delete its row before it returns.
@@ -175,7 +187,7 @@ export class Acceptor {
   whenVoted(slot: number, ballot: Ballot, done: (vote: Vote) => void): void {
     const promised = this.promises.get(slot);
     if (promised !== undefined && compareBallots(ballot, promised.accepted) === 0)
-      this.acceptAgain(promised, done);
+      this.acceptAgain(promised, promised.checking(done));
   }
 
   /** Answers a repeated proposal with the same vote as the first time, once that vote is on disk. */
@@ -227,6 +239,7 @@ export class Acceptor {
 
   private persist(slot: number, promised: Promised, done: (vote: Vote) => void): void {
     const { ballot } = promised;
+    assert(compareBallots(ballot, promised.safe) >= 0, 'a promise is never lowered');
     const seq = this.store.putSynced(promiseRow(slot), promiseValue(ballot));
     this.store.whenOver(seq, (error) => {
       if (error !== null) return done(NO_VOTE);

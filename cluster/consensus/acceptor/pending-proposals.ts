@@ -1,4 +1,5 @@
 import type { Done } from '../../../storage/engine/index.js';
+import { assert } from '../../../storage/invariants.js';
 import {
   CRC_BYTES,
   checked,
@@ -352,7 +353,10 @@ export class PendingProposals {
     };
     if (row === undefined) for (let i = 0; i < entries.length; i++) apply(i);
     else eachEncoded(row, CRC_BYTES, apply);
+    let lastSeq = 0;
+    for (const { dirtySeq } of entries) lastSeq = Math.max(lastSeq, dirtySeq);
     this.whenKept(entries, (error) => {
+      assert(lastSeq <= this.store.committedSeq, 'a chosen proposal is kept until its data rows are logged');
       if (error === null) this.remove(held);
       else this.reopen(held);
     });
@@ -367,6 +371,7 @@ export class PendingProposals {
   }
 
   private drop(held: Pending): void {
+    assert(!held.chosen, 'a chosen proposal is never dropped');
     held.open = false;
     held.orphan = true;
     this.remove(held);

@@ -1,5 +1,5 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
-import { stateOf } from '../../versions/index.js';
+import { sameRecord, stateOf } from '../../versions/index.js';
 import type { Proposal, ProposalKey } from '../proposal.js';
 
 /** A proposal with more keys than this looks them up in a Map instead of searching its list. */
@@ -75,4 +75,11 @@ export function proposalsOf(entry: RecordEntry): readonly Pending[] {
 
 export function isOpen({ open }: Pending): boolean {
   return open;
+}
+
+/** Whether the entry's record is that of a chosen proposal, and so is on the disks of a majority. */
+export function isChosen(entry: RecordEntry): boolean {
+  return proposalsOf(entry).some(
+    (held) => held.chosen && sameRecord(keyOf(held, entry).record, entry.record ?? null),
+  );
 }

@@ -1,3 +1,4 @@
+import { assert } from '../../../storage/invariants.js';
 import { isLarge, largeSiblings, type RecordEntry } from '../../../storage/records/index.js';
 import {
   type KeyRecord,
@@ -12,6 +13,7 @@ import { canBuildOn, isHuge, type Operation, Overlay } from '../../replication/i
 import { ClusterLevel } from '../../ring/index.js';
 import { Effect, Failure, MAX_WAIT_MS, type StepId } from '../../rpc/index.js';
 import { contextDominates, highestHlc, merge, supersede, witnessed } from '../../versions/index.js';
+import { isChosen } from '../acceptor/pending.js';
 import { bytesToSend, type ProposalKey } from '../proposal.js';
 import { NOT_KEPT, ReplyLog } from '../reply-log.js';
 import { knowsMoreSerial } from '../serial-names.js';
@@ -256,6 +258,7 @@ export abstract class Batch {
 
   protected runOne(task: Task): boolean {
     const { operation, entries } = task;
+    assert(!task.isInDoubt, 'a write does not run again while its proposal may be chosen');
     if (operation.suspension === null)
       for (let i = 0; i < entries.length; i++) operation.places[i].take(entries[i], this.view(entries[i]));
     operation.wrote = false;
@@ -266,11 +269,14 @@ export abstract class Batch {
     this.world.runs(this, operation);
     const { wrote } = this.running;
     this.running = undefined;
+    const { committedSeq } = this.world.store;
+    task.sawUnlogged = !wrote && entries.some((entry) => entry.dirtySeq > committedSeq && !isChosen(entry));
     return wrote;
   }
 
   protected propose(entry: RecordEntry, record: KeyRecord, writer: number, hlc: number): void {
     const { db, key, record: own = null } = entry;
+    assert(hlc > seenOf(own, writer), 'no dot is issued twice');
     const isChange = isHuge(record)
       ? own !== null && canBuildOn(own, record)
       : isLarge(record) && isLarge(own);

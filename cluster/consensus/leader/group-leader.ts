@@ -1,3 +1,4 @@
+import { assert } from '../../../storage/invariants.js';
 import type { RecordEntry } from '../../../storage/records/index.js';
 import { NO_BALLOT } from '../../paxos/index.js';
 import { ONLY_GROUP } from '../../ring/index.js';
@@ -14,7 +15,8 @@ import { TOO_FAR_AHEAD } from './key-reach.js';
 import { LaggingKeys } from './lagging-keys.js';
 import { Leader, type LeaderHost } from './leader.js';
 import type { Question } from './prepare-phase.js';
-import type { Round } from './rounds.js';
+import { isMajority } from './round-time.js';
+import type { Ask, Round } from './rounds.js';
 import { noteProgress } from './waiting.js';
 
 /**
@@ -65,7 +67,7 @@ export class GroupLeader extends Leader {
     super(ONLY_GROUP, world);
     this.leaseCheck = new LeaseCheck(ONLY_GROUP, world, {
       takeId: () => world.takeId(this),
-      ended: () => this.confirmed(),
+      ended: (ask) => this.confirmed(ask),
       lost: (promised) => this.lose(promised),
       hopeless: () => this.lose(NO_BALLOT),
     });
@@ -160,7 +162,12 @@ export class GroupLeader extends Leader {
     this.leaseCheck.start({ round: round - 1, proposer }, [], [], false, this.first);
   }
 
-  private confirmed(): void {
+  private confirmed({ answers }: Ask): void {
+    assert(this.isLinked, 'a leader answers nothing before one of its own proposals is chosen');
+    assert(
+      isMajority(this.world.topology(), ONLY_GROUP, answers),
+      'a majority confirms the lease for a read',
+    );
     const tasks = this.takeConfirming(this.beforeCheck);
     noteProgress(this.world, tasks[0]);
     for (const task of tasks) this.world.end(task, null);
@@ -283,6 +290,7 @@ export class GroupLeader extends Leader {
       return this.world.plan(this);
     }
     chain.link(batch);
+    assert(batch.written.has(chain.entries[1]), 'every proposal writes the chain key');
     this.beforeRound = this.confirming.length;
     this.linkRound = Math.min(this.linkRound, this.ballot.round);
     for (const task of batch.waiting) task.decided = true;

@@ -1,3 +1,4 @@
+import { assert } from '../../../storage/invariants.js';
 import type { RecordEntry } from '../../../storage/records/index.js';
 import { Backoff, type Ballot, compareBallots, NO_BALLOT, NO_VOTE, nextBallot } from '../../paxos/index.js';
 import type { Suspension } from '../../replication/index.js';
@@ -8,7 +9,7 @@ import { isOpen } from '../acceptor/pending.js';
 import { loadLogged } from '../load-logged.js';
 import { type Proposal, pinKeys, sameProposal } from '../proposal.js';
 import { DAMAGED, NO_VOTES, NOT_REPLICA, NOT_VOTING } from '../refusals.js';
-import { blockedByUnloaded, entriesOf, needing, notApplied, type Task } from '../task.js';
+import { blockedByUnloaded, entriesOf, needing, notApplied, outOfDoubt, type Task } from '../task.js';
 import type { BatchWorld } from './batch.js';
 import { CatchUp } from './catch-up.js';
 import { CommitNotifier } from './commit-notifier.js';
@@ -20,6 +21,7 @@ import type { LeaderCalls } from './leader-world.js';
 import { LeaseReads } from './lease-reads.js';
 import { PreparePhase, type Question } from './prepare-phase.js';
 import { RetryQueue } from './retry-queue.js';
+import { isMajority } from './round-time.js';
 import { type Ask, endIfUnknowable, isUnsent, Round } from './rounds.js';
 import { SenderCheck } from './sender-check.js';
 import { SuspendedTask } from './suspended-task.js';
@@ -62,6 +64,7 @@ export abstract class Leader {
    * this ballot or a higher one.
    */
   protected first: Ballot = NO_BALLOT;
+  private lastProposed: Ballot = NO_BALLOT;
   protected membershipVersion = 0;
   protected readonly queue = new RetryQueue();
   protected readonly inherited = new InheritedProposals();
@@ -130,7 +133,7 @@ export abstract class Leader {
   }
 
   private enter(state: State): void {
-    if (this.busy) throw new Error(`a leader that is ${this.state} has begun ${state}`);
+    assert(!this.busy, 'a leader waits for one thing at a time');
     this.state = state;
   }
 
@@ -227,6 +230,7 @@ export abstract class Leader {
 
   private askEnds(ask: Ask): void {
     const { world } = this;
+    assert(isMajority(world.topology(), this.slot, ask.answers), 'a lease is promised by a majority');
     this.leave('preparing');
     if (this.lease === 0) {
       this.lease = world.takeLease();
@@ -383,6 +387,9 @@ export abstract class Leader {
 
   protected propose(keys: Proposal['keys'], tasks: Task[]): void {
     const { world } = this;
+    assert(this.lease !== 0, 'a leader proposes only under a lease');
+    assert(compareBallots(this.ballot, this.lastProposed) > 0, 'a ballot carries only one proposal');
+    this.lastProposed = this.ballot;
     const proposal = { slot: this.slot, ballot: this.ballot, keys };
     const round = new Round(world, world.takeId(this), proposal, tasks);
     this.enter('proposing');
@@ -415,7 +422,7 @@ export abstract class Leader {
   private refusedHere(round: Round, { vote, promised }: Vote): void {
     this.world.over(round.id);
     this.leave('proposing');
-    this.queue.putFirst(round.tasks);
+    this.queue.putFirst(outOfDoubt(round.tasks));
     if (vote === 'no') return this.lose(promised);
     this.backOff(NOT_VOTING);
   }
@@ -445,12 +452,13 @@ export abstract class Leader {
 
   private chosen(round: Round): void {
     const { world } = this;
+    assert(isMajority(world.topology(), this.slot, round.yes), 'a proposal is chosen by a majority');
     this.leave('proposing');
     this.ballot = nextBallot(round.proposal.ballot);
     noteProgress(world, round.tasks[0] ?? this.queue.waiting[0]);
     const isTold = this.commitNotifier.chosen(round);
     world.acceptor.held.chosen(round.proposal, !isTold);
-    for (const task of round.tasks) world.end(task, null);
+    for (const task of outOfDoubt(round.tasks)) world.end(task, null);
     this.queue.recall();
     world.plan(this);
   }
@@ -515,7 +523,7 @@ export abstract class Leader {
     // The current round's proposal was decided before its votes came in, normally by another leader.
     if (this.round !== null && sameProposal(this.round.proposal, proposal)) this.lose(NO_BALLOT);
     this.duel.end();
-    const tasks = this.doubts.takeOut(() => true, proposal);
+    const tasks = outOfDoubt(this.doubts.takeOut(() => true, proposal));
     if (tasks.length === 0) return;
     if (chosen) for (const task of tasks) this.world.end(task, null);
     // The proposal is an orphan and was certainly not applied, so run its tasks again.
@@ -550,8 +558,7 @@ export abstract class Leader {
 
   private failWaiting(reason: string, tasks: readonly Task[]): void {
     this.wanted = false;
-    this.queue.takeOut(tasks);
-    for (const task of tasks) this.world.end(task, notApplied(reason, task.operation));
+    for (const task of this.queue.takeOut(tasks)) this.world.end(task, notApplied(reason, task.operation));
   }
 
   /**

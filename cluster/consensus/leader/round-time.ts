@@ -12,6 +12,17 @@ export function otherReplicas(topology: Topology, slot: number): number[] {
   return others;
 }
 
+/** Whether the voters include this node and a majority of the slot's replicas. Fallbacks do not count. */
+export function isMajority(
+  topology: Topology,
+  slot: number,
+  voters: Pick<ReadonlySet<number>, 'has'>,
+): boolean {
+  let votes = 0;
+  for (const replica of topology.replicas(slot)) if (voters.has(replica)) votes++;
+  return voters.has(topology.self) && 2 * votes > topology.sizeOf(slot);
+}
+
 /**
  * A vote counts for this long after its round began, or after a ping that the voter answered, in ms. A
  * replica that has lost its votes waits a little longer before it recovers them (`vote-recovery.ts`).

@@ -72,6 +72,18 @@ describe('a deliberate mistake in the protocol is found (all of them: npm run si
     expect(hunt(name, 30, SHORT_RUN_SECONDS)).toMatchObject(FOUND);
   });
 
+  it.each([
+    ['twice is yes', 'a vote is synced before it is sent'],
+    ['put away early', 'a chosen proposal is kept until its data rows are logged'],
+    ['unsharded: no head key', 'every proposal writes the chain key'],
+    ['unsharded: reply log not consulted', 'a step is applied once'],
+    ['unsharded: lease not confirmed', 'a majority confirms the lease for a read'],
+    ['refused frame left', 'a refused batch leaves nothing in the log'],
+    ['frames behind a gap', 'a replay of the log skips no frame'],
+  ])('"%s" breaks the assertion that %s', (name, assertion) => {
+    expect(hunt(name, 30, SHORT_RUN_SECONDS)).toMatchObject({ assertion });
+  });
+
   it.runIf(IS_LONG)('new replicas not written to, which takes longer runs', () => {
     expect(hunt('new replicas not written to', 5)).toMatchObject(FOUND);
   });

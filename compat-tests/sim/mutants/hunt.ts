@@ -1,8 +1,9 @@
 import { DEFAULT, QUORUM, SERIAL } from '../../../cluster/ring/levels.js';
+import { invariants } from '../../../storage/invariants.js';
 import { type Plan, simulate } from '../simulation.js';
 import { swarmPlan } from '../swarm.js';
 import { MUTANTS } from './all.js';
-import type { Mutant } from './mutant.js';
+import { type Mutant, replace } from './mutant.js';
 
 const NODES = 5;
 const MINUTES = 2;
@@ -22,31 +23,44 @@ export interface Catch {
   readonly violation: string;
   /** The very same run without the mistake: what is wrong with it, which should be nothing. */
   readonly without: string;
+  /** The first of the product's own assertions that the mistake broke, or ''. */
+  readonly assertion: string;
 }
 
-/** Runs seed after seed with the mistake in, until the checker finds something wrong. */
+/**
+ * Runs seed after seed with the mistake in, until the checker finds something wrong. A broken assertion is
+ * only noted, so that the checker has to find the mistake by its effect.
+ */
 export function hunt(name: string, mostSeeds: number, mostSeconds = Number.POSITIVE_INFINITY): Catch {
   const mutant = MUTANTS.get(name);
   if (mutant === undefined) throw new Error(`there is no mutant called ${name}`);
   const { mistake } = mutant;
+  let assertion = '';
+  const note = (invariant: string): void => {
+    assertion ||= invariant;
+  };
   for (let seed = 1; seed <= mostSeeds; seed++) {
     const run = (): readonly string[] =>
       mutant.scenario?.(seed) ?? simulate(planFor(mutant, seed, mostSeconds)).violations;
-    const violation = firstViolation(run, mutant.make());
+    const violation = firstViolation(
+      run,
+      mutant.make(),
+      replace(invariants, 'broken', () => note),
+    );
     // A mistake that breaks the run off shows itself, and proves nothing of the checks.
     if (violation === '' || violation.startsWith(BROKEN_OFF) || MISFIT.test(violation)) continue;
-    return { name, mistake, seed, violation, without: firstViolation(run, () => {}) };
+    return { name, mistake, seed, violation, without: firstViolation(run), assertion };
   }
-  return { name, mistake, seed: undefined, violation: '', without: '' };
+  return { name, mistake, seed: undefined, violation: '', without: '', assertion };
 }
 
-function firstViolation(run: () => readonly string[], undo: () => void): string {
+function firstViolation(run: () => readonly string[], ...undos: (() => void)[]): string {
   try {
     return run()[0] ?? '';
   } catch (error) {
     return `${BROKEN_OFF}: ${(error as Error).stack}`;
   } finally {
-    undo();
+    for (const undo of undos) undo();
   }
 }
 
