@@ -362,7 +362,7 @@ describe('a read that waits for the log', () => {
     expect(read.ends).toEqual([expect.stringContaining('MISCONF')]);
   });
 
-  it('fails as well when the commit of what it found failed before it had found the rest', () => {
+  it('asks the other replicas instead if the commit of its own copy fails', () => {
     bench.inCache('a', bench.record('a', 1));
     bench.inCache('b', bench.record('b', 1));
     const entry = bench.store.pin(0, bench.slot, 'a');
@@ -375,7 +375,9 @@ describe('a read that waits for the log', () => {
     bench.disk.answer();
     bench.disk.writeFailure = null;
     bench.answer([second], { [second.peer]: bench.record('b', 1) });
-    expect(read.ends).toEqual([expect.stringMatching(/^MISCONF .*nothing was read$/)]);
+    expect(read.ends).toEqual([]);
+    bench.answerReads({ 1: bench.record('newer', 3), 2: bench.record('newer', 3) });
+    expect([read.found[0], read.ends]).toEqual(['newer', [null]]);
   });
 
   it('waits as well when it asked a quorum and its own copy is not in the log yet', () => {
@@ -384,10 +386,9 @@ describe('a read that waits for the log', () => {
     bench.store.put(entry, bench.record('b', 2));
     const read = bench.begin('k', null);
     bench.answerReads({ 1: bench.record('b', 2), 2: null });
-    expect(read.found).toEqual(['b']);
     expect(read.ends).toEqual([]);
     bench.disk.settle();
-    expect(read.ends).toEqual([null]);
+    expect([read.found, read.ends]).toEqual([['b'], [null]]);
   });
 });
 

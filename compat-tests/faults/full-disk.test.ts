@@ -1,12 +1,14 @@
 import { spawnSync } from 'node:child_process';
-import { rmSync } from 'node:fs';
+import { cpSync, rmSync, symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { getMany, write } from '../../storage/engine/engine.test-support.js';
 import { DiskEngine } from '../../storage/engine/engine-disk.js';
 import { RocksEngine } from '../../storage/engine/engine-rocksdb.js';
+import { leaderOf } from '../harness/cluster-sight.js';
 import { RespConnection } from '../harness/connection.js';
+import { BOTH_MODES, startAs } from '../harness/layouts.js';
 import { freePorts } from '../harness/ports.js';
 import { TestProcess } from '../harness/process.js';
 import { RingNode, temporaryFolder } from '../harness/servers.js';
@@ -228,5 +230,53 @@ describe.skipIf(!mounted)(`a full disk${note}`, () => {
     const after = await node.connect();
     for (const each of [filled, second, third]) await expectKept(after, each);
     expect(await after.command('GET', 'disk:again')).toBe('$3\r\nyes\r\n');
+  });
+});
+
+describe.skipIf(!mounted).each(BOTH_MODES)(`a disk of %s that stays full${note}`, (layout) => {
+  /** A node tries its disk again several times in this period. */
+  const FULL_MS = 10_000;
+
+  it('costs no client of any node a command', async () => {
+    const ring = await startAs(layout);
+    const full = layout === 'three nodes' ? await leaderOf(ring.nodes) : ring.nodes[0];
+    const small = join(folder.path, 'member');
+    const rest = join(folder.path, 'rest');
+    onTestFinished(async () => {
+      await ring.stop();
+      for (const path of [small, rest]) rmSync(path, { recursive: true, force: true });
+    });
+    await full.process.stop();
+    cpSync(full.dir, small, { recursive: true });
+    rmSync(full.dir, { recursive: true });
+    symlinkSync(small, full.dir);
+    await full.start();
+    await full.serves();
+    spawnSync('dd', ['if=/dev/zero', `of=${rest}`, 'bs=4k']);
+    const errors = new Set<string>();
+    let isOver = false;
+    const clients = [full, full, ...ring.nodes].map(async (one, client) => {
+      const connection = await one.connect();
+      for (let i = 0; !isOver; i++) {
+        const key = `${client}:${i % 5}`;
+        for (const argv of [
+          ['SET', key, valueFor(i)],
+          ['SETNX', key, 'v'],
+          ['GET', key],
+          ['INCR', 'count'],
+          ['PERSIST', key],
+        ]) {
+          const reply = await connection.command(...argv);
+          if (reply.startsWith('-')) errors.add(`${argv[0]}: ${reply}`);
+        }
+        await setTimeout(20);
+      }
+      connection.close();
+    });
+    await full.process.says(/the disk refuses writes/);
+    await setTimeout(FULL_MS);
+    isOver = true;
+    await Promise.all(clients);
+    expect([...errors]).toEqual([]);
   });
 });

@@ -64,6 +64,8 @@ export class KeyRead implements LoadWaiter {
   loadFailure: string | null = null;
   /** The local group commit that must be logged before the read's result may be shown to the client. */
   ownSeq = 0;
+  /** True if the read restarts without the local record, because the disk has refused a write. */
+  skipsOwn = false;
   /** The value of `RecordStore.failedSeq` when the local record was taken as an answer. */
   private failedSeq = 0;
   private readonly answers: ReadAnswer[] = [];
@@ -388,8 +390,16 @@ export class KeyRead implements LoadWaiter {
     if (!this.concluded) this.writeBack?.confirmed(replica, ok);
   }
 
-  private conclude(): void {
+  /** Gives the owner the result, once the local log has what the result needs of it. */
+  conclude(): void {
     if (this.concluded) return;
+    // If the other replicas could answer without this node, a refusal of its disk must not fail the read.
+    if (this.ownSeq !== 0 && !this.ownIsNeeded && this.backups >= this.needed) {
+      if (this.effects.awaitsOwnLog(this)) return;
+      this.skipsOwn = this.failedSeq !== this.effects.failedSeq;
+      if (this.skipsOwn) return this.again();
+      this.ownSeq = 0;
+    }
     this.concluded = true;
     const { reply } = this;
     this.closeIfComplete();

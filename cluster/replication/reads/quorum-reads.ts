@@ -135,8 +135,8 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     ownIsNeeded: boolean,
     /** The consistency level to use if the read has to restart. */
     level = DEFAULT,
-    /** For a restarted read, when its first attempt began. Otherwise 0. */
-    startedMs = 0,
+    /** The previous attempt of a restarted read. */
+    before?: KeyRead,
   ): void {
     this.budget.earn();
     const { fallbacks, fallbackFor, reachable } = topology.setOf(slot);
@@ -144,7 +144,8 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     // A fallback has only some of the data, so its own record counts as an answer only if too few replicas
     // are up.
     const isAnswer = needed === 1 ? topology.answersAlone(slot) : topology.isReplica[slot] === 1;
-    const own = ownIsNeeded || isAnswer || (fallbackFor !== -1 && liveReplicas < needed);
+    const isSkipped = before?.skipsOwn === true && liveReplicas > needed;
+    const own = ownIsNeeded || (isAnswer && !isSkipped) || (fallbackFor !== -1 && liveReplicas < needed);
     const entry = own ? this.context.store.pin(db, slot, key) : undefined;
     const { self } = topology;
     const size = topology.sizeOf(slot);
@@ -173,7 +174,7 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     if (!ownIsNeeded) read.epoch = topology.membershipVersion;
     read.level = level;
     read.isFinal = level === ALL && topology.clusterLevel >= ClusterLevel.Progress;
-    if (startedMs !== 0) read.startedMs = startedMs;
+    if (before !== undefined) read.startedMs = before.startedMs;
     const candidates: number[] = [];
     for (const member of topology.replicas(slot))
       if (member !== self && topology.alive[member] === 1) candidates.push(member);
@@ -256,6 +257,16 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     this.context.store.listener.whenRecordSettles(entry, goOn, certainty);
   }
 
+  awaitsOwnLog(read: KeyRead): boolean {
+    const { store, topology } = this.context;
+    if (read.ownSeq <= store.committedSeq) return false;
+    const { self } = topology();
+    const id = this.expect(read, self);
+    store.whenOver(read.ownSeq, () => this.asked.take(self, id)?.read.conclude());
+    store.hurry();
+    return true;
+  }
+
   ownLoaded(read: KeyRead): void {
     this.settle(this.context.topology().self, read.ownRequest);
   }
@@ -308,10 +319,11 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     return startedMs + this.timeoutMs() > this.context.progress.cutoff();
   }
 
-  restart({ owner, index, db, slot, key, level, startedMs }: KeyRead): void {
+  restart(read: KeyRead): void {
+    const { owner, index, db, slot, key, level } = read;
     const topology = this.context.topology();
     const needed = topology.needed(slot, level, level);
-    this.start(owner, index, db, slot, key, needed, topology, false, level, startedMs);
+    this.start(owner, index, db, slot, key, needed, topology, false, level, read);
   }
 
   done(read: KeyRead): void {

@@ -32,6 +32,8 @@ export interface ReadEffects<Read> {
    * `lost` if the proposals did not settle.
    */
   loadOwn(read: Read, entry: RecordEntry): void;
+  /** Returns true if the read's commit `ownSeq` is pending. Its end then calls the read's `conclude`. */
+  awaitsOwnLog(read: Read): boolean;
   /** Reports that loading the local record has ended. */
   ownLoaded(read: Read): void;
   /**

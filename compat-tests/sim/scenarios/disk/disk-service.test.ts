@@ -1,0 +1,128 @@
+import { describe, expect, it } from 'vitest';
+import { ClientLink, errorIn, type Reply } from '../../commands/client-link.js';
+import type { SimNode } from '../../world/sim-node.js';
+import type { SimWorld } from '../../world/sim-world.js';
+import { cluster, send } from '../modes.test-support.js';
+
+const KEYS = 20;
+const READS = ['GET KEY', 'MGET KEY {t}0', 'SCAN 0'];
+const WRITES = ['APPEND KEY !', 'MSET KEY v {t}0 v', 'SET KEY v NX', 'DEL KEYnone'];
+const ALL = [...READS, ...WRITES];
+
+function filled(nodes: number, sharding: 'yes' | 'auto', cacheBytes = 0): SimWorld {
+  const world = cluster(1, nodes, { sharding, cacheBytes });
+  send(world, world.nodes[0], ...Array.from({ length: KEYS }, (_, i) => ['SET', `{t}${i}`, 'v']));
+  world.runFor(5000);
+  return world;
+}
+
+/** Each node gets a client for each command. The returned function stops them, and tells how they fared. */
+function work(world: SimWorld, nodes: readonly SimNode[], lines: readonly string[], thinkMs = 200) {
+  const errors = new Set<string>();
+  let [longestMs, working, isOver] = [0, 0, false];
+  const ask = (link: ClientLink, line: string): void => {
+    if (isOver) return void working--;
+    const askedAt = world.queue.now;
+    link.send([line.replace('KEY', `{t}${world.random.below(KEYS)}`).split(' ')], ([reply]) => {
+      if (errorIn(reply)) errors.add(`${line}: ${errorIn(reply)}`);
+      longestMs = Math.max(longestMs, world.queue.now - askedAt);
+      world.queue.after(world.random.between(0, thinkMs), () => ask(link, line));
+    });
+  };
+  for (const node of nodes)
+    for (const line of lines) {
+      working++;
+      ask(new ClientLink(node), line);
+    }
+  return () => {
+    isOver = true;
+    expect(world.runUntil(() => working === 0)).toBe(true);
+    expect(world.checker.violations).toEqual([]);
+    return { errors: [...errors], longestMs };
+  };
+}
+
+function stall(world: SimWorld, nodes: readonly SimNode[], ms: number): void {
+  const until = world.queue.now + ms;
+  for (const { disk } of nodes) disk.delay = () => Math.max(1, until - world.queue.now);
+  world.runFor(ms + 1000);
+}
+
+describe.each([
+  ['a single node', 1, 'auto'],
+  ['an unsharded cluster', 3, 'auto'],
+  ['a sharded cluster', 3, 'yes'],
+] as const)('while all disks of %s stall', (_, nodes, sharding) => {
+  it.each([
+    ['readers', 8000, READS, 0],
+    ['writers of cached keys', 8000, WRITES, 1 << 20],
+    ['all clients', 8000, ALL, 0],
+    ['all clients', 90_000, ALL, 0],
+  ])('%s wait for %i ms, and get no error', (_, ms, lines, cacheBytes) => {
+    const world = filled(nodes, sharding, cacheBytes);
+    const stop = work(world, world.nodes, lines);
+    world.runFor(500);
+    stall(world, world.nodes, ms);
+    const { errors, longestMs } = stop();
+    expect(errors).toEqual([]);
+    expect(longestMs).toBeGreaterThan(ms / 2);
+  });
+});
+
+it('a single node whose process gets no processor for seconds fails no command', () => {
+  const world = filled(1, 'auto');
+  const [node] = world.nodes;
+  node.disk.delay = () => 150;
+  const stop = work(world, [node], ALL, 1);
+  for (let i = 0; i < 5; i++) {
+    world.runFor(500);
+    node.freeze();
+    world.runFor(5000);
+    node.thaw();
+  }
+  expect(stop().errors).toEqual([]);
+});
+
+it("the clients of the other nodes go on while the leader's disk stalls in a read", () => {
+  const world = filled(3, 'auto');
+  const [leader, ...others] = world.replicasOf('{t}');
+  const stop = work(world, others, ['GET KEY', ...WRITES]);
+  stall(world, [leader], 20_000);
+  const { errors, longestMs } = stop();
+  expect(errors).toEqual([]);
+  expect(longestMs).toBeLessThan(4000);
+});
+
+/** The leader answers a write that changes nothing without a round, while the rows before it are unwritten. */
+it('a write that changes nothing succeeds although the leader cannot store the write before it', () => {
+  const world = filled(3, 'auto', 1 << 20);
+  const [leader] = world.replicasOf('{t}');
+  const link = new ClientLink(leader);
+  let replies: readonly Reply[] | undefined;
+  link.send([['SET', 'lock', 'mine']], () => {
+    leader.disk.full = true;
+    link.send([['SETNX', 'lock', 'yours']], (all) => {
+      replies = all;
+    });
+  });
+  world.runUntil(() => replies !== undefined);
+  expect(replies).toEqual([0]);
+});
+
+it.each([
+  ['the leader', 0, 'auto'],
+  ['a follower', 1, 'auto'],
+  ['a sharded replica', 1, 'yes'],
+] as const)('the disk of %s refuses writes again and again, and no client notices', (_, index, sharding) => {
+  const world = filled(3, sharding, 1 << 20);
+  for (let i = 0; i < 4; i++) {
+    const { disk } = world.replicasOf('{t}')[index];
+    const stop = work(world, world.nodes, ALL, 30);
+    world.runFor(world.random.between(50, 100));
+    disk.full = true;
+    world.runFor(300);
+    expect(stop().errors).toEqual([]);
+    disk.full = false;
+    world.runFor(5000);
+  }
+});
