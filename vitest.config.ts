@@ -1,7 +1,7 @@
 import { defineConfig } from 'vitest/config';
 import { V8_FLAGS } from './compat-tests/sim/cli/pool.js';
 import { compiledModules, IN_DIST } from './compat-tests/suites/compiled.js';
-import { LONG_FILES, longOf } from './compat-tests/suites/projects.js';
+import { LONG_FILES, longOf, shareOfLong } from './compat-tests/suites/projects.js';
 import { missingRedis } from './compat-tests/suites/redis.js';
 import { sourceFiles } from './compat-tests/tidy/sources.js';
 
@@ -78,12 +78,15 @@ const withServers = {
   setupFiles: ['compat-tests/suites/server-node.ts'],
 };
 
+/** The long files that this run of CI takes along. */
+const SHARE = shareOfLong(Number(process.env['LONG_SHARE']));
+
 /** The project without its long files, and its twin with them. */
 function split<Project extends { name: string; exclude: string[] }>(
   project: Project,
   folder: RegExp,
 ): Project[] {
-  const long = LONG_FILES.filter((path) => folder.test(path));
+  const long = LONG_FILES.filter((path) => folder.test(path) && !SHARE.includes(path));
   return [
     { ...project, exclude: [...project.exclude, ...long] },
     { ...project, name: longOf(project.name), include: long },

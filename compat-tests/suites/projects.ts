@@ -10,7 +10,7 @@ export const SIMULATOR = 'simulator';
 /** Each of those three has a twin for its files of `LONG_FILES`. */
 export const longOf = (project: string): string => `long-${project}`;
 
-/** The files that do not fit into CI's twenty minutes. `npm run test:long` runs them. */
+/** The files that do not all fit into CI's 45 minutes. `npm run test:long` runs them, and CI a share. */
 export const LONG_FILES: readonly string[] = [
   'compat-tests/sim/linearizability/serial',
   'compat-tests/sim/scenarios/healing/huge-collections',
@@ -42,20 +42,15 @@ export const LONG_FILES: readonly string[] = [
   'compat-tests/faults/cluster-change',
   'compat-tests/faults/cluster-clients',
   'compat-tests/faults/handover',
-  'compat-tests/faults/heavy-commands',
   'compat-tests/faults/hints',
   'compat-tests/faults/hot-keys',
   'compat-tests/faults/long-replies',
-  'compat-tests/faults/node-death',
   'compat-tests/faults/operating',
   'compat-tests/faults/overload',
   'compat-tests/faults/rack-death',
   'compat-tests/faults/register-figures',
   'compat-tests/faults/repair',
   'compat-tests/faults/replicas',
-  'compat-tests/faults/rolling-restart',
-  'compat-tests/faults/serial-faults',
-  'compat-tests/faults/serial-lock',
   'compat-tests/faults/sizes',
   'compat-tests/first-load',
   'compat-tests/follow-commands',
@@ -67,7 +62,6 @@ export const LONG_FILES: readonly string[] = [
   'compat-tests/memory-limit',
   'compat-tests/monitoring',
   'compat-tests/ordinary-sources',
-  'compat-tests/page',
   'compat-tests/random-scripts',
   'compat-tests/refilling-reads',
   'compat-tests/refusals',
@@ -82,3 +76,8 @@ export const LONG_FILES: readonly string[] = [
   'compat-tests/too-long',
   'compat-tests/tracking-cluster',
 ].map((name) => `${name}.test.ts`);
+
+export const SHARES = 8;
+
+/** The long files of one share, from 0 to `SHARES` - 1. */
+export const shareOfLong = (share: number): string[] => LONG_FILES.filter((_, i) => i % SHARES === share);

@@ -20,6 +20,7 @@ const ENTRANCES = new Set([
   'compat-tests/suites/idle.ts',
   'compat-tests/suites/run.ts',
   'compat-tests/suites/server-node.ts',
+  'compat-tests/suites/skips.ts',
   'storage/engine/copy-binaries.ts',
   'storage/engine/rocks-worker.ts',
   'compat-tests/programs/run.ts',

@@ -1,7 +1,15 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { relative } from 'node:path';
 import { expect, it } from 'vitest';
-import { longOf, QUICK, SIMULATOR, WITH_SERVERS } from '../suites/projects.js';
+import {
+  LONG_FILES,
+  longOf,
+  QUICK,
+  SHARES,
+  SIMULATOR,
+  shareOfLong,
+  WITH_SERVERS,
+} from '../suites/projects.js';
 import { sourceFiles } from './sources.js';
 
 const tests = sourceFiles().filter(({ path }) => path.endsWith('.test.ts'));
@@ -11,11 +19,17 @@ const pathsOf = (files: readonly { path: string }[]): string[] => files.map(({ p
 const NEEDS_REDIS =
   /\bRedis(Server|Oracle)\.|\bWorkload\.start|redis-cluster\.js'|\(\s*'redis-(server|cli|benchmark)',/;
 
-it('every test file belongs to exactly one of the three test commands', () => {
-  const list = ['node_modules/vitest/vitest.mjs', 'list', '--filesOnly', '--json'];
-  const listed: { file: string; projectName: string }[] = JSON.parse(
-    execFileSync(process.execPath, list, { encoding: 'utf8' }),
+const VITEST = 'node_modules/vitest/vitest.mjs';
+
+function listFiles(share?: string): { file: string; projectName: string }[] {
+  const env = { ...process.env, LONG_SHARE: share };
+  return JSON.parse(
+    execFileSync(process.execPath, [VITEST, 'list', '--filesOnly', '--json'], { encoding: 'utf8', env }),
   );
+}
+
+it('every test file belongs to exactly one of the three test commands', () => {
+  const listed = listFiles();
   const rest = [SIMULATOR, ...WITH_SERVERS];
   const run = [...QUICK, ...rest, ...rest.map(longOf)].flatMap((project) => {
     const files = listed.filter(({ projectName }) => projectName === project);
@@ -23,6 +37,20 @@ it('every test file belongs to exactly one of the three test commands', () => {
     return files.map(({ file }) => relative('.', file).replaceAll('\\', '/'));
   });
   expect(run.sort()).toEqual(pathsOf(tests));
+});
+
+it('the shares of CI cover the long files, and a run takes those of its share', () => {
+  expect([...Array(SHARES).keys()].flatMap(shareOfLong).sort()).toEqual([...LONG_FILES].sort());
+  const inCi = listFiles('1').filter(({ projectName }) => !projectName.startsWith(longOf('')));
+  const paths = inCi.map(({ file }) => relative('.', file));
+  expect(LONG_FILES.filter((path) => paths.includes(path))).toEqual(shareOfLong(1));
+});
+
+it('CI fails if a test is skipped that is not listed', () => {
+  const run = [VITEST, 'run', '--reporter=./compat-tests/suites/skips.ts', 'cluster/turn.test.ts'];
+  expect(spawnSync(process.execPath, run).status).toBe(0);
+  const skipping = spawnSync(process.execPath, [...run, '-t', 'no such title'], { encoding: 'utf8' });
+  expect(skipping).toMatchObject({ status: 1, stdout: expect.stringContaining('not listed') });
 });
 
 it('tests that need Redis have the tag by which they are skipped without it', () => {

@@ -1,0 +1,43 @@
+import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { temporaryFolder } from '../harness/servers.js';
+
+const SHIPPED_NODE = [...readFileSync('Dockerfile', 'utf8').matchAll(/^FROM node:(\d+)/gm)].at(-1)![1];
+
+/** Programs of conda-forge, by the variable that tells the tests where they are. */
+const PROGRAMS: Readonly<Record<string, readonly [from: string, program: string]>> = {
+  // Servers and the simulator run on the Node.js that the image ships, and one test on the newest.
+  SERVER_NODE: [`nodejs=${SHIPPED_NODE}`, 'node'],
+  NEWEST_NODE: ['nodejs', 'node'],
+  NEWEST_REDIS: ['redis-server=8.8', 'redis-server'],
+  VALKEY: ['valkey-server', 'valkey-server'],
+  HELM: ['kubernetes-helm', 'helm'],
+};
+
+/** Installs each program into a temporary folder and sets its variable, unless that is set already. */
+export async function installFromConda(): Promise<void> {
+  const { path, remove } = temporaryFolder();
+  process.on('exit', remove);
+  for (const [variable, [from, program]] of Object.entries(PROGRAMS)) {
+    if (process.env[variable] !== undefined) continue;
+    const folder = join(path, variable);
+    try {
+      await promisify(execFile)('micromamba', [
+        'create',
+        '-y',
+        '-q',
+        '-p',
+        folder,
+        '-c',
+        'conda-forge',
+        from,
+      ]);
+      process.env[variable] = join(folder, 'bin', program);
+    } catch (error) {
+      const line = `SKIPPED: tests with ${variable}, since micromamba did not install ${from}: ${error}\n`;
+      process.on('exit', () => process.stdout.write(line));
+    }
+  }
+}

@@ -1,0 +1,38 @@
+import { relative } from 'node:path';
+import type { Reporter, TestModule } from 'vitest/node';
+
+/** The tests that CI may skip, by reason. A pattern matches `file > suite > test`. */
+const LISTED: Readonly<Record<string, readonly RegExp[]>> = {
+  'the test is about another layout of its suite': [
+    /\/blocking\.test.*(one node|sharded).* > find the job that a transaction through another node/,
+    /\/large-requests\.test.* > (refuse an MGET that the leader|count only the new|let a long script keep)/,
+    /\/long-scripts\.test.*sharded nodes > (many changes are those|may be part of a transaction)/,
+    /\/long-scripts\.test.*one node > the keys of one command are read together/,
+    /\/sort\.test.* > (stores what it has sorted by any|stores only where|refuses what a Redis Cluster)/,
+    /\/cold-pages\.test.* > reads the pages of \w+ together/,
+  ],
+  'the test needs root, or a user other than root': [
+    /\/check\.test.* > is not opened: its node could not read/,
+    /\/data-folder\.test.* > may not be written/,
+  ],
+  'a container may forbid mounts and namespaces': [
+    /faults\/full-disk\.test.*may not mount/,
+    /\/bgsave\.test.*would fill the disk/,
+  ],
+  'the test runs with LONG_TESTS=yes': [/\/hunt\.test.*takes longer runs/],
+  'the test runs where REDIS_6 names a server': [/\/follow-commands\.test.*Redis 6\.2/],
+};
+
+/** Fails a run in which a test was skipped that is not listed above. */
+export default class UnlistedSkips implements Reporter {
+  onTestRunEnd(files: readonly TestModule[]): void {
+    const patterns = Object.values(LISTED).flat();
+    for (const { moduleId, children } of files)
+      for (const { fullName } of children.allTests('skipped')) {
+        const name = `${relative('.', moduleId)} > ${fullName}`;
+        if (patterns.some((pattern) => pattern.test(name))) continue;
+        process.stdout.write(` FAIL  ${name}: skipped, and not listed in compat-tests/suites/skips.ts\n`);
+        process.exitCode = 1;
+      }
+  }
+}

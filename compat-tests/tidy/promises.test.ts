@@ -1,0 +1,32 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { LONG_FILES } from '../suites/projects.js';
+
+/** The README's promises in its own words, and the files that test them on real processes. */
+const PROMISES = {
+  'survive a dead machine without losing an acknowledged write': 'faults/crash faults/lost-disk',
+  'work unchanged with any node': 'faults/clients programs housekeeping',
+  'It has strings, hashes, lists, sets, sorted sets, streams': 'cases differential',
+  'Lua scripts, Pub/Sub, databases, RESP3, TLS, ACLs and eviction':
+    'long-scripts pubsub databases tls acl eviction',
+  'collection may be larger than memory': 'faults/huge-collection',
+  "loads Redis's files or follows a running Redis": 'from-redis saved-files follow',
+  'are RDB files': 'backup',
+  'Every node shows the cluster in a browser': 'http page',
+  'is atomic for every client': 'faults/unsharded',
+  "If any node dies, the others' clients notice only a pause": 'faults/node-death faults/rolling-restart',
+  'A fourth node shards the cluster': 'faults/sharding',
+  'other nodes stand in for dead ones': 'faults/node-death',
+  'both sides of a partition take writes': 'siblings faults/merges',
+  'are linearizable in every cluster': 'cas faults/serial faults/serial-faults faults/serial-lock',
+  'makes other clients wait, not fail': 'faults/heavy-commands',
+  'keep their Sentinel config': 'sentinel faults/failover',
+};
+
+const readme = readFileSync('README.md', 'utf8').replace(/\s+/g, ' ');
+
+it.each(Object.entries(PROMISES))('every run of CI tests the promise "%s"', (words, names) => {
+  expect(readme).toContain(words);
+  const files = names.split(' ').map((name) => `compat-tests/${name}.test.ts`);
+  expect(files.filter((path) => !existsSync(path) || LONG_FILES.includes(path))).toEqual([]);
+});
