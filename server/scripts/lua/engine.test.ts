@@ -43,6 +43,17 @@ describe('scripts in Lua', () => {
     expect(run('return ARGV[1]', NO_CALLS, [long])).toBe(`$${long.length}\r\n${long}\r\n`);
   });
 
+  it.each([
+    ['local n = i', false],
+    ['pcall(type, i)', true],
+    ["('abc'):find('b')", true],
+  ])('report whether the time in a loop of %s is that of a library', (body, isOfLibrary) => {
+    const counts = new Set<number>();
+    const isDue = (_: boolean, hostCalls: number) => !counts.add(hostCalls);
+    engineOf()(`for i = 1, 1e4 do ${body} end`, { ...NO_CALLS, isDue });
+    expect(counts.size > 1).toBe(isOfLibrary);
+  });
+
   it('end where a call throws, past every pcall, and others run afterwards', () => {
     const run = engineOf();
     const lacking = {
