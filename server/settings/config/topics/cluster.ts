@@ -71,6 +71,11 @@ export const CLUSTER = {
     'Which clients get -MOVED instead of being forwarded. auto = those whose keys show that they route by slot. yes = all, and `redis_mode` is cluster. no = none, and the node answers like a Redis without cluster support. The default becomes no once the node has loaded the data of such a Redis.',
     mutable,
   ),
+  'single-master': row(
+    yesNo(),
+    'no',
+    'yes = [one node reports itself as the master](failover.md), and the others as its replicas, which still serve every command. no = every node reports a master. Give all nodes the same value.',
+  ),
   'multi-across-slots': row(
     yesNo(),
     'yes',
