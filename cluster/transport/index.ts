@@ -2,6 +2,7 @@
 
 export type { Counters } from './counters.js';
 export { hasDuplicateNode } from './duplicate-node.js';
+export { afterLookup } from './host-names.js';
 export { isLoopback, listenAddresses } from './listen-address.js';
 export { PulseThread } from './pulse-thread.js';
 export { RateLimitedLog } from './rate-limited-log.js';

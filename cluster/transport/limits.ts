@@ -23,8 +23,8 @@ export interface TransportLimits {
   /** The longest greeting accepted from a peer, in bytes. A longer one closes the connection. */
   readonly maxHelloBytes: number;
   /**
-   * The time allowed for the handshake, in ms. It counts from dialling, or from when an incoming connection
-   * is accepted and has completed any TLS handshake.
+   * The time allowed for the handshake, in ms. It counts from when the dialled host has been looked up, or
+   * from when an incoming connection is accepted and has completed any TLS handshake.
    */
   readonly handshakeMs: number;
   /** The most incoming connections that may be unauthenticated at a time. One more closes the oldest. */

@@ -2,8 +2,10 @@ import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { FrameWriter } from '../rpc/frame-writer.js';
 import type { NodeIdHex, PeerId } from '../rpc/index.js';
+import { parseAddress } from './address.js';
 import type { Counters } from './counters.js';
 import { type Control, controlFrame, Handshake, type HandshakeHost, type Opening } from './handshake.js';
+import { afterLookup } from './host-names.js';
 import { MOST_FRAME_BYTES, type TransportLimits } from './limits.js';
 import { MessageSplitter } from './message-splitter.js';
 import { bindingOf } from './socket-listener.js';
@@ -60,7 +62,7 @@ export class Link implements HandshakeHost {
   private phase: 'handshake' | 'up' | 'closed' = 'handshake';
   private readonly handshake: Handshake;
   private readonly splitter: MessageSplitter;
-  private readonly cancelDeadline: () => void;
+  private cancelDeadline: () => void = () => {};
   /** The frame that the socket is still writing, if any. */
   private inFlight: Buffer | undefined;
   private sentSinceTick = false;
@@ -72,7 +74,7 @@ export class Link implements HandshakeHost {
     private readonly socket: Socket,
     /** True if this node opened the connection, false if the peer did. */
     readonly dialler: boolean,
-    /** The remote address, for log messages. */
+    /** The `host:port` that was dialled, or the IP address from which the peer has connected. */
     readonly remote: string,
     readonly opening: Opening,
   ) {
@@ -89,7 +91,11 @@ export class Link implements HandshakeHost {
       () => bindingOf(socket),
       this,
     );
-    this.cancelDeadline = owner.after(limits.handshakeMs, () => this.close(this.timeoutReason()));
+    const setDeadline = (): void => {
+      this.cancelDeadline = owner.after(limits.handshakeMs, () => this.close(this.timeoutReason()));
+    };
+    if (dialler) afterLookup(socket, parseAddress(remote)!.host, setDeadline);
+    else setDeadline();
     socket.setNoDelay(true);
     // Heartbeats detect a dead peer sooner. TCP keepalive is for paused links, on which heartbeats are not
     // read.
@@ -231,8 +237,7 @@ export class Link implements HandshakeHost {
   }
 
   private timeoutReason(): string {
-    if (this.socket.connecting)
-      return 'connecting timed out: nothing answers at this address, or its host name does not resolve';
+    if (this.socket.connecting) return 'connecting timed out: nothing answers at this address';
     // If a client port was dialled by mistake, it takes the opening for an incomplete command and never
     // answers.
     return `no handshake in time${this.dialler ? ': check that the address has the bus port, not the client port' : ''}`;

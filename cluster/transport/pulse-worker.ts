@@ -6,6 +6,7 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { parseAddress } from './address.js';
 import { newCounters } from './counters.js';
 import { Control, NONCE_BYTES } from './handshake.js';
+import { lookUpAhead } from './host-names.js';
 import { limitsWith } from './limits.js';
 import { Link, type LinkOwner } from './link.js';
 import { PULSE_MS, type PulseSetup, PulseState, type PulseTargets, processorMs } from './pulse-state.js';
@@ -77,6 +78,8 @@ function watchMainThread(): void {
 }
 
 parentPort!.on('message', (targets: PulseTargets) => {
+  const added = targets.addresses.filter((name) => !addresses.includes(name));
+  for (const { host } of added.flatMap((name) => parseAddress(name) ?? [])) lookUpAhead(host);
   addresses = targets.addresses;
   secureContext = targets.tls && createSecureContext(targets.tls);
   for (const [address, link] of links) if (!addresses.includes(address)) link.close('the peer is gone');

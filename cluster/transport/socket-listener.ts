@@ -15,6 +15,7 @@ import {
 } from 'node:tls';
 import type { Address } from './address.js';
 import { TLS_HELLO } from './handshake.js';
+import { lookUpPeer } from './host-names.js';
 import { listenAddresses } from './listen-address.js';
 
 /**
@@ -272,8 +273,9 @@ export function dial(to: Address, tls: ListenerTls | undefined): Socket {
 
 /** Connects with TLS if `secureContext` is given, and otherwise with plain TCP. */
 export function dialWith(to: Address, secureContext: SecureContext | undefined): Socket {
-  if (secureContext === undefined) return dialTcp(to);
-  return dialTls({ ...to, secureContext, checkServerIdentity: () => undefined });
+  const options = { ...to, lookup: lookUpPeer };
+  if (secureContext === undefined) return dialTcp(options);
+  return dialTls({ ...options, secureContext, checkServerIdentity: () => undefined });
 }
 
 /**

@@ -56,7 +56,7 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
   ],
   [
     /^cluster\/transport\//,
-    /^(cluster\/(transport\/|rpc\/(transport|frame-writer)\.ts$|environment\.ts$)|storage\/values\/spare-buffers\.ts$|node:(net|tls|crypto|buffer|events|worker_threads)$)/,
+    /^(cluster\/(transport\/|rpc\/(transport|frame-writer)\.ts$|environment\.ts$)|storage\/values\/spare-buffers\.ts$|node:(net|dns|tls|crypto|buffer|events|worker_threads)$)/,
   ],
   [SIMULATOR_PROGRAM, /^(compat-tests\/sim\/|cluster\/|node:(child_process|os|url)$|commander$)/],
   // Simulated nodes run the server's own sessions and commands.
@@ -95,7 +95,7 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
   // Operator commands are only clients of a running node.
   [
     /^server\/cli\/operator\//,
-    /^(server\/(cli\/operator|formats)\/|node:|redis-parser$|ioredis$|commander$)/,
+    /^(server\/(cli\/operator|formats)\/|cluster\/transport\/host-names\.ts$|node:|redis-parser$|ioredis$|commander$)/,
   ],
   [/^server\/cli\/plan\//, /^(server\/cli\/plan\/|server\/formats\/units\.ts$|commander$)/],
   // The page runs in browsers, so it cannot import code that needs Node.js.

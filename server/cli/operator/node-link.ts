@@ -2,6 +2,7 @@ import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import RedisParser from 'redis-parser';
+import { afterLookup } from '../../../cluster/transport/host-names.js';
 import { call, type NodePort } from './call.js';
 import { commandBytes, pipelineBytes } from './command-bytes.js';
 
@@ -171,7 +172,7 @@ function reach(address: NodeAddress): Promise<Socket> {
       socket.setTimeout(PATIENCE_MS);
       resolve(socket);
     });
-    socket.setTimeout(CONNECT_PATIENCE_MS);
+    afterLookup(socket, address.host, () => socket.setTimeout(CONNECT_PATIENCE_MS));
     socket.on('error', failed);
     socket.on('timeout', late);
   });

@@ -1,4 +1,5 @@
 import { connect, type Socket } from 'node:net';
+import { afterLookup } from '../../../cluster/transport/index.js';
 
 const CONNECTING = 'IOERR error or timeout connecting to the client';
 const READING = 'IOERR error or timeout reading to target instance';
@@ -41,7 +42,7 @@ export class Target {
       socket.destroy();
       fail(new TargetError(isOpen ? READING : CONNECTING));
     };
-    socket.setTimeout(timeoutMs, end);
+    afterLookup(socket, host, () => socket.setTimeout(timeoutMs, end));
     socket.on('error', end);
     socket.on('close', end);
     await Promise.race([new Promise((resolve) => socket.once('connect', resolve)), lost]);
