@@ -2,6 +2,7 @@ import { slotOf } from '../../../cluster/ring/index.js';
 import type { CommandCall, Executor } from '../../execution/exec/index.js';
 import { countedKeys } from '../../execution/table/index.js';
 import type { Admission, Applicant } from './admission.js';
+import { SUBSCRIBING } from './command-checks.js';
 import type { Hold } from './pending-slots.js';
 
 /**
@@ -87,4 +88,34 @@ export function endCaching({ row, client }: CommandCall): void {
 
 export function isListing({ row }: CommandCall): boolean {
   return row.alone && row.spec.name === 'keys';
+}
+
+/**
+ * Commands that otherwise run alone may wait for other nodes together, if they are of one group. Either each
+ * takes effect on this node when it starts, or their order makes no difference.
+ */
+export type WaitGroup = 'subscriptions' | 'watches' | 'script loads' | 'script lookups';
+
+const GROUPS: ReadonlyMap<string, WaitGroup> = new Map<string, WaitGroup>([
+  ...[...SUBSCRIBING].map((name) => [name, 'subscriptions'] as const),
+  ['watch', 'watches'],
+  ['script|load', 'script loads'],
+  ['script|exists', 'script lookups'],
+]);
+
+/** A longer command waits by itself, so that a pipeline's arguments are not all in memory at once. */
+const MOST_SHARING_BYTES = 32 * 1024;
+/** The approximate memory of one argument, in addition to its bytes. */
+const ARGUMENT_BYTES = 32;
+
+export function waitGroupOf({ row, argv }: CommandCall): WaitGroup | undefined {
+  const group = row.alone ? GROUPS.get(row.spec.name) : undefined;
+  if (group === undefined) return undefined;
+  const bytes = argv.reduce((sum, { length }) => sum + length + ARGUMENT_BYTES, 0);
+  return bytes <= MOST_SHARING_BYTES ? group : undefined;
+}
+
+/** Whether the call may start while commands of the group are in progress. PING and the like always may. */
+export function mayJoin(call: CommandCall, group: WaitGroup): boolean {
+  return call.row.alone ? waitGroupOf(call) === group : !call.row.hasKeys;
 }

@@ -25,10 +25,13 @@ import {
   isListing,
   isStep,
   mayBeDiverted,
+  mayJoin,
   mayReadSlots,
   mayWrite,
   releaseAdmission,
   usesKeys,
+  type WaitGroup,
+  waitGroupOf,
 } from './call-traits.js';
 import { isWebBrowser, objectionTo, SUBSCRIBING } from './command-checks.js';
 import { LongReplies, type SendPart } from './long-replies.js';
@@ -91,8 +94,10 @@ export class Session implements CallOwner, Applicant {
   private readonly slots = new PendingSlots();
   /** The ring's `membershipVersion` when a command last began with no earlier command in progress. */
   private membershipVersion = 0;
-  /** The command that is running exclusively, or null. No other command may start until it ends. */
+  /** The command that is running exclusively, or null. Only commands of its `group` may start. */
   private alone: CommandCall | null = null;
+  /** The group of the commands in progress, if they share their wait for other nodes. */
+  private group: WaitGroup | undefined;
   private readonly free: CommandCall[] = [];
   /** The number of calls at the start of `free` that have already dropped their arguments. */
   private tidied = 0;
@@ -453,6 +458,8 @@ export class Session implements CallOwner, Applicant {
     const { row } = call;
     if (this.hasMembershipChanged() && row.hasKeys) return false;
     if (call.refusal !== null) return this.alone === null && this.underWay === 1;
+    if (this.group !== undefined && this.underWay > 1)
+      return mayJoin(call, this.group) && !this.isHeldUp(call);
     if (this.alone !== null || this.isHeldUp(call)) return false;
     // Wait until this is the only call in the queue. When memory is full, the earlier commands may free some.
     if (runsAlone(call) || isOutOfMemory(call, this.client, call.server)) return this.underWay === 1;
@@ -478,6 +485,7 @@ export class Session implements CallOwner, Applicant {
   }
 
   private launch(call: CommandCall): void {
+    if (this.underWay === 1) this.group = waitGroupOf(call);
     if (call.refusal !== null) return reject(call, call.refusal);
     if (isOutOfMemory(call, this.client, call.server)) return reject(call, Errors.outOfMemory);
     if (runsAlone(call)) this.alone = call;
