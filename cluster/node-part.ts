@@ -31,6 +31,8 @@ export interface NodePart {
    * nodes outside the ring.
    */
   readonly beforeRing?: boolean;
+  /** If true, the part also gets messages from a node that has left the ring and still serves its clients. */
+  readonly hearsLeavers?: boolean;
   /** Handles a message. Returns false if the message is malformed, which closes the connection. */
   onMessage?(type: number, peer: PeerId, body: FrameReader): boolean;
   /**

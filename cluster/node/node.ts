@@ -357,7 +357,7 @@ export class Node {
   private onPartMessage(type: number, peer: PeerId, body: FrameReader): boolean {
     const part = this.partOf[type];
     if (part !== undefined) {
-      if (!this.members.isMember(peer)) return true;
+      if (!this.members.isMember(peer) && !part.hearsLeavers) return true;
       this.members.serves(peer);
       return part.onMessage!(type, peer, body);
     }

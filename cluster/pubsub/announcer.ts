@@ -43,7 +43,7 @@ interface Told {
 interface Waiter {
   readonly change: number;
   readonly deadline: number;
-  readonly done: () => void;
+  readonly done: (change: number) => void;
 }
 
 export interface AnnouncerOptions {
@@ -79,20 +79,20 @@ export class Announcer {
     private readonly options: AnnouncerOptions,
   ) {}
 
-  changed(kind: Kind, name: string): void {
-    this.change++;
-    if (this.peers.size === 0) return;
+  /** Returns the number of this change. */
+  changed(kind: Kind, name: string): number {
     for (const { due } of this.peers.values()) due.set(`${kind}${name}`, [kind, name]);
-    this.options.plan();
+    if (this.peers.size > 0) this.options.plan();
+    return ++this.change;
   }
 
   /**
    * Calls `done` when every live peer has confirmed this node's current subscriptions, or on timeout. A peer
    * that has confirmed forwards matching messages to this node.
    */
-  whenHeard(done: () => void): void {
+  whenHeard(done: Waiter['done']): void {
     const waiter = { change: this.change, deadline: this.options.elapsed() + this.options.patience(), done };
-    if (this.isOver(waiter)) done();
+    if (this.isOver(waiter)) done(waiter.change);
     else this.waiters.push(waiter);
   }
 
@@ -168,10 +168,12 @@ export class Announcer {
 
   private releaseWaiters(): void {
     if (this.waiters.length === 0) return;
-    const over = this.waiters.filter((waiter) => this.isOver(waiter));
-    if (over.length === 0) return;
-    this.waiters = this.waiters.filter((waiter) => !over.includes(waiter));
-    for (const { done } of over) done();
+    const { waiters } = this;
+    this.waiters = [];
+    for (const waiter of waiters) {
+      if (this.isOver(waiter)) waiter.done(waiter.change);
+      else this.waiters.push(waiter);
+    }
   }
 
   private isOver({ change, deadline }: Waiter): boolean {

@@ -21,6 +21,10 @@ export class Listeners {
     else this.counts[kind]?.set(name, clients);
   }
 
+  clear(kind: Kind): void {
+    this.counts[kind].clear();
+  }
+
   of(kind: Kind, name: string): number {
     return this.counts[kind].get(name) ?? 0;
   }

@@ -3,12 +3,22 @@ import { SimRandom } from '../../compat-tests/sim/world/sim-random.js';
 import { messagesIn, readerOf } from '../kit.test-support.js';
 import { FrameWriter } from '../rpc/frame-writer.js';
 import type { PeerId, Transport } from '../rpc/transport.js';
-import { Kind } from './listeners.js';
+import type { Audience } from './audience.js';
+import { type ChannelKind, Kind } from './listeners.js';
 import { PubSub } from './pubsub.js';
 
 const TICK_MS = 50;
 const PATIENCE_MS = 2000;
 const NAMES = ['news', 'sport', 'n*', 'x'];
+
+const matches = (pattern: string, channel: string): boolean => pattern === 'n*' && channel.startsWith('n');
+
+/** Publishes, and returns how many subscribers the node knows on the other nodes. */
+function publish(node: PubSub, kind: ChannelKind, channel: string, message: string): number {
+  node.publish(kind, channel, message);
+  const [, ...others] = node.everywhere();
+  return others.reduce((sum, listeners) => sum + listeners.reached(kind, channel, matches), 0);
+}
 
 /** Nodes that publish and subscribe, joined by wires that can fill up, fall silent and break. */
 class PubSubWorld {
@@ -25,15 +35,22 @@ class PubSubWorld {
     this.heard = Array.from({ length: count }, () => []);
     this.wires = this.heard.map(() => []);
     this.nodes = this.heard.map((_, self) => {
-      const node = new PubSub(this.transportOf(self), {
+      const audience: Audience = {
+        deliver: (_kind, channel, message) => this.heard[self].push(`${channel} ${message}`.trimEnd()),
+        disconnect: ({ channel }) => this.heard[self].push(`${channel} is lost`),
+      };
+      const node = new PubSub(this.transportOf(self), audience, {
         plan: () => {},
         elapsed: () => this.now,
         cutoff: () => this.now,
         patience: () => PATIENCE_MS,
         isUsable: (peer) => this.wires[self][peer] !== undefined,
-        matches: (pattern, channel) => pattern === 'n*' && channel.startsWith('n'),
+        matches,
+        members: () => [...this.heard.keys()].filter((peer) => peer !== self),
+        resends: () => true,
+        boot: self,
       });
-      node.deliver = (_kind, channel, message) => this.heard[self].push(`${channel} ${message}`);
+      node.formed();
       return node;
     });
     for (let a = 0; a < count; a++) for (let b = a + 1; b < count; b++) this.join(a, b);
@@ -94,15 +111,36 @@ class PubSubWorld {
 }
 
 describe('publish and subscribe between nodes', () => {
-  it('sends messages behind a full queue, up to a bound', () => {
+  it('sends 32 MB behind a full queue, keeps the last 16 MB, and reports the loss between them', () => {
     const world = new PubSubWorld(2);
     const [here, there] = world.nodes;
     there.listen(Kind.Channel, 'news', 1);
     world.turn();
     world.full.add('01');
-    const message = 'x'.repeat(512 * 1024);
-    const reached = Array.from({ length: 70 }, () => here.publish(Kind.Channel, 'news', message));
-    expect(reached.indexOf(0)).toBe(64);
+    const all = Array.from({ length: 100 }, (_, i) => `news ${i}`);
+    for (const i of all.keys()) here.publish(Kind.Channel, 'news', `${i}`.padEnd(512 * 1024));
+    world.pass(2000);
+    expect(world.heard[1].splice(0)).toEqual(all.slice(0, 64));
+    world.full.clear();
+    world.pass(100);
+    expect(world.heard[1]).toEqual(['news is lost', ...all.slice(-31)]);
+  });
+
+  it('reports a message that is too long for the wire as lost', () => {
+    const world = new PubSubWorld(2);
+    for (const text of ['1', 'x'.repeat(2 << 20), '3']) world.nodes[0].publish(Kind.Channel, 'news', text);
+    world.turn();
+    expect(world.heard[1]).toEqual(['news 1', 'news is lost', 'news 3']);
+  });
+
+  it('sends a last message again that its receiver was not ready for', () => {
+    const world = new PubSubWorld(2);
+    world.deaf.add('01');
+    world.nodes[0].publish(Kind.Channel, 'news', '1');
+    world.turn();
+    world.deaf.clear();
+    world.pass(1500);
+    expect(world.heard[1]).toEqual(['news 1']);
   });
 
   it('reaches who has been told that it is subscribed, in order, and nobody else', () => {
@@ -118,9 +156,9 @@ describe('publish and subscribe between nodes', () => {
     world.turn();
     world.turn();
     expect(isTold).toBe(true);
-    expect(there.publish(Kind.Channel, 'news', '1')).toBe(2);
-    expect(there.publish(Kind.ShardChannel, 'news', 'of a shard')).toBe(0);
-    expect(there.publish(Kind.Channel, 'news', '2')).toBe(2);
+    expect(publish(there, Kind.Channel, 'news', '1')).toBe(2);
+    expect(publish(there, Kind.ShardChannel, 'news', 'of a shard')).toBe(0);
+    expect(publish(there, Kind.Channel, 'news', '2')).toBe(2);
     world.turn();
     expect(world.heard).toEqual([['news 1', 'news 2'], [], []]);
   });
@@ -133,9 +171,9 @@ describe('publish and subscribe between nodes', () => {
     world.pass(100);
     world.part(0, 1);
     world.join(0, 1);
-    expect(there.publish(Kind.Channel, 'news', 'first')).toBe(0);
+    expect(publish(there, Kind.Channel, 'news', 'first')).toBe(0);
     world.turn();
-    expect(there.publish(Kind.Channel, 'news', 'second')).toBe(1);
+    expect(publish(there, Kind.Channel, 'news', 'second')).toBe(1);
     world.turn();
     expect(world.heard).toEqual([['news first', 'news second'], [], []]);
   });
@@ -174,7 +212,7 @@ describe('publish and subscribe between nodes', () => {
     expect(toldAt).toBe(PATIENCE_MS);
     world.deaf.clear();
     world.pass(1500);
-    expect(world.nodes[1].publish(Kind.Channel, 'x', 'hello')).toBe(1);
+    expect(publish(world.nodes[1], Kind.Channel, 'x', 'hello')).toBe(1);
   });
 
   it('tells a node again that has missed who subscribes, and answers only then', () => {
@@ -190,14 +228,14 @@ describe('publish and subscribe between nodes', () => {
     expect(isTold).toBe(false);
     world.deaf.clear();
     world.pass(500);
-    expect([isTold, world.nodes[1].publish(Kind.Channel, 'x', 'hello')]).toEqual([true, 1]);
+    expect([isTold, publish(world.nodes[1], Kind.Channel, 'x', 'hello')]).toEqual([true, 1]);
   });
 
   it('tells of many channels without filling the queue', () => {
     const world = new PubSubWorld(2);
     for (let i = 0; i < 20_000; i++) world.nodes[0].listen(Kind.Channel, `channel ${i} ${'-'.repeat(60)}`, 1);
     world.pass(500);
-    expect(world.nodes[1].publish(Kind.Channel, `channel 19999 ${'-'.repeat(60)}`, '')).toBe(1);
+    expect(publish(world.nodes[1], Kind.Channel, `channel 19999 ${'-'.repeat(60)}`, '')).toBe(1);
   });
 
   it.each([1, 2, 3, 4, 5])(
@@ -245,7 +283,7 @@ describe('publish and subscribe between nodes', () => {
                 sum + (counts.get(channel) ?? 0) + (channel === 'news' ? (counts.get('n*') ?? 0) : 0),
               0,
             );
-          expect([channel, i, node.publish(Kind.Channel, channel, 'm')]).toEqual([channel, i, expected]);
+          expect([channel, i, publish(node, Kind.Channel, channel, 'm')]).toEqual([channel, i, expected]);
         });
     },
   );

@@ -1,53 +1,63 @@
 import type { NodePart } from '../node-part.js';
+import type { Topology } from '../ring/index.js';
 import { type FrameReader, Message, type PeerId, type Transport } from '../rpc/index.js';
 import { Announcer, type AnnouncerOptions } from './announcer.js';
+import type { Audience, Subscription } from './audience.js';
+import { Backlog, type Publication, publicationOf } from './backlog.js';
+import { Inbox } from './inbox.js';
 import { type ChannelKind, Kind, Listeners } from './listeners.js';
-
-/**
- * How many bytes of published messages can be added to a peer's full queue, so that large writes do not crowd
- * them out. Further messages are dropped.
- */
-const RESERVE_BYTES = 32 * 1024 * 1024;
-/** The approximate size of a published message on the wire, excluding its channel and payload. */
-const HEADER_BYTES = 16;
+import { Outbox } from './outbox.js';
+import { PeerListeners } from './peer-listeners.js';
+import { UnheardSubscriptions } from './unheard-subscriptions.js';
 
 export interface PubSubOptions extends AnnouncerOptions {
   /** Returns true if the channel name matches the glob pattern. */
   readonly matches: (pattern: string, channel: string) => boolean;
+  /** Returns the other members of the ring. It is called only once the cluster has formed. */
+  readonly members: () => Topology['peers'];
+  /** Returns true if the cluster, which has formed, is at `ClusterLevel.ResentMessages` or above. */
+  readonly resends: () => boolean;
+  /** A random integer that is drawn for each start of the process. */
+  readonly boot: number;
+}
+
+interface Peer {
+  readonly id: PeerId;
+  readonly listeners: PeerListeners;
+  readonly outbox: Outbox;
+  readonly inbox: Inbox;
+  readonly unheard: UnheardSubscriptions;
 }
 
 /**
  * Publish and subscribe between nodes. Each node knows the other nodes' subscriptions, and sends a message
  * only to nodes with a matching subscriber.
  *
- * Delivery is at most once, as in Redis. Messages published on the same node arrive in order. After
- * `whenHeard`, a subscriber gets the messages published on any node, as long as the two nodes stay connected
- * and `RESERVE_BYTES` is not used up.
+ * After `whenHeard`, a subscriber gets each message of each node once and in order, or is disconnected. Only
+ * the messages that a node holds when its process ends are lost without notice.
  */
 export class PubSub implements NodePart {
-  readonly messages = [Message.Listeners, Message.ListenersHeard, Message.Publish];
-  /** Delivers a message that was published on another node to this node's subscribers. */
-  deliver: (kind: ChannelKind, channel: string, message: string) => void = () => {};
-  /**
-   * Called when the subscriptions on another node may have changed: after each update from a peer, and when a
-   * peer disconnects.
-   */
+  readonly messages = [
+    ...[Message.Listeners, Message.ListenersHeard, Message.SkippedAsk, Message.SkippedTold],
+    ...[Message.Publish, Message.Published, Message.PublishedUpTo, Message.PublishedAck],
+  ];
+  readonly hearsLeavers = true;
+  /** Called when the subscriptions on another node may have changed. */
   listenersChanged: () => void = () => {};
   private readonly own = new Listeners();
-  private readonly peers = new Map<PeerId, Listeners>();
-  /**
-   * The peers whose subscriptions are fully known. Other peers get every message, since they might have a
-   * subscriber.
-   */
-  private readonly known = new Set<PeerId>();
-  /** For each peer, the sequence number of the last subscription message that was accepted from it. */
-  private readonly numbers = new Map<PeerId, number>();
-  /** For each peer, the bytes published to it since its queue became full. */
-  private readonly reserveUsed: number[] = [];
+  /** The other members, connected or not, and the former members that are still connected. */
+  private readonly peers = new Map<PeerId, Peer>();
   private readonly announcer: Announcer;
+  /** The messages for all members, until the cluster has formed and they are known. */
+  private early: Backlog | undefined = new Backlog(() => true);
+  private outboxCount = 0;
+  private lastPublishedAt: number | undefined;
+  /** The last change of the subscriptions on which a client relies. */
+  private promised = 0;
 
   constructor(
     private readonly transport: Transport,
+    private readonly audience: Audience,
     private readonly options: PubSubOptions,
   ) {
     this.announcer = new Announcer(this.own, transport, options);
@@ -56,9 +66,9 @@ export class PubSub implements NodePart {
   /**
    * Sets how many of this node's clients subscribe to a channel or pattern, and announces that to the peers.
    */
-  listen(kind: Kind, name: string, clients: number): void {
+  listen(kind: Kind, name: string, clients: number): Subscription {
     this.own.set(kind, name, clients);
-    this.announcer.changed(kind, name);
+    return { change: this.announcer.changed(kind, name), at: this.options.elapsed() };
   }
 
   /**
@@ -66,27 +76,54 @@ export class PubSub implements NodePart {
    * `Announcer.whenHeard`.
    */
   whenHeard(done: () => void): void {
-    this.announcer.whenHeard(done);
+    this.announcer.whenHeard((change) => {
+      this.promised = Math.max(this.promised, change);
+      for (const { unheard } of this.peers.values()) unheard.promised(change, this.options.elapsed());
+      done();
+    });
   }
 
   /**
-   * Sends a message to the peers that have subscribers for it, or whose subscriptions are not fully known.
-   * Returns the number of known subscribers on the peers to which it could be sent.
+   * Sends a message to the peers that have subscribers for it, or may have. It is kept for the peers that are
+   * away, unless `isForAbsent` is false.
    */
-  publish(kind: ChannelKind, channel: string, message: string): number {
-    let clients = 0;
-    for (const [peer, listeners] of this.peers) {
-      const there = listeners.reached(kind, channel, this.options.matches);
-      if (there === 0 && this.known.has(peer)) continue;
-      if (this.send(peer, kind, channel, message)) clients += there;
+  publish(kind: ChannelKind, channel: string, message: string, isForAbsent = true): void {
+    const { elapsed, isUsable, matches, resends } = this.options;
+    const now = elapsed();
+    this.lastPublishedAt = now;
+    this.early?.add(publicationOf(kind, channel, message, now));
+    this.early?.trim(now);
+    let publication: Publication | undefined;
+    for (const { id, listeners, outbox } of this.peers.values()) {
+      const isPresent = isUsable(id);
+      if (!isPresent && !isForAbsent) continue;
+      if (isPresent && listeners.isKnown && listeners.current!.reached(kind, channel, matches) === 0) {
+        outbox.backlog.skipped.add(kind, channel, 0, now);
+        continue;
+      }
+      publication ??= publicationOf(kind, channel, message, now);
+      if (resends()) outbox.post(publication);
+      else outbox.postUnnumbered(publication);
     }
-    return clients;
   }
 
   /** Yields the subscriptions of this node and of each connected peer. */
   *everywhere(): Generator<Listeners> {
     yield this.own;
-    yield* this.peers.values();
+    for (const { listeners } of this.peers.values()) if (listeners.current) yield listeners.current;
+  }
+
+  /** Yields the keyspace events that the members want, including the members that are away. */
+  *wantedEvents(): Generator<string> {
+    yield* this.own.all(Kind.Events).keys();
+    for (const { listeners } of this.peers.values())
+      yield* listeners.lastKnown?.all(Kind.Events).keys() ?? [];
+  }
+
+  /** Forgets which keyspace events the disconnected members wanted. */
+  forgetEventsOfAbsent(): void {
+    for (const { listeners } of this.peers.values())
+      if (listeners.current === undefined) listeners.lastKnown?.clear(Kind.Events);
   }
 
   flush(): void {
@@ -100,81 +137,97 @@ export class PubSub implements NodePart {
 
   // --- NodePart ---
 
-  onMessage(type: number, peer: PeerId, body: FrameReader): boolean {
-    if (type === Message.Listeners) return this.onListeners(peer, body);
-    if (type === Message.ListenersHeard) {
-      const change = body.f64();
-      if (!body.finished) return false;
-      this.announcer.heard(peer, change);
-      return true;
+  onMessage(type: number, from: PeerId, body: FrameReader): boolean {
+    const peer = this.peers.get(from);
+    if (peer === undefined) return true;
+    const now = this.options.elapsed();
+    switch (type) {
+      case Message.Published:
+        return peer.inbox.onPublished(body, now);
+      case Message.Publish:
+        return peer.inbox.onUnnumbered(body, now);
+      case Message.PublishedUpTo:
+        return peer.inbox.onPosition(body, now);
+      case Message.PublishedAck:
+        return peer.outbox.onAck(body, now);
+      case Message.SkippedAsk:
+        return peer.outbox.onSkippedAsk(body, now);
+      case Message.SkippedTold:
+        return peer.unheard.onSkipped(body, now);
+      case Message.ListenersHeard:
+        return this.onHeard(peer, body, now);
+      default: {
+        const isSound = peer.listeners.onListeners(body);
+        this.listenersChanged();
+        return isSound;
+      }
     }
-    const kind = body.u8();
-    const channel = body.latin1();
-    const message = body.latin1();
-    if (!body.finished) return false;
-    if (kind === Kind.Channel || kind === Kind.ShardChannel) this.deliver(kind, channel, message);
-    return true;
   }
 
-  linkUp(peer: PeerId): void {
-    // Keep existing subscriptions: the peer's announcement can arrive before this event.
-    if (!this.peers.has(peer)) this.peers.set(peer, new Listeners());
-    this.announcer.linkUp(peer);
+  formed(): void {
+    this.followRing();
+    this.early = undefined;
   }
 
-  linkDown(peer: PeerId): void {
-    this.peers.delete(peer);
-    this.known.delete(peer);
-    this.numbers.delete(peer);
-    this.listenersChanged();
-    this.announcer.linkDown(peer);
+  ringChanged(): void {
+    this.followRing();
+  }
+
+  linkUp(id: PeerId): void {
+    const { listeners, outbox } = this.peers.get(id)!;
+    listeners.linkUp();
+    outbox.linkUp(this.options.elapsed());
+    this.announcer.linkUp(id);
+  }
+
+  linkDown(id: PeerId): void {
+    const peer = this.peers.get(id);
+    if (peer === undefined) return;
+    peer.listeners.linkDown();
+    peer.outbox.linkDown();
+    peer.inbox.linkDown(this.options.elapsed());
+    this.followRing();
+    this.announcer.linkDown(id);
   }
 
   tick(_: number, elapsedMs: number): void {
     this.announcer.tick(elapsedMs);
+    for (const { outbox, inbox, unheard } of this.peers.values()) {
+      outbox.tick(elapsedMs);
+      inbox.tick();
+      unheard.ask(elapsedMs, this.options.resends());
+    }
   }
 
-  private onListeners(peer: PeerId, body: FrameReader): boolean {
-    const number = body.u32();
-    const before = body.u32();
+  private onHeard({ id, unheard }: Peer, body: FrameReader, now: number): boolean {
     const change = body.f64();
-    const names = Array.from({ length: body.u16() }, () => [body.u8(), body.u32(), body.latin1()] as const);
     if (!body.finished) return false;
-    if (before === 0) {
-      this.peers.set(peer, new Listeners());
-      this.known.delete(peer);
-    } else if (before !== this.numbers.get(peer)) {
-      // A message was lost, or arrived before this node was ready. Do not confirm, so that the peer resends
-      // its full list.
-      this.known.delete(peer);
-      return true;
-    }
-    if (change > 0) this.known.add(peer);
-    this.numbers.set(peer, number);
-    const listeners = this.peers.get(peer)!;
-    for (const [kind, clients, name] of names) listeners.set(kind, name, clients);
-    this.listenersChanged();
-    const out = this.transport.writer(peer, true);
-    if (out === undefined) return true;
-    out.begin();
-    out.u8(Message.ListenersHeard);
-    out.f64(change);
-    out.end();
+    unheard.heard(change);
+    unheard.ask(now, this.options.resends());
+    this.announcer.heard(id, change);
     return true;
   }
 
-  private send(peer: PeerId, kind: ChannelKind, channel: string, message: string): boolean {
-    const used = this.reserveUsed[peer] ?? 0;
-    this.reserveUsed[peer] = this.transport.isFull(peer)
-      ? used + HEADER_BYTES + channel.length + message.length
-      : 0;
-    const out = this.transport.writer(peer, used < RESERVE_BYTES);
-    if (out === undefined) return false;
-    out.begin();
-    out.u8(Message.Publish);
-    out.u8(kind);
-    out.latin1(channel);
-    out.latin1(message);
-    return out.end();
+  private followRing(): void {
+    const members = this.options.members();
+    for (const id of members) if (!this.peers.has(id)) this.peers.set(id, this.newPeer(id));
+    for (const { id, listeners } of this.peers.values())
+      if (listeners.current === undefined && !members.includes(id)) this.peers.delete(id);
+    this.listenersChanged();
+  }
+
+  private newPeer(id: PeerId): Peer {
+    const { transport, audience, options, early, lastPublishedAt } = this;
+    const listeners = new PeerListeners(id, transport);
+    const backlog = new Backlog(
+      ({ kind, channel }) => listeners.lastKnown?.reached(kind, channel, options.matches) !== 0,
+    );
+    if (early !== undefined && options.resends()) backlog.copyFrom(early);
+    // A joining node may have had subscribers before it was a member.
+    else if (lastPublishedAt !== undefined) backlog.skipped.addAny(0, lastPublishedAt);
+    const unheard = new UnheardSubscriptions(id, audience, transport);
+    unheard.promised(this.promised, Number.NEGATIVE_INFINITY);
+    const outbox = new Outbox(id, options.boot + this.outboxCount++, backlog, transport);
+    return { id, listeners, outbox, inbox: new Inbox(id, audience, transport), unheard };
   }
 }

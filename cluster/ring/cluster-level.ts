@@ -47,6 +47,8 @@ export const ClusterLevel = {
    * (`consensus/leader/moves.ts`).
    */
   Chunks: 10,
+  /** From this level, published messages are numbered, confirmed and sent again (`pubsub/outbox.ts`). */
+  ResentMessages: 11,
 } as const;
 
 /**

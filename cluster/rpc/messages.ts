@@ -246,8 +246,28 @@ export const Message = {
   Listeners: 60,
   /** change:f64 -- Acknowledges the receiver's `Listeners` reports up to this change number. */
   ListenersHeard: 61,
-  /** kind:u8 channel message -- Carries a published message for the receiver's subscribers. */
+  /** kind:u8 channel message -- Takes the place of `Published` below `ClusterLevel.ResentMessages`. */
   Publish: 62,
+  /**
+   * stream:f64 number:f64 ageMs:f64 kind:u8 channel message -- Carries a published message for the receiver's
+   * subscribers.
+   */
+  Published: 100,
+  /**
+   * stream:f64 gone:f64 sent:f64 count:u16, then for each kind:u8 channel number:f64 ageMs:f64 -- Says that
+   * the messages up to `sent` were sent, and that those up to `gone` will not be sent again. It lists the
+   * last dropped message of each channel.
+   */
+  PublishedUpTo: 101,
+  /**
+   * stream:f64 received:f64 hasGap:u8 -- Confirms the messages up to `received`. With `hasGap` it asks for
+   * the later ones again.
+   */
+  PublishedAck: 102,
+  /** change:f64 -- Asks which messages the receiver has not sent because it knew of no subscriber. */
+  SkippedAsk: 103,
+  /** change:f64, then a list as in `PublishedUpTo` -- Answers a `SkippedAsk`. */
+  SkippedTold: 104,
   /**
    * id:u32 slot:u16 -- Tells a node that it is the turn of its blocked client `id`. With id 0, the node must
    * queue all its blocked clients again (`cluster/blocking`).

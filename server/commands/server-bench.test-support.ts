@@ -1,7 +1,7 @@
 import type { RepairControl } from '../../cluster/healing/anti-entropy/anti-entropy.js';
 import type { HandoffFigures } from '../../cluster/healing/handoff.js';
 import type { MemberView, NodeLoad } from '../../cluster/membership/member-view.js';
-import { PubSub } from '../../cluster/pubsub/pubsub.js';
+import type { PubSubOptions } from '../../cluster/pubsub/pubsub.js';
 import type { RingControl } from '../../cluster/rebalance/ring-control.js';
 import { RingMeter } from '../../cluster/rebalance/ring-meter.js';
 import type { Topology } from '../../cluster/ring/topology.js';
@@ -27,15 +27,18 @@ import { usersOf } from '../settings/acl/configured.js';
 import { DenialLog } from '../settings/acl/denial-log.js';
 import { Settings } from '../settings/config/settings.js';
 
-/** The pub/sub service of a node without peers. */
-const ALONE = new PubSub({} as Transport, {
+/** The pub/sub options of a node without peers. */
+const ALONE: PubSubOptions = {
   plan: () => {},
   elapsed: () => 0,
   cutoff: () => 0,
   patience: () => 0,
   isUsable: () => false,
   matches: () => false,
-});
+  members: () => [],
+  resends: () => true,
+  boot: 0,
+};
 
 /** Runs command rows that use clients, settings or the topology, on a server that has only those. */
 export class TestDesk {
@@ -97,7 +100,7 @@ export class TestDesk {
       keyspace: new FakeKeyspace(['a', 'b', 'c']),
       tracking: this.tracking,
       memory: { uses: { isOn: false }, evictor: { counters: {} } },
-      subscribers: new Subscribers(ALONE),
+      subscribers: new Subscribers({} as Transport, { warn: () => {} }, ALONE),
       pause: (untilMs: number, writesOnly: boolean) => this.pauses.push([untilMs, writesOnly]),
       unpause: () => this.pauses.splice(0),
     } as unknown as ServerContext;

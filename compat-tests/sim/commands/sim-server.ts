@@ -26,7 +26,7 @@ type Parts = Pick<
 
 /** Runs the server's real sessions, executor and commands on a simulated node. */
 export class SimServer {
-  private readonly frontend: Frontend;
+  readonly frontend: Frontend;
 
   /** `runId` is a hexadecimal id that is unique to the process. */
   constructor(parts: Parts, runId: string, requestTimeoutMs: number) {

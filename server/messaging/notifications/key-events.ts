@@ -67,6 +67,8 @@ export class KeyEvents implements CallWatcher {
       if (own !== '') subscribers.cluster.listen(Kind.Events, own, 0);
       if (notifyKeyspaceEvents !== '') subscribers.cluster.listen(Kind.Events, notifyKeyspaceEvents, 1);
       own = notifyKeyspaceEvents;
+      // `CONFIG SET` holds for all members, and reaches the absent ones when they return.
+      subscribers.cluster.forgetEventsOfAbsent();
       this.look();
     };
     settings.onChange('notify-keyspace-events', take);
@@ -88,8 +90,10 @@ export class KeyEvents implements CallWatcher {
     const events = new KeyEvents(subscribers, settings);
     // Every replica removes expired keys, but only the slot's first live replica publishes the event.
     sweeper.onExpired = ({ db, slot, key }) => {
-      if (events.isOn && node.ready && node.topology.firstLive[slot] === node.topology.self)
-        events.expired(keyspace.numberOf(db), key);
+      if (!events.isOn || !node.ready || node.topology.firstLive[slot] !== node.topology.self) return;
+      // A minority keeps the event from the other side, which has its own, or has renewed the key.
+      const isMinority = 2 * node.topology.liveReplicas(slot) < node.topology.sizeOf(slot);
+      events.tell({ type: 'x', name: 'expired', db: keyspace.numberOf(db), key }, !isMinority);
     };
     fieldSweeper.onExpired = ({ db, key }, isGone) =>
       events.fieldsExpired(keyspace.numberOf(db), key, isGone);
@@ -117,11 +121,6 @@ export class KeyEvents implements CallWatcher {
     });
   }
 
-  /** Publishes the event for an expired key that the sweeper has removed. */
-  expired(db: number, key: string): void {
-    this.tell({ type: 'x', name: 'expired', db, key });
-  }
-
   /**
    * Publishes the event for expired hash fields. `isGone` is true if no field is left, so the key is deleted.
    */
@@ -141,17 +140,15 @@ export class KeyEvents implements CallWatcher {
   }
 
   private look(): void {
-    const texts = [...this.subscribers.cluster.everywhere()].flatMap((one) => [
-      ...one.all(Kind.Events).keys(),
-    ]);
+    const texts = [...this.subscribers.cluster.wantedEvents()];
     this.wanted = texts.flatMap((text) => parseClasses(text) ?? []);
   }
 
-  private tell({ type, name, db, key }: KeyEvent): void {
+  private tell({ type, name, db, key }: KeyEvent, isForAbsent = true): void {
     const wants = (how: EventClass): boolean => this.wanted.some((one) => one.has(type) && one.has(how));
     const { subscribers } = this;
-    if (wants('K')) subscribers.publish(Kind.Channel, `__keyspace@${db}__:${key}`, name);
-    if (wants('E')) subscribers.publish(Kind.Channel, `__keyevent@${db}__:${name}`, key);
+    if (wants('K')) subscribers.publish(Kind.Channel, `__keyspace@${db}__:${key}`, name, isForAbsent);
+    if (wants('E')) subscribers.publish(Kind.Channel, `__keyevent@${db}__:${name}`, key, isForAbsent);
   }
 }
 

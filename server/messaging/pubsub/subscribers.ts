@@ -1,7 +1,19 @@
 import type { Clock } from '../../../cluster/environment.js';
 import type { Node } from '../../../cluster/node/index.js';
-import { CHANNEL_KINDS, type ChannelKind, Kind, PubSub } from '../../../cluster/pubsub/index.js';
+import {
+  ANY_CHANNEL,
+  type Audience,
+  CHANNEL_KINDS,
+  type ChannelKind,
+  type Dropped,
+  Kind,
+  PubSub,
+  type PubSubOptions,
+  type Subscription,
+} from '../../../cluster/pubsub/index.js';
+import { ClusterLevel } from '../../../cluster/ring/index.js';
 import type { Transport } from '../../../cluster/rpc/index.js';
+import type { RateLimitedLog } from '../../../cluster/transport/index.js';
 import type { Turn } from '../../../cluster/turn.js';
 import { type ClientState, ClientSubscriptions } from '../../connections/client/index.js';
 import { type ReplyBytes, ReplyWriter, type RespVersion } from '../../connections/resp/index.js';
@@ -15,12 +27,15 @@ const NO_SLOTS: ReadonlySet<number> = new Set();
 interface Opened {
   readonly transport: Transport;
   readonly settings: Settings;
+  readonly limitedLog: RateLimitedLog;
 }
 
-type ByName = Map<string, Set<ClientState>>;
+type Clients = Map<ClientState, Subscription>;
+type ByName = Map<string, Clients>;
 
 /** This node's subscribed clients, indexed by channel or pattern. */
-export class Subscribers {
+export class Subscribers implements Audience {
+  readonly cluster: PubSub;
   private readonly clients: Readonly<Record<ChannelKind, ByName>> = {
     [Kind.Channel]: new Map(),
     [Kind.Pattern]: new Map(),
@@ -28,25 +43,32 @@ export class Subscribers {
   };
 
   /** Creates this node's subscriber table and connects it to the cluster's pub/sub. */
-  static of(node: Node, { transport, settings }: Opened, turn: Turn, clock: Clock): Subscribers {
-    const cluster: PubSub = new PubSub(transport, {
+  static of(node: Node, { transport, settings, limitedLog }: Opened, turn: Turn, clock: Clock): Subscribers {
+    const subscribers: Subscribers = new Subscribers(transport, limitedLog, {
       plan: turn.addOnDemand(
         'disk',
-        () => cluster.flush(),
-        () => cluster.hasUntold,
+        () => subscribers.cluster.flush(),
+        () => subscribers.cluster.hasUntold,
       ),
       elapsed: () => clock.elapsed(),
       patience: () => settings.values.requestTimeout,
       cutoff: () => node.progress.cutoff(),
       isUsable: (peer) => node.ready && node.isUp(peer),
       matches: globMatch,
+      members: () => node.topology.peers,
+      resends: () => node.topology.clusterLevel >= ClusterLevel.ResentMessages,
+      boot: node.membership.greeting().boot,
     });
-    node.addPart(cluster);
-    return new Subscribers(cluster);
+    node.addPart(subscribers.cluster);
+    return subscribers;
   }
 
-  constructor(readonly cluster: PubSub) {
-    cluster.deliver = (kind, channel, message) => void this.deliver(kind, channel, message);
+  constructor(
+    transport: Transport,
+    private readonly log: Pick<RateLimitedLog, 'warn'>,
+    options: PubSubOptions,
+  ) {
+    this.cluster = new PubSub(transport, this, options);
   }
 
   /** Returns the number of channels or patterns of this kind that have subscribers on this node. */
@@ -59,10 +81,9 @@ export class Subscribers {
     const names = client.subscriptions.of(kind);
     if (names.has(name)) return;
     names.add(name);
-    const clients = this.clients[kind].get(name) ?? new Set();
-    clients.add(client);
+    const clients: Clients = this.clients[kind].get(name) ?? new Map();
     this.clients[kind].set(name, clients);
-    this.cluster.listen(kind, name, clients.size);
+    clients.set(client, this.cluster.listen(kind, name, clients.size + 1));
   }
 
   unsubscribe(client: ClientState, kind: ChannelKind, name: string): void {
@@ -89,28 +110,51 @@ export class Subscribers {
     return clients;
   }
 
-  /** Sends a message to its subscribers in the whole cluster, and returns their number. */
-  publish(kind: ChannelKind, channel: string, message: string): number {
-    return this.deliver(kind, channel, message) + this.cluster.publish(kind, channel, message);
+  /** Sends a message to its subscribers in the whole cluster. See `PubSub.publish` for `isForAbsent`. */
+  publish(kind: ChannelKind, channel: string, message: string, isForAbsent = true): void {
+    this.deliver(kind, channel, message, Number.POSITIVE_INFINITY);
+    this.cluster.publish(kind, channel, message, isForAbsent);
   }
 
-  private deliver(kind: ChannelKind, channel: string, message: string): number {
+  deliver(kind: ChannelKind, channel: string, message: string, at: number): void {
     const type = kind === Kind.ShardChannel ? 'smessage' : 'message';
-    let count = this.tell(this.clients[kind].get(channel), [type, channel, message]);
-    if (kind !== Kind.Channel) return count;
+    tell(this.clients[kind].get(channel), [type, channel, message], at);
+    if (kind !== Kind.Channel) return;
     for (const [pattern, clients] of this.clients[Kind.Pattern])
-      if (globMatch(pattern, channel)) count += this.tell(clients, ['pmessage', pattern, channel, message]);
-    return count;
+      if (globMatch(pattern, channel)) tell(clients, ['pmessage', pattern, channel, message], at);
   }
 
-  private tell(clients: ReadonlySet<ClientState> | undefined, words: readonly string[]): number {
-    if (clients === undefined) return 0;
-    const written: Partial<Record<RespVersion, ReplyBytes>> = {};
-    for (const client of clients) {
-      written[client.resp] ??= pushed(client.resp, words);
-      client.push(written[client.resp]!, NO_SLOTS);
-    }
-    return clients.size;
+  disconnect(dropped: Dropped, hasMissed: (subscription: Subscription) => boolean): void {
+    for (const clients of this.matching(dropped))
+      for (const [client, subscription] of clients ?? []) {
+        if (!hasMissed(subscription)) continue;
+        this.log.warn(
+          'missed messages',
+          { client: client.id },
+          'disconnected a subscriber, because messages for it were lost between two nodes; if this repeats, check the network between the nodes',
+        );
+        this.forget(client);
+        client.kill();
+      }
+  }
+
+  private *matching({ kind, channel }: Dropped): Generator<Clients | undefined> {
+    if (kind === ANY_CHANNEL) for (const each of CHANNEL_KINDS) yield* this.clients[each].values();
+    else yield this.clients[kind]?.get(channel);
+    if (kind !== Kind.Channel) return;
+    for (const [pattern, clients] of this.clients[Kind.Pattern])
+      if (globMatch(pattern, channel)) yield clients;
+  }
+}
+
+/** Sends a message to those of the clients that had subscribed by the time `at`. */
+function tell(clients: Clients | undefined, words: readonly string[], at: number): void {
+  if (clients === undefined) return;
+  const written: Partial<Record<RespVersion, ReplyBytes>> = {};
+  for (const [client, subscription] of clients) {
+    if (subscription.at > at) continue;
+    written[client.resp] ??= pushed(client.resp, words);
+    client.push(written[client.resp]!, NO_SLOTS);
   }
 }
 

@@ -1,0 +1,18 @@
+import type { Dropped } from './dropped-channels.js';
+import type { ChannelKind } from './listeners.js';
+
+/** The beginning of one client's subscription to a channel or pattern. */
+export interface Subscription {
+  /** Its number among the changes of this node's subscriptions. */
+  readonly change: number;
+  /** Its time, on the scale of `Clock.elapsed`. */
+  readonly at: number;
+}
+
+/** This node's subscribers, as the other nodes' messages reach them. */
+export interface Audience {
+  /** Delivers a message to the subscriptions that began no later than `at`. */
+  deliver(kind: ChannelKind, channel: string, message: string, at: number): void;
+  /** Disconnects the clients whose subscriptions match a dropped message, if `hasMissed` agrees. */
+  disconnect(dropped: Dropped, hasMissed: (subscription: Subscription) => boolean): void;
+}

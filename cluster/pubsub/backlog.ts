@@ -1,0 +1,98 @@
+import { copyOf } from '../../storage/values/index.js';
+import { DroppedChannels } from './dropped-channels.js';
+import type { ChannelKind } from './listeners.js';
+
+/**
+ * A backlog holds at most this many bytes, and no message for longer than `BACKLOG_MS`. Beyond either bound
+ * the oldest messages are dropped, and the peer disconnects the subscribers that have missed them.
+ */
+export const BACKLOG_BYTES = 16 * 1024 * 1024;
+export const BACKLOG_MS = 60_000;
+/** The approximate memory of a message, in addition to its channel and payload. */
+const MESSAGE_BYTES = 128;
+/** A shorter payload may be a slice of a client's input, all of which it would keep in memory. */
+const UNCOPIED_BYTES = 32 * 1024;
+
+/** A published message. The backlogs of all peers share it. */
+export interface Publication {
+  readonly kind: ChannelKind;
+  readonly channel: string;
+  readonly message: string;
+  /** When it was published, on the scale of `Clock.elapsed`. */
+  readonly at: number;
+}
+
+export function publicationOf(kind: ChannelKind, channel: string, text: string, at: number): Publication {
+  return { kind, channel: copyOf(channel), message: text.length < UNCOPIED_BYTES ? copyOf(text) : text, at };
+}
+
+export function bytesOf({ channel, message }: Publication): number {
+  return MESSAGE_BYTES + channel.length + message.length;
+}
+
+/** The messages that one peer has yet to confirm, numbered from 1, and the channels of dropped ones. */
+export class Backlog {
+  /** The messages up to this number are confirmed or dropped. */
+  gone = 0;
+  /** The dropped messages for which the peer may have had a subscriber. */
+  readonly lost = new DroppedChannels();
+  /** The messages that were dropped or never added, because the peer had announced no subscriber for them. */
+  readonly skipped = new DroppedChannels();
+  private held: (Publication | undefined)[] = [];
+  private head = 0;
+  private bytes = 0;
+
+  constructor(private readonly isWanted: (publication: Publication) => boolean) {}
+
+  /** The number of the newest message. */
+  get last(): number {
+    return this.gone + this.held.length - this.head;
+  }
+
+  /** Returns a message whose number is above `gone` and at most `last`. */
+  get(number: number): Publication {
+    return this.held[this.head + number - this.gone - 1]!;
+  }
+
+  add(publication: Publication): void {
+    this.held.push(publication);
+    this.bytes += bytesOf(publication);
+  }
+
+  /** Fills this new backlog with the messages and losses of another. */
+  copyFrom(other: Backlog): void {
+    this.gone = other.gone;
+    for (const { number, at } of other.lost.from(1)) this.lost.addAny(number, at);
+    while (this.last < other.last) this.add(other.get(this.last + 1));
+  }
+
+  confirm(number: number): void {
+    while (this.gone < number) this.shift();
+  }
+
+  /** Drops the messages that exceed the bounds. */
+  trim(now: number): void {
+    while (this.bytes > BACKLOG_BYTES || (this.bytes > 0 && now - this.get(this.gone + 1).at > BACKLOG_MS))
+      this.dropUpTo(this.gone + 1);
+  }
+
+  dropUpTo(number: number): void {
+    while (this.gone < number) {
+      const oldest = this.shift();
+      const channels = this.isWanted(oldest) ? this.lost : this.skipped;
+      channels.add(oldest.kind, oldest.channel, this.gone, oldest.at);
+    }
+  }
+
+  private shift(): Publication {
+    const oldest = this.held[this.head]!;
+    this.held[this.head++] = undefined;
+    this.gone++;
+    this.bytes -= bytesOf(oldest);
+    if (2 * this.head >= this.held.length) {
+      this.held = this.held.slice(this.head);
+      this.head = 0;
+    }
+    return oldest;
+  }
+}

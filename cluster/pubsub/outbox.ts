@@ -1,0 +1,143 @@
+import { type FrameReader, type FrameWriter, Message, type PeerId, type Transport } from '../rpc/index.js';
+import { type Backlog, bytesOf, type Publication } from './backlog.js';
+import { writeDropped } from './dropped-channels.js';
+
+/**
+ * How many bytes of published messages can be added to a peer's full queue, so that large writes do not crowd
+ * them out. Further messages wait in the backlog.
+ */
+const RESERVE_BYTES = 32 * 1024 * 1024;
+/** A peer that has confirmed nothing for this many ms is asked what it has received. */
+const ASK_AFTER_MS = 1000;
+
+/** Sends published messages to one peer's `Inbox` in their order, and again if they did not arrive. */
+export class Outbox {
+  private isLinked = false;
+  /** The numbers of the last message that was sent on this connection, and of the last confirmed one. */
+  private sent = 0;
+  private confirmed = 0;
+  /** True if the peer must be told where the numbers continue, before it gets another message. */
+  private owesPosition = false;
+  private waitsSince = 0;
+  /** The bytes sent since the peer's queue became full. */
+  private reserveUsed = 0;
+
+  constructor(
+    private readonly peer: PeerId,
+    /** Distinguishes this outbox's numbers from those of earlier outboxes and processes. */
+    private readonly stream: number,
+    readonly backlog: Backlog,
+    private readonly transport: Transport,
+  ) {}
+
+  post(publication: Publication): void {
+    this.backlog.add(publication);
+    this.send(publication.at);
+  }
+
+  /** Sends a message at most once, in the form that is understood below `ClusterLevel.ResentMessages`. */
+  postUnnumbered(publication: Publication): void {
+    const out = this.begin(Message.Publish);
+    if (out !== undefined) this.end(out, publication);
+  }
+
+  linkUp(now: number): void {
+    this.isLinked = true;
+    this.rewind(now);
+  }
+
+  linkDown(): void {
+    this.isLinked = false;
+  }
+
+  tick(now: number): void {
+    if (this.confirmed === this.backlog.last) this.waitsSince = now;
+    else if (now - this.waitsSince > ASK_AFTER_MS && !this.transport.isFull(this.peer))
+      this.owesPosition = true;
+    this.send(now);
+  }
+
+  onAck(body: FrameReader, now: number): boolean {
+    const [stream, received, hasGap] = [body.f64(), body.f64(), body.u8() === 1];
+    if (!body.finished) return false;
+    if (stream !== this.stream) return true;
+    if (!Number.isInteger(received) || received > this.backlog.last) return false;
+    if (received > this.confirmed) {
+      this.confirmed = received;
+      this.waitsSince = now;
+      this.backlog.confirm(received);
+    }
+    if (hasGap) this.rewind(now);
+    return true;
+  }
+
+  onSkippedAsk(body: FrameReader, now: number): boolean {
+    const change = body.f64();
+    if (!body.finished) return false;
+    const out = this.begin(Message.SkippedTold);
+    if (out === undefined) return true;
+    out.f64(change);
+    writeDropped(out, this.backlog.skipped.from(0), now);
+    return out.end();
+  }
+
+  private rewind(now: number): void {
+    this.sent = this.confirmed;
+    this.owesPosition = true;
+    this.send(now);
+  }
+
+  private send(now: number): void {
+    while (this.confirmed < this.backlog.last && this.sendNext(now)) {}
+    // Trim last, so that a connected peer gets even a message that is larger than the backlog.
+    this.backlog.trim(now);
+  }
+
+  /** Returns false if nothing is left to send, or the connection takes no more. */
+  private sendNext(now: number): boolean {
+    const { backlog } = this;
+    if (this.owesPosition || this.sent < backlog.gone) return this.sendPosition(now);
+    const out = this.sent < backlog.last ? this.begin(Message.Published) : undefined;
+    if (out === undefined) return false;
+    const number = this.sent + 1;
+    const publication = backlog.get(number);
+    out.f64(this.stream);
+    out.f64(number);
+    out.f64(now - publication.at);
+    if (this.end(out, publication)) this.sent = number;
+    else backlog.dropUpTo(number);
+    return true;
+  }
+
+  private sendPosition(now: number): boolean {
+    const out = this.begin(Message.PublishedUpTo);
+    if (out === undefined) return false;
+    const { gone, lost } = this.backlog;
+    this.sent = Math.max(this.sent, gone);
+    this.owesPosition = false;
+    this.waitsSince = now;
+    out.f64(this.stream);
+    out.f64(gone);
+    out.f64(this.sent);
+    writeDropped(out, lost.from(this.confirmed + 1), now);
+    return out.end();
+  }
+
+  private begin(type: number): FrameWriter | undefined {
+    if (!this.isLinked) return undefined;
+    if (!this.transport.isFull(this.peer)) this.reserveUsed = 0;
+    const out = this.transport.writer(this.peer, this.reserveUsed < RESERVE_BYTES);
+    out?.begin();
+    out?.u8(type);
+    return out;
+  }
+
+  /** Returns false if the publication is too long for a message between nodes. */
+  private end(out: FrameWriter, publication: Publication): boolean {
+    if (this.transport.isFull(this.peer)) this.reserveUsed += bytesOf(publication);
+    out.u8(publication.kind);
+    out.latin1(publication.channel);
+    out.latin1(publication.message);
+    return out.end();
+  }
+}
