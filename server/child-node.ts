@@ -21,6 +21,8 @@ process.on('disconnect', () => {
 
 function temporaryFolder(): string {
   const dir = mkdtempSync(join(tmpdir(), 'ringkv-'));
-  process.on('exit', () => rmSync(dir, { recursive: true, force: true }));
+  const remove = (): void => rmSync(dir, { recursive: true, force: true });
+  // A node that crashes emits no `exit` event.
+  process.on('exit', remove).on('uncaughtExceptionMonitor', remove);
   return dir;
 }

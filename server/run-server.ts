@@ -4,7 +4,7 @@ import type { Logger } from 'pino';
 import { listenAddresses } from '../cluster/transport/index.js';
 import { redisFilesNote } from '../storage/folder/index.js';
 import { makeLogger } from './monitoring/observe/index.js';
-import { EXIT_FAILED, EXIT_SETTINGS, keepHeapSmall, mallocNote } from './process/index.js';
+import { crashOnBugs, EXIT_FAILED, EXIT_SETTINGS, keepHeapSmall, mallocNote } from './process/index.js';
 import { type RunningServer, startServer } from './ringkv.js';
 import {
   heapGrowthWithin,
@@ -29,6 +29,7 @@ export async function runServer(
   const growth = heapGrowthWithin(memoryLimitOf(values));
   if (growth !== undefined) keepHeapSmall(growth);
   const log = makeLogger(values);
+  crashOnBugs(log);
   for (const note of settings.notes) log.warn(note);
   const ofMalloc = mallocNote();
   if (ofMalloc !== undefined) log.warn(ofMalloc);

@@ -18,6 +18,7 @@ const LISTED: Readonly<Record<string, readonly RegExp[]>> = {
   'a container may forbid mounts and namespaces': [
     /faults\/full-disk\.test.*may not mount/,
     /\/bgsave\.test.*would fill the disk/,
+    /\/process-one\.test.*as process 1/,
   ],
   'the test runs with LONG_TESTS=yes': [/\/hunt\.test.*takes longer runs/],
   'the test runs where REDIS_6 names a server': [/\/follow-commands\.test.*Redis 6\.2/],

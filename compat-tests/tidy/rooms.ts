@@ -11,7 +11,10 @@ const under = (folder: string, names: string): string[] =>
  * only those listed before it.
  */
 export const ROOMS: readonly string[] = [
-  ...under('storage', 'buffer-latin1.d.ts invariants.ts values/ engine/ folder/ records/ indexes/'),
+  ...under(
+    'storage',
+    'buffer-latin1.d.ts invariants.ts kill-process.ts values/ engine/ folder/ records/ indexes/',
+  ),
   ...under(
     'cluster',
     `environment.ts long-work.ts ring/ rpc/ settings.ts node-part.ts

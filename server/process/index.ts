@@ -4,6 +4,7 @@
 export { busyMeter } from './busy-meter.js';
 export { clusterSettings } from './cluster-settings.js';
 export { compactorOf } from './compactor.js';
+export { crashOnBugs } from './crash.js';
 export { wayOut } from './disk-health.js';
 export { EXIT_FAILED, EXIT_REMOVED, EXIT_SETTINGS } from './exit-codes.js';
 export { dumpStamp, unloadedNote } from './files-to-load.js';

@@ -6,6 +6,7 @@ import { isLoss } from '../../storage/engine/dropped-log.js';
 import { DiskEngine } from '../../storage/engine/engine-disk.js';
 import { rocksOptionsFor } from '../../storage/engine/engine-rocksdb.js';
 import { type DataFolder, isOpenToAll, openDataFolder } from '../../storage/folder/index.js';
+import { killProcess } from '../../storage/kill-process.js';
 import { LOADING, openLoadingPort } from '../connections/net/index.js';
 import { memoryLimitOf, type Settings, type SettingValues } from '../settings/config/index.js';
 import { troubleOf } from './check-database.js';
@@ -164,8 +165,7 @@ async function openEngine(folder: DataFolder, values: SettingValues, log: Logger
           ),
         );
     },
-    // Use SIGKILL, because `process.exit` waits for every thread that is inside RocksDB.
-    end: () => process.kill(process.pid, 'SIGKILL'),
+    end: killProcess,
   });
   const engine = new DiskEngine(databasePath, rocksOptionsFor(memoryLimitOf(values)), health);
   try {

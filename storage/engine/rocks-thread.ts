@@ -1,6 +1,7 @@
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { MessageChannel, receiveMessageOnPort, Worker } from 'node:worker_threads';
+import { killProcess } from '../kill-process.js';
 import { unpack } from './packed-buffers.js';
 import { type Answer, BY_PORT, type Call, GONE, type Reply, type Shared, Signal } from './rocks-calls.js';
 
@@ -144,8 +145,7 @@ export class RocksThread {
   private closeAll(): void {
     for (const database of this.open) {
       const ticket = this.ask(database, { op: 'close' });
-      if (!this.waitFor(ticket) && Atomics.load(this.signals, Signal.answered) !== GONE)
-        process.kill(process.pid, 'SIGKILL');
+      if (!this.waitFor(ticket) && Atomics.load(this.signals, Signal.answered) !== GONE) killProcess();
     }
   }
 }

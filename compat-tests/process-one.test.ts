@@ -1,0 +1,57 @@
+import { spawnSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { TestProcess } from './harness/process.js';
+import { DIST_MAIN, temporaryFolder } from './harness/servers.js';
+
+const UNSHARE = ['unshare', '--map-root-user', '--pid', '--fork', '--kill-child'];
+const hasNamespaces = spawnSync(UNSHARE[0], [...UNSHARE.slice(1), 'true']).status === 0;
+const built = (path: string): string => JSON.stringify(resolve('dist', path));
+
+/** The code of each fault, and the last words of the node that meets it. */
+const FAULTS: readonly (readonly [name: string, code: string, lastWords: RegExp])[] = [
+  ['a damaged database', "health.lostSome({ bytes: 1, reason: 'a test' })", /the node exits: start it again/],
+  ['an uncaught error', "throw new Error('a bug')", /"message":"a bug".*internal error/],
+  ['a failed assertion', "try { assert(false, 'a rule') } catch {}", /an invariant is broken: a rule/],
+  ['a rejection', "Promise.reject(new Error('a bug'))", /"message":"a bug".*internal error/],
+  ['an error, without execve', "process.execve = undefined; throw new Error('a bug')", /internal error/],
+  [
+    'an exit while RocksDB hangs',
+    `new RocksThread(new URL('data:text/javascript,'), 100).call(1, { op: 'open' }, null);
+     console.log('exiting');
+     process.exit(1)`,
+    /exiting/,
+  ],
+];
+
+/** A module that blocks a thread for ever, and then runs `code` inside the started node. */
+const faultModule = (code: string): string => `
+  import { execFileSync } from 'node:child_process';
+  import { open } from 'node:fs';
+  import { DiskHealth } from ${built('server/process/disk-health.js')};
+  import { RocksThread } from ${built('storage/engine/rocks-thread.js')};
+  import { assert } from ${built('storage/invariants.js')};
+  execFileSync('mkfifo', ['pipe']);
+  open('pipe', () => {});
+  DiskHealth.prototype.check = function () {
+    const health = this;
+    setImmediate(() => { ${code} });
+  };`;
+
+describe.each([
+  ['an ordinary process', []],
+  ['process 1 of a container', UNSHARE],
+])('a node with a stuck thread, as %s,', (_, before) => {
+  it.runIf(before.length === 0 || hasNamespaces).each(FAULTS)('ends after %s', async (_, code, lastWords) => {
+    const { path, remove } = temporaryFolder();
+    writeFileSync(join(path, 'fault.mjs'), faultModule(code));
+    const [program, ...args] = [...before, process.execPath, '--import', './fault.mjs', DIST_MAIN];
+    const node = new TestProcess(program, [...args, 'server', '--port', '0'], {}, path);
+    onTestFinished(() => node.stop('SIGKILL').then(remove));
+    await expect.poll(() => node.running).toBe(false);
+    // A supervisor restarts the node after these.
+    expect([1, null]).toContain(await node.ended());
+    expect(node.output).toMatch(lastWords);
+  });
+});

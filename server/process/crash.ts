@@ -1,0 +1,28 @@
+import { writeSync } from 'node:fs';
+import { inspect } from 'node:util';
+import type { Logger } from 'pino';
+import { invariants } from '../../storage/invariants.js';
+import { killProcess } from '../../storage/kill-process.js';
+
+const STANDARD_ERROR = 2;
+
+/**
+ * Makes a broken invariant, an uncaught error or an unhandled rejection end the node at once. Node.js alone
+ * would first wait for all threads, while the node's connections stay open and its peers think it busy.
+ */
+export function crashOnBugs(log: Logger): void {
+  const crash = (error: unknown): void => {
+    try {
+      log.fatal(
+        { err: error },
+        'the node exits because of an internal error: start it again, and report this',
+      );
+      // The log may be silent, or its reader may be behind.
+      writeSync(STANDARD_ERROR, `${inspect(error)}\n`);
+    } finally {
+      killProcess();
+    }
+  };
+  process.on('uncaughtException', crash);
+  invariants.broken = (invariant) => crash(new Error(`an invariant is broken: ${invariant}`));
+}
