@@ -78,6 +78,29 @@ it('serves port and tls-port together, and trusts the hashed files of tls-ca-cer
   await expect(RespConnection.once(tlsPort, ['PING'])).rejects.toThrow();
 });
 
+it('finds includes, TLS files and the socket in dir, as Redis does', async () => {
+  const [ours, theirs] = await Promise.all(
+    [[process.execPath, MAIN, 'server'], ['redis-server']].map(async ([program, ...args]) => {
+      const [dir, config, [port]] = [folder(), join(folder(), 'redis.conf'), await freePorts(1)];
+      await certificates(dir, 'a');
+      writeFileSync(join(dir, 'more'), 'unixsocket kv\ntls-key-file a-key.pem\ntls-ca-cert-file a-ca.pem\n');
+      writeFileSync(config, `bind 127.0.0.1\nport 0\ntls-port ${port}\ntls-cert-file a-cert.pem\ndir ${dir}\ninclude more\n`);
+      await run(program, [...args, config]).says(READY);
+      return new RespConnection(connect({ path: join(dir, 'kv') })).pipeline([
+        ['CONFIG', 'SET', 'tls-cert-file', './a-cert.pem'],
+        ...['unixsocket', 'tls-cert-file', 'tls-key-file'].map((name) => ['CONFIG', 'GET', name]),
+      ]);
+    }),
+  );
+  expect(ours).toEqual(theirs);
+});
+
+it('finds the module of a conflict policy in dir', async () => {
+  const dir = folder();
+  writeFileSync(join(dir, 'first.mjs'), 'export const merge = ([first]) => first;');
+  await ringkv(['--port', '0', '--dir', dir, '--conflict-policy', '* module:first.mjs']).says(READY);
+});
+
 it('reads a command line as redis-server does', async () => {
   const flags =
     `--save --TIMEOUT 7 '--maxclients 99' '--dbfilename "a b.rdb"' --masterauth --odd --bind 127.0.0.1 -::1

@@ -104,12 +104,12 @@ async function assemble(
   if (objection) throw new SettingError(objection);
   const limitedLog = new RateLimitedLog(log, systemClock);
   const policies = new ConflictPolicies(
-    await loadPolicies(values.conflictPolicy),
+    await loadPolicies(values.conflictPolicy, settings.baseFolder),
     ({ pattern, policy }, text, facts) =>
       limitedLog.warn(`${text} ${pattern}`, { ...facts, pattern, policy }, text),
     () => performance.now(),
   );
-  const modules = await readModules(values.conflictPolicy);
+  const modules = await readModules(values.conflictPolicy, settings.baseFolder);
   const policyWatch = new PolicyWatch([settings.print('conflict-policy'), ...modules], log);
   const bus = await openBus(values, log, tls?.nodes, database.folder.nodeId, saved.facts);
   const server = new ServerAssembly({

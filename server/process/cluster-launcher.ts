@@ -1,16 +1,16 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { listenAddresses } from '../../cluster/transport/listen-address.js';
 import { redisFilesNote } from '../../storage/folder/index.js';
 import {
   BUS_PORT_OFFSET,
+  ConfigReader,
   envName,
   LEAST_MEMORY_BYTES,
   memoryLimitOf,
-  readConfigFile,
 } from '../settings/config/index.js';
 import { EXIT_FAILED, EXIT_SETTINGS } from './exit-codes.js';
 import { lackingMallocVariables } from './malloc.js';
@@ -90,11 +90,12 @@ export function settingsOfNodes(
 ): Record<string, string>[] {
   const passed = (name: string): string | undefined => shared[name] ?? process.env[envName(name)];
   // The nodes report what is wrong with the file.
-  const lines = passed('config') ? readConfigFile(passed('config')!, []) : [];
+  const lines = passed('config') ? new ConfigReader().read(passed('config')!) : [];
   const given = (name: string): string | undefined =>
     passed(name) ?? lines.findLast((line) => line.name === name)?.words[0];
   // 0 and -1 mean the same for all.
   const ports = ['http-port', 'sentinel-port', 'tls-port'].filter((name) => Number(given(name)) > 0);
+  const socket = given('unixsocket');
   const limit = given('memory-limit') ?? 'auto';
   return Array.from({ length: nodes }, (_, i) => ({
     ...shared,
@@ -105,7 +106,8 @@ export function settingsOfNodes(
     port: String(port + i),
     dir: join(dir, `node-${i + 1}`),
     ...Object.fromEntries(ports.map((name) => [name, String(Number(given(name)) + i)])),
-    ...(i > 0 && given('unixsocket') && { unixsocket: `${given('unixsocket')}.${i + 1}` }),
+    // A relative path would start in each node's own folder.
+    ...(socket && { unixsocket: resolve(i === 0 ? socket : `${socket}.${i + 1}`) }),
   }));
 }
 

@@ -2,19 +2,20 @@ import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { isAsyncFunction } from 'node:util/types';
-import type { PolicyRule } from '../../settings/config/index.js';
+import { locateFile, type PolicyRule } from '../../settings/config/index.js';
 import { type ConflictPolicy, type MergeFunction, ownPolicy } from './conflict-policies.js';
 
 const MODULE = 'module:';
 
 /**
  * Builds the policy for each rule, loading the modules that rules name. Rejects if a module cannot be used.
+ * Relative paths start in `dir`.
  */
-export function loadPolicies(rules: readonly PolicyRule[]): Promise<ConflictPolicy[]> {
+export function loadPolicies(rules: readonly PolicyRule[], dir?: string): Promise<ConflictPolicy[]> {
   return Promise.all(
     rules.map(async (rule) => {
       if (!rule.policy.startsWith(MODULE)) return ownPolicy(rule);
-      return { rule, merge: await loadMerge(rule.policy.slice(MODULE.length)) };
+      return { rule, merge: await loadMerge(pathOf(rule, dir)) };
     }),
   );
 }
@@ -23,9 +24,13 @@ export function loadPolicies(rules: readonly PolicyRule[]): Promise<ConflictPoli
  * Reads the source of each module that the rules name, because the same path may hold different code on
  * different nodes. Files that a module imports are not read.
  */
-export function readModules(rules: readonly PolicyRule[]): Promise<string[]> {
+export function readModules(rules: readonly PolicyRule[], dir?: string): Promise<string[]> {
   const modules = rules.filter(({ policy }) => policy.startsWith(MODULE));
-  return Promise.all(modules.map(({ policy }) => readFile(resolve(policy.slice(MODULE.length)), 'utf8')));
+  return Promise.all(modules.map((rule) => readFile(pathOf(rule, dir), 'utf8')));
+}
+
+function pathOf({ policy }: PolicyRule, dir: string | undefined): string {
+  return locateFile(policy.slice(MODULE.length), dir).path;
 }
 
 async function loadMerge(path: string): Promise<MergeFunction> {

@@ -1,7 +1,6 @@
 import { readFileSync } from 'node:fs';
-import { resolve } from 'node:path';
 import { toWire } from '../../connections/resp/index.js';
-import { replaceFile, type Settings } from '../config/index.js';
+import { inDir, replaceFile, type Settings } from '../config/index.js';
 import { hasBlanks, type RuleContext } from './selector-rules.js';
 import { User } from './user.js';
 import { newUser, withRules } from './user-rules.js';
@@ -11,8 +10,7 @@ const NOTHING_CHANGED =
 
 /** Returns the path of the ACL file. If `dir` is set, a relative path starts there, as in Redis. */
 function pathOf(settings: Settings): string {
-  const { dir, aclfile } = settings.values;
-  return settings.isDefault('dir') ? aclfile : resolve(dir, aclfile);
+  return inDir(settings.values.aclfile, settings.baseFolder);
 }
 
 /**

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { readConfigFile, rewriteConfigFile } from './config-file.js';
+import { ConfigReader, rewriteConfigFile } from './config-file.js';
 import { parseLine, printLine } from './config-line.js';
 import { printWords, wordsOf } from './words.js';
 
@@ -30,8 +30,8 @@ describe('a config file', () => {
 
   /** Name and words of each line, and what was wrong. */
   const read = (): [lines: string[][], wrong: string[]] => {
-    const wrong: string[] = [];
-    return [readConfigFile(path, wrong).map(({ name, words }) => [name, ...words]), wrong];
+    const reader = new ConfigReader();
+    return [reader.read(path).map(({ name, words }) => [name, ...words]), reader.wrong];
   };
 
   const rewrite = (lines: Record<string, string>): void =>

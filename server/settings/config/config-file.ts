@@ -1,7 +1,8 @@
-import { readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { globMatch } from '../../formats/index.js';
 import { type ConfigLine, parseLine } from './config-line.js';
+import { inDir, locateFile } from './paths.js';
 import { replaceFile } from './replace-file.js';
 
 /** Matches the line endings of Unix (LF), Windows (CRLF, also with repeated CRs) and old Macs (CR). */
@@ -15,28 +16,49 @@ export const STANDARD_INPUT = '-';
  */
 let input: Buffer | undefined;
 
-/**
- * Reads and parses a config file, expanding `include` lines in place. Errors are appended to `wrong`.
- * `within` lists the including files, to detect cycles.
- */
-export function readConfigFile(path: string, wrong: string[], within: readonly string[] = []): ConfigLine[] {
-  const attempt = <T>(read: () => readonly T[]): readonly T[] => {
+/** Reads config files in order, and expands their `include` lines in place. */
+export class ConfigReader {
+  /** The errors of the files and their lines. */
+  readonly wrong: string[] = [];
+  readonly notes: string[] = [];
+  readonly included: string[] = [];
+
+  /** Relative includes start in `dir`. As in Redis, each `dir` line changes it for the lines that follow. */
+  constructor(public dir?: string) {}
+
+  /** `within` lists the including files, to detect cycles. */
+  read(path: string, within: readonly string[] = []): ConfigLine[] {
+    return this.attempt(() => linesOf(path, within)).flatMap((text, i) =>
+      this.attempt(() => {
+        const line = parseLine(text, `${path} line ${i + 1}`);
+        if (line === undefined) return [];
+        const { name, words, whole } = line;
+        if (name === 'dir') this.dir = words.length === 1 ? words[0] : whole;
+        return name === 'include' ? words.flatMap((one) => this.include(one, [...within, path])) : [line];
+      }),
+    );
+  }
+
+  include(pattern: string, within: readonly string[] = []): ConfigLine[] {
+    if (pattern === STANDARD_INPUT) return this.read(pattern, within);
+    const here = this.attempt(() => filesLike(pattern)).map((file) => locateFile(file, this.dir));
+    this.notes.push(...here.flatMap(({ note }) => note ?? []));
+    const files =
+      here.length > 0
+        ? here.map(({ path }) => path)
+        : this.attempt(() => filesLike(inDir(pattern, this.dir)));
+    this.included.push(...files);
+    return files.flatMap((file) => this.read(file, within));
+  }
+
+  private attempt<T>(read: () => readonly T[]): readonly T[] {
     try {
       return read();
     } catch (error) {
-      wrong.push((error as Error).message);
+      this.wrong.push((error as Error).message);
       return [];
     }
-  };
-  const include = (file: string): ConfigLine[] => readConfigFile(file, wrong, [...within, path]);
-  const lines = attempt(() => linesOf(path, within));
-  return lines.flatMap((text, i) =>
-    attempt(() => {
-      const line = parseLine(text, `${path} line ${i + 1}`);
-      if (line === undefined) return [];
-      return line.name === 'include' ? line.words.flatMap(filesLike).flatMap(include) : [line];
-    }),
-  );
+  }
 }
 
 function linesOf(path: string, within: readonly string[]): string[] {
@@ -61,7 +83,7 @@ function textOf(file: Buffer): string {
  * does not exist.
  */
 function filesLike(pattern: string): string[] {
-  if (!WILDCARD.test(pattern)) return [pattern];
+  if (!WILDCARD.test(pattern) || existsSync(pattern)) return [pattern];
   const name = basename(pattern);
   return filesLike(dirname(pattern)).flatMap((folder) =>
     (statSync(folder, { throwIfNoEntry: false })?.isDirectory() ? readdirSync(folder) : [])

@@ -2,7 +2,7 @@
 
 export { BROKEN_PROMISES } from './broken-promises.js';
 export { cgroupLimit } from './cgroup-limit.js';
-export { readConfigFile, STANDARD_INPUT } from './config-file.js';
+export { ConfigReader, STANDARD_INPUT } from './config-file.js';
 export { hasTcpPort, quorumsOf } from './conflicts.js';
 export { type EventClass, parseClasses } from './event-classes.js';
 export { IDLE_SETTINGS, ONLY_IN_FILES } from './idle-settings.js';
@@ -24,6 +24,7 @@ export {
   unmeasuredKeys,
 } from './memory-budget.js';
 export type { OutputLimit, OutputLimits } from './output-limits.js';
+export { inDir, locateFile } from './paths.js';
 export { isFor, type PolicyRule } from './policy-rules.js';
 export { REDIS_SETTINGS } from './redis-settings.js';
 export { type Rename, renamesOnWire } from './renames.js';

@@ -1,4 +1,5 @@
 import type { Kind } from './kinds.js';
+import type { Locate } from './paths.js';
 
 export interface SettingRow<T = unknown> {
   readonly kind: Kind<T>;
@@ -18,6 +19,8 @@ export interface SettingRow<T = unknown> {
   readonly inParts?: true;
   /** If true, the value must not appear in logs or error messages. */
   readonly secret?: true;
+  /** Set for a path. The setting's value is the located path, and CONFIG GET shows the given one. */
+  readonly locate?: Locate;
   readonly doc: string;
 }
 
@@ -28,6 +31,7 @@ interface Extras {
   readonly lines?: string;
   readonly inParts?: true;
   readonly secret?: true;
+  readonly locate?: Locate;
 }
 
 export const mutable = { mutable: true } as const;

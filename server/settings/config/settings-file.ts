@@ -1,6 +1,7 @@
-import { readConfigFile } from './config-file.js';
+import { ConfigReader } from './config-file.js';
 import type { ConfigLine } from './config-line.js';
 import { hasNoEffect, IDLE_SETTINGS } from './idle-settings.js';
+import { noteOn } from './line-notes.js';
 import { REDIS_SETTINGS } from './redis-settings.js';
 import type { SettingRow } from './setting-row.js';
 import { SETTINGS } from './table.js';
@@ -21,7 +22,9 @@ export interface SettingsFile {
   readonly wrong: readonly string[];
   /** The Redis settings in the file that have no effect in RingKV. */
   readonly idle: readonly GivenSetting[];
-  /** Warnings about lines that RingKV 0.1.0 would have read differently. */
+  /** The paths of the included files. */
+  readonly included: readonly string[];
+  /** Warnings about lines that may not mean what their author thinks. */
   readonly notes: readonly string[];
 }
 
@@ -32,14 +35,18 @@ export function isOnlyOfRedis(name: string): boolean {
 
 /**
  * Reads a config file of RingKV, Redis or Valkey. An empty `path` means no file. As in Redis, `flags` are
- * treated as the file's last lines.
+ * treated as the file's last lines. `dir` is the data folder that a flag or the environment gives.
  */
-export function readSettingsFile(path: string, flags: readonly GivenSetting[]): SettingsFile {
-  const wrong: string[] = [];
-  const lines = [
-    ...(path === '' ? [] : readConfigFile(path, wrong)),
-    ...flags.flatMap((flag) => linesOf(flag, wrong)),
-  ];
+export function readSettingsFile(
+  path: string,
+  flags: readonly GivenSetting[],
+  dir: string | undefined,
+): SettingsFile {
+  const reader = new ConfigReader(dir);
+  const { wrong, included } = reader;
+  const lines = path === '' ? [] : reader.read(path);
+  reader.dir = dir ?? reader.dir;
+  lines.push(...flags.flatMap((flag) => linesOf(flag, reader)));
   const given = (name: string): string | undefined => {
     const last = lines.findLast((line) => line.name === name);
     return last && textOf(last);
@@ -67,12 +74,14 @@ export function readSettingsFile(path: string, flags: readonly GivenSetting[]): 
     idle: lines
       .filter(({ name }) => ROWS[name] === undefined && hasNoEffect(name))
       .map((line) => ({ name: line.name, value: textOf(line), source: line.source })),
-    notes: lines
-      .filter(({ name, wasReadOtherwise }) => wasReadOtherwise && ROWS[name] !== undefined)
-      .map(
-        ({ name, source }) =>
-          `${source}: quotes and backslashes in the value of ${name} are read as Redis reads them, not literally as in RingKV 0.1.0. If the file was written for 0.1.0, check the value`,
-      ),
+    included,
+    notes: [
+      ...reader.notes,
+      ...lines.flatMap((line) => {
+        const row = ROWS[ownName(line.name)];
+        return (row && noteOn(line, row)) ?? [];
+      }),
+    ],
   };
 }
 
@@ -90,8 +99,8 @@ export function withOnlyTls(settings: readonly GivenSetting[]): readonly GivenSe
   });
 }
 
-function linesOf({ name, value, source }: GivenSetting, wrong: string[]): ConfigLine[] {
-  if (name === 'include') return (wordsOf(value) ?? [value]).flatMap((path) => readConfigFile(path, wrong));
+function linesOf({ name, value, source }: GivenSetting, reader: ConfigReader): ConfigLine[] {
+  if (name === 'include') return (wordsOf(value) ?? [value]).flatMap((path) => reader.include(path));
   return [{ name, words: [value], whole: value, wasReadOtherwise: false, source }];
 }
 

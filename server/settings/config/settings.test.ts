@@ -81,7 +81,10 @@ describe('a config file', () => {
 
   it('of the first release keeps its meaning, or the start says so', () => {
     const kept = load('requirepass a b\\c\nuser "q r" "s t" read one\nuser u v\nrack=a\nport 0\ndir./b');
-    expect(kept.notes).toEqual(Array(2).fill(expect.stringContaining('read as its password')));
+    expect(kept.notes).toEqual([
+      expect.stringContaining('requirepass takes one word'),
+      ...Array(2).fill(expect.stringContaining('read as its password')),
+    ]);
     expect(kept.values).toMatchObject({ requirepass: 'a b\\c', rack: '=a', port: 0, dir: './b' });
     expect(kept.print('user')).toBe('"q r" "s t" read ONE ; u v');
     const changed = load('requirepass "a\\\\b"\nuser u \'v\'\n');
@@ -90,6 +93,34 @@ describe('a config file', () => {
       expect.stringMatching(/line 1.*requirepass/),
       expect.stringMatching(/line 2.*user/),
     ]);
+  });
+
+  it.each([
+    ['requirepass', 's3cret # of the shop', 'the # and the text'],
+    ['cluster-secret', '"s3cret" #new', 'the # and the text'],
+    ['sentinel-name', 'shop # s3cret', 'the # and the text'],
+    ['slot-prefixes', 'bq: # s3cret', 'the # and the text'],
+    ['bind', '127.0.0.1 # s3cret', 'the # and the text'],
+    ['sentinel-requirepass', 's3cret other', 'takes one word'],
+    ['dir', '/my s3cret', 'takes one word'],
+    ['requirepass', '', 'has no value'],
+  ])('keeps the value of the line %s %s, and warns without quoting it', (name, value, warning) => {
+    const settings = load(`\n${name} ${value}`);
+    expect(settings.get((one) => one === name)).toEqual([[name, value]]);
+    expect(settings.notes).toEqual([expect.stringMatching(`line 2: .*${warning}`)]);
+    expect(settings.notes[0]).not.toContain('s3cret');
+  });
+
+  it('gets no warning for quoted values, lists and hashes of passwords', () => {
+    const text = `requirepass "a # b"
+      cluster-secret #a
+      rack ""
+      bind 127.0.0.1 ::1
+      seeds a:1, b:1
+      slot-prefixes a: b:
+      sentinel-name a "#b"
+      user app on #${'a'.repeat(64)} ~* +@all`;
+    expect(load(text).notes).toEqual([]);
   });
 
   it('of Redis means here what it means there', () => {

@@ -47,6 +47,7 @@ export class Settings {
   private readonly changed = new Set<string>();
   private readonly listeners = new Map<string, (() => void)[]>();
   private readonly takers: { names: ReadonlySet<string>; take: () => void }[] = [];
+  private included: readonly string[] = [];
   private isProtected = false;
   /** Warnings from loading the settings, for the log. */
   readonly notes: string[] = [];
@@ -68,8 +69,11 @@ export class Settings {
     );
     const environment = readEnvironment(env, wrong);
     const own = given.filter((one) => !ofRedis.includes(one));
-    const path = [...environment, ...own].findLast(({ name }) => name === 'config')?.value ?? '';
-    const file = readSettingsFile(path, ofRedis);
+    const [path = '', dir] = ['config', 'dir'].map(
+      (wanted) => [...environment, ...own].findLast(({ name }) => name === wanted)?.value,
+    );
+    const file = readSettingsFile(path, ofRedis, dir);
+    settings.included = file.included;
     const isFlag = ({ source }: GivenSetting): boolean => source.startsWith(FLAG);
     const inFile = file.settings.filter((one) => !isFlag(one));
     const all = withOnlyTls([...inFile, ...environment, ...file.settings.filter(isFlag), ...own]);
@@ -84,6 +88,7 @@ export class Settings {
     if (wrong.length === 0) wrong.push(...conflictsIn(settings.values));
     if (wrong.length > 0) throw new SettingError(withoutPasswords(wrong.join('\n')));
     settings.dropIdleBound();
+    settings.locatePaths();
     settings.notes.push(
       ...file.notes,
       ...readingsOf(settings.values.user),
@@ -120,9 +125,26 @@ export class Settings {
 
   /** The paths of the files that the settings name. A new data folder is allowed to contain them. */
   get files(): string[] {
-    return this.get((name) => /^(config|unixsocket|tls-ca-cert-dir)$|file$/.test(name)).flatMap(
-      ([, path]) => path || [],
+    const named = this.get((name) => ROWS[name]?.locate !== undefined || /^config$|file$/.test(name));
+    const modules = this.values.conflictPolicy.flatMap(
+      ({ policy }) => /^module:(.*)/.exec(policy)?.[1] ?? [],
     );
+    return [...named.flatMap(([, path]) => path || []), ...modules, ...this.included];
+  }
+
+  /** The folder in which relative paths start, or undefined for the working directory. */
+  get baseFolder(): string | undefined {
+    return this.isDefault('dir') ? undefined : this.values.dir;
+  }
+
+  /** Locates all paths again, because `dir` may have been given after them. */
+  private locatePaths(): void {
+    for (const [name, { locate }] of Object.entries(ROWS)) {
+      if (locate === undefined) continue;
+      this.put(name, this.text(name));
+      const { note } = locate(this.text(name), this.baseFolder);
+      if (note !== undefined) this.notes.push(`${name}: ${note}`);
+    }
   }
 
   /**
@@ -357,6 +379,7 @@ export class Settings {
 
   private text(name: string): string {
     if (ROWS[name] === undefined) return this.idle.get(name);
+    if (ROWS[name].locate !== undefined) return this.texts.get(name)!;
     return ROWS[name].kind.print((this.values as Record<string, unknown>)[camelCase(name)]);
   }
 
@@ -378,10 +401,11 @@ export class Settings {
 
   /** Parses and stores a value. Returns false, and changes nothing, if the value is invalid. */
   private put(name: string, value: string): boolean {
-    const { kind, inParts } = ROWS[name];
+    const { kind, inParts, locate } = ROWS[name];
     const parsed = kind.schema.safeParse(inParts ? `${this.texts.get(name) ?? ''} ${value}` : value);
     if (!parsed.success) return false;
-    (this.values as Record<string, unknown>)[camelCase(name)] = parsed.data;
+    (this.values as Record<string, unknown>)[camelCase(name)] =
+      locate?.(value, this.baseFolder).path ?? parsed.data;
     this.texts.set(name, inParts ? kind.print(parsed.data) : value);
     return true;
   }

@@ -1,4 +1,5 @@
 import { integer, oneOf, text, yesNo } from '../kinds.js';
+import { locateSocket } from '../paths.js';
 import { mutable, row } from '../setting-row.js';
 
 /** The default bus port is the client port plus this offset, as in Redis Cluster. */
@@ -26,6 +27,7 @@ export const NODE = {
     text('a path of up to 103 characters', /^.{0,103}$/),
     '',
     'Unix socket for clients; empty = none.',
+    { locate: locateSocket },
   ),
   unixsocketperm: row(
     text('an octal mode, such as 770', /^0?[0-7]{1,3}$/),
@@ -61,7 +63,11 @@ export const NODE = {
     '',
     'Address at which other nodes and cluster clients reach this node. Empty = the first `host` that is not loopback, if there is one. Required in a cluster if `host` is 0.0.0.0 or ::.',
   ),
-  dir: row(text('a folder', /./), './data', 'Data folder.'),
+  dir: row(
+    text('a folder', /./),
+    './data',
+    'Data folder. If it is set, [relative paths](from-redis.md#relative-paths) start there.',
+  ),
   rebuild: row(
     yesNo(),
     'no',

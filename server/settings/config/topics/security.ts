@@ -1,6 +1,9 @@
 import { addresses, integer, oneOf, renameTable, text, userTable, yesNo } from '../kinds.js';
+import { locateFile } from '../paths.js';
 import { mutable, row, secret } from '../setting-row.js';
 import { BETWEEN } from '../users.js';
+
+const tlsFile = { ...mutable, locate: locateFile };
 
 /** The settings for passwords, users, restricted commands and TLS. */
 export const SECURITY = {
@@ -74,20 +77,20 @@ export const SECURITY = {
     text(),
     '',
     'Certificate of this node, followed by its chain, PEM. Reloaded when the file changes, and by CONFIG SET.',
-    mutable,
+    tlsFile,
   ),
-  'tls-key-file': row(text(), '', 'Private key for `tls-cert-file`, PEM.', mutable),
+  'tls-key-file': row(text(), '', 'Private key for `tls-cert-file`, PEM.', tlsFile),
   'tls-ca-cert-file': row(
     text(),
     '',
     'Certificates of the authorities trusted for clients and other nodes, PEM.',
-    mutable,
+    tlsFile,
   ),
   'tls-ca-cert-dir': row(
     text(),
     '',
     'Folder with more certificates of trusted authorities, named as by `openssl rehash`.',
-    mutable,
+    tlsFile,
   ),
   'tls-auth-clients': row(
     yesNo(),
