@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { connect as connectTls } from 'node:tls';
 import { expect, it, onTestFinished } from 'vitest';
 import { Settings } from '../server/settings/config/settings.js';
-import { certificates } from './harness/certificates.js';
+import { certificates, separateCertificates } from './harness/certificates.js';
 import { RespConnection } from './harness/connection.js';
 import { freePorts } from './harness/ports.js';
 import { TestProcess } from './harness/process.js';
@@ -78,13 +78,27 @@ it('serves port and tls-port together, and trusts the hashed files of tls-ca-cer
   await expect(RespConnection.once(tlsPort, ['PING'])).rejects.toThrow();
 });
 
+it('forms a cluster whose nodes call each other with tls-client-cert-file', async () => {
+  const ring = await RingCluster.start(3, { ...separateCertificates(folder()), 'tls-cluster': 'yes' });
+  onTestFinished(() => ring.stop());
+  // The thread that sends the heartbeats of a busy node makes its own connections.
+  await ring.nodes[0].command('DEBUG', 'SLEEP', '1');
+  for (const node of ring.nodes) {
+    expect(await node.command('SET', 'k', 'v')).toBe('+OK\r\n');
+    expect(node.process.output).not.toContain('INVALID_PURPOSE');
+  }
+});
+
 it('finds includes, TLS files and the socket in dir, as Redis does', async () => {
   const [ours, theirs] = await Promise.all(
     [[process.execPath, MAIN, 'server'], ['redis-server']].map(async ([program, ...args]) => {
       const [dir, config, [port]] = [folder(), join(folder(), 'redis.conf'), await freePorts(1)];
       await certificates(dir, 'a');
       writeFileSync(join(dir, 'more'), 'unixsocket kv\ntls-key-file a-key.pem\ntls-ca-cert-file a-ca.pem\n');
-      writeFileSync(config, `bind 127.0.0.1\nport 0\ntls-port ${port}\ntls-cert-file a-cert.pem\ndir ${dir}\ninclude more\n`);
+      writeFileSync(
+        config,
+        `bind 127.0.0.1\nport 0\ntls-port ${port}\ntls-cert-file a-cert.pem\ndir ${dir}\ninclude more\n`,
+      );
       await run(program, [...args, config]).says(READY);
       return new RespConnection(connect({ path: join(dir, 'kv') })).pipeline([
         ['CONFIG', 'SET', 'tls-cert-file', './a-cert.pem'],

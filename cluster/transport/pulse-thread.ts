@@ -1,7 +1,7 @@
 import { Worker } from 'node:worker_threads';
 import type { Vitals } from '../environment.js';
 import { type PulseSetup, PulseState, type PulseTargets, processorMs } from './pulse-state.js';
-import type { Identity } from './socket-listener.js';
+import { dialIdentity, type Identity } from './socket-listener.js';
 import type { TcpTransportOptions } from './tcp-transport.js';
 
 /**
@@ -27,7 +27,7 @@ export class PulseThread implements Vitals {
 
   tick(): void {
     this.state.countTick();
-    if (this.identity !== undefined && this.identity !== this.options.tls!.identity())
+    if (this.identity !== undefined && this.identity !== dialIdentity(this.options.tls))
       this.pulseTo(this.addresses);
   }
 
@@ -40,8 +40,7 @@ export class PulseThread implements Vitals {
 
   pulseTo(addresses: readonly string[]): void {
     if (this.worker === undefined && addresses.length === 0) return;
-    const { tls } = this.options;
-    const identity = tls === undefined || tls.optional ? undefined : tls.identity();
+    const identity = dialIdentity(this.options.tls);
     this.identity = identity;
     this.addresses = addresses;
     const files = identity && { cert: identity.cert, key: identity.key, ca: identity.ca };

@@ -55,6 +55,8 @@ export interface ListenerTls {
    * has changed.
    */
   identity(): Identity;
+  /** Returns the certificate and key for calls to other nodes, if they differ from `identity`. */
+  clientIdentity?(): Identity | undefined;
   /** If true, the port also accepts connections without TLS. */
   readonly optional: boolean;
   /** Whether clients must present a certificate signed by `ca`. */
@@ -268,7 +270,12 @@ export class SocketListener {
  * with the cluster secret, bound to this TLS session (`bindingOf`).
  */
 export function dial(to: Address, tls: ListenerTls | undefined): Socket {
-  return dialWith(to, tls === undefined || tls.optional ? undefined : tls.identity().context);
+  return dialWith(to, dialIdentity(tls)?.context);
+}
+
+/** Returns the identity with which this node calls others, or undefined if it calls them without TLS. */
+export function dialIdentity(tls: ListenerTls | undefined): Identity | undefined {
+  return tls === undefined || tls.optional ? undefined : (tls.clientIdentity?.() ?? tls.identity());
 }
 
 /** Connects with TLS if `secureContext` is given, and otherwise with plain TCP. */

@@ -22,6 +22,8 @@ export function addPortOptions(command: Command, port: (text: string) => number)
   const { env } = process;
   const own = env['RINGKV_PORT'];
   const usual = isServiceLink('RINGKV_PORT', own) ? undefined : own;
+  const hasClientPair = env['RINGKV_TLS_CLIENT_CERT_FILE'] && env['RINGKV_TLS_CLIENT_KEY_FILE'];
+  const pair = hasClientPair ? 'RINGKV_TLS_CLIENT' : 'RINGKV_TLS';
   return command
     .option(
       '--host <host>',
@@ -38,9 +40,9 @@ export function addPortOptions(command: Command, port: (text: string) => number)
     .option(
       '--cert <file>',
       'client certificate for TLS connections to the node',
-      env['RINGKV_TLS_CERT_FILE'],
+      env[`${pair}_CERT_FILE`],
     )
-    .option('--key <file>', 'private key of the --cert certificate', env['RINGKV_TLS_KEY_FILE']);
+    .option('--key <file>', 'private key of the --cert certificate', env[`${pair}_KEY_FILE`]);
 }
 
 export function portOf({ host, port, tls, cacert, cert, key }: PortGiven): NodePort {

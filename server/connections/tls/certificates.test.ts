@@ -2,7 +2,11 @@ import { execFileSync } from 'node:child_process';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
-import { type CertificateFiles, certificates } from '../../../compat-tests/harness/certificates.js';
+import {
+  type CertificateFiles,
+  certificates,
+  separateCertificates,
+} from '../../../compat-tests/harness/certificates.js';
 import { temporaryFolder } from '../../../compat-tests/harness/servers.js';
 import { Settings } from '../../settings/config/settings.js';
 import { openCertificates } from './certificates.js';
@@ -81,6 +85,40 @@ it('one for servers alone is not taken where nodes talk by TLS: they could not c
   ] as const;
   expect(opened().settings.set(files)).toBeNull();
   expect(opened({ 'tls-cluster': 'yes' }).settings.set(files)).toMatch(/server and client authentication/);
+});
+
+it('a separate client certificate is checked, watched for its end, and renewed', () => {
+  const files = separateCertificates(folder.path);
+  const { settings, tls, clock, warnings } = opened({ ...files, 'tls-cluster': 'yes' });
+  const set = (cert: string, key: string) =>
+    settings.set([
+      ['tls-client-cert-file', cert],
+      ['tls-client-key-file', key],
+    ]);
+  expect(set(files['tls-cert-file'], files['tls-key-file'])).toMatch(/must allow client authentication/);
+  expect(set(after.cert, before.key)).toMatch(/tls-client-key-file .* cannot be used/);
+  expect(set('', '')).toMatch(/server and client authentication/);
+  clock.now = Date.now() + 20 * DAY_MS;
+  tls.reloadIfChanged();
+  expect(warnings).toEqual([expect.stringContaining('tls-client-cert-file expires soon')]);
+  expect(tls.figures()['tls_client_cert_expires_in_seconds'] / 86_400).toBeCloseTo(10, 1);
+  clock.now = Date.now();
+  copyFileSync(after.cert, files['tls-client-cert-file']);
+  copyFileSync(after.key, files['tls-client-key-file']);
+  for (let looks = 0; looks < 2; looks++) tls.reloadIfChanged();
+  expect(tls.nodes!.clientIdentity!()!.cert).toEqual(readFileSync(after.cert));
+});
+
+it('an unusable client certificate stops only a node that needs it', () => {
+  const gone = join(folder.path, 'gone');
+  const flags = { 'tls-cluster': 'yes', 'tls-client-cert-file': gone, 'tls-client-key-file': gone };
+  expect(() => opened({ ...separateCertificates(folder.path), ...flags })).toThrow('cannot be read');
+  const { settings, tls, warnings, shown } = opened(flags);
+  expect(warnings).toEqual([expect.stringContaining('uses tls-cert-file for its calls')]);
+  for (const kind of KINDS) copyFileSync(after[kind], inUse[kind]);
+  for (let looks = 0; looks < 2; looks++) tls.reloadIfChanged();
+  expect(shown()).toEqual(readFileSync(after.cert));
+  expect(settings.set([['tls-client-key-file', after.key]])).toMatch('cannot be read');
 });
 
 it('authorities that are not whole are not taken: nobody would be believed', () => {

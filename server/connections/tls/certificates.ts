@@ -1,13 +1,26 @@
 import type { Log } from '../../../cluster/environment.js';
 import type { ListenerTls, TlsFiles } from '../../../cluster/transport/index.js';
-import { SettingError, type Settings } from '../../settings/config/index.js';
-import { identityOf, type Loaded, readFiles } from './identity.js';
+import { SettingError, type Settings, type SettingValues } from '../../settings/config/index.js';
+import { clientIdentityOf, identityOf, type Loaded, readClientFiles, readFiles } from './identity.js';
 
 /** The interval at which `reloadIfChanged` should be called, in ms. */
 export const LOOK_EVERY_MS = 5000;
 const DAY_MS = 86_400_000;
 /** A warning is logged daily once a certificate expires in less than this many days. */
 const WARN_DAYS = 14;
+export const TLS_FILE_SETTINGS = [
+  'tls-cert-file',
+  'tls-key-file',
+  'tls-client-cert-file',
+  'tls-client-key-file',
+  'tls-ca-cert-file',
+  'tls-ca-cert-dir',
+] as const;
+
+/** The node's certificate, and the separate one for its calls to other nodes, if it has one. */
+interface InUse extends Loaded {
+  readonly client: Loaded | undefined;
+}
 
 /**
  * The node's TLS certificate, key and trusted CAs, for all ports. The files are read at start-up, when CONFIG
@@ -25,7 +38,9 @@ class Certificates {
    * certificate for each connection.
    */
   renewed: (identity: TlsFiles) => void = () => {};
-  private current!: Loaded;
+  private current!: InUse;
+  /** The client files that the node was started with, until it has loaded a client certificate. */
+  private excusedPaths: string | undefined;
   /** The contents of the files at the last check, or the error from reading them. */
   private seen = '';
   /**
@@ -42,6 +57,7 @@ class Certificates {
     private readonly now: () => number,
   ) {
     const { values } = settings;
+    this.excusedPaths = clientPathsOf(values);
     this.take(this.read());
     const port = (use: string, asksForCertificate: () => boolean): ListenerTls | undefined =>
       use === 'no'
@@ -50,17 +66,15 @@ class Certificates {
     this.clients = port(values.tls, () => values.tlsAuthClients);
     this.tlsPort = port(values.tlsPort === 0 ? 'no' : 'yes', () => values.tlsAuthClients);
     this.sentinel = this.clients ?? (this.tlsPort && { ...this.tlsPort, optional: true });
-    this.nodes = port(values.tlsCluster, () => true);
-    settings.onSet(
-      ['tls-cert-file', 'tls-key-file', 'tls-ca-cert-file', 'tls-ca-cert-dir', 'tls-auth-clients'],
-      () => {
-        try {
-          this.take(this.read());
-        } catch (error) {
-          throw new SettingError(`Unable to update TLS configuration: ${(error as Error).message}`);
-        }
-      },
-    );
+    const bus = port(values.tlsCluster, () => true);
+    this.nodes = bus && { ...bus, clientIdentity: () => this.current.client?.identity };
+    settings.onSet([...TLS_FILE_SETTINGS, 'tls-auth-clients'], () => {
+      try {
+        this.take(this.read());
+      } catch (error) {
+        throw new SettingError(`Unable to update TLS configuration: ${(error as Error).message}`);
+      }
+    });
   }
 
   /**
@@ -76,8 +90,9 @@ class Certificates {
       this.judged = found;
       try {
         const renewed = this.read();
-        if (endOf(renewed) <= this.now() && endOf(this.current) > this.now())
-          throw new SettingError(`they expired on ${dateOf(endOf(renewed))}`);
+        const [end, endBefore] = [renewed, this.current].map(firstToEnd).map(endOf);
+        if (end <= this.now() && endBefore > this.now())
+          throw new SettingError(`they expired on ${dateOf(end)}`);
         this.take(renewed);
       } catch (error) {
         this.log.warn(
@@ -95,15 +110,17 @@ class Certificates {
 
   /** Returns the INFO fields for the seconds until the certificates expire, under Valkey's names. */
   figures(): Record<string, number> {
-    const { certificate, authority } = this.current.expiry;
+    const { expiry, client } = this.current;
+    const authority = Math.min(expiry.authority, (client?.expiry ?? expiry).authority);
     const left = (end: number): number => Math.floor((end - this.now()) / 1000);
     return {
-      tls_server_cert_expires_in_seconds: left(certificate),
+      tls_server_cert_expires_in_seconds: left(expiry.certificate),
+      ...(client && { tls_client_cert_expires_in_seconds: left(client.expiry.certificate) }),
       ...(Number.isFinite(authority) && { tls_ca_cert_expires_in_seconds: left(authority) }),
     };
   }
 
-  private read(): Loaded {
+  private read(): InUse {
     const { values } = this.settings;
     const files = readFiles(values);
     const asksClients = (values.tls !== 'no' || values.tlsPort !== 0) && values.tlsAuthClients;
@@ -115,16 +132,34 @@ class Certificates {
           : `tls-ca-cert-file is not set, but ${needsCa} needs a certificate authority to verify certificates: set it to the PEM file of your CA`,
       );
     const found = identityOf(files);
-    if (values.tlsCluster !== 'no' && !found.isForBothEnds)
+    const isClientNeeded = values.tlsCluster !== 'no' && !found.allows('client');
+    const client = this.readClient(files.ca, isClientNeeded);
+    if (values.tlsCluster !== 'no' && !(found.allows('server') && (client ?? found).allows('client')))
       throw new SettingError(
-        'the certificate in tls-cert-file must allow both server and client authentication (extended key usage), because with tls-cluster a node acts as both',
+        'with tls-cluster a node needs both server and client authentication (extended key usage): the certificate in tls-cert-file must allow the first, and also the second unless tls-client-cert-file and tls-client-key-file are set',
       );
-    return found;
+    return { ...found, client };
   }
 
-  private take(found: Loaded): void {
+  /**
+   * RingKV 0.18.0 ignored the client certificate. So an unusable one from the start's settings is only a
+   * warning, as long as the node can do without it.
+   */
+  private readClient(ca: Buffer | undefined, isNeeded: boolean): Loaded | undefined {
+    const { values } = this.settings;
+    try {
+      return clientIdentityOf(values, ca);
+    } catch (error) {
+      if (isNeeded || clientPathsOf(values) !== this.excusedPaths) throw error;
+      this.log.warn({}, `${(error as Error).message}; the node uses tls-cert-file for its calls instead`);
+      return undefined;
+    }
+  }
+
+  private take(found: InUse): void {
     this.current = found;
-    this.judged = textOf(found.identity);
+    if (found.client !== undefined) this.excusedPaths = undefined;
+    this.judged = textOf(found.identity, found.client?.identity);
     this.warnedAt = WARN_DAYS;
     this.renewed(found.identity);
     this.log.info(
@@ -135,24 +170,28 @@ class Certificates {
   }
 
   private glance(): string {
+    const { values } = this.settings;
+    let files: TlsFiles | undefined;
     try {
-      return textOf(readFiles(this.settings.values));
+      files = readFiles(values);
+      return textOf(files, readClientFiles(values));
     } catch (error) {
-      return (error as Error).message;
+      return files === undefined ? (error as Error).message : textOf(files, undefined);
     }
   }
 
   private warnOfEnd(): void {
-    const end = endOf(this.current);
+    const first = firstToEnd(this.current);
+    const end = endOf(first);
     const days = Math.floor((end - this.now()) / DAY_MS);
     if (days >= this.warnedAt) return;
     this.warnedAt = days;
-    const signer = end === this.current.expiry.certificate ? '' : 'the CA that signed ';
+    const signer = end === first.expiry.certificate ? '' : 'the CA that signed ';
     const when =
       days < 0
         ? 'has expired: new TLS connections that verify it fail until it is renewed'
         : 'expires soon: renew it';
-    this.log.warn({ expires: dateOf(end) }, `${signer}the certificate in tls-cert-file ${when}`);
+    this.log.warn({ expires: dateOf(end) }, `${signer}the certificate in ${first.setting} ${when}`);
   }
 }
 
@@ -166,6 +205,14 @@ export function openCertificates(settings: Settings, log: Log, now: () => number
   return isUsed ? new Certificates(settings, log, now) : undefined;
 }
 
+function clientPathsOf({ tlsClientCertFile, tlsClientKeyFile }: SettingValues): string {
+  return `${tlsClientCertFile}\0${tlsClientKeyFile}`;
+}
+
+function firstToEnd(own: InUse): Loaded {
+  return own.client !== undefined && endOf(own.client) < endOf(own) ? own.client : own;
+}
+
 function endOf({ expiry }: Loaded): number {
   return Math.min(expiry.certificate, expiry.authority);
 }
@@ -174,6 +221,6 @@ function dateOf(ms: number): string {
   return new Date(ms).toISOString();
 }
 
-function textOf({ cert, key, ca }: TlsFiles): string {
-  return [cert, key, ca].map((file) => file?.toString('latin1')).join();
+function textOf({ cert, key, ca }: TlsFiles, client: TlsFiles | undefined): string {
+  return [cert, key, ca, client?.cert, client?.key].map((file) => file?.toString('latin1')).join();
 }

@@ -11,7 +11,7 @@ const CERTIFICATE = /^(X509 |TRUSTED )?CERTIFICATE-----/;
  * The extended key usages for server and client authentication (RFC 5280). A certificate that lists no usages
  * allows all.
  */
-const BOTH_ENDS = ['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2'];
+const USAGES = { server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.3.2' };
 
 /**
  * Reads the TLS files without parsing them. Throws SettingError if a required file is not set, or a file
@@ -27,6 +27,29 @@ export function readFiles({ tlsCertFile, tlsKeyFile, tlsCaCertFile, tlsCaCertDir
     key: contentOf('tls-key-file', tlsKeyFile),
     ca: authorities.length === 0 ? undefined : Buffer.from(authorities.join('\n')),
   };
+}
+
+/** Reads the separate certificate and key for calls. As in Redis, there are none unless both are set. */
+export function readClientFiles({
+  tlsClientCertFile,
+  tlsClientKeyFile,
+}: SettingValues): TlsFiles | undefined {
+  if (tlsClientCertFile === '' || tlsClientKeyFile === '') return undefined;
+  return {
+    cert: contentOf('tls-client-cert-file', tlsClientCertFile),
+    key: contentOf('tls-client-key-file', tlsClientKeyFile),
+  };
+}
+
+/** Loads the separate certificate for calls, if there is one. Throws SettingError if it is unusable. */
+export function clientIdentityOf(values: SettingValues, ca?: Buffer): Loaded | undefined {
+  const files = readClientFiles(values);
+  const found = files && identityOf({ ...files, ca }, 'tls-client');
+  if (found?.allows('client') === false)
+    throw new SettingError(
+      'the certificate in tls-client-cert-file must allow client authentication (extended key usage)',
+    );
+  return found;
 }
 
 /**
@@ -56,7 +79,7 @@ function contentOf(name: string, path: string): Buffer {
 
 /** The expiry times of a certificate and its CAs, in Unix ms. */
 export interface Expiry {
-  /** The earliest expiry among the certificates in `tls-cert-file`. */
+  /** The earliest expiry among the certificates in the file. */
   readonly certificate: number;
   /**
    * The earliest expiry among the configured CAs in the certificate's chain, or infinity if none of them is
@@ -68,21 +91,24 @@ export interface Expiry {
 export interface Loaded {
   readonly identity: Identity;
   readonly expiry: Expiry;
-  /** True if the certificate allows both server and client authentication. */
-  readonly isForBothEnds: boolean;
+  /** The setting that names the certificate. */
+  readonly setting: string;
+  /** Whether the certificate may authenticate this end of a connection. */
+  allows(end: keyof typeof USAGES): boolean;
 }
 
 /** Parses and checks the TLS files. Throws SettingError if they are damaged, or do not match each other. */
-export function identityOf({ cert, key, ca }: TlsFiles): Loaded {
+export function identityOf({ cert, key, ca }: TlsFiles, prefix: 'tls' | 'tls-client' = 'tls'): Loaded {
+  const setting = `${prefix}-cert-file`;
   let context: SecureContext;
   try {
     context = createSecureContext({ cert, key, ca });
   } catch (error) {
     throw new SettingError(
-      `tls-cert-file, tls-key-file and tls-ca-cert-file cannot be used: ${(error as Error).message}`,
+      `${setting}, ${prefix}-key-file and tls-ca-cert-file cannot be used: ${(error as Error).message}`,
     );
   }
-  const own = certificatesIn('tls-cert-file', cert);
+  const own = certificatesIn(setting, cert);
   const authorities = ca === undefined ? [] : certificatesIn('tls-ca-cert-file', ca);
   return {
     identity: { cert, key, ca, context },
@@ -90,7 +116,8 @@ export function identityOf({ cert, key, ca }: TlsFiles): Loaded {
       certificate: Math.min(...own.map(endOf)),
       authority: endOfAuthorities(own.at(-1)!, authorities),
     },
-    isForBothEnds: BOTH_ENDS.every((use) => own[0]!.keyUsage?.includes(use) ?? true),
+    setting,
+    allows: (end) => own[0]!.keyUsage?.includes(USAGES[end]) ?? true,
   };
 }
 

@@ -7,8 +7,8 @@ export function reportOf(server: ServerContext): NodeReport {
   const { bavail, blocks, bsize } = statfsSync(server.settings.values.dir);
   const { refuses, damaged } = server.diskTroubles();
   const { TLS = {} } = server.infoSections();
-  const ends = [TLS['tls_server_cert_expires_in_seconds'], TLS['tls_ca_cert_expires_in_seconds']]
-    .map(Number)
+  const ends = ['server', 'client', 'ca']
+    .map((kind) => Number(TLS[`tls_${kind}_cert_expires_in_seconds`]))
     .filter(Number.isFinite);
   return {
     read: workOf(server, 'read'),

@@ -96,8 +96,8 @@ const MUTABLE: readonly Family[] = [
     anyText,
     `bind-source-addr= ignore-warnings= locale-collate=
      masterauth= masteruser= proc-title-template={title},{listen-addr},{server-mode}
-     replica-announce-ip|slave-announce-ip= tls-ciphers= tls-ciphersuites= tls-client-cert-file=
-     tls-client-key-file= tls-client-key-file-pass= tls-dh-params-file= tls-key-file-pass= tls-protocols=`,
+     replica-announce-ip|slave-announce-ip= tls-ciphers= tls-ciphersuites=
+     tls-client-key-file-pass= tls-dh-params-file= tls-key-file-pass= tls-protocols=`,
   ],
   [hostName, 'cluster-announce-hostname='],
   [hostOrAddress, 'cluster-announce-ip='],

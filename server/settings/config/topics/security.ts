@@ -80,6 +80,13 @@ export const SECURITY = {
     tlsFile,
   ),
   'tls-key-file': row(text(), '', 'Private key for `tls-cert-file`, PEM.', tlsFile),
+  'tls-client-cert-file': row(
+    text(),
+    '',
+    'Certificate that this node shows when it calls other nodes, PEM; empty = `tls-cert-file`.',
+    tlsFile,
+  ),
+  'tls-client-key-file': row(text(), '', 'Private key for `tls-client-cert-file`, PEM.', tlsFile),
   'tls-ca-cert-file': row(
     text(),
     '',
