@@ -16,6 +16,8 @@ COPY storage storage
 RUN npm run prepare && npm prune --omit=dev --no-audit --no-fund
 
 FROM node:24-bookworm-slim
+# For the probes and scripts that call redis-cli.
+RUN apt-get update && apt-get install -y --no-install-recommends redis-tools && rm -rf /var/lib/apt/lists/*
 # Without the MALLOC variables, glibc keeps the freed buffers of long values: see docs/deploying.md.
 ENV NODE_ENV=production \
     MALLOC_MMAP_THRESHOLD_=262144 \
@@ -25,18 +27,21 @@ ENV NODE_ENV=production \
     RINGKV_BUS_PORT=16379 \
     RINGKV_DIR=/data
 WORKDIR /app
-COPY LICENSE NOTICES.md ./
+COPY LICENSE NOTICES.md docker-entrypoint.sh ./
 COPY --from=build /app/package.json ./
 COPY --from=build /app/node_modules node_modules
 COPY --from=build /app/dist dist
 # /data belongs to the user the node runs as, also when a named volume is mounted there.
-RUN mkdir /data && chown node:node /data && \
-    chmod +x dist/server/main.js && ln -s /app/dist/server/main.js /usr/local/bin/ringkv
+RUN mkdir /data && chown node:node /data
+RUN chmod 755 dist/server/main.js docker-entrypoint.sh && \
+    ln -s /app/dist/server/main.js /usr/local/bin/ringkv && \
+    ln -s /usr/bin/redis-cli /usr/local/bin/valkey-cli && \
+    for name in docker-entrypoint.sh redis-server valkey-server; do ln -sf /app/docker-entrypoint.sh /usr/local/bin/$name; done
 # By its number: Kubernetes cannot tell from a name that it is not root.
 USER 1000:1000
 VOLUME /data
 EXPOSE 6379 16379 26379
 HEALTHCHECK --interval=10s --timeout=3s --start-period=20s CMD ["ringkv", "health"]
 # node handles SIGTERM itself: connections are drained and the store is closed.
-ENTRYPOINT ["ringkv"]
+ENTRYPOINT ["docker-entrypoint.sh"]
 CMD ["server"]

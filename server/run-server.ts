@@ -3,8 +3,16 @@ import type { AddressInfo } from 'node:net';
 import type { Logger } from 'pino';
 import { listenAddresses } from '../cluster/transport/index.js';
 import { redisFilesNote } from '../storage/folder/index.js';
+import { TLS_FILE_SETTINGS } from './connections/tls/index.js';
 import { makeLogger } from './monitoring/observe/index.js';
-import { crashOnBugs, EXIT_FAILED, EXIT_SETTINGS, keepHeapSmall, mallocNote } from './process/index.js';
+import {
+  crashOnBugs,
+  EXIT_FAILED,
+  EXIT_SETTINGS,
+  keepHeapSmall,
+  mallocNote,
+  noteAddress,
+} from './process/index.js';
 import { type RunningServer, startServer } from './ringkv.js';
 import {
   heapGrowthWithin,
@@ -45,6 +53,7 @@ export async function runServer(
   settings.onChange('log-level', () => {
     log.level = values.logLevel;
   });
+  for (const name of TLS_FILE_SETTINGS) settings.onChange(name, () => noteAddress(values, log));
   let running: RunningServer | undefined;
   /** Of the run before, when this process starts again. */
   let ending = Promise.resolve();

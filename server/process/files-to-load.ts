@@ -1,5 +1,6 @@
 import { existsSync, statSync } from 'node:fs';
 import { join, relative, resolve, sep } from 'node:path';
+import { ADDRESS_FILE } from '../cli/operator/index.js';
 import type { Settings, SettingValues } from '../settings/config/index.js';
 import { type Choice, isOwnBackup, refuseOrphans, savedIn, younger } from '../transfer/rdb/index.js';
 
@@ -10,6 +11,7 @@ export const loadFolder = ({ loadFrom, dir }: SettingValues): string => loadFrom
  * of a file that a setting names.
  */
 export function belongsToServer(name: string, { values: { dir }, files }: Settings): boolean {
+  if (name === ADDRESS_FILE) return true;
   if (/\.(conf|acl|log|out|pid|sock|socket)([.~-]|$)|^conf\.d$|^\.(gitkeep|gitignore|DS_Store)$/.test(name))
     return true;
   // Also resolve relative paths against the data folder, as Redis does.

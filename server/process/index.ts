@@ -10,6 +10,7 @@ export { EXIT_FAILED, EXIT_REMOVED, EXIT_SETTINGS } from './exit-codes.js';
 export { dumpStamp, unloadedNote } from './files-to-load.js';
 export { BufferGarbage, keepHeapSmall, memoryInUse, shrinkHeap } from './heap.js';
 export { mallocNote } from './malloc.js';
+export { noteAddress } from './note-address.js';
 export { type Bus, openBus } from './open-bus.js';
 export { type OpenDatabase, openDatabase } from './open-database.js';
 export { Rest } from './rest.js';

@@ -12,6 +12,7 @@ import { memoryLimitOf, type Settings, type SettingValues } from '../settings/co
 import { troubleOf } from './check-database.js';
 import { DiskHealth, lossIn, Merges, wayBack, wayOut } from './disk-health.js';
 import { belongsToServer, loadFolder, redisFilesIn } from './files-to-load.js';
+import { noteAddress } from './note-address.js';
 
 export interface OpenDatabase {
   readonly folder: DataFolder;
@@ -55,6 +56,8 @@ export async function openDatabase(settings: Settings, log: Logger): Promise<Ope
       areDue: redisFilesIn(loadFolder(values), values).length > 0,
     }),
   });
+  // Probes must find the node during a long check of its database too.
+  noteAddress(values, log);
   const alone = values.seeds.length === 0;
   try {
     if (values.rebuild && folder.damage !== undefined)

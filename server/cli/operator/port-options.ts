@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { imagePassword, isServiceLink } from '../../formats/index.js';
 import type { NodePort } from './call.js';
+import { addressVariables, localNode } from './local-node.js';
 import type { NodeAddress } from './node-link.js';
 
 const DEFAULT_PORT = 6379;
@@ -16,7 +17,7 @@ export interface PortGiven {
 
 /**
  * Adds the options for a node's host, port and TLS files. Their defaults come from the `RINGKV_` environment
- * variables of a local node.
+ * variables of a local node, and from the address that it has noted.
  */
 export function addPortOptions(command: Command, port: (text: string) => number): Command {
   const { env } = process;
@@ -25,6 +26,7 @@ export function addPortOptions(command: Command, port: (text: string) => number)
   const hasClientPair = env['RINGKV_TLS_CLIENT_CERT_FILE'] && env['RINGKV_TLS_CLIENT_KEY_FILE'];
   const pair = hasClientPair ? 'RINGKV_TLS_CLIENT' : 'RINGKV_TLS';
   return command
+    .hook('preAction', aimAtLocalNode)
     .option(
       '--host <host>',
       'address of the node to ask, or the path of its Unix socket',
@@ -37,12 +39,16 @@ export function addPortOptions(command: Command, port: (text: string) => number)
       'CA certificates to trust (default: those of the system)',
       env['RINGKV_TLS_CA_CERT_FILE'],
     )
-    .option(
-      '--cert <file>',
-      'client certificate for TLS connections to the node',
-      env[`${pair}_CERT_FILE`],
-    )
+    .option('--cert <file>', 'client certificate for TLS connections to the node', env[`${pair}_CERT_FILE`])
     .option('--key <file>', 'private key of the --cert certificate', env[`${pair}_KEY_FILE`]);
+}
+
+function aimAtLocalNode(command: Command): void {
+  const isGiven = (name: string): boolean => command.getOptionValueSource(name) === 'cli';
+  const node = isGiven('host') || isGiven('port') ? undefined : localNode();
+  if (node?.variables !== addressVariables()) return;
+  for (const [name, value] of Object.entries(node.options))
+    if (!isGiven(name)) command.setOptionValue(name, value);
 }
 
 export function portOf({ host, port, tls, cacert, cert, key }: PortGiven): NodePort {

@@ -1,0 +1,40 @@
+// A container's health check and `docker exec` see the node's environment, but neither its flags nor its
+// config file. So a node notes its address in the folder that `RINGKV_DIR` names.
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+export const ADDRESS_FILE = 'ringkv.address';
+
+export interface LocalNode {
+  readonly pid: number;
+  readonly dir: string;
+  /** The node's `addressVariables`. A command that has other values means another node or certificate. */
+  readonly variables: string;
+  /** The options with which `ringkv` commands reach the node. They hold no secret. */
+  readonly options: Readonly<Record<string, string | number | boolean | undefined>>;
+}
+
+export function addressFile(): string | undefined {
+  const dir = process.env['RINGKV_DIR'];
+  return dir ? join(dir, ADDRESS_FILE) : undefined;
+}
+
+/** Returns the environment variables that choose an address, as one text. */
+export function addressVariables(): string {
+  return Object.entries(process.env)
+    .filter(([name]) => /^RINGKV_(PORT|UNIXSOCKET|TLS|TLS_\w+_FILE)$/.test(name))
+    .map((pair) => pair.join('='))
+    .sort()
+    .join(' ');
+}
+
+/** Returns the note of the node that was last started with this `RINGKV_DIR`, if it can be read. */
+export function localNode(): LocalNode | undefined {
+  const path = addressFile();
+  try {
+    return path && JSON.parse(readFileSync(path, 'utf8'));
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,64 @@
+import { writeFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import type { Logger } from 'pino';
+import { listenAddresses } from '../../cluster/transport/index.js';
+import { addressFile, addressVariables, type LocalNode, localNode } from '../cli/operator/index.js';
+import { clientIdentityOf } from '../connections/tls/index.js';
+import { hasTcpPort, type SettingValues } from '../settings/config/index.js';
+
+const LOOPBACK_OF: Readonly<Record<string, string>> = { '0.0.0.0': '127.0.0.1', '::': '::1' };
+
+/** Notes this node's address for `ringkv health` and other commands. The data folder must be locked. */
+export function noteAddress(values: SettingValues, log: Logger): void {
+  const path = addressFile();
+  if (path === undefined || (values.port === 0 && hasTcpPort(values))) return;
+  const own: LocalNode = {
+    pid: process.pid,
+    dir: resolve(values.dir),
+    variables: addressVariables(),
+    options: optionsOf(values),
+  };
+  const other = localNode();
+  // A second node that is started by hand in the container must not take over the health check.
+  if (other && other.dir !== own.dir && other.pid !== own.pid && isRunning(other.pid)) return;
+  try {
+    writeFileSync(path, `${JSON.stringify(own)}\n`, { mode: 0o600 });
+  } catch (error) {
+    log.info(`ringkv health may need --port to find this node: ${(error as Error).message}`);
+  }
+}
+
+function optionsOf(values: SettingValues): LocalNode['options'] {
+  if (!hasTcpPort(values)) return { host: resolve(values.unixsocket) };
+  const pair = hasClientCertificate(values)
+    ? [values.tlsClientCertFile, values.tlsClientKeyFile]
+    : [values.tlsCertFile, values.tlsKeyFile];
+  const [cacert, cert, key] = [values.tlsCaCertFile, ...pair].map((path) =>
+    path ? resolve(path) : undefined,
+  );
+  return { host: hostOf(values), port: values.port, tls: values.tls === 'yes', cacert, cert, key };
+}
+
+function hostOf(values: SettingValues): string {
+  const hosts = listenAddresses(values.host)
+    .sort((a, b) => Number(a.mayMiss) - Number(b.mayMiss))
+    .map(({ host }) => LOOPBACK_OF[host] ?? host);
+  // On its own, `::` covers IPv4 too.
+  return values.host === '::' || hosts.includes('127.0.0.1') ? '127.0.0.1' : hosts[0];
+}
+
+function hasClientCertificate(values: SettingValues): boolean {
+  try {
+    return clientIdentityOf(values) !== undefined;
+  } catch {
+    return false;
+  }
+}
+
+function isRunning(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
+  } catch {
+    return false;
+  }
+}
