@@ -1,12 +1,56 @@
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFile, execFileSync, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { describe, expect, it } from 'vitest';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { promisify } from 'node:util';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { Settings } from '../server/settings/config/settings.js';
+import { temporaryFolder } from './harness/servers.js';
 
 const HELM = process.env['HELM'] ?? 'helm';
 const CHART = 'examples/deploy/chart';
 const helm = (args: string[], input = '') => execFileSync(HELM, args, { encoding: 'utf8', input });
 const lines = (text: string) => text.split('\n').filter(Boolean);
+const servicesIn = (text: string) => text.match(/(?<=kind: Service\nmetadata: \{ name: )\S+/g);
+const labelsIn = (text: string) => [...new Set(text.match(/(?<=\{ app: )\S+/g))];
+
+/** Renders a release against an API server that holds its StatefulSet, with the label of chart 1.0.0. */
+async function upgraded(release: string, ...flags: string[]): Promise<string> {
+  const answers: Record<string, object> = {
+    '/version': { major: '1', minor: '33', gitVersion: 'v1.33.0' },
+    '/api': { versions: ['v1'] },
+    '/apis': {
+      groups: ['apps', 'policy'].map((name) => ({
+        name,
+        versions: [{ groupVersion: `${name}/v1`, version: 'v1' }],
+      })),
+    },
+    [`/apis/apps/v1/namespaces/shop/statefulsets/${release}`]: {
+      ...{ apiVersion: 'apps/v1', kind: 'StatefulSet', metadata: { name: release } },
+      spec: { selector: { matchLabels: { app: 'ringkv' } } },
+    },
+  };
+  for (const [path, kind] of [
+    ['/api/v1', 'Service'],
+    ['/apis/apps/v1', 'StatefulSet'],
+    ['/apis/policy/v1', 'PodDisruptionBudget'],
+  ])
+    answers[path] = { resources: [{ name: `${kind.toLowerCase()}s`, kind, namespaced: true }] };
+  const server = createServer(({ url }, response) => {
+    const answer = answers[url!.split('?')[0]];
+    response
+      .writeHead(answer ? 200 : 404, { 'content-type': 'application/json' })
+      .end(JSON.stringify(answer));
+  }).listen(0, '127.0.0.1');
+  const home = temporaryFolder();
+  onTestFinished(() => void server.close(home.remove));
+  await once(server, 'listening');
+  const api = `--kube-apiserver http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const args = `template ${release} ${CHART} -n shop --is-upgrade --dry-run=server --disable-openapi-validation ${api}`;
+  const env = { PATH: process.env['PATH'], HOME: home.path };
+  return (await promisify(execFile)(HELM, [...args.split(' '), ...flags], { env })).stdout;
+}
 
 describe.skipIf(spawnSync(HELM, ['version']).status !== 0)('the Helm chart', () => {
   it('renders kubernetes.yaml', () => {
@@ -14,6 +58,32 @@ describe.skipIf(spawnSync(HELM, ['version']).status !== 0)('the Helm chart', () 
     expect(lines(readFileSync('examples/deploy/kubernetes.yaml', 'utf8'))).toEqual(
       lines(helm(['template', 'rk', CHART])),
     );
+  });
+
+  it('gives each release its own Services and label', () => {
+    const texts = ['ringkv', 'jobs', 'cache'].map((release) => helm(['template', release, CHART]));
+    expect(new Set(texts.flatMap(servicesIn)).size).toBe(6);
+    expect(texts.flatMap(labelsIn)).toEqual(['ringkv-client', 'jobs-client', 'cache-client']);
+  });
+
+  it('keeps the selector and the Services of an installed release', async () => {
+    for (const [text, services] of [
+      [await upgraded('jobs'), ['ringkv', 'jobs']],
+      [helm(['template', 'jobs', CHART, '--set', 'service=ringkv']), ['ringkv', 'jobs']],
+      [await upgraded('jobs', '--set', 'service=queue'), ['queue', 'jobs']],
+      [await upgraded('ringkv'), ['ringkv-client', 'ringkv']],
+    ] as const)
+      expect([labelsIn(text), servicesIn(text)]).toEqual([['ringkv'], services]);
+  });
+
+  it.each([
+    ['http-tls: yes', 'port: 8080, scheme: HTTPS'],
+    ['http-tls: "yes", http-port: 8443', 'port: 8443, scheme: HTTPS'],
+    ['http-tls: "no"', 'port: 8080'],
+  ])('probes a node with %s', (settings, probe) => {
+    const text = helm(['template', 'rk', CHART, '--values', '-'], `settings: { ${settings} }`);
+    for (const path of ['/ready', '/health']) expect(text).toContain(`{ path: ${path}, ${probe} }`);
+    expect(text.match(/RINGKV_HTTP_PORT/g)).toHaveLength(1);
   });
 
   it('gives nodes settings that they take', () => {

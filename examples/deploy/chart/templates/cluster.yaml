@@ -1,15 +1,29 @@
 {{- $name := .Release.Name }}
-{{- $app := .Values.service }}
+{{- $own := printf "%s-client" $name }}
+{{- /* A selector cannot be changed, so an installed release keeps its label, and the Service named after it. */}}
+{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "selector" "matchLabels" "app" "" }}
+{{- $app := coalesce $installed .Values.service (ternary "ringkv" $own (eq $name "rk")) }}
+{{- $service := .Values.service | default $app }}
+{{- if eq $service $name }}{{ $service = $own }}{{ end }}
+{{- $settings := dict }}
+{{- range $setting, $value := .Values.settings }}
+{{- /* YAML reads yes as a boolean, and Helm would print a large number with an exponent. */}}
+{{- if kindIs "bool" $value }}{{ $value = ternary "yes" "no" $value }}{{ end }}
+{{- if not (kindIs "string" $value) }}{{ $value = toJson $value }}{{ end }}
+{{- $_ := set $settings ($setting | upper | replace "-" "_") $value }}
+{{- end }}
+{{- $httpPort := get $settings "HTTP_PORT" | default "8080" }}
+{{- $probe := printf "port: %s%s" $httpPort (ternary ", scheme: HTTPS" "" (get $settings "HTTP_TLS" | lower | eq "yes")) }}
 {{- $domain := ternary (printf "%s.%s.svc" $name .Release.Namespace) $name .Values.qualifiedNames }}
 {{- $seeds := list }}
 {{- range until (int (min 3 .Values.nodes)) }}
 {{- $seeds = append $seeds (printf "%s-%d.%s:16379" $name . $domain) }}
 {{- end }}
 {{- $sentinel := ternary ", { name: sentinel, port: 26379 }" "" .Values.sentinel.enabled }}
-# The address for apps, redis://:password@{{ $app }}:6379. It leads to the nodes that are ready.
+# The address for apps, redis://:password@{{ $service }}:6379. It leads to the nodes that are ready.
 apiVersion: v1
 kind: Service
-metadata: { name: {{ $app }} }
+metadata: { name: {{ $service }} }
 spec:
   selector: { app: {{ $app }} }
   ports: [{ name: redis, port: 6379 }{{ $sentinel }}]
@@ -63,9 +77,9 @@ spec:
             - { name: RINGKV_ANNOUNCE_HOST, value: $(POD).{{ $domain }} }
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
             # Where apps reconnect before a pod stops. Remove it if some apps run outside the Kubernetes cluster.
-            - { name: RINGKV_MOVING_ENDPOINT, value: {{ $app }}.$(NAMESPACE):6379 }
+            - { name: RINGKV_MOVING_ENDPOINT, value: {{ $service }}.$(NAMESPACE):6379 }
             # For the probes, and for Prometheus.
-            - { name: RINGKV_HTTP_PORT, value: '8080' }
+            - { name: RINGKV_HTTP_PORT, value: '{{ $httpPort }}' }
             - { name: RINGKV_HTTP_HOST, value: 0.0.0.0 }
             # Each seed names one node exactly as it is announced. Behind the Service's name, a node could find itself.
             - { name: RINGKV_SEEDS, value: '{{ join "," $seeds }}' }
@@ -81,16 +95,13 @@ spec:
             - { name: RINGKV_TLS_KEY_FILE, value: /tls/tls.key }
             - { name: RINGKV_TLS_CA_CERT_FILE, value: /tls/ca.crt }
             {{- end }}
-            {{- range $setting, $value := .Values.settings }}
-            {{- /* YAML reads yes as a boolean, and Helm would print a large number with an exponent. */}}
-            {{- if kindIs "bool" $value }}{{ $value = ternary "yes" "no" $value }}{{ end }}
-            {{- if not (kindIs "string" $value) }}{{ $value = toJson $value }}{{ end }}
-            - { name: RINGKV_{{ $setting | upper | replace "-" "_" }}, value: {{ quote $value }} }
+            {{- range $setting, $value := omit $settings "HTTP_PORT" }}
+            - { name: RINGKV_{{ $setting }}, value: {{ quote $value }} }
             {{- end }}
           envFrom: [{ secretRef: { name: {{ .Values.secret }} } }]
-          ports: [{ containerPort: 6379 }, { containerPort: 16379 }, { containerPort: 8080 }]
-          readinessProbe: { httpGet: { path: /ready, port: 8080 }, timeoutSeconds: 5 }
-          livenessProbe: { httpGet: { path: /health, port: 8080 }, timeoutSeconds: 5, failureThreshold: 6 }
+          ports: [{ containerPort: 6379 }, { containerPort: 16379 }, { containerPort: {{ $httpPort }} }]
+          readinessProbe: { httpGet: { path: /ready, {{ $probe }} }, timeoutSeconds: 5 }
+          livenessProbe: { httpGet: { path: /health, {{ $probe }} }, timeoutSeconds: 5, failureThreshold: 6 }
           # Keep serving until the Service has stopped sending new connections to this pod.
           lifecycle: { preStop: { exec: { command: [sleep, '5'] } } }
           volumeMounts:
