@@ -1,6 +1,6 @@
 import { type NodeContext, type NodePart, TICK_MS } from '../node-part.js';
 import type { Topology } from '../ring/index.js';
-import type { Calls, FrameReader, PeerId } from '../rpc/index.js';
+import { type Calls, type FrameReader, type PeerId, STARTING_MS } from '../rpc/index.js';
 import type { ClockGuard } from './clock-guard.js';
 import { Gossip } from './gossip.js';
 import { GOSSIP_MESSAGES, type Names, readGossip, writeGossip } from './gossip-codec.js';
@@ -51,6 +51,8 @@ export class GossipPart implements NodePart, Names {
    * process's state from that of earlier ones.
    */
   private readonly bornAt: number;
+  /** The members that have been up since this process started. */
+  private readonly met = new Set<PeerId>();
 
   constructor(private readonly options: GossipPartOptions) {
     this.bornAt = options.clock.now();
@@ -141,11 +143,7 @@ export class GossipPart implements NodePart, Names {
           node.setUsable(peer, is);
         },
         sign: (peer, number) => this.options.sign(peer, number),
-        heldDown: (peer) =>
-          this.options.log.warn(
-            this.told(peer),
-            'member is down: neither this node nor the members that it asked can reach it; check its process and its network',
-          ),
+        heldDown: (peer) => this.tellDown(peer),
         clock: (peer, theirs, askedAt) => this.checkClock(peer, theirs, askedAt),
       },
     );
@@ -205,11 +203,23 @@ export class GossipPart implements NodePart, Names {
 
   private tell(peer: PeerId, usable: boolean): void {
     const { log, transport } = this.options;
+    if (usable) this.met.add(peer);
     if (usable) log.info(this.told(peer), 'member is up');
     else if (transport.isUp(peer))
       log.warn(
         this.told(peer),
         'member is suspect: it is connected, but sends nothing or does not receive from this node; if this lasts, check its load and the network',
+      );
+  }
+
+  private tellDown(peer: PeerId): void {
+    const { log, clock } = this.options;
+    if (!this.met.has(peer) && clock.now() - this.bornAt < STARTING_MS)
+      log.info(this.told(peer), 'member is not up yet');
+    else
+      log.warn(
+        this.told(peer),
+        'member is down: neither this node nor the members that it asked can reach it; check its process and its network',
       );
   }
 

@@ -6,6 +6,7 @@ import {
   type FrameReader,
   type HelloVerdict,
   Message,
+  NOT_YET,
   type PeerId,
   SELF,
   type TransportHandlers,
@@ -60,11 +61,6 @@ const OF_CLIENTS: ReadonlySet<number> = new Set([Message.Forward, Message.Query,
  */
 const OF_MEMBERS: ReadonlySet<number> = new Set([Message.Hint, Message.HintOffer, Message.Repair]);
 
-/**
- * The reason for refusing a node while either side does not know its own address. This passes quickly, so it
- * is not logged.
- */
-const NOT_YET = 'it is still finding out which of the seeds it is';
 /**
  * How long a node that has loaded its ring, or received its first, waits before it serves without the members
  * that neither answer nor refuse the connection, in ms.
@@ -150,8 +146,8 @@ export class Members implements RingHost {
    * reached yet. This node's own address is left out, as far as it is known.
    */
   get missing(): readonly string[] {
-    const { busAddress } = this.membership.greeting();
-    return this.membership.missing.filter((address) => address !== busAddress);
+    const { missing, ownName } = this.membership;
+    return missing.filter((address) => address !== ownName);
   }
 
   // --- the ring (`RingHost`) ---

@@ -32,9 +32,11 @@ export {
 export {
   type DialOutcome,
   type HelloVerdict,
+  NOT_YET,
   type NodeIdHex,
   type PeerId,
   SELF,
+  STARTING_MS,
   type Transport,
   type TransportHandlers,
 } from './transport.js';

@@ -137,3 +137,12 @@ export interface Transport {
 
 /** The peer id of this node itself. Other nodes are numbered in the order in which this node meets them. */
 export const SELF: PeerId = 0;
+
+/**
+ * Nodes that start together do not listen at the same moment. For this many ms after its start, a node does
+ * not warn of peers that may still be starting. After that, each failed attempt to reach them is a warning.
+ */
+export const STARTING_MS = 15_000;
+
+/** The reason for refusing a node while either side does not know its own address. This passes quickly. */
+export const NOT_YET = 'it is still finding out which of the seeds it is';

@@ -1,13 +1,15 @@
 import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { Clock, Log, Random } from '../environment.js';
-import type {
-  DialOutcome,
-  FrameWriter,
-  NodeIdHex,
-  PeerId,
-  Transport,
-  TransportHandlers,
+import {
+  type DialOutcome,
+  type FrameWriter,
+  NOT_YET,
+  type NodeIdHex,
+  type PeerId,
+  STARTING_MS,
+  type Transport,
+  type TransportHandlers,
 } from '../rpc/index.js';
 import type { Address } from './address.js';
 import { type Counters, newCounters } from './counters.js';
@@ -27,6 +29,8 @@ const MAX_REASON = 1024;
 /** The reason for closing a redundant second connection to a node. This is normal, so it is not logged. */
 const DUPLICATE = 'there is another connection';
 const REPLACED = 'replaced by a new connection';
+/** Matches the errors of a call to a node that does not listen yet, or whose container has no name yet. */
+const NOT_THERE = /ECONNREFUSED|ECONNRESET|EPIPE|ENOTFOUND/;
 
 export interface TcpTransportOptions {
   readonly nodeId: NodeIdHex;
@@ -60,6 +64,7 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
   private readonly dialler: Dialler;
   private handlers!: TransportHandlers;
   private attached = false;
+  private attachedAt = 0;
   private readonly socketListener: SocketListener;
   private readonly tls: ListenerTls | undefined;
   private closed = false;
@@ -115,6 +120,7 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
   attach(handlers: TransportHandlers): void {
     this.handlers = handlers;
     this.attached = true;
+    this.attachedAt = this.clock.elapsed();
     this.armTick();
   }
 
@@ -243,7 +249,7 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
         { address, node: this.nodeId },
         'the node at this address has the same id as this node, so one of the two has a copied data folder or the same node-id setting: stop that one, and start it with an empty folder and another node-id',
       );
-    } else if (outcome.kind !== 'up' && outcome.kind !== 'self' && outcome.reason !== DUPLICATE) {
+    } else if (outcome.kind !== 'up' && outcome.kind !== 'self' && !this.isNormal(outcome.reason)) {
       this.limitedLog.warn(
         'dial',
         { address, reason: outcome.reason },
@@ -407,7 +413,14 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
   private noteRefusal(link: Link, kind: 'refused' | 'unwanted', reason: string, text: string): void {
     this.counters.refused++;
     this.outcomes.set(link, { kind, nodeId: link.nodeId, reason });
+    if (this.isNormal(reason)) return;
     this.limitedLog.warn('refusal', { node: link.nodeId, address: link.remote, reason }, text);
+  }
+
+  /** Whether connections fail for this reason in a healthy cluster, so that it deserves no warning. */
+  private isNormal(reason: string): boolean {
+    const isStarting = this.clock.elapsed() - this.attachedAt < STARTING_MS;
+    return reason === DUPLICATE || (isStarting && (reason === NOT_YET || NOT_THERE.test(reason)));
   }
 
   private duplicate(link: Link): void {

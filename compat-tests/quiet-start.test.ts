@@ -1,0 +1,35 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { STARTING_MS } from '../cluster/rpc/transport.js';
+import { idOf, realClock, TestNode } from '../cluster/transport/nodes.test-support.js';
+import { freeClusterPorts } from './harness/ports.js';
+import { TestProcess } from './harness/process.js';
+import { MAIN, temporaryFolder } from './harness/servers.js';
+
+it('a healthy ringkv cluster starts without warnings, and no node waits for itself', async () => {
+  const [port, { path, remove }] = [await freeClusterPorts(3), temporaryFolder()];
+  onTestFinished(remove);
+  for (const start of ['first start', 'restart']) {
+    const cluster = new TestProcess(process.execPath, [MAIN, 'cluster', '--port', `${port}`, '--dir', path]);
+    onTestFinished(async () => void (await cluster.stop()));
+    await cluster.says(/(member is up.*){6}/s);
+    // A starved machine gives its own warnings, of pauses and suspects.
+    expect(cluster.output, start).not.toMatch(/"level":40.*(no connection|refused the|member is down)/);
+    for (const i of [0, 1, 2])
+      expect(cluster.output).not.toMatch(
+        new RegExp(`node ${i + 1}: .*not reached yet.*:${port + i + 10_000}`),
+      );
+    await cluster.stop();
+  }
+});
+
+it('a node warns at once of a wrong secret, and of an absent peer only when the start is over', () => {
+  const elapsed = vi.spyOn(realClock, 'elapsed').mockReturnValue(0);
+  const { transport, logged } = new TestNode(idOf('a'));
+  onTestFinished(() => transport.close().then(() => elapsed.mockRestore()));
+  const fail = (reason: string): void => transport.report('peer:1', { kind: 'failed', reason });
+  fail('connect ECONNREFUSED');
+  fail('a wrong secret');
+  elapsed.mockReturnValue(STARTING_MS);
+  fail('connect ECONNREFUSED');
+  expect(logged).toEqual(['secret', 'ECONNREFUSED'].map((word) => expect.stringContaining(word)));
+});
