@@ -22,6 +22,7 @@ x-settings: &settings
   # For apps in this network: the Sentinels are node1:26379 to node3:26379.
   RINGKV_SENTINEL_PORT: 26379
   RINGKV_SENTINEL_NAME: mymaster
+  RINGKV_SINGLE_MASTER: "yes"
   RINGKV_HTTP_PORT: 8080
   RINGKV_HTTP_HOST: 0.0.0.0
   RINGKV_REQUIREPASS: ${RINGKV_REQUIREPASS:?put the password for clients into .env, as the top of compose.yaml shows}

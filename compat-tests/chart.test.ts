@@ -97,6 +97,7 @@ describe.skipIf(spawnSync(HELM, ['version']).status !== 0)('the Helm chart', () 
     expect(Settings.load({ flags: {}, env }).values).toMatchObject({
       ...{ sloppy: false, maxclients: 1_000_000, cacheSize: 64 << 20, tls: 'yes', tlsAuthClients: false },
       ...{ sentinelPort: 26379, sentinelName: 'a, b', announceHost: '$(POD).kv.shop.svc' },
+      singleMaster: true,
       seeds: [0, 1, 2].map((pod) => `kv-${pod}.kv.shop.svc:16379`),
     });
     for (const part of ['replicas: 5', 'secretName: certs', 'storageClassName: fast'])

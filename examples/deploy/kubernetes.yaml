@@ -73,6 +73,7 @@ spec:
             - { name: RINGKV_SEEDS, value: 'rk-0.rk:16379,rk-1.rk:16379,rk-2.rk:16379' }
             - { name: RINGKV_SENTINEL_PORT, value: '26379' }
             - { name: RINGKV_SENTINEL_NAME, value: "mymaster" }
+            - { name: RINGKV_SINGLE_MASTER, value: "yes" }
           envFrom: [{ secretRef: { name: ringkv } }]
           ports: [{ containerPort: 6379 }, { containerPort: 16379 }, { containerPort: 8080 }]
           readinessProbe: { httpGet: { path: /ready, port: 8080 }, timeoutSeconds: 5 }

@@ -26,6 +26,8 @@ qualifiedNames: false
 sentinel:
   enabled: true
   name: mymaster
+  # Only one node reports itself as the master: see docs/failover.md. Images up to 0.19.0 need false.
+  singleMaster: true
 
 tls:
   # An existing Secret with tls.crt, tls.key and ca.crt, as cert-manager makes it. Empty: no TLS.

@@ -6,6 +6,7 @@
 {{- $service := .Values.service | default $app }}
 {{- if eq $service $name }}{{ $service = $own }}{{ end }}
 {{- $settings := dict }}
+{{- if and .Values.sentinel.enabled .Values.sentinel.singleMaster }}{{ $_ := set $settings "SINGLE_MASTER" "yes" }}{{ end }}
 {{- range $setting, $value := .Values.settings }}
 {{- /* YAML reads yes as a boolean, and Helm would print a large number with an exponent. */}}
 {{- if kindIs "bool" $value }}{{ $value = ternary "yes" "no" $value }}{{ end }}
