@@ -9,4 +9,4 @@ export { ALLOWED, type ScriptCalls } from './lua/redis-library.js';
 export { LOOKS_AT_ALL, type OwnWrite, withOwnWrites } from './own-writes.js';
 export { ScriptNeeds } from './script-needs.js';
 export { needsMemory } from './script-text.js';
-export { LIBRARIES, type Program, Scripts, YES } from './scripts.js';
+export { LIBRARIES, type Program, Scripts, SHA_LENGTH, YES } from './scripts.js';

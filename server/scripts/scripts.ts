@@ -20,6 +20,7 @@ const MAX_PASSING = 500;
  * collide as Map keys.
  */
 const MOST_NAMED_CHARS = 16_000;
+export const SHA_LENGTH = 40;
 
 /** Lets the script cache send requests to the other reachable members of the cluster. */
 export interface ScriptPeers {
@@ -32,8 +33,8 @@ export interface ScriptPeers {
 }
 
 /**
- * The most attempts to fetch a script while no peer answers. A node that has just started briefly reaches no
- * peer.
+ * The most attempts to fetch a script while no peer answers, or not the one that has forwarded the request.
+ * A node that has just started briefly reaches no peer.
  */
 const MOST_TRIES = 20;
 
@@ -63,6 +64,9 @@ export const YES = '1';
 /**
  * A node's script cache (https://redis.io/docs/latest/develop/programmability/eval-intro/#script-cache).
  * SCRIPT LOAD sends the script to all reachable nodes. An unknown SHA-1 is looked up on the other nodes.
+ *
+ * A node also keeps the scripts that it forwards. Its clients' connections outlive a leader, and libraries
+ * send a script's body only once on each connection. They cannot recover from NOSCRIPT inside a transaction.
  */
 export class Scripts {
   private readonly loaded = new Map<string, Script>();
@@ -71,6 +75,9 @@ export class Scripts {
   private lastUsed: Script | undefined;
   /** Caches the SHA-1 of EVAL bodies, because hashing takes as long as running a short script. */
   private readonly names = new Map<string, string>();
+  /** The SHA-1s of forwarded scripts that are being fetched. */
+  private readonly copying = new Set<string>();
+  private flushes = 0;
   private readonly engines: LuaEngines;
   readonly functions: FunctionLibraries;
   readonly long: LongScripts;
@@ -101,6 +108,15 @@ export class Scripts {
     const script = this.check(body, rights);
     if (typeof script !== 'string') this.keepPassing(script);
     return script;
+  }
+
+  /** Caches the script of an EVAL or EVALSHA that another node is to run. `first` is its first argument. */
+  keepForwarded(command: string, first: string, rights: Rights): void {
+    if (!command.startsWith('eval')) return;
+    if (!command.startsWith('evalsha')) return void this.take(first, rights);
+    if (first.length !== SHA_LENGTH || this.find(first) !== undefined || this.copying.has(first)) return;
+    this.copying.add(first);
+    this.fetch(first, () => this.copying.delete(first));
   }
 
   get cached(): readonly Script[] {
@@ -165,15 +181,21 @@ export class Scripts {
     });
   }
 
-  /** Asks the other nodes for the script with this SHA-1, and caches it if one of them has it. */
-  fetch(name: string, done: () => void, tries = 1): void {
+  /**
+   * Asks the other nodes for the script with this SHA-1, and caches it if one of them has it. `sender` is the
+   * node that has forwarded the request.
+   */
+  fetch(name: string, done: () => void, sender?: number, tries = 1): void {
+    const { flushes } = this;
+    const senderAt = this.others.peers().indexOf(sender ?? -1);
     this.askAll(GET + name.toLowerCase(), (answers) => {
-      const found = answers.find((answer) => answer?.startsWith(YES));
+      const found = flushes === this.flushes ? answers.find((answer) => answer?.startsWith(YES)) : undefined;
       const script = found === undefined ? '' : readScript(found!.slice(1));
       if (typeof script !== 'string' && this.find(script.sha) === undefined) this.keepPassing(script);
-      const nobodyAnswered = answers.every((answer) => answer === null);
-      if (nobodyAnswered && this.others.members() > 0 && tries < MOST_TRIES)
-        this.others.later(() => this.fetch(name, done, tries + 1));
+      const isUnheard =
+        sender === undefined ? answers.every((one) => one === null) : answers[senderAt] == null;
+      if (found === undefined && isUnheard && this.others.members() > 0 && tries < MOST_TRIES)
+        this.others.later(() => this.fetch(name, done, sender, tries + 1));
       else done();
     });
   }
@@ -257,19 +279,22 @@ export class Scripts {
   }
 
   private forget(): void {
+    this.flushes++;
     this.loaded.clear();
     this.passing.clear();
     for (const engine of this.engines.all) engine.flush();
   }
 
+  /** `done` gets the answers in the order of `peers`. */
   private askAll(question: string, done: (answers: readonly (string | null)[]) => void): void {
     const peers = this.others.peers();
     const answers: (string | null)[] = [];
     if (peers.length === 0) return done(answers);
-    for (const peer of peers)
+    let left = peers.length;
+    for (const [i, peer] of peers.entries())
       this.others.ask(peer, question, (answer) => {
-        answers.push(answer);
-        if (answers.length === peers.length) done(answers);
+        answers[i] = answer;
+        if (--left === 0) done(answers);
       });
   }
 }

@@ -11,6 +11,7 @@ import {
   type PausedScript,
   type Program,
   type ScriptCalls,
+  SHA_LENGTH,
   withOwnWrites,
 } from '../../../scripts/index.js';
 import { type Denial, denialLine } from '../../../settings/acl/index.js';
@@ -38,7 +39,6 @@ const CATCHABLE = new RegExp(
  * the reply is too long.
  */
 const KEYSPACE_REFUSED = /^-(?!ERR )|^-ERR so many keys/;
-const SHA_LENGTH = 40;
 /** A reply of this length fits into a script under every `memory-limit`. */
 const SHORT_REPLY_BYTES = 1 << 20;
 /**
@@ -113,7 +113,10 @@ export function endOfScript(thrown: unknown): string {
   return `ERR the script was aborted (${(thrown as Error).message}); ${ENDED}`;
 }
 
-function programOf({ needs, rights }: AtomicRun, { argv, row, server }: CommandFrame): Program | string {
+function programOf(
+  { needs, rights, incoming }: AtomicRun,
+  { argv, row, server }: CommandFrame,
+): Program | string {
   const { scripts } = server;
   if (!row.spec.name.startsWith('evalsha')) {
     const script = scripts.take(argv[1], rights);
@@ -126,12 +129,16 @@ function programOf({ needs, rights }: AtomicRun, { argv, row, server }: CommandF
   const question = `script ${name}`;
   if (needs.answers.has(question) || !hasPeers(server)) return NO_SCRIPT;
   throw new NotAtHand((done) =>
-    scripts.fetch(name, () => {
-      // Mark the script as asked for only after the fetch: the register may rerun the request without having
-      // fetched anything.
-      needs.answers.set(question, '');
-      done();
-    }),
+    scripts.fetch(
+      name,
+      () => {
+        // Mark the script as asked for only after the fetch: the register may rerun the request without having
+        // fetched anything.
+        needs.answers.set(question, '');
+        done();
+      },
+      incoming?.from,
+    ),
   );
 }
 

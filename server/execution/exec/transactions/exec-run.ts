@@ -107,6 +107,8 @@ export class ExecRun extends AtomicRun implements Routable, PacedRun {
   /** Encodes only the commands with keys for forwarding. Those without keys run on the client's node. */
   encode(): string | undefined {
     const { settings, watches } = this.input;
+    for (const { row, argv } of this.withKeys)
+      if (row.isScript) this.executor.server.scripts.keepForwarded(row.spec.name, argv[1], this.rights);
     const caller = callerToForward(this.input);
     const sent = this.isJoint ? { ...settings, stage: 'joint' as const } : settings;
     return encodeExec(sent, watches, this.withKeys, caller);
