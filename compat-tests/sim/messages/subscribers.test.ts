@@ -245,7 +245,8 @@ it.each([1, 2, 3, 4, 5, 6, 7, 8])(
       else if (action === 5) network.healAll();
       else if (action === 6) network.roughness = { lose: 0.1, twice: 0.1, late: 0.1 };
       else if (action < 10) all.push(join(node, channel));
-      else if (action === 10) scene.world.runFor(random.below(seed > 4 ? 2 * BACKLOG_MS : 1000));
+      else if (action === 10)
+        scene.world.runFor(random.below(seed > 4 && step < 300 ? 2 * BACKLOG_MS : 1000));
       else {
         const text = `${node.address}/${step}`;
         published.push({ channel, text });
