@@ -1,4 +1,7 @@
 import type { State } from '../../../cluster/membership/index.js';
+import { Errors } from '../../connections/resp/index.js';
+import type { ServerCall } from '../../execution/call/index.js';
+import { serverMode } from '../../settings/config/index.js';
 import { type Cluster, nodeRow, topologyRow } from './cluster-row.js';
 import { slotMapOf } from './slot-map.js';
 
@@ -20,6 +23,17 @@ function nodeLines({ topology, members, views, nodes }: Cluster): string {
   return lines.join('');
 }
 
+/**
+ * StackExchange.Redis sends CLUSTER NODES on each connection. If it gets a list and may not run CONFIG, it
+ * turns to cluster mode, and refuses databases and commands that span slots. So it gets the list only where
+ * cluster mode is of use. Versions that send no library name put it into their default client name.
+ */
+function wouldBeMisled({ client, server: { settings } }: ServerCall, { topology }: Cluster): boolean {
+  if (!client.libName.startsWith('SE.Redis') && !client.name.includes('(SE.Redis-')) return false;
+  if (serverMode(settings) === 'cluster') return false;
+  return topology.alone || topology.unsharded || settings.values.singleMaster;
+}
+
 /** CLUSTER NODES. Every member is shown as a master, of the slots whose writes it coordinates. */
 export const clusterNodes = topologyRow(
   {
@@ -28,7 +42,10 @@ export const clusterNodes = topologyRow(
     summary: 'Lists the nodes with their addresses and slots, as text',
     complexity: 'O(N) for N nodes',
   },
-  ({ reply }, cluster) => reply.verbatim('txt', nodeLines(cluster)),
+  (call, cluster) => {
+    if (wouldBeMisled(call, cluster)) call.reply.error(Errors.notCluster);
+    else call.reply.verbatim('txt', nodeLines(cluster));
+  },
 );
 
 export const clusterMyId = topologyRow(
