@@ -22,34 +22,22 @@ const NOT_IN_INFO: LeftOut = [
     'its allocator',
     '*allocator* rss_overhead_* *active_defrag* mem_overhead_db_hashtable_rehashing mem_clients_normal_*',
   ],
-  [
-    'data is on disk, and no share of the memory',
-    'used_memory_overhead used_memory_dataset_perc mem_not_counted_for_evict',
-  ],
-  [
-    'Lua instances come and go, in several threads',
-    'used_memory_lua* used_memory_vm_* used_memory_functions used_memory_scripts used_memory_scripts_human',
-  ],
-  [
-    'there are no forks',
-    'current_cow_* current_save_keys_total module_fork_* latest_fork_usec total_forks used_cpu_*_children',
-  ],
+  ['data is on disk, and no share of the memory', 'used_memory_dataset_perc mem_not_counted_for_evict'],
+  ['scripts and functions share their Lua instances', 'used_memory_vm_eval used_memory_vm_functions'],
+  ['there are no forks', 'current_cow_* current_save_keys_total'],
   ['the log is not a file of Redis', 'aof_base_size aof_pending_bio_fsync aof_delayed_fsync'],
   [
     'there is no stream from a primary, nor a migration of Redis Cluster',
     `mem_repl* mem_total_replication_buffers mem_clients_slaves mem_cluster_slot_migration_* instantaneous_*_repl_kbps
-     sync_* slave_expires_tracked_keys unexpected_error_replies master_replid2 second_repl_offset repl_backlog_*`,
+     unexpected_error_replies`,
   ],
   [
     'keys expire by an index, and fields without a sweep',
     'expired_subkeys* expired_keys_active expired_stale_perc expired_time_cap_reached_count expire_cycle_cpu_milliseconds',
   ],
   ['waiting clients stand at the coordinators of their keys', 'total_blocking_keys*'],
-  [
-    'clients are not evicted, and the time above maxmemory is not measured',
-    'evicted_clients *_eviction_exceeded_time',
-  ],
-  ['not counted', 'migrate_cached_sockets dump_payload_sanitizations'],
+  ['the time above maxmemory is not measured', '*_eviction_exceeded_time'],
+  ['not counted', 'dump_payload_sanitizations'],
   ['a certificate names no user', 'acl_access_denied_tls_cert'],
   ['there are no modules', 'module'],
   ['sizes of keys are not counted', 'db0_distrib_*'],

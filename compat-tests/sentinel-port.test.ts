@@ -86,6 +86,10 @@ UNSUBSCRIBE;SUBSCRIBE a;PSUBSCRIBE b*;PING;ROLE;UNSUBSCRIBE;PUNSUBSCRIBE b*;PING
     expect(await ask('RESET *')).toMatch(/^-ERR.*ringkv remove/);
   });
 
+  it('advises single-master', async () => {
+    await ring.nodes[0].process.says(/Set single-master yes/);
+  });
+
   it('a client that insists on a replica gets one, and other clients still see primaries', async () => {
     const redis = client({
       sentinels: [{ host, port: await sentinelPortOf(ring.nodes[0]) }],
@@ -139,9 +143,10 @@ describe.each(['auto', 'yes'])('with sharding %s', (sharding) => {
       expect(await other.command('KV.WHERE', 'a')).toMatch(new RegExp(`^[^.]*${host}:${after.port}`));
   });
 
-  it('a node that is cut off names nobody, sends its clients away, fails probes, and serves level ONE', async () => {
+  it('a node that is cut off closes its Sentinel port, sends its clients away, fails probes, and serves level ONE', async () => {
     const cut = await agreedPrimary(ring.nodes);
     const [writer, subscriber, worker, weak] = await Promise.all([1, 2, 3, 4].map(() => cut.connect()));
+    const asker = await RespConnection.open(await sentinelPortOf(cut));
     await subscriber.command('SUBSCRIBE', 'news');
     expect(await weak.command('KV.CONSISTENCY', 'READ', 'ONE', 'WRITE', 'ONE')).toBe('+OK\r\n');
     worker.send('BLPOP jobs 0\r\n');
@@ -154,7 +159,8 @@ describe.each(['auto', 'yes'])('with sharding %s', (sharding) => {
     );
     await expect.poll(() => writer.command('SET', 'a', '1').catch(String)).toContain('closed');
     await until(() => subscriber.closed && worker.closed);
-    expect(await askSentinel(cut, 'SENTINEL GET-MASTER-ADDR-BY-NAME jobs')).toBeNull();
+    await until(() => asker.closed);
+    await expect(askSentinel(cut, 'PING')).rejects.toThrow('ECONNREFUSED');
     const next = await agreedPrimary(ring.nodes.filter((one) => one !== cut));
     await becomes(cut, ['INFO', 'replication'], /role:slave/);
     const status = async (path: string) => (await fetch((await cut.httpUrl()) + path)).status;
@@ -174,6 +180,50 @@ describe.each(['auto', 'yes'])('with sharding %s', (sharding) => {
     primary.process.signal('SIGTERM');
     await until(() => connection.closed);
     expect(events.join()).toContain(`+switch-master jobs ${host} ${primary.port}`);
+  });
+});
+
+describe('+switch-master', () => {
+  let ring: RingCluster;
+  beforeAll(async () => {
+    ring = await RingCluster.start(3, { 'sentinel-port': '0' });
+  });
+  afterAll(() => ring.stop());
+
+  /** Subscribes as ioredis and as Jedis, ends the primary's service, and resolves once Jedis has the event. */
+  async function switchBy(signal: NodeJS.Signals) {
+    const primary = await agreedPrimary(ring.nodes);
+    const port = await sentinelPortOf(ring.nodes.find((one) => one !== primary)!);
+    const told = new Set<string>();
+    const [ioredis, jedis] = ['ioredis', 'jedis'].map((name) =>
+      client({ port }).on('message', () => told.add(name)),
+    );
+    await jedis.ping();
+    await jedis.call('CLIENT', 'SETINFO', 'LIB-NAME', 'jedis');
+    for (const one of [ioredis, jedis]) await one.subscribe('+switch-master');
+    primary.process.signal(signal);
+    await until(() => told.has('jedis'));
+    await ioredis.ping();
+    return { primary, told };
+  }
+
+  it('reaches ioredis if the primary is frozen', async () => {
+    const { primary, told } = await switchBy('SIGSTOP');
+    await until(() => told.has('ioredis')).finally(() => primary.process.signal('SIGCONT'));
+  });
+
+  it('reaches ioredis at once if the primary is stopped', async () => {
+    const open = await (await agreedPrimary(ring.nodes)).connect();
+    await open.command('MULTI');
+    const { primary, told } = await switchBy('SIGTERM');
+    expect(told).toContain('ioredis');
+    open.close();
+    await primary.process.stop();
+    await primary.start();
+  });
+
+  it('is held back from ioredis, which is reconnecting anyway, if the primary is killed', async () => {
+    expect((await switchBy('SIGKILL')).told).not.toContain('ioredis');
   });
 });
 

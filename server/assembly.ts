@@ -10,7 +10,7 @@ import { writesStamps } from '../cluster/ring/index.js';
 import { RateLimitedLog, type SocketListenerOptions } from '../cluster/transport/index.js';
 import { Turn } from '../cluster/turn.js';
 import { BackPressure, ClientPorts, firstClientId, otherNode } from './connections/net/index.js';
-import { SentinelPort } from './connections/sentinel/index.js';
+import { Monitor, SentinelPort, SingleMaster } from './connections/sentinel/index.js';
 import { LOOK_EVERY_MS, type openCertificates } from './connections/tls/index.js';
 import { answered, Question, type SavedRows } from './execution/node/index.js';
 import type { ConflictPolicies, PolicyWatch } from './execution/policies/index.js';
@@ -67,6 +67,7 @@ export class ServerAssembly {
   private readonly frontend: Frontend;
   private readonly timers: NodeJS.Timeout[] = [];
   private readonly ports: ClientPorts;
+  private readonly monitor: Monitor | undefined;
   private readonly sentinel: SentinelPort | undefined;
   private clientPort: number;
   private http: HttpPort | undefined;
@@ -88,8 +89,16 @@ export class ServerAssembly {
       { ...options, allowHalfOpen: true },
       (socket, path) => listener.accept(socket, path),
     );
-    if (settings.values.sentinelPort >= 0)
-      this.sentinel = new SentinelPort(server, this.cluster, log, { ...options, tls: opened.tls?.sentinel });
+    const { sentinelPort, singleMaster } = settings.values;
+    if (sentinelPort >= 0 || singleMaster) {
+      const monitor = new Monitor(server, this.cluster);
+      const tls = opened.tls?.sentinel;
+      if (sentinelPort >= 0)
+        this.sentinel = new SentinelPort(server, monitor, this.cluster, log, { ...options, tls });
+      if (singleMaster)
+        server.roles.singleMaster = new SingleMaster(monitor, this.cluster, listener, server.nowMs);
+      this.monitor = monitor;
+    }
     const { folder } = opened.database;
     this.frontend.server.origin.isUndecided = folder.load !== undefined;
     this.frontend.backups.onSaved = async () => folder.markDump(dumpStamp(settings.values));
@@ -169,7 +178,7 @@ export class ServerAssembly {
     this.frontend.listener.wakeAll();
     const retired = new Promise<void>((resolve) => cluster.retire(resolve));
     // Announce the next master to Sentinel clients before this node closes their connections.
-    this.sentinel?.monitor.retire();
+    this.monitor?.retire();
     const elsewhere = (): string | null =>
       node.ready ? otherNode(node.topology, systemRandom.next()) : null;
     const patienceMs = opened.settings.values.shutdownTimeout * 1000;

@@ -8,6 +8,7 @@ import type { RateLimitedLog } from '../cluster/transport/index.js';
 import type { Turn } from '../cluster/turn.js';
 import { jsonRow } from '../storage/records/index.js';
 import { commandTable, openTwins } from './commands/index.js';
+import { Census } from './connections/client/index.js';
 import { type BackPressure, Listener, type ListenerHost, logOut, Pause } from './connections/net/index.js';
 import {
   FollowedImport,
@@ -126,7 +127,7 @@ export class Frontend {
 
   /** Samples the statistics and updates the hot keys. Call it ten times a second. */
   sample(): void {
-    this.server.stats.sample(this.server.table);
+    this.server.stats.sample(this.server.table, this.server.memory.liveBytes);
     this.hotKeys.tick(this.host.clock.elapsed());
     this.hotReads.tick();
   }
@@ -288,6 +289,7 @@ export class Frontend {
       get blocking() {
         return blocking();
       },
+      census: new Census(clock.elapsed),
       stats: new Stats(settings.values, clock.elapsed, clock.now),
       keyspace,
       policies,

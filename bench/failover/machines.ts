@@ -71,7 +71,14 @@ export class Machines {
 
   private configsOf(machine: number): string[][] {
     if (this.system === 'RingKV')
-      return [[`seeds ${this.addresses(16379)}`, 'cluster-secret of-the-benchmark', 'sentinel-port 26379']];
+      return [
+        [
+          `seeds ${this.addresses(16379)}`,
+          'cluster-secret of-the-benchmark',
+          'sentinel-port 26379',
+          'single-master yes',
+        ],
+      ];
     const first = this.network.address(0);
     return [
       [

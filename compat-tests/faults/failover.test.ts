@@ -9,6 +9,8 @@ import { WiredCluster } from '../harness/wired-cluster.js';
 import { BEHIND_HAPROXY, haproxyConfig, WRITERS, Writer } from '../programs/failover/writers.js';
 import { installed } from '../programs/list.js';
 
+// The first run installs libraries and blocks this process, so it must come before the nodes' wires exist.
+const programs = installed(WRITERS);
 const folder = temporaryFolder();
 const at = (port: number) => `127.0.0.1:${port}`;
 let ring: WiredCluster;
@@ -27,13 +29,12 @@ beforeAll(async () => {
   const [balancer, ...ports] = await freePorts(4);
   ring = await WiredCluster.start(
     3,
-    {},
+    { 'single-master': 'yes' },
     ports.map((port) => ({ 'sentinel-port': String(port) })),
   );
   // The hardest order: all programs begin with the node that fails first.
   const first = ring.nodes.indexOf(await agreedPrimary(ring.nodes));
   const order = [0, 1, 2].map((i) => (first + i) % 3);
-  const programs = installed(WRITERS);
   const config = haproxyConfig(
     folder.path,
     at(balancer),

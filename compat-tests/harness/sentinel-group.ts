@@ -59,8 +59,9 @@ export async function agreedPrimary(nodes: readonly RingNode[], name = 'mymaster
     if (!String(quorum).startsWith(`OK ${nodes.length} `)) return -1;
     return nodes.findIndex(({ port }) => String(address) === `127.0.0.1,${port}`);
   };
+  // A port that can name nobody refuses the connection.
   const [named] = await settles(
-    () => Promise.all(nodes.map(namedBy)),
+    () => Promise.all(nodes.map((node) => namedBy(node).catch(() => -1))),
     (all) => all.every((one) => one >= 0 && one === all[0]),
   );
   return nodes[named];

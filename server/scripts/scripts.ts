@@ -119,6 +119,11 @@ export class Scripts {
     this.fetch(first, () => this.copying.delete(first));
   }
 
+  /** The memory of all loaded Lua instances. */
+  get luaBytes(): number {
+    return this.engines.all.reduce((sum, { bytes }) => sum + bytes, 0);
+  }
+
   get cached(): readonly Script[] {
     return [...this.loaded.values(), ...this.passing.values()];
   }

@@ -15,9 +15,6 @@ const ignore = () => {};
 
 function ioredis(options) {
   const redis = new Redis(options).on('error', ignore);
-  // ioredis gives up for good if `+switch-master` arrives while it asks a Sentinel for the primary. It does
-  // so with Redis too. docs/failover.md gives this remedy.
-  if (options.failoverDetector) redis.on('end', () => redis.connect().catch(ignore));
   return (number) => redis.sadd(library, number);
 }
 

@@ -34,6 +34,11 @@ export const WRITERS: readonly Program[] = [
     command: `${GO} run writer.go`,
     debian: { probe: `${GO} list gopkg.in/redis.v5`, packages: 'golang-go golang-gopkg-redis.v5-dev' },
   },
+  {
+    name: 'predis',
+    command: 'php writer.php',
+    debian: { probe: `php -r 'require "Predis/Autoloader.php";'`, packages: 'php-cli php-predis' },
+  },
   { name: BEHIND_HAPROXY, command: 'node writer.mjs', debian: { probe: 'haproxy -v', packages: 'haproxy' } },
 ];
 

@@ -86,7 +86,7 @@ const hello = handshakeRow({
 });
 
 function writeGreeting({ client, reply, server }: ServerCall): void {
-  const role = server.roles.linkFor(client) === undefined ? 'master' : 'replica';
+  const role = server.roles.tell(client).name === 'master' ? 'master' : 'replica';
   reply.map(7);
   for (const text of ['server', 'redis', 'version', REDIS_VERSION, 'proto']) reply.bulk(text);
   reply.integer(client.resp);

@@ -1,10 +1,12 @@
 import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
 import { NO_KEYS } from '../../execution/table/index.js';
-import type { InfoSections } from '../../monitoring/info/index.js';
+import { type InfoFields, roleFields } from '../../monitoring/info/index.js';
 
 /** INFO shows these sections only if they are requested by name, or with `all` or `everything`. */
 const EXTRA_SECTIONS = new Set(['commandstats', 'latencystats']);
 const EVERYTHING = new Set(['all', 'everything']);
+/** The sections that `seenBy` changes. */
+const PER_CLIENT = new Set(['Replication', 'Cluster']);
 
 export const infoCommand: ServerCommandSpec = {
   name: 'info',
@@ -23,39 +25,34 @@ export const infoCommand: ServerCommandSpec = {
     const all = asked.some((name) => EVERYTHING.has(name));
     const usual = asked.length === 0 || asked.includes('default');
     const parts: string[] = [];
-    const sections = seenBy(client.db, server.infoSections());
+    // Earlier commands of the same pipeline may have changed this client since it was last counted.
+    server.census.touch(client);
+    const sections = server.infoSections();
+    const isPlain = asked.length === 0 && !call.isInner;
+    const shared = isPlain ? server.stats.readyChecks.sharedWith(client, server.clients.size) : undefined;
     for (const title of Object.keys(sections)) {
       const name = title.toLowerCase();
       if (!all && !asked.includes(name) && !(usual && !EXTRA_SECTIONS.has(name))) continue;
-      const fields =
-        title === 'Replication' ? { ...sections[title], ...replicaFields(call) } : sections[title];
-      const lines = Object.entries(fields).map(([field, value]) => `${field}:${value}\r\n`);
-      parts.push(`# ${title}\r\n${lines.join('')}`);
+      const text = shared?.get(title) ?? textOf(title, seenBy(call, title, sections[title]));
+      if (!PER_CLIENT.has(title)) shared?.set(title, text);
+      parts.push(text);
     }
     reply.verbatim('txt', parts.join('\r\n'));
   },
 };
 
-function replicaFields({ server, client, argv }: ServerCall): InfoSections[string] {
-  const link = server.roles.linkFor(client);
-  // A load balancer may share its host with a client for which this node poses as a replica. Its health check
-  // names an INFO section and client libraries name none, so a healthy node poses only if no section is
-  // named.
-  if (link === undefined || (link.isUp && argv.length > 1)) return {};
-  return {
-    role: 'slave',
-    master_host: link.host,
-    master_port: link.port,
-    master_link_status: link.isUp ? 'up' : 'down',
-    slave_read_only: 0,
-  };
+function textOf(title: string, fields: InfoFields): string {
+  const lines = Object.keys(fields).map((field) => `${field}:${fields[field]}\r\n`);
+  return `# ${title}\r\n${lines.join('')}`;
 }
 
-/**
- * Reports `cluster_enabled:0` to a client that has selected a database other than 0. A Redis Cluster has only
- * database 0, so this is not a cluster client. Some clients, such as redis-commander, would otherwise switch
- * to cluster mode and database 0.
- */
-function seenBy(db: number, sections: InfoSections): InfoSections {
-  return db === 0 ? sections : { ...sections, Cluster: { cluster_enabled: 0 } };
+/** Returns a section with the fields that depend on the client. */
+function seenBy({ server, client, argv }: ServerCall, title: string, fields: InfoFields): InfoFields {
+  // A Redis Cluster has only database 0, so this is not a cluster client. Some clients, such as
+  // redis-commander, would otherwise switch to cluster mode and database 0.
+  if (title === 'Cluster' && client.db !== 0) return { cluster_enabled: 0 };
+  if (title !== 'Replication') return fields;
+  // The health checks of load balancers name a section, and the ready checks of libraries name none.
+  const role = server.roles.tell(client, argv.length > 1);
+  return { ...roleFields(role, server.availability.outageMs), ...fields };
 }

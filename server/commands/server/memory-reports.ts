@@ -21,7 +21,7 @@ const stats: ServerCommandSpec = {
   ...COMMON,
   name: 'memory|stats',
   summary: 'Tells what the memory of this node is used for',
-  note: '`dataset.bytes` is on disk, and no part of `total.allocated`',
+  note: '`dataset.bytes` is on disk. `total.allocated` is [`used_memory`](monitoring.md#monitors-for-redis)',
   syntax: 'MEMORY STATS',
   run({ reply, server }) {
     const { Memory: memory, Keyspace: databases } = server.infoSections();
@@ -45,7 +45,7 @@ const stats: ServerCommandSpec = {
     };
     const ratios = {
       'peak.percentage': (figure('used_memory') * 100) / figure('used_memory_peak'),
-      fragmentation: figure('used_memory_rss') / figure('used_memory'),
+      fragmentation: figure('used_memory_rss') / figure('used_memory_heap'),
     };
     const all = Object.entries({ ...counts, ...ratios });
     reply.map(all.length);

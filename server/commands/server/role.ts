@@ -1,7 +1,7 @@
 import type { ServerCommandSpec } from '../../execution/call/index.js';
 import { NO_KEYS } from '../../execution/table/index.js';
 
-/** ROLE reports this node as a master, unless `Roles` presents it to this client as a replica. */
+/** ROLE. Its offsets are 0, because nodes replicate records and not a stream of bytes. */
 export const roleCommand: ServerCommandSpec = {
   name: 'role',
   arity: 1,
@@ -9,25 +9,30 @@ export const roleCommand: ServerCommandSpec = {
   keys: NO_KEYS,
   since: '2.8.12',
   group: 'server',
-  summary: 'Tells clients that this node is a primary',
-  note: 'A node that cannot serve [reports a replica](failover.md#health-checks)',
+  summary: 'Tells whether this node is a master or a replica',
+  note: 'Every node that can serve is a master, unless [`single-master`](failover.md#one-master) is on',
   complexity: 'O(1)',
   syntax: 'ROLE',
   extraCategories: ['@admin', '@dangerous'],
   run({ reply, server, client }) {
-    const link = server.roles.linkFor(client);
-    if (link !== undefined) {
+    const role = server.roles.tell(client);
+    if (role.name === 'slave') {
       reply.array(5);
       reply.bulk('slave');
-      reply.bulk(link.host);
-      reply.integer(link.port);
-      reply.bulk(link.isUp ? 'connected' : 'connect');
-      return reply.integer(link.isUp ? 0 : -1);
+      reply.bulk(role.master.host);
+      reply.integer(role.master.port);
+      reply.bulk(role.isLinkUp ? 'connected' : 'connect');
+      return reply.integer(role.isLinkUp ? 0 : -1);
     }
+    const online = role.replicas.filter(({ isSyncing }) => !isSyncing);
     reply.array(3);
     reply.bulk('master');
     reply.integer(0);
-    reply.array(0);
+    reply.array(online.length);
+    for (const { host, port } of online) {
+      reply.array(3);
+      for (const text of [host, String(port), '0']) reply.bulk(text);
+    }
   },
 };
 

@@ -30,6 +30,7 @@ const sync: ServerCommandSpec = {
     const { client, server } = call;
     if (!client.syncOptions?.rdbOnly || !client.syncOptions.takesEndMark)
       return call.reply.error(NO_REPLICAS);
+    server.stats.fullSyncs++;
     const { reply, done } = call.later();
     server.backups
       .send(client)

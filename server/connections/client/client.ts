@@ -74,6 +74,12 @@ export class ClientState {
   watching = 0;
   /** The number of this client's scripts and transactions that have begun and have no reply yet. */
   scriptsUnderWay = 0;
+  /** True if the `Census` has this client, and the client has not been active since it was counted. */
+  isCounted = false;
+  /**
+   * With `single-master`, the role that this node last reported to the client, or null if it reported none.
+   */
+  toldRole: 'master' | 'slave' | null = null;
   closeAfterReply = false;
   /** True once the connection has ended, or the client has closed its sending side. */
   hasLeft = false;

@@ -12,6 +12,18 @@ interface PortsTls {
   readonly tlsPort: ListenerTls | undefined;
 }
 
+/** The `tcp-backlog` of Redis, which most copies of redis.conf spell out. */
+const USUAL_BACKLOG = 511;
+
+/**
+ * Returns how many connections may wait to be accepted. Beyond that the kernel drops them, and they try again
+ * after ever longer pauses. After a failover all clients arrive at once, and Node.js accepts them more slowly
+ * than Redis does, so Redis's usual value is too low.
+ */
+export function backlogOf({ tcpBacklog, maxclients }: SettingValues): number {
+  return tcpBacklog === USUAL_BACKLOG ? Math.max(tcpBacklog, maxclients) : tcpBacklog;
+}
+
 /** The sockets on which clients connect: `port`, `tls-port` and `unixsocket`. */
 export class ClientPorts {
   private readonly listeners: SocketListener[] = [];
@@ -30,11 +42,12 @@ export class ClientPorts {
    */
   async listen(): Promise<number> {
     const { values, tls } = this;
-    const { host, tcpBacklog, tlsPort, unixsocket } = values;
+    const { host, tlsPort, unixsocket } = values;
+    const backlog = backlogOf(values);
     try {
       if (unixsocket !== '') await this.listenOnPath(unixsocket);
-      if (tlsPort !== 0) await this.add(tls?.tlsPort).listen(host, tlsPort, tcpBacklog);
-      return hasTcpPort(values) ? await this.add(tls?.clients).listen(host, values.port, tcpBacklog) : 0;
+      if (tlsPort !== 0) await this.add(tls?.tlsPort).listen(host, tlsPort, backlog);
+      return hasTcpPort(values) ? await this.add(tls?.clients).listen(host, values.port, backlog) : 0;
     } catch (error) {
       this.close();
       throw error;
@@ -64,7 +77,7 @@ export class ClientPorts {
     const mode = Number.parseInt(this.values.unixsocketperm, 8);
     try {
       await removeStale(path);
-      await this.add(undefined, path).listenOn({ path, backlog: this.values.tcpBacklog });
+      await this.add(undefined, path).listenOn({ path, backlog: backlogOf(this.values) });
       if (mode !== 0) chmodSync(path, mode);
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException;

@@ -4,7 +4,7 @@
 export { BackPressure } from './back-pressure.js';
 export { isKeptOut, logOut, PROTECTED } from './changed-users.js';
 export { otherNode } from './client-migration.js';
-export { ClientPorts } from './client-ports.js';
+export { backlogOf, ClientPorts } from './client-ports.js';
 export { isWebBrowser } from './command-checks.js';
 export { endSoon } from './connection.js';
 export { clientsThatFit } from './file-limit.js';

@@ -10,7 +10,7 @@ import { follow, isKeptOut, PROTECTED } from './changed-users.js';
 import { tellToMove } from './client-migration.js';
 import type { ClientPorts } from './client-ports.js';
 import { Connection, endSoon } from './connection.js';
-import { Draining } from './draining.js';
+import { Draining, type DrainingHost } from './draining.js';
 import { clientsThatFit } from './file-limit.js';
 import { hasToMove } from './outage.js';
 import { Session, type SessionHost } from './session.js';
@@ -46,6 +46,11 @@ const WAITING_SHARE = 1 / 4;
  */
 const GARBAGE_SHARE = 1 / 2;
 const AMPLE_BYTES = 1 << 30;
+
+/**
+ * A dismissed connection that still has commands in progress after this many ms is closed without replies.
+ */
+const DISMISS_MS = 10_000;
 
 /** Accepts clients and gives each a session. */
 export class Listener implements SessionHost {
@@ -112,15 +117,11 @@ export class Listener implements SessionHost {
     const endpoint = movingEndpoint === 'nodes' ? otherNode : () => movingEndpoint || null;
     const moving = new Set<unknown>();
     return new Promise((resolve) => {
-      const host = {
-        connections: () => this.connections.values(),
-        arriving: () => ports.arriving,
-        elapsedMs: server.preciseNow,
-        setTimer: server.setTimer,
-        afterReading: setImmediate,
-      };
       const draining = new Draining(
-        host,
+        this.drainingHost(
+          () => this.connections.values(),
+          () => ports.arriving,
+        ),
         ms,
         (connection) => moving.has(connection),
         () => {
@@ -136,6 +137,31 @@ export class Listener implements SessionHost {
         draining.check();
       });
     });
+  }
+
+  /**
+   * Closes the chosen clients' connections between their commands, as a stop does, while the node goes on.
+   */
+  dismiss(isChosen: (client: ClientState) => boolean): void {
+    let leaving = [...this.connections.values()].filter(({ client }) => isChosen(client));
+    const sweep = (): Connection[] => {
+      leaving = leaving.filter(({ session }) => this.connections.has(session));
+      // A blocked client may wait for ever. Its library repeats the command on the next connection.
+      for (const { client } of leaving) if (client.blocked?.isBlocked) client.blocked.end('stopping');
+      return leaving;
+    };
+    const host = this.drainingHost(sweep, () => 0);
+    new Draining(
+      host,
+      DISMISS_MS,
+      () => false,
+      () => {},
+    ).check();
+  }
+
+  private drainingHost(connections: () => Iterable<Connection>, arriving: () => number): DrainingHost {
+    const { preciseNow, setTimer } = this.host.server;
+    return { connections, arriving, elapsedMs: preciseNow, setTimer, afterReading: setImmediate };
   }
 
   holdUp(isWrite: boolean): boolean {
@@ -164,6 +190,7 @@ export class Listener implements SessionHost {
   }
 
   wake(session: Session): void {
+    this.host.server.census.touch(session.client);
     this.toStart.add(session);
     this.toAnswer.add(session);
     this.host.turn.plan();
@@ -273,6 +300,7 @@ export class Listener implements SessionHost {
       const connection = this.connections.get(session);
       if (connection === undefined) continue;
       connection.endOfTurn();
+      this.host.server.census.touch(connection.client);
     }
   }
 
@@ -335,6 +363,7 @@ export class Listener implements SessionHost {
     client.isPaused = () => session.isPaused;
     this.connections.set(session, connection);
     this.clients.set(id, client);
+    server.census.add(client);
     if (values.tcpKeepalive > 0) socket.setKeepAlive(true, values.tcpKeepalive * 1000);
     const own = connection;
     session.sendsPartsBy(
@@ -342,23 +371,33 @@ export class Listener implements SessionHost {
       () => own.hardLimit,
     );
     client.transfer = (bytes, done) => own.transfer(bytes, done);
-    socket.on('data', (chunk) => own.take(chunk));
+    socket.on('data', (chunk) => {
+      own.take(chunk);
+      server.census.touch(client);
+    });
     socket.on('drain', () => own.drained());
     socket.on('end', () => own.inputEnded());
     socket.on('error', () => {});
     socket.on('close', () => {
       session.close();
       decoder.close();
-      this.uploads.end(own);
-      this.readers.end(own);
-      this.connections.delete(session);
-      this.clients.delete(id);
-      server.tracking.disable(client);
-      server.stats.monitors.delete(client);
-      server.subscribers.forget(client);
-      server.backups.forget(client);
+      this.forget(own);
     });
     return client;
+  }
+
+  private forget(connection: Connection): void {
+    const { server } = this.host;
+    const { client, session } = connection;
+    this.uploads.end(connection);
+    this.readers.end(connection);
+    this.connections.delete(session);
+    this.clients.delete(client.id);
+    server.census.remove(client);
+    server.tracking.disable(client);
+    server.stats.monitors.delete(client);
+    server.subscribers.forget(client);
+    server.backups.forget(client);
   }
 }
 

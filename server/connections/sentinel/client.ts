@@ -18,6 +18,7 @@ const MAX_UNREAD_BYTES = 1024 * 1024;
 export interface SentinelContext {
   readonly server: ServerContext;
   readonly monitor: Monitor;
+  readonly detectors: { introduce(client: SentinelClient, library: string): void };
   /** This Sentinel's ID, 40 hex digits. */
   readonly id: string;
   /** The names under which clients may ask for the primary (`sentinel-name`). */
@@ -34,6 +35,7 @@ export type SentinelCommand = readonly [
 /** One connection to the Sentinel port. */
 export class SentinelClient {
   name = '';
+  isIoredis = false;
   isAuthenticated: boolean;
   readonly reply = new ReplyWriter();
   readonly channels = new Set<string>();
@@ -70,12 +72,11 @@ export class SentinelClient {
   }
 
   /**
-   * The current view of the cluster, with the addresses that this client can use. It is undefined while the
-   * node is in no cluster.
+   * The current view of the cluster, with the addresses that this client can use. If the node turns out to
+   * be cut off, the port closes this connection, so no reply is sent from such a view.
    */
-  get view(): View | undefined {
-    const view = this.sentinel.monitor.refresh();
-    return view && this.see(view);
+  get view(): View {
+    return this.see(this.sentinel.monitor.refresh()!);
   }
 
   see(view: View): View {

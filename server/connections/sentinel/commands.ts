@@ -157,6 +157,11 @@ function setName(client: SentinelClient, [name]: Args): void {
   client.reply.ok();
 }
 
+function setInfo(client: SentinelClient, [attribute, value]: Args): void {
+  if (attribute.toLowerCase() === 'lib-name') client.sentinel.detectors.introduce(client, value);
+  client.reply.ok();
+}
+
 function lineOf({ id, host, socket, name, channels, patterns, reply }: SentinelClient): string {
   return `id=${id} addr=${host}:${socket.remotePort} name=${name} db=0 sub=${channels.size} psub=${patterns.size} resp=${reply.resp}\n`;
 }
@@ -193,7 +198,7 @@ const CONTAINERS: Readonly<Record<string, Table>> = {
     id: [2, ({ reply, id }) => reply.integer(id)],
     getname: [2, ({ reply, name }) => reply.bulk(name || null)],
     setname: [3, setName],
-    setinfo: [4, ({ reply }) => reply.ok()],
+    setinfo: [4, setInfo],
     info: [2, (client) => client.reply.verbatim('txt', lineOf(client))],
     list: [2, ({ reply, sentinel }) => reply.verbatim('txt', [...sentinel.clients].map(lineOf).join(''))],
   },

@@ -13,11 +13,11 @@ export function eventsBetween(before: View, after: View, name: string): Sentinel
   const quorum = majority(after.instances.length);
   const events: SentinelEvent[] = [];
   const isLost = after.isDown || (from !== to && !find(after.instances, before.primary)?.isUp);
-  if (isLost && !before.isDown) events.push(['+sdown', master]);
+  if (isLost) events.push(['+sdown', master]);
   if (from !== to) {
     if (isLost) events.push(['+odown', `${master} #quorum ${quorum}/${quorum}`]);
     events.push(['+failover-end', master], ['+switch-master', `${name} ${from} ${to}`]);
-  } else if (before.isDown && !after.isDown) events.push(['-sdown', master]);
+  }
   const slave = (one: Instance): string => `slave ${addressOf(one)} ${one.host} ${one.port} @ ${name} ${to}`;
   const sentinel = (one: Instance): string =>
     `sentinel ${one.id} ${one.host} ${one.sentinelPort} @ ${name} ${to}`;

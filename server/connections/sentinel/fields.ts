@@ -30,7 +30,7 @@ function common(name: string, kind: string, { host, port, id, isUp }: Instance):
 
 export function primaryFields(view: View, name: string, epoch: number): Fields {
   return {
-    ...common(name, 'master', { ...view.primary, isUp: !view.isDown }),
+    ...common(name, 'master', { ...view.primary, isUp: true }),
     'config-epoch': epoch,
     'num-slaves': replicasIn(view).length,
     'num-other-sentinels': otherSentinelsIn(view).length,
@@ -40,12 +40,11 @@ export function primaryFields(view: View, name: string, epoch: number): Fields {
   };
 }
 
-export function replicaFields({ primary, isDown }: View, replica: Instance): Fields {
-  const isUp = replica.isUp && !isDown;
+export function replicaFields({ primary }: View, replica: Instance): Fields {
   return {
-    ...common(addressOf(replica), 'slave', { ...replica, isUp }),
+    ...common(addressOf(replica), 'slave', replica),
     'master-link-down-time': 0,
-    'master-link-status': isUp ? 'ok' : 'err',
+    'master-link-status': replica.isUp ? 'ok' : 'err',
     'master-host': primary.host,
     'master-port': primary.port,
     'slave-priority': 100,

@@ -26,10 +26,9 @@ export function info(client: SentinelClient, args: readonly string[]): void {
 
 function sentinelSection({ view, sentinel }: SentinelClient): Fields {
   const state =
-    view &&
-    `status=${view.isDown ? 'sdown' : 'ok'},address=${view.primary.host}:${view.primary.port},` +
-      `slaves=${replicasIn(view).length},sentinels=${otherSentinelsIn(view).length + 1}`;
-  const names = view === undefined ? [] : sentinel.names;
+    `status=ok,address=${view.primary.host}:${view.primary.port},` +
+    `slaves=${replicasIn(view).length},sentinels=${otherSentinelsIn(view).length + 1}`;
+  const { names } = sentinel;
   return {
     sentinel_masters: names.length,
     sentinel_tilt: 0,

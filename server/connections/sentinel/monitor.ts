@@ -12,24 +12,27 @@ const STEP_DOWN = 'step-down';
 const EXPECT = 'expect';
 const YES = 'yes';
 
-/** Maintains the view of the cluster that the Sentinel port reports. */
+/** Maintains the view of the cluster that the Sentinel port and `single-master` report. */
 export class Monitor implements NodePart {
   port = 0;
   /** The number of changes of primary that this process has seen. */
   epoch = 0;
   onChange: (before: View, after: View) => void = () => {};
-  private view: View | undefined;
+  /** The result of the last `refresh`. */
+  view: View | undefined;
   /**
    * Since when this node has served without interruption, in Unix ms, or 0 while it does not serve. Stepping
    * down resets it. See `SentinelFacts`.
    */
   private since = 0;
-  private isRetired = false;
+  isRetired = false;
 
   constructor(
     private readonly server: ServerContext,
     private readonly cluster: Assembly,
-  ) {}
+  ) {
+    cluster.node.addPart(this);
+  }
 
   get facts(): SentinelFacts {
     return { port: this.port, since: this.since, isUsed: this.cluster.followTraffic.doClientsFollow };
@@ -69,8 +72,8 @@ export class Monitor implements NodePart {
   }
 
   /**
-   * Records that clients use a Sentinel port. Such clients follow the leader, so leadership must no longer
-   * move to the node with the most writers.
+   * Records that clients use a Sentinel port, or look for the master. Such clients follow the leader, so
+   * leadership must no longer move to the node with the most writers.
    */
   markUsed(): void {
     this.cluster.followTraffic.doClientsFollow = true;

@@ -2,48 +2,108 @@ import type { Socket } from 'node:net';
 import type { Log } from '../../../cluster/environment.js';
 import { redisId } from '../../../cluster/membership/index.js';
 import type { Assembly } from '../../../cluster/node/index.js';
+import type { NodePart } from '../../../cluster/node-part.js';
 import { SocketListener, type SocketListenerOptions } from '../../../cluster/transport/index.js';
 import type { ServerContext } from '../../execution/call/index.js';
-import { clientsThatFit, isKeptOut, PROTECTED } from '../net/index.js';
+import { backlogOf, clientsThatFit, isKeptOut, PROTECTED } from '../net/index.js';
 import { toWire } from '../resp/index.js';
 import { SentinelClient, type SentinelContext } from './client.js';
 import { runCommand } from './commands.js';
 import { eventsBetween } from './events.js';
-import { Monitor } from './monitor.js';
+import { FailoverDetectors } from './failover-detector.js';
+import type { Monitor } from './monitor.js';
 import { addressOf, type View } from './view.js';
 
-/** Accepts connections on `sentinel-port`, and publishes Sentinel events to them. */
-export class SentinelPort implements SentinelContext {
-  readonly monitor: Monitor;
+/**
+ * Accepts connections on `sentinel-port`, and publishes Sentinel events to them. It listens only while it can
+ * name a primary, because Predis, Lettuce and Redisson trust the first Sentinel that accepts a connection.
+ */
+export class SentinelPort implements SentinelContext, NodePart {
+  readonly beforeRing = true;
+  readonly detectors: FailoverDetectors;
   readonly id: string;
   readonly names: readonly string[];
   readonly clients = new Set<SentinelClient>();
-  private readonly listener: SocketListener;
+  private listener: SocketListener | undefined;
+  private isOpening = false;
+  /** True if the last attempt to listen again has failed, and was logged. */
+  private hasFailed = false;
+  private isClosed = false;
   private lastId = 0;
 
   constructor(
     readonly server: ServerContext,
+    readonly monitor: Monitor,
     cluster: Assembly,
     private readonly log: Log,
-    options: SocketListenerOptions,
+    private readonly options: SocketListenerOptions,
   ) {
     this.id = redisId(cluster.node.id);
     this.names = [...new Set(toWire(server.settings.values.sentinelName).split(/[ ,]+/))];
-    this.listener = new SocketListener(options, (socket) => this.accept(socket));
-    this.monitor = new Monitor(server, cluster);
-    this.monitor.onChange = (before, after) => this.announce(before, after);
-    cluster.node.addPart(this.monitor);
+    this.detectors = new FailoverDetectors(cluster.node, server.preciseNow);
+    monitor.port = server.settings.values.sentinelPort;
+    monitor.onChange = (before, after) => this.announce(before, after);
+    cluster.node.addPart(this);
   }
 
+  /** Binds the port at the start, even if it can name nobody yet, so that a port in use fails the start. */
   async listen(): Promise<void> {
-    const { host, sentinelPort, tcpBacklog } = this.server.settings.values;
-    this.monitor.port = await this.listener.listen(host, sentinelPort, tcpBacklog);
-    this.log.info({ port: this.monitor.port }, 'the Sentinel port is open');
+    await this.open();
+    this.log.info(
+      { port: this.monitor.port },
+      'the Sentinel port is open whenever this node can name a primary',
+    );
+    if (!this.server.settings.values.singleMaster)
+      this.log.warn(
+        {},
+        'sentinel-port is set without single-master, so every node reports role:master: StackExchange.Redis does not fail over, and monitors for Redis see no dead node. Set single-master yes on all nodes',
+      );
   }
 
   close(): void {
-    void this.listener.close();
+    this.isClosed = true;
+    this.refuse();
+  }
+
+  tick(): void {
+    if (!this.serves(this.monitor.view)) this.refuse();
+    else if (this.listener === undefined && !this.isOpening) this.open().catch((error) => this.failed(error));
+  }
+
+  private serves(view: View | undefined): boolean {
+    return !this.isClosed && view?.isDown === false;
+  }
+
+  private async open(): Promise<void> {
+    const { values } = this.server.settings;
+    const isOpen = (): boolean => this.serves(this.monitor.view ?? this.monitor.refresh());
+    const listener = new SocketListener({ ...this.options, isOpen }, (socket) => this.accept(socket));
+    this.isOpening = true;
+    try {
+      this.monitor.port = await listener.listen(values.host, this.monitor.port, backlogOf(values));
+    } finally {
+      this.isOpening = false;
+    }
+    this.listener = listener;
+    this.hasFailed = false;
+    if (this.isClosed) this.refuse();
+  }
+
+  private failed(error: unknown): void {
+    if (this.hasFailed) return;
+    this.hasFailed = true;
+    this.log.error(
+      { err: error, port: this.monitor.port },
+      'the Sentinel port cannot be opened again; the node keeps trying: stop any program that has taken the port',
+    );
+  }
+
+  /** Stops listening and closes all connections, so that clients turn to another Sentinel. */
+  private refuse(): void {
+    void this.listener?.close();
+    this.listener = undefined;
     for (const client of this.clients) client.end();
+    this.clients.clear();
   }
 
   private accept(socket: Socket): void {
@@ -59,23 +119,30 @@ export class SentinelPort implements SentinelContext {
     }
     if (tcpKeepalive > 0) socket.setKeepAlive(true, tcpKeepalive * 1000);
     clients.add(client);
-    socket.on('close', () => clients.delete(client));
+    socket.on('close', () => {
+      this.detectors.forget(client);
+      clients.delete(client);
+    });
   }
 
   private announce(before: View, after: View): void {
-    if (before.primary.member !== after.primary.member)
+    const isSwitch = before.primary.member !== after.primary.member;
+    if (isSwitch)
       this.log.info(
         { address: addressOf(after.primary) },
         'the Sentinel port names a different node as primary to its clients; no action is needed',
       );
     for (const client of this.clients) {
       if (client.subscriptions === 0) continue;
-      for (const name of this.names)
-        for (const event of eventsBetween(client.see(before), client.see(after), name))
-          client.publish(...event);
-      // A node that is cut off will miss the next change of primary, so make its subscribers connect to
-      // another Sentinel.
-      if (after.isDown && !before.isDown) client.end();
+      const events = this.names.flatMap((name) => eventsBetween(client.see(before), client.see(after), name));
+      const publish = (): void => {
+        for (const event of events) client.publish(...event);
+      };
+      if (isSwitch) this.detectors.switched(client, before.primary.member, publish);
+      else publish();
     }
+    if (!after.isDown || before.isDown) return;
+    this.log.info({}, 'the Sentinel port refuses connections until this node reaches enough other nodes');
+    this.refuse();
   }
 }

@@ -6,8 +6,6 @@ import { type Fields, primaryFields, replicaFields, sentinelFields } from './fie
 import { otherSentinelsIn, replicasIn, type View } from './view.js';
 
 const UNKNOWN_NAME = 'ERR No such master with that name';
-const CUT_OFF =
-  'MASTERDOWN this node can reach too few other nodes to know the primary: ask another Sentinel';
 
 function writeFields(reply: ReplyWriter, fields: Fields): void {
   reply.map(Object.keys(fields).length);
@@ -21,7 +19,7 @@ function writeAll(reply: ReplyWriter, all: readonly Fields[]): void {
 
 /**
  * Builds a subcommand whose only argument is the primary's name. It replies with an error if the name is
- * unknown, or the node is in no cluster.
+ * unknown.
  */
 function named(run: (client: SentinelClient, view: View, name: string) => void): SentinelCommand {
   return [
@@ -29,7 +27,6 @@ function named(run: (client: SentinelClient, view: View, name: string) => void):
     (client, [name]) => {
       const { view } = client;
       if (!client.sentinel.names.includes(name)) client.reply.error(UNKNOWN_NAME);
-      else if (view === undefined) client.reply.error(CUT_OFF);
       else run(client, view, name);
     },
   ];
@@ -43,14 +40,10 @@ function instead(advice: string): SentinelCommand {
   ];
 }
 
-/**
- * SENTINEL GET-MASTER-ADDR-BY-NAME. It replies with null if the primary is unknown, which makes client
- * libraries try the next Sentinel.
- */
 const address: SentinelCommand = [
   3,
   ({ reply, view, sentinel }, [name]) => {
-    if (view === undefined || view.isDown || !sentinel.names.includes(name)) return reply.nullArray();
+    if (!sentinel.names.includes(name)) return reply.nullArray();
     sentinel.monitor.markUsed();
     reply.array(2);
     reply.bulk(view.primary.host);
@@ -58,25 +51,19 @@ const address: SentinelCommand = [
   },
 ];
 
-/**
- * SENTINEL MASTER. A node that is cut off replies with an error, which makes node-redis try the next
- * Sentinel. After the flag `s_down`, node-redis would ask this one for ever.
- */
 const primary = named(({ reply, sentinel: { monitor } }, view, name) => {
-  if (view.isDown) return reply.error(CUT_OFF);
   monitor.markUsed();
   writeFields(reply, primaryFields(view, name, monitor.epoch));
 });
 
-/**
- * SENTINEL MASTERS. A node that is cut off replies with the flag `s_down`, which makes redis-py try the next
- * Sentinel. After an error, redis-py would give up.
- */
 const primaries: SentinelCommand = [
   2,
   ({ reply, view, sentinel: { names, monitor } }) => {
     monitor.markUsed();
-    writeAll(reply, view === undefined ? [] : names.map((name) => primaryFields(view, name, monitor.epoch)));
+    writeAll(
+      reply,
+      names.map((name) => primaryFields(view, name, monitor.epoch)),
+    );
   },
 ];
 
@@ -90,11 +77,7 @@ const replicas = named(({ reply, sentinel, host }, view) => {
 
 const checkQuorum = named(({ reply }, view) => {
   const usable = `${1 + otherSentinelsIn(view).filter(({ isUp }) => isUp).length} usable Sentinels.`;
-  if (!view.isDown) return reply.simple(`OK ${usable} Quorum and failover authorization can be reached`);
-  const lack = 'Not enough available Sentinels to reach the';
-  reply.error(
-    `NOQUORUM ${usable} ${lack} specified quorum for this master. ${lack} majority and authorize a failover`,
-  );
+  reply.simple(`OK ${usable} Quorum and failover authorization can be reached`);
 });
 
 const failOver = named((client, view) => {

@@ -2,7 +2,7 @@
 
 export type { BackupCalls, BackupPiece } from './backups.js';
 export { awaitedBy, type BlockingSpec, type ParseAwaited } from './blocking-spec.js';
-export { type ClusterNode, clusterNode } from './cluster-node.js';
+export { type ClusterNode, clusterNode, endpoint } from './cluster-node.js';
 export {
   allowed,
   quoted,
@@ -20,7 +20,7 @@ export {
 export type { Keyspace, ScanItem } from './keyspace.js';
 export { asksForReplicas, haveTooFewReplicas, NO_REPLICAS } from './min-replicas.js';
 export { isOrigin, LOADING_FILES, ORIGIN, ORIGIN_ROW, Origin, type OriginFacts } from './origin.js';
-export { plainHost, Roles } from './roles.js';
+export { plainHost, type ReplicaLink, type Role, Roles, STRANDED } from './roles.js';
 export {
   type Awaited,
   type BlockingCalls,

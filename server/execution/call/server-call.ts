@@ -14,7 +14,7 @@ import type {
   Version,
   WriterTable,
 } from '../../../storage/values/index.js';
-import type { ClientState } from '../../connections/client/index.js';
+import type { Census, ClientState } from '../../connections/client/index.js';
 import type { ReplyBytes, ReplyWriter } from '../../connections/resp/index.js';
 import type { Subscribers } from '../../messaging/pubsub/index.js';
 import type { Tracking } from '../../messaging/tracking/index.js';
@@ -119,6 +119,7 @@ export interface ServerContext {
   readonly table: CommandTable;
   /** Connected clients by id, in order of connecting. */
   readonly clients: ReadonlyMap<number, ClientState>;
+  readonly census: Census;
   readonly users: Users;
   /** The entries of ACL LOG. */
   readonly denials: DenialLog;

@@ -1,5 +1,6 @@
 // A node's information about itself: the sections of INFO, and its report to other members.
 
 export type { InfoFields } from './info-fields.js';
-export { type InfoSections, infoSections } from './info-sections.js';
+export { roleFields } from './info-replication.js';
+export { infoSections } from './info-sections.js';
 export { reportOf } from './own-report.js';

@@ -1,18 +1,28 @@
 import { totalmem } from 'node:os';
 import type { Sweeper } from '../../../cluster/healing/index.js';
+import { KEY_OVERHEAD } from '../../../storage/indexes/index.js';
 import type { RecordStore } from '../../../storage/records/index.js';
-import type { ClientState } from '../../connections/client/index.js';
 import type { ServerContext } from '../../execution/call/index.js';
 import { cacheBytes, memoryLimitOf, rowCacheBytes } from '../../settings/config/index.js';
 import type { InfoFields } from './info-fields.js';
 
 const MACHINE_BYTES = totalmem();
 
+/**
+ * Returns the memory section of INFO. Alerts divide `used_memory` by `maxmemory`, so with a bound it is the
+ * size of the live data, which that bound limits. Without one it is the heap.
+ */
 export function memory(server: ServerContext, store: RecordStore, sweeper: Sweeper): InfoFields {
-  const used = server.stats.sampleMemory();
-  const { memoryPeak: peak, memoryPeakMs, memoryAtStart } = server.stats;
-  const rss = process.memoryUsage.rss();
+  const { stats } = server;
   const { maxmemory, maxmemoryPolicy } = server.settings.values;
+  const isBounded = maxmemory > 0;
+  stats.sampleMemory(server.memory.liveBytes);
+  const gauge = isBounded ? stats.liveData : stats.heap;
+  // Eviction counts an empty node as one key, too.
+  const used = Math.max(gauge.bytes, KEY_OVERHEAD);
+  const peak = Math.max(gauge.peak, used);
+  const heap = stats.heap.bytes;
+  const rss = process.memoryUsage.rss();
   return {
     used_memory: used,
     used_memory_human: human(used),
@@ -20,9 +30,11 @@ export function memory(server: ServerContext, store: RecordStore, sweeper: Sweep
     used_memory_rss_human: human(rss),
     used_memory_peak: peak,
     used_memory_peak_human: human(peak),
-    used_memory_peak_time: Math.floor(memoryPeakMs / 1000),
+    used_memory_peak_time: Math.floor(gauge.peakMs / 1000),
     used_memory_peak_perc: `${((used * 100) / peak).toFixed(2)}%`,
-    used_memory_startup: memoryAtStart,
+    used_memory_startup: isBounded ? 0 : stats.memoryAtStart,
+    used_memory_overhead: isBounded ? 0 : heap,
+    used_memory_heap: heap,
     total_system_memory: MACHINE_BYTES,
     total_system_memory_human: human(MACHINE_BYTES),
     used_memory_dataset: server.memory.liveBytes,
@@ -31,9 +43,11 @@ export function memory(server: ServerContext, store: RecordStore, sweeper: Sweep
     maxmemory_human: human(maxmemory),
     maxmemory_policy: maxmemoryPolicy,
     eviction_tables_bytes: server.memory.uses.bytes + server.memory.candidates.listBytes,
-    mem_fragmentation_ratio: (rss / used).toFixed(2),
-    mem_fragmentation_bytes: rss - used,
-    mem_clients_normal: sum([...server.clients.values()].map(bytesOf)),
+    mem_fragmentation_ratio: (rss / heap).toFixed(2),
+    mem_fragmentation_bytes: rss - heap,
+    mem_replication_backlog: 0,
+    active_defrag_running: 0,
+    mem_clients_normal: server.census.figures().bytes,
     mem_cluster_links: sum(server.links().map((link) => link.queuedBytes)),
     mem_aof_buffer: store.gatheringBytes,
     lazyfree_pending_objects: sweeper.flushedLeft,
@@ -53,19 +67,23 @@ export function memory(server: ServerContext, store: RecordStore, sweeper: Sweep
   };
 }
 
-function scripts({ scripts: { cached, functions } }: ServerContext): InfoFields {
+function scripts({ scripts: { cached, functions, luaBytes } }: ServerContext): InfoFields {
   const libraries = [...functions.all.values()];
+  const scriptBytes = sum(cached.map(({ body }) => body.length));
+  const libraryBytes = sum(libraries.map(({ code }) => code.length));
   return {
-    used_memory_scripts_eval: sum(cached.map(({ body }) => body.length)),
+    used_memory_lua: luaBytes,
+    used_memory_lua_human: human(luaBytes),
+    used_memory_vm_total: luaBytes,
+    used_memory_vm_total_human: human(luaBytes),
+    used_memory_scripts_eval: scriptBytes,
+    used_memory_functions: libraryBytes,
+    used_memory_scripts: scriptBytes + libraryBytes,
+    used_memory_scripts_human: human(scriptBytes + libraryBytes),
     number_of_cached_scripts: cached.length,
     number_of_functions: sum(libraries.map((library) => library.functions.size)),
     number_of_libraries: libraries.length,
   };
-}
-
-function bytesOf({ buffers, transaction }: ClientState): number {
-  const { input, output } = buffers();
-  return input + output + transaction.bytes;
 }
 
 function sum(figures: readonly number[]): number {

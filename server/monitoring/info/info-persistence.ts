@@ -8,6 +8,8 @@ import type { InfoFields } from './info-fields.js';
  */
 const NO_FORKS = {
   rdb_last_cow_size: 0,
+  module_fork_in_progress: 0,
+  module_fork_last_cow_size: 0,
   rdb_last_load_keys_expired: 0,
   rdb_last_load_keys_loaded: 0,
 };

@@ -23,6 +23,7 @@ import { REDIS_VERSION, VERSION } from '../../version.js';
 import type { InfoFields } from './info-fields.js';
 import { memory } from './info-memory.js';
 import { persistence } from './info-persistence.js';
+import { replication } from './info-replication.js';
 
 /** The parts whose figures INFO shows. */
 export interface InfoSources {
@@ -63,7 +64,7 @@ export function infoSections(sources: InfoSources): InfoSections {
     Memory: () => memory(sources.server, sources.store, sources.sweeper),
     Persistence: () => persistence(sources.server, sources.engine, sources.store),
     Stats: () => stats(sources),
-    Replication: () => replication(sources),
+    Replication: () => replication(sources.server),
     CPU: cpu,
     ...(sources.tls && { TLS: () => sources.tls! }),
     Modules: () => ({}),
@@ -116,36 +117,45 @@ function serverSection({ server, port }: InfoSources): InfoFields {
     server_time_usec: server.nowMs() * 1000,
     uptime_in_seconds: uptime,
     uptime_in_days: Math.floor(uptime / 86400),
+    io_threads_active: 0,
     executable: process.argv[1] ?? '',
     config_file: server.settings.values.config,
   };
 }
 
 function clients({ server }: InfoSources): InfoFields {
-  let input = 0;
-  let output = 0;
-  for (const client of server.clients.values()) {
-    const buffers = client.buffers();
-    input = Math.max(input, buffers.input);
-    output = Math.max(output, buffers.output);
-  }
-  const all = [...server.clients.values()];
-  const blocked = all.filter((client) => client.countsAsBlocked).length;
+  const census = server.census.figures();
   return {
     connected_clients: server.clients.size,
     cluster_connections: server.links().length,
     maxclients: server.settings.values.maxclients,
-    client_recent_max_input_buffer: input,
-    client_recent_max_output_buffer: output,
-    blocked_clients: blocked,
+    client_recent_max_input_buffer: census.mostInput,
+    client_recent_max_output_buffer: census.mostOutput,
+    blocked_clients: census.blocked,
     tracking_clients: server.tracking.clientCount,
-    pubsub_clients: all.filter((client) => client.subscribed).length,
-    watching_clients: all.filter((client) => client.watching > 0).length,
-    total_watched_keys: new Set(
-      all.flatMap(({ transaction }) => transaction.watched.map(({ db, key }) => `${db} ${key}`)),
-    ).size,
+    pubsub_clients: census.subscribed,
+    watching_clients: census.watching,
+    total_watched_keys: census.watchedKeys,
   };
 }
+
+/**
+ * Counters that monitors of Redis expect, of things that a node never does: it does not fork, defragment,
+ * evict clients, keep a socket after MIGRATE, or resume a replication stream.
+ */
+const NEVER_DONE = {
+  sync_partial_ok: 0,
+  sync_partial_err: 0,
+  evicted_clients: 0,
+  latest_fork_usec: 0,
+  total_forks: 0,
+  migrate_cached_sockets: 0,
+  slave_expires_tracked_keys: 0,
+  active_defrag_hits: 0,
+  active_defrag_misses: 0,
+  active_defrag_key_hits: 0,
+  active_defrag_key_misses: 0,
+};
 
 function stats({ server, sweeper, transport }: InfoSources): InfoFields {
   const { stats } = server;
@@ -184,27 +194,20 @@ function stats({ server, sweeper, transport }: InfoSources): InfoFields {
     acl_access_denied_cmd: server.denials.counts.command,
     acl_access_denied_key: server.denials.counts.key,
     acl_access_denied_channel: server.denials.counts.channel,
-  };
-}
-
-/**
- * Returns the replication section. Every node accepts writes, so each reports itself as a master without
- * replicas, which is what Redis tools expect of a writable server.
- */
-function replication({ server }: InfoSources): InfoFields {
-  return {
-    role: 'master',
-    connected_slaves: 0,
-    master_failover_state: 'no-failover',
-    master_replid: server.runId,
-    master_repl_offset: 0,
-    ...(server.followed.isOn && { import_source: server.followed.state.source }),
+    sync_full: stats.fullSyncs,
+    ...NEVER_DONE,
   };
 }
 
 function cpu(): InfoFields {
   const { system, user } = process.cpuUsage();
-  return { used_cpu_sys: (system / 1e6).toFixed(6), used_cpu_user: (user / 1e6).toFixed(6) };
+  return {
+    used_cpu_sys: (system / 1e6).toFixed(6),
+    used_cpu_user: (user / 1e6).toFixed(6),
+    // A serving node starts no processes.
+    used_cpu_sys_children: '0.000000',
+    used_cpu_user_children: '0.000000',
+  };
 }
 
 function commandStats({ server }: InfoSources): InfoFields {

@@ -12,10 +12,11 @@ import type { SettingValues } from '../../settings/config/index.js';
 import { LatencyEvents } from './latency-events.js';
 import { Monitors } from './monitors.js';
 import { Rate } from './rate.js';
+import { ReadyChecks } from './ready-checks.js';
 import { RecentLoad } from './recent-load.js';
 import { errorName, type ScriptCounts } from './script-counts.js';
 import { SlowLog } from './slow-log.js';
-import { usedMemory } from './used-memory.js';
+import { MemoryGauge, usedMemory } from './used-memory.js';
 
 /**
  * The most commands of one slow transaction that enter the slow log, so that a long transaction does not push
@@ -65,6 +66,8 @@ export class Stats {
   heldByLag = 0;
   /** The number, total duration and longest duration of the commands that entered the slow log. */
   slow = { count: 0, usec: 0, mostUsec: 0 };
+  /** The number of copies of all data that clients have asked for with SYNC. */
+  fullSyncs = 0;
   hits = 0;
   misses = 0;
   /**
@@ -77,16 +80,16 @@ export class Stats {
   readonly errors = new Map<string, number>();
   readonly slowLog: SlowLog;
   readonly latency: LatencyEvents;
+  readonly readyChecks: ReadyChecks;
   readonly monitors = new Monitors();
   readonly recent = new RecentLoad();
   readonly commandRate = new Rate();
   /** The bytes per second received from clients. `outputRate` measures the bytes sent. */
   readonly inputRate = new Rate();
   readonly outputRate = new Rate();
-  /** The highest sampled value of `usedMemory`, in bytes. */
-  memoryPeak = 0;
-  /** When `memoryPeak` was sampled, in Unix ms. */
-  memoryPeakMs = 0;
+  readonly heap = new MemoryGauge();
+  /** The size of the live keys and values, which `maxmemory` limits. */
+  readonly liveData = new MemoryGauge();
   readonly memoryAtStart = usedMemory();
 
   constructor(
@@ -95,6 +98,7 @@ export class Stats {
     private readonly nowMs: () => number,
   ) {
     this.slowLog = new SlowLog(values, nowMs);
+    this.readyChecks = new ReadyChecks(preciseNow);
     this.latency = new LatencyEvents(nowMs);
   }
 
@@ -169,20 +173,18 @@ export class Stats {
   }
 
   /** Called every 100 ms. */
-  sample(table: CommandTable): void {
+  sample(table: CommandTable, liveBytes: number): void {
     const now = this.preciseNow();
     this.recent.sample(table, now);
     this.commandRate.sample(this.totalCommands, now);
     this.inputRate.sample(this.netIn, now);
     this.outputRate.sample(this.netOut, now);
-    this.sampleMemory();
+    this.sampleMemory(liveBytes);
   }
 
-  /** Returns the used memory in bytes, and updates the peak. */
-  sampleMemory(): number {
-    const used = usedMemory();
-    if (used > this.memoryPeak) [this.memoryPeak, this.memoryPeakMs] = [used, this.nowMs()];
-    return used;
+  sampleMemory(liveBytes: number): void {
+    this.heap.sample(usedMemory(), this.nowMs());
+    this.liveData.sample(liveBytes, this.nowMs());
   }
 
   reset(): void {
@@ -196,6 +198,7 @@ export class Stats {
     this.inputLimitCloses = 0;
     this.outputLimitCloses = 0;
     this.slow = { count: 0, usec: 0, mostUsec: 0 };
+    this.fullSyncs = 0;
     this.hits = 0;
     this.misses = 0;
     this.scriptCallsRun = 0;

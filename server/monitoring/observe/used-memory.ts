@@ -6,6 +6,19 @@ export function usedMemory(): number {
   return used_heap_size + external_memory;
 }
 
+/** The latest sample of a size, and the highest. */
+export class MemoryGauge {
+  bytes = 0;
+  peak = Number.NEGATIVE_INFINITY;
+  /** When `peak` was sampled, in Unix ms. */
+  peakMs = 0;
+
+  sample(bytes: number, nowMs: number): void {
+    this.bytes = bytes;
+    if (bytes > this.peak) [this.peak, this.peakMs] = [bytes, nowMs];
+  }
+}
+
 /** Returns one line for each space of V8's heap, with its size and used bytes. */
 export function heapSpaces(): string {
   return getHeapSpaceStatistics()

@@ -21,7 +21,7 @@ export const CLIENTS = {
   'tcp-backlog': row(
     integer(1, 2 ** 31 - 1),
     '511',
-    'Maximum number of connections that wait to be accepted.',
+    'Maximum number of connections that wait to be accepted. 511 is raised to `maxclients`. On Linux, `net.core.somaxconn` caps it.',
   ),
   'proto-max-bulk-len': row(
     memory(MB, 512 * MB),

@@ -1,0 +1,82 @@
+import type { Assembly } from '../../../cluster/node/index.js';
+import type { NodePart } from '../../../cluster/node-part.js';
+import { endpoint, plainHost, type ReplicaLink, type Role, STRANDED } from '../../execution/call/index.js';
+import type { ClientState } from '../client/index.js';
+import type { Listener } from '../net/index.js';
+import type { Monitor } from './monitor.js';
+import { type Instance, replicasIn, seenBy, type View } from './view.js';
+
+/**
+ * The roles under `single-master`: the primary of the monitor's view is the master, and all other nodes are
+ * its replicas. Libraries read the role once, when they connect. So a node whose role changes closes the
+ * connections that know the old one, as a Redis Sentinel does with CLIENT KILL.
+ */
+export class SingleMaster implements NodePart {
+  private role: Role['name'] = 'slave';
+  /** The clients that were told an earlier role, and are dismissed at the next tick. */
+  private readonly outdated = new Set<ClientState>();
+
+  constructor(
+    private readonly monitor: Monitor,
+    private readonly cluster: Assembly,
+    private readonly listener: Pick<Listener, 'clients' | 'dismiss'>,
+    private readonly nowMs: () => number,
+  ) {
+    monitor.markUsed();
+    cluster.node.addPart(this);
+  }
+
+  tell(client: ClientState): Role {
+    const current = this.monitor.refresh();
+    this.follow(current);
+    client.toldRole = this.role;
+    if (current === undefined) return STRANDED;
+    const view = seenBy(current, client.via === 'tls-port', plainHost(endpoint(client.localAddress).host));
+    const { self, primary, isDown } = view;
+    if (this.role === 'master') return { name: 'master', replicas: this.liveReplicas(view) };
+    if (primary.member === self.member) return STRANDED;
+    return { name: 'slave', master: primary, isLinkUp: !isDown, isSyncing: !isDown && this.isSyncing(self) };
+  }
+
+  tick(): void {
+    const { monitor, outdated } = this;
+    this.follow(monitor.view);
+    if (outdated.size === 0) return;
+    // A stopping node closes all connections anyway.
+    if (!monitor.isRetired) this.listener.dismiss((client) => outdated.has(client));
+    outdated.clear();
+  }
+
+  private follow(view: View | undefined): void {
+    const role = view?.isDown === false && view.primary.member === view.self.member ? 'master' : 'slave';
+    if (role === this.role) return;
+    this.role = role;
+    for (const client of this.listener.clients.values()) {
+      if (client.toldRole !== null && isApplication(client)) this.outdated.add(client);
+      client.toldRole = null;
+    }
+  }
+
+  private liveReplicas(view: View): ReplicaLink[] {
+    const { node, handoff, registers } = this.cluster;
+    const hints = handoff.figures().filter(({ count }) => count > 0);
+    return replicasIn(view)
+      .filter(({ isUp }) => isUp)
+      .map((replica) => {
+        const { member, host, port } = replica;
+        const missed = hints.find(({ target }) => target === node.topology.members[member].name);
+        const lagMs = Math.max(registers.waitsFor(member), missed ? this.nowMs() - missed.oldestMs : 0);
+        return { host, port, isSyncing: this.isSyncing(replica), lagSeconds: Math.floor(lagMs / 1000) };
+      });
+  }
+
+  private isSyncing({ member }: Instance): boolean {
+    const { filling, voteless } = this.cluster.node.topology;
+    return filling[member] === 1 || voteless.has(member);
+  }
+}
+
+/** False for the node's own connections, imports and backups, which work alike in every role. */
+function isApplication({ via, isImporting, syncOptions }: ClientState): boolean {
+  return via !== 'process' && !isImporting && syncOptions === null;
+}
