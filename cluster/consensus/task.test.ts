@@ -12,6 +12,8 @@ function taskOf(keys: number): Task {
     confirmed: false,
     passedOver: false,
     decided: false,
+    isInDoubt: false,
+    sawUnlogged: false,
   };
 }
 

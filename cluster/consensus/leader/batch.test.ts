@@ -103,6 +103,8 @@ function task(step: Step, ...keys: string[]): Task {
     confirmed: false,
     passedOver: false,
     decided: false,
+    isInDoubt: false,
+    sawUnlogged: false,
   };
 }
 const sets = (value: string, ...keys: string[]): Task => task(new Step(() => [value]), ...keys);

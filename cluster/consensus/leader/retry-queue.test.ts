@@ -12,6 +12,8 @@ function task(deadline = 1000): Task {
     readsOnly: false,
     confirmed: true,
     decided: false,
+    isInDoubt: false,
+    sawUnlogged: false,
     passedOver: false,
   };
 }

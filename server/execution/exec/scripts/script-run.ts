@@ -132,8 +132,8 @@ function programOf(
     scripts.fetch(
       name,
       () => {
-        // Mark the script as asked for only after the fetch: the register may rerun the request without having
-        // fetched anything.
+        // Mark the script as asked for only after the fetch: the register may rerun the request without
+        // having fetched anything.
         needs.answers.set(question, '');
         done();
       },
