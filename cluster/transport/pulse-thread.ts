@@ -44,15 +44,16 @@ export class PulseThread implements Vitals {
     this.identity = identity;
     this.addresses = addresses;
     const files = identity && { cert: identity.cert, key: identity.key, ca: identity.ca };
-    this.worker ??= this.start();
-    this.worker.postMessage({ addresses, tls: files } satisfies PulseTargets);
+    this.start().postMessage({ addresses, tls: files } satisfies PulseTargets);
   }
 
   async close(): Promise<void> {
     await this.worker?.terminate();
   }
 
-  private start(): Worker {
+  /** Starts the thread unless it runs. Until it does, a long task counts as a stop of the process. */
+  start(): Worker {
+    if (this.worker !== undefined) return this.worker;
     const { nodeId, secret, log } = this.options;
     const { boot, hangTimeoutMs } = this;
     const worker = new Worker(new URL('./pulse-worker.js', import.meta.url), {
@@ -69,6 +70,7 @@ export class PulseThread implements Vitals {
       ),
     );
     worker.unref();
+    this.worker = worker;
     return worker;
   }
 }

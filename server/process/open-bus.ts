@@ -65,5 +65,6 @@ export async function openBus(
     );
   const pulses = new PulseThread(options, transport.boot, values.hangTimeout);
   onWork(pulses.countWork);
+  if (!alone) pulses.start();
   return { transport, pulses, alone, host: announcedHost(values, alone), port };
 }
