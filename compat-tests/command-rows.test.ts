@@ -30,7 +30,7 @@ afterAll(async () => {
 
 /** Commands that Redis has, or has changed, since 7.0: the newest judges them, where it is there. */
 const NEWER =
-  /^(h(p?expire(at|time)?|p?ttl|persist|getex|setex|getdel)|z(rev)?rank|xdelex|xackdel|xnack|xcfgset|xidmprecord|digest|delex|msetex|increx|[ps]?subscribe|waitaof|cluster\|(myshardid|slot-stats))$/;
+  /^(h(p?expire(at|time)?|p?ttl|persist|getex|setex|getdel)|z(rev)?rank|xdelex|xackdel|xnack|xcfgset|xidmprecord|digest|delex|msetex|increx|[ps]?subscribe|wait(aof)?|cluster\|(myshardid|slot-stats))$/;
 /** Not in Redis 7.0.15 either: RingKV's own, and subcommands of later versions. */
 const OURS = /^(kv\.|cas$|delifeq$|client\|(setinfo|no-touch|maint_notifications)$)/;
 const everyName = [...commandTable().everyRow()].map(({ spec }) => spec.name);
@@ -57,10 +57,7 @@ function facts({ elements }: Reply): unknown {
     arity: arity.text,
     flags: plain(flags, true),
     positions: [first.text, last.text, step.text],
-    // WAIT is in @blocking since Redis 7.2: acl.test.ts compares the categories with the newest.
-    categories: (plain(categories, true) as string[]).filter(
-      (one) => name.text !== 'wait' || one !== '+@blocking',
-    ),
+    categories: plain(categories, true),
     keySpecs: keySpecs.elements.map(({ elements: pairs }) => withoutNotes(pairs)),
   };
 }

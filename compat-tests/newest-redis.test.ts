@@ -79,6 +79,16 @@ describe.runIf(process.env['NEWEST_REDIS']).each(['one node', 'three nodes'] as 
       await playOnBoth(new Stage(redis.port), ours, newestStreamEvents.lines.trim().split('\n'));
     });
 
+    it('CLIENT KILL MAXAGE closes a connection once it has that age', async () => {
+      for (const server of [redis, cluster.nodes[0]]) {
+        const old = await server.connect();
+        const id = parseReply(await old.command('CLIENT', 'ID')).text;
+        await expect.poll(() => old.command('CLIENT', 'INFO')).not.toContain(' age=0 ');
+        const kill = (age: string) => server.command('CLIENT', 'KILL', 'ID', id, 'MAXAGE', age);
+        expect([await kill('500'), await kill('1')]).toEqual([':0\r\n', ':1\r\n']);
+      }
+    });
+
     it('dumps of hashes with fields that expire, short and long', async () => {
       const [theirs, ours] = await Promise.all([redis.connect(), cluster.nodes[0].connect()]);
       const hash = ['x', '1', 'y', '-300', 'z', 'text'];

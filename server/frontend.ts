@@ -334,7 +334,7 @@ export class Frontend {
       diskTroubles: () => ({ refuses: cluster.store.writeError !== null, damaged: cluster.damaged.open }),
       memberViews: () => cluster.gossip.views(),
       links: host.links,
-      writeReplicas: (client) => this.executor.writeReplicas(client),
+      writeReplicas: (level) => this.executor.writeReplicas(level),
       syncedCopies: new SyncedCopies(node, cluster.store, settings.values, clock.elapsed),
       keysHere: (db, slot) => records.counts.slot(keyspace.physical[db], slot),
       shutdown: host.shutdown,

@@ -11,6 +11,18 @@ export const newestCases: Cases = {
     EVAL "return redis.call('BLPOP', KEYS[1], 0)" 1 k
     EVAL "return redis.call('BLMOVE', KEYS[1], KEYS[2], 'LEFT', 'LEFT', 0)" 2 k {k}2
     LRANGE {k}2 0 -1`,
+  'WAIT in scripts checks its arguments, and does not block': `
+    EVAL "return type(redis.call('WAIT', 9, 0))" 1 k
+    EVAL_RO "return type(redis.call('WAIT', 0, 0))" 0
+    EVAL "return redis.pcall('WAIT', 0, -1)" 1 k`,
+  'CLIENT KILL MAXAGE': `
+    CLIENT KILL MAXAGE x
+    CLIENT KILL MAXAGE 1.5
+    CLIENT KILL MAXAGE 0
+    CLIENT KILL MAXAGE -1
+    CLIENT KILL maxage 9223372036854775807 SKIPME no
+    CLIENT KILL MAXAGE 9223372036854775808
+    CLIENT KILL TYPE normal MAXAGE`,
   'BITOP of the first key and the others': `
     MSET k abcde {k}2 Zz {k}3 0123456
     BITOP DIFF {k}to k {k}2 {k}3

@@ -139,6 +139,17 @@ describe('WAITAOF', () => {
   });
 });
 
+it.each(['ONE', 'QUORUM', 'ALL'].map((level, others) => ({ level, others })))(
+  "WAIT counts by its client's level $level, also in a script that runs on another node",
+  ({ level, others }) => {
+    const scene = new Scene(3);
+    const script = "redis.call('set', KEYS[1], 1) return redis.call('wait', 9, 0)";
+    expect(scene.ask(['KV.CONSISTENCY', 'WRITE', level], SET, ['WAIT', '9', '0'])).toBe(others);
+    expect(scene.ask(['EVAL', script, '1', KEY])).toBe(others);
+    expect(scene.ask(['MULTI'], SET, ['WAIT', '9', '0'], ['EXEC'])).toEqual(['OK', others]);
+  },
+);
+
 it('min-replicas-to-write refuses the keys that have too few live replicas, at any level', () => {
   const scene = new Scene(5, { sloppy: true });
   const [first] = scene.replicas;

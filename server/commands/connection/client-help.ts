@@ -27,6 +27,8 @@ export const CLIENT_HELP: readonly string[] = [
   '      Kill connections authenticated by <username>.',
   '    * SKIPME (YES|NO)',
   '      Skip killing current connection (default: yes).',
+  '    * MAXAGE <seconds>',
+  '      Kill connections that have been open for at least this long.',
   'LIST [options ...]',
   '    Return information about client connections. Options:',
   '    * TYPE (NORMAL|MASTER|REPLICA|PUBSUB)',

@@ -1,7 +1,7 @@
 import type { ClientState } from '../../connections/client/index.js';
 import { beforeNul, Errors } from '../../connections/resp/index.js';
 import type { ServerCall } from '../../execution/call/index.js';
-import { parseInteger } from '../../formats/index.js';
+import { parseInt64, parseInteger } from '../../formats/index.js';
 import { type ClientType, parseClientType, presentClients, typeOf } from './client-list.js';
 import { clientAdminRow } from './connection-row.js';
 
@@ -11,6 +11,8 @@ interface Filter {
   localAddress?: string;
   type?: ClientType;
   user?: string;
+  /** Only connections that are at least this many seconds old match. */
+  maxAge?: number;
   skipMe: boolean;
 }
 
@@ -34,6 +36,12 @@ function takeOption(filter: Filter, option: string, value: string): string | nul
     case 'id':
       filter.id = parseInteger(value);
       return filter.id === undefined || filter.id < 1 ? 'ERR client-id should be greater than 0' : null;
+    case 'maxage': {
+      const seconds = parseInt64(value);
+      if (seconds === undefined) return 'ERR maxage is not an integer or out of range';
+      filter.maxAge = Number(seconds);
+      return seconds > 0 ? null : 'ERR maxage should be greater than 0';
+    }
     case 'type':
       filter.type = parseClientType(value);
       return filter.type === undefined ? `ERR Unknown client type '${beforeNul(value)}'` : null;
@@ -56,13 +64,14 @@ function takeOption(filter: Filter, option: string, value: string): string | nul
   }
 }
 
-function matches(filter: Filter, client: ClientState): boolean {
-  const { id, address, localAddress, type, user } = filter;
+function matches(filter: Filter, client: ClientState, now: number): boolean {
+  const { id, address, localAddress, type, user, maxAge } = filter;
   return (
     (id === undefined || client.id === id) &&
     (address === undefined || client.address === address) &&
     (localAddress === undefined || client.localAddress === localAddress) &&
     (type === undefined || type === typeOf(client)) &&
+    (maxAge === undefined || now - client.createdMs >= maxAge * 1000) &&
     (user === undefined || client.user.name === user)
   );
 }
@@ -89,14 +98,14 @@ export const clientKill = clientAdminRow({
   summary: 'Closes the connections that fit a filter',
   complexity: 'O(N) for N connections',
   syntax:
-    'CLIENT KILL <ip:port | <[ID client-id] | [TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] | [USER username] | [ADDR ip:port] | [LADDR ip:port] | [SKIPME <YES | NO>] [...]>>',
+    'CLIENT KILL <ip:port | <[ID client-id] | [TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] | [USER username] | [ADDR ip:port] | [LADDR ip:port] | [SKIPME <YES | NO>] | [MAXAGE seconds] [...]>>',
   run(call) {
     const { argv, reply } = call;
     const filter = parseFilter(call);
     if (typeof filter === 'string') return reply.error(filter);
     const killed = killAll(
       call,
-      (client) => matches(filter, client) && !(client === call.client && filter.skipMe),
+      (client) => matches(filter, client, call.now) && !(client === call.client && filter.skipMe),
     );
     if (argv.length > 3) reply.integer(killed);
     else if (killed > 0) reply.ok();

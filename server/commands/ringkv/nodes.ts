@@ -84,7 +84,7 @@ const where: ServerCommandSpec = {
 const wait: ServerCommandSpec = {
   name: 'wait',
   arity: 3,
-  flags: ['noscript'],
+  flags: ['blocking'],
   keys: NO_KEYS,
   since: '3.0.0',
   group: 'generic',
@@ -92,7 +92,7 @@ const wait: ServerCommandSpec = {
   note: "It answers at once, with the replicas that the connection's write level guarantees",
   complexity: 'O(1)',
   syntax: 'WAIT numreplicas timeout',
-  extraCategories: ['@blocking', '@connection'],
+  extraCategories: ['@connection'],
   notInGroup: true,
   run(call) {
     if (!/^-?(0|[1-9]\d{0,17})$/.test(call.argv[1]))
@@ -109,7 +109,7 @@ const wait: ServerCommandSpec = {
  */
 function otherReplicas(call: ServerCall): number {
   const topology = call.server.topology();
-  return topology === null ? 0 : call.server.writeReplicas(call.client) - 1;
+  return topology === null ? 0 : call.server.writeReplicas(call.writeLevel) - 1;
 }
 
 export const nodeCommands: readonly ServerCommandSpec[] = [nodes, where, wait];

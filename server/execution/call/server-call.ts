@@ -54,6 +54,8 @@ export interface ServerCall extends Call {
   readonly isInner: boolean;
   /** True if the command was replicated from a Redis that `ringkv import --follow` follows. */
   readonly isFollower: boolean;
+  /** The client's write level. In a forwarded command, `client` is a stand-in that lacks it. */
+  readonly writeLevel: Level;
   readonly client: ClientState;
   readonly server: ServerContext;
   readonly row: CommandRow;
@@ -208,8 +210,8 @@ export interface ServerContext {
   /** The connections to other members. */
   links(): readonly LinkView[];
   readonly writers: WriterTable;
-  /** The number of replicas that must have a write of this client before it is acknowledged. */
-  writeReplicas(client: ClientState): number;
+  /** The number of replicas that must have a write at this level before it is acknowledged. */
+  writeReplicas(level: Level): number;
   readonly syncedCopies: SyncedCopies;
   /** Counts the live keys of a slot on this node's disk. */
   keysHere(db: number, slot: number): number;

@@ -252,6 +252,7 @@ export abstract class AtomicRun implements Request, Whole {
   private applySettings(frame: CommandFrame, { row, db, isOfScript }: QueuedCommand): void {
     const { client, settings, caller } = this.input;
     frame.db = db;
+    frame.writeLevel = settings.writeLevel;
     frame.noTouch = client.noTouch || settings.noTouch === true;
     frame.isFollower = settings.isFollower === true;
     frame.reply.resp = settings.resp;

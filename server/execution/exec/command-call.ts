@@ -61,7 +61,6 @@ export class CommandCall extends CommandFrame implements Routable {
   serial = false;
   overwrites = false;
   readLevel: Level = DEFAULT;
-  writeLevel: Level = DEFAULT;
   deadline = 0;
   hold: Route['hold'];
   incoming: Route['incoming'];

@@ -1,5 +1,5 @@
 import { NotAtHand, type Operation } from '../../../cluster/replication/index.js';
-import { slotOf } from '../../../cluster/ring/index.js';
+import { DEFAULT, type Level, slotOf } from '../../../cluster/ring/index.js';
 import { LargeVersion, SingleRecord } from '../../../storage/values/index.js';
 import { STAGED_VALUE_LOST } from '../../commands/index.js';
 import type { ClientState } from '../../connections/client/index.js';
@@ -30,13 +30,14 @@ export function mayReplyAtLength({ spec, isWrite, reaches }: CommandRow, argv: r
 }
 
 /**
- * A handler's view of its command: the arguments, the keys and the reply. A frame has no routing state or
- * consistency level, so scripts and transactions can reuse one frame for many commands.
+ * A handler's view of its command: the arguments, the keys and the reply. A frame has no routing state, so
+ * scripts and transactions can reuse one frame for many commands.
  */
 export class CommandFrame extends LargeValues implements ServerCall {
   readonly reply = new ReplyWriter();
   argv: readonly string[] = [];
   client!: ClientState;
+  writeLevel: Level = DEFAULT;
   /** True if CLIENT TRACKING must remember the keys that the command reads. */
   remembered = false;
   /** True if the command must not update its keys' access statistics (CLIENT NO-TOUCH). */

@@ -134,15 +134,11 @@ export class Executor implements ExecHost {
     else this.start(call);
   }
 
-  /** The number of replicas that must have a write of this client before it is acknowledged. */
-  writeReplicas(client: ClientState): number {
+  /** The number of replicas that must have a write at this level before it is acknowledged. */
+  writeReplicas(level: Level): number {
     // Do not count replicas that are still joining: they may lack the client's earlier writes.
     const n = this.node.topology.sources(0).length;
-    return replicasNeeded(
-      client.writeLevel,
-      n,
-      parseLevel(this.server.settings.values.writeQuorum) ?? DEFAULT,
-    );
+    return replicasNeeded(level, n, parseLevel(this.server.settings.values.writeQuorum) ?? DEFAULT);
   }
 
   /** Starts a call. Its owner is notified when it finishes, which may be before this method returns. */
