@@ -1,7 +1,11 @@
 import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
+import { createServer } from 'node:tls';
+import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest';
+import { PulseThread } from '../../../cluster/transport/pulse-thread.js';
 import {
   type CertificateFiles,
   certificates,
@@ -107,6 +111,21 @@ it('a separate client certificate is checked, watched for its end, and renewed',
   copyFileSync(after.key, files['tls-client-key-file']);
   for (let looks = 0; looks < 2; looks++) tls.reloadIfChanged();
   expect(tls.nodes!.clientIdentity!()!.cert).toEqual(readFileSync(after.cert));
+});
+
+// The thread runs the compiled worker.
+it.runIf(process.env['IS_BUILT'])('the heartbeat thread calls with the client certificate too', async () => {
+  const { tls } = opened({ ...separateCertificates(folder.path), 'tls-cluster': 'yes' });
+  const peer = createServer({ ...tls.identity, requestCert: true, rejectUnauthorized: false });
+  await once(peer.listen(0, '127.0.0.1'), 'listening');
+  const options = { nodeId: 'a'.repeat(32), secret: 'b', log: console, tls: tls.nodes };
+  const thread = new PulseThread(options, 'b'.repeat(16), 60_000);
+  onTestFinished(() => thread.close().then(() => void peer.close()));
+  thread.pulseTo([`127.0.0.1:${(peer.address() as AddressInfo).port}`]);
+  const [socket] = await once(peer, 'secureConnection');
+  const { subject } = socket.getPeerCertificate();
+  socket.destroy();
+  expect(subject.CN).toBe('client');
 });
 
 it('an unusable client certificate stops only a node that needs it', () => {
