@@ -37,7 +37,7 @@ export const valueMutants: readonly Mutant[] = [
   inScene(
     'silent load',
     'a long load of a large value does not count as progress',
-    longJournalOnSlowDisk,
+    (seed) => longJournalOnSlowDisk(seed, 3),
     () =>
       replace<Bodies, Parameters<Bodies['open']>, void>(
         Bodies.prototype,

@@ -142,10 +142,12 @@ export function longJournalOnSlowDisk(seed: number, nodes = 1): readonly string[
     world.runFor(NOTICED_MS);
     ask('RPUSH', 'list', ...Array<string>(200).fill('element'));
     for (let i = 0; i < 80; i++) ask('RPUSH', 'list', 'more');
+    // A pending proposal would make the nodes load the list when they start.
+    world.runFor(500);
     for (const node of world.nodes) node.crash(false);
     for (const node of world.nodes) node.start();
     world.runFor(NOTICED_MS);
-    for (const node of world.nodes) node.disk.slowMs = 200;
+    for (const node of world.nodes) node.disk.slowMs = 100;
     const reply = ask('RPUSH', 'list', 'last');
     return reply === 281 ? [] : [`the write was answered with ${reply}`];
   });
