@@ -248,8 +248,9 @@ export class GroupLeader extends Leader {
     const replyLogEntries = pinReplyLogs(world.store, first);
     const own = [...chain.entries, ...replyLogEntries.values()];
     this.keep(own);
-    const tasks = this.readyTasks(first, own);
+    // Decide this first: a fetch of missing records may lose the lease before it returns.
     const isLinkAlone = first.length === 0 && own.every(this.knows);
+    const tasks = this.readyTasks(first, own);
     if ((tasks.length === 0 && !isLinkAlone) || this.mustWait(tasks)) return;
     this.hasFetched = false;
     if (!world.hlc.observe(highestHlc(chain.entries[1].record ?? null), world.now()))

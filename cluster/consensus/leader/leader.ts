@@ -306,9 +306,9 @@ export abstract class Leader {
 
   /** Whether the entry holds the key's latest record, as all do once the leader has caught up. */
   protected readonly knows = (entry: RecordEntry): boolean => {
-    if (entry.record === undefined) return false;
+    if (entry.record === undefined || this.lease === 0) return false;
     if (stateOf(entry).lease === this.lease) return true;
-    if (this.lease !== 0 && this.catchUp.isDone(this.lease)) this.leaseReads.learn(entry, this.lease);
+    if (this.catchUp.isDone(this.lease)) this.leaseReads.learn(entry, this.lease);
     return stateOf(entry).lease === this.lease;
   };
 

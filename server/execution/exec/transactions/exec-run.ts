@@ -228,7 +228,9 @@ export class ExecRun extends AtomicRun implements Routable, PacedRun {
     if (this.operation!.mayWait) return !this.leavesSlot;
     // Only a register can hold the keys of a cluster against all writers.
     if (executor.node.topology.unsharded) return !this.mayBecomeStep;
-    return wanted.length === 0 || !keys.inOneSlot || !isJoint(executor.node, this, keys.slot, keys.count + 1);
+    // A run without keys has no slot yet. Its first key decides where it runs.
+    if (wanted.length === 0 || keys.count === 0) return wanted.length === 0;
+    return !keys.inOneSlot || !isJoint(executor.node, this, keys.slot, keys.count + 1);
   }
 
   /** Whether a plain run of this node's client can be sent to the leader of an unsharded cluster instead. */
