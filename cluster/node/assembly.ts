@@ -189,7 +189,10 @@ export class Assembly {
   private makeDamaged(): DamagedRecords {
     const { own, lostSome } = this.records;
     const askOthers: AskOthers = (entry, done) => this.registers.recoveries.ask(entry, done);
-    new Unwritten(this.store, own, () => this.node.ready && this.node.topology.alone, lostSome);
+    const { topology } = this.context;
+    const isOnlyReplica = (slot: number): boolean =>
+      this.node.ready && topology().sizeOf(slot) === 1 && topology().isReplica[slot] === 1;
+    new Unwritten(this.store, own, isOnlyReplica, lostSome);
     return new DamagedRecords(this.context, this.records.quarantine, askOthers, {
       forgot: () => own.forgot(null),
       lostSome,

@@ -25,8 +25,11 @@ export class Unwritten {
   constructor(
     private readonly store: RecordStore,
     private readonly own: OwnWriters,
-    /** Returns true if the cluster has no other node. */
-    private readonly isAlone: () => boolean,
+    /**
+     * Returns true if this node is the slot's only replica. Nobody else can then have acknowledged a refused
+     * write, and recalling it key by key would show half of a transaction.
+     */
+    private readonly isOnlyReplica: (slot: number) => boolean,
     /** Switches to a new writer id, so that new versions do not supersede the forgotten ones. */
     private readonly lostSome: () => void,
   ) {
@@ -36,7 +39,7 @@ export class Unwritten {
   private keep(entry: RecordEntry): void {
     const { store } = this;
     const record = entry.record ?? null;
-    if (record === null || !this.own.madeAnyOf(record) || this.isAlone()) return;
+    if (record === null || !this.own.madeAnyOf(record) || this.isOnlyReplica(entry.slot)) return;
     const { unwritten } = stateOf(entry);
     if (unwritten === null) entry.pins++;
     stateOf(entry).unwritten = unwritten === null ? record : merge(unwritten, record, store.writers);

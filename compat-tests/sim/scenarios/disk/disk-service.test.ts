@@ -126,3 +126,18 @@ it.each([
     world.runFor(5000);
   }
 });
+
+it("a write that a slot's only replica has refused does not return in part (seed 38 of five nodes)", () => {
+  const world = cluster(1, 2, { sharding: 'yes', replicas: 1 });
+  const [node] = world.replicasOf('{t}');
+  for (let i = 0; i < 8; i++) {
+    send(world, node, ['MSET', '{t}a', 'old', '{t}b', 'old']);
+    node.disk.full = true;
+    send(world, node, ['MSET', '{t}a', 'new', '{t}b', 'new']);
+    node.disk.full = false;
+    world.runFor(5000);
+    expect(String(send(world, node, ['GETSET', '{t}a', 'x'], ['GET', '{t}b']))).toMatch(
+      /^(old,old|new,new)$/,
+    );
+  }
+});
