@@ -66,6 +66,11 @@ describe.skipIf(spawnSync(HELM, ['version']).status !== 0)('the Helm chart', () 
     expect(texts.flatMap(labelsIn)).toEqual(['ringkv-client', 'jobs-client', 'cache-client']);
   });
 
+  it('sets single-master in an installed release only if asked to', async () => {
+    expect(await upgraded('jobs')).not.toContain('SINGLE_MASTER');
+    expect(await upgraded('jobs', '--set', 'sentinel.singleMaster=true')).toContain('SINGLE_MASTER');
+  });
+
   it('keeps the selector and the Services of an installed release', async () => {
     for (const [text, services] of [
       [await upgraded('jobs'), ['ringkv', 'jobs']],

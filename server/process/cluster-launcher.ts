@@ -10,6 +10,7 @@ import {
   ConfigReader,
   envName,
   LEAST_MEMORY_BYTES,
+  MOST_SOCKET_BYTES,
   memoryLimitOf,
 } from '../settings/config/index.js';
 import { EXIT_FAILED, EXIT_SETTINGS } from './exit-codes.js';
@@ -106,9 +107,13 @@ export function settingsOfNodes(
     port: String(port + i),
     dir: join(dir, `node-${i + 1}`),
     ...Object.fromEntries(ports.map((name) => [name, String(Number(given(name)) + i)])),
-    // A relative path would start in each node's own folder.
-    ...(socket && { unixsocket: resolve(i === 0 ? socket : `${socket}.${i + 1}`) }),
+    ...(socket && { unixsocket: socketPath(i === 0 ? socket : `${socket}.${i + 1}`) }),
   }));
+}
+
+/** A relative path starts in each node's own folder, so it is used only if the absolute one is too long. */
+function socketPath(path: string): string {
+  return Buffer.byteLength(resolve(path)) <= MOST_SOCKET_BYTES ? resolve(path) : path;
 }
 
 /** The secret stays with the data, so that a cluster can be started again. */

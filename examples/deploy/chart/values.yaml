@@ -27,7 +27,8 @@ sentinel:
   enabled: true
   name: mymaster
   # Only one node reports itself as the master: see docs/failover.md. Images up to 0.19.0 need false.
-  singleMaster: true
+  # `auto` is true for a new release, and keeps what an installed one has.
+  singleMaster: auto
 
 tls:
   # An existing Secret with tls.crt, tls.key and ca.crt, as cert-manager makes it. Empty: no TLS.

@@ -24,7 +24,7 @@ export {
   unmeasuredKeys,
 } from './memory-budget.js';
 export type { OutputLimit, OutputLimits } from './output-limits.js';
-export { inDir, locateFile } from './paths.js';
+export { inDir, locateFile, MOST_SOCKET_BYTES } from './paths.js';
 export { isFor, type PolicyRule } from './policy-rules.js';
 export { REDIS_SETTINGS } from './redis-settings.js';
 export { type Rename, renamesOnWire } from './renames.js';

@@ -58,6 +58,7 @@ it('keeps a file of the working directory, and warns if dir has one too', () => 
 });
 
 it('keeps a socket in the working directory if it cannot be made in dir', () => {
+  expect(load('dir d\nunixsocket s').notes).toEqual([expect.stringContaining('as d/s')]);
   expect(load('dir d\nunixsocket d/s').values.unixsocket).toBe('d/s');
   expect(load('dir d\nunixsocket run/s', { 'run/a': '' }).values.unixsocket).toBe('run/s');
   expect(load('dir d\nunixsocket run/s', { 'd/run/a': '' }).values.unixsocket).toBe('d/run/s');

@@ -2,10 +2,10 @@
 // directory, and a path that leads somewhere from there keeps that meaning.
 
 import { existsSync, realpathSync } from 'node:fs';
-import { dirname, isAbsolute, join } from 'node:path';
+import { dirname, isAbsolute, join, resolve } from 'node:path';
 
 /** The longest path of a Unix socket on all systems. A longer one would be cut off. */
-const MOST_SOCKET_BYTES = 103;
+export const MOST_SOCKET_BYTES = 103;
 
 export interface Located {
   /** The path to open. */
@@ -41,7 +41,11 @@ export const locateSocket: Locate = (path, dir) => {
   const other = inDir(path, dir);
   // The node creates `dir`, but no folder inside it.
   if (other === path || (dirname(path) !== '.' && !existsSync(dirname(other)))) return { path };
-  if (Buffer.byteLength(other) <= MOST_SOCKET_BYTES) return { path: other };
+  if (Buffer.byteLength(other) <= MOST_SOCKET_BYTES) {
+    if (resolve(other) === resolve(path)) return { path: other };
+    const note = `the socket ${path} is made in dir, as ${other}: give an absolute path if clients look for it elsewhere`;
+    return { path: other, note };
+  }
   return {
     path,
     note: `the socket ${path} is made in the working directory, because ${other} is longer than ${MOST_SOCKET_BYTES} bytes: give a shorter absolute path`,

@@ -1,12 +1,15 @@
 {{- $name := .Release.Name }}
 {{- $own := printf "%s-client" $name }}
 {{- /* A selector cannot be changed, so an installed release keeps its label, and the Service named after it. */}}
-{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "selector" "matchLabels" "app" "" }}
+{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $installed := $set | dig "spec" "selector" "matchLabels" "app" "" }}
 {{- $app := coalesce $installed .Values.service (ternary "ringkv" $own (eq $name "rk")) }}
 {{- $service := .Values.service | default $app }}
 {{- if eq $service $name }}{{ $service = $own }}{{ end }}
 {{- $settings := dict }}
-{{- if and .Values.sentinel.enabled .Values.sentinel.singleMaster }}{{ $_ := set $settings "SINGLE_MASTER" "yes" }}{{ end }}
+{{- $single := .Values.sentinel.singleMaster }}
+{{- if not (kindIs "bool" $single) }}{{ $single = or (not $installed) (toJson $set | contains "RINGKV_SINGLE_MASTER") }}{{ end }}
+{{- if and .Values.sentinel.enabled $single }}{{ $_ := set $settings "SINGLE_MASTER" "yes" }}{{ end }}
 {{- range $setting, $value := .Values.settings }}
 {{- /* YAML reads yes as a boolean, and Helm would print a large number with an exponent. */}}
 {{- if kindIs "bool" $value }}{{ $value = ternary "yes" "no" $value }}{{ end }}
