@@ -36,7 +36,7 @@ beforeEach(() => {
 });
 
 /** What a node has, its log, and a clock to set. */
-function opened(flags: Record<string, string> = {}) {
+function opened(flags: Record<string, string> = {}, now = Date.now() - 100 * DAY_MS) {
   const files = { 'tls-cert-file': inUse.cert, 'tls-key-file': inUse.key, 'tls-ca-cert-file': inUse.ca };
   const settings = Settings.load({ flags: { tls: 'yes', ...files, ...flags }, env: {} });
   const warnings: string[] = [];
@@ -45,7 +45,7 @@ function opened(flags: Record<string, string> = {}) {
     warn: (_: object, text: string) => void warnings.push(text),
     error: () => {},
   };
-  const clock = { now: Date.now() - 100 * DAY_MS };
+  const clock = { now };
   const tls = openCertificates(settings, log, () => clock.now)!;
   return { settings, warnings, clock, tls, shown: () => tls.clients!.identity().cert };
 }
@@ -193,4 +193,15 @@ it('an end that comes near is told once a day, and seen in the figures', () => {
     expect.stringMatching(/has expired/),
   ]);
   expect(tls.figures()['tls_server_cert_expires_in_seconds']).toBeLessThan(0);
+});
+
+it('a node starts without a client certificate that its peers would reject', () => {
+  const start = ({ cert, key }: CertificateFiles, now?: number) => {
+    const flags = { 'tls-cluster': 'yes', 'tls-client-cert-file': cert, 'tls-client-key-file': key };
+    const { tls, warnings } = opened(flags, now);
+    return tls.nodes!.clientIdentity!() === undefined ? warnings[0] : 'in use';
+  };
+  expect(start(before)).toBe('in use');
+  expect(start(after)).toMatch('signed by no authority');
+  expect(start(before, Date.now() + 3 * DAY_MS)).toMatch('tls-client-cert-file has expired');
 });

@@ -147,10 +147,16 @@ class Certificates {
    */
   private readClient(ca: Buffer | undefined, isNeeded: boolean): Loaded | undefined {
     const { values } = this.settings;
+    const isExcused = !isNeeded && clientPathsOf(values) === this.excusedPaths;
     try {
-      return clientIdentityOf(values, ca);
+      const client = clientIdentityOf(values, ca);
+      if (client === undefined || !isExcused) return client;
+      if (endOf(client) <= this.now()) throw new SettingError('tls-client-cert-file has expired');
+      if (ca !== undefined && !Number.isFinite(client.expiry.authority))
+        throw new SettingError('tls-client-cert-file is signed by no authority that this node trusts');
+      return client;
     } catch (error) {
-      if (isNeeded || clientPathsOf(values) !== this.excusedPaths) throw error;
+      if (!isExcused) throw error;
       this.log.warn({}, `${(error as Error).message}; the node uses tls-cert-file for its calls instead`);
       return undefined;
     }
