@@ -25,7 +25,7 @@ import type { Leader, LeaderHost } from './leader/leader.js';
 import type { LeaderContext } from './leader/leader-world.js';
 import { otherReplicas } from './leader/round-time.js';
 import { SlotLeader } from './leader/slot-leader.js';
-import { encodeProposal, type Proposal, pinKeys, rebased } from './proposal.js';
+import { encodeProposal, type Proposal, pinKeys, rebased, sameProposal } from './proposal.js';
 import { DamagedKeyRecovery } from './recovery/damaged-key-recovery.js';
 import { UnreadableProposals } from './recovery/unreadable-proposals.js';
 import { NOT_REPLICA, TOO_LARGE } from './refusals.js';
@@ -420,9 +420,10 @@ export class Registers implements SerialOperations {
       spread: (proposal) => this.spread(proposal),
       runs: (batch, operation) => this.run(batch, operation),
       end: (task, failure) => this.end(task, failure),
-      move: ({ operation, entries }, failure, bounce) => {
-        for (const entry of entries) store.unpin(entry);
-        operation.move(failure, bounce);
+      move: (task, failure, bounce) => {
+        this.keepNotices(task);
+        for (const entry of task.entries) store.unpin(entry);
+        task.operation.move(failure, bounce);
       },
     };
   }
@@ -464,7 +465,21 @@ export class Registers implements SerialOperations {
     this.running = undefined;
   }
 
+  /**
+   * Leaves the task's messages with its undecided proposal. A retry cannot send them: it finds its reply in
+   * the reply log, and does not run.
+   */
+  private keepNotices({ undecided, replay, operation: { request } }: Task): void {
+    if (undecided === null || replay !== undefined || request.notices == null) return;
+    const held = this.held.of(undecided.slot).find(({ proposal }) => sameProposal(proposal, undecided));
+    if (held === undefined) return;
+    held.notices ??= [];
+    held.notices.push(request.notices);
+    request.notices = null;
+  }
+
   private end(task: Task, failure: Failure | null): void {
+    this.keepNotices(task);
     const { request, needed } = task.operation;
     // If a retried step fails, the error would not tell the sender whether an earlier attempt was applied, so
     // let the sender ask another leader. That is pointless if the step is too large, or if too few replicas

@@ -12,7 +12,7 @@ function taskOf(keys: number): Task {
     confirmed: false,
     passedOver: false,
     decided: false,
-    isInDoubt: false,
+    undecided: null,
     sawUnlogged: false,
   };
 }

@@ -3,6 +3,7 @@ import { type RecordEntry, type RecordStore, whenLogged } from '../../storage/re
 import type { Operation } from '../replication/index.js';
 import { Effect, Failure, NOT_JOINT } from '../rpc/index.js';
 import { stateOf } from '../versions/index.js';
+import type { Proposal } from './proposal.js';
 import { NOT_KEPT } from './reply-log.js';
 
 /** An operation that is queued or running at a register's leader. */
@@ -27,8 +28,10 @@ export class Task {
    * as soon as the round is chosen.
    */
   decided = false;
-  /** True from the proposal of the task's writes until that proposal is chosen, or cannot be chosen. */
-  isInDoubt = false;
+  /** The proposal with the task's writes, until it is chosen or cannot be chosen. Null at other times. */
+  undecided: Proposal | null = null;
+  /** Whether the step's last run has messages to publish. Like a write, it must then take effect only once. */
+  publishes?: boolean;
   /** Whether the task's last run only read, and saw a record that was neither logged here nor chosen. */
   sawUnlogged = false;
   /**
@@ -82,7 +85,7 @@ export function notApplied(reason: string, { isWrite }: Operation): Failure {
 
 /** Notes that the tasks' proposal is chosen, or cannot be chosen. Returns the tasks. */
 export function outOfDoubt(tasks: Task[]): Task[] {
-  for (const task of tasks) task.isInDoubt = false;
+  for (const task of tasks) task.undecided = null;
   return tasks;
 }
 
@@ -198,7 +201,7 @@ export interface EndWorld {
  */
 export function endTask({ store, confirm }: EndWorld, task: Task, failure: Failure | null): void {
   const { operation, entries, decided, replay } = task;
-  if (task.isInDoubt) {
+  if (task.undecided !== null) {
     assert(failure !== null, 'a write is acknowledged only when its proposal is chosen');
     assert(
       failure?.isNotApplied !== true,

@@ -82,6 +82,11 @@ export interface Request extends Route {
   readonly builtBytes?: number;
   /** For a client's plain write of one key, the queue that keeps the sender's writes to a slot in order. */
   readonly order?: WriteOrder | undefined;
+  /**
+   * After `run`, the callbacks that publish its messages and keyspace events. `finish` calls them on success.
+   * They may outlive the request, so they must not refer to state that is reused.
+   */
+  notices?: (() => void)[] | null;
   readonly readLevel: Level;
   readonly writeLevel: Level;
   /**

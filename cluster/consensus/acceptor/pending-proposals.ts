@@ -411,7 +411,8 @@ export class PendingProposals {
     if (!held.chosen) this.loadAndCheck(held);
   }
 
-  private release({ proposal, entries }: Pending, chosen: boolean): void {
+  private release({ proposal, entries, notices }: Pending, chosen: boolean): void {
+    if (chosen && notices !== undefined) for (const tell of notices.splice(0).flat()) tell();
     this.markSettled(entries, true);
     this.resolved(proposal, chosen);
   }

@@ -103,7 +103,7 @@ function task(step: Step, ...keys: string[]): Task {
     confirmed: false,
     passedOver: false,
     decided: false,
-    isInDoubt: false,
+    undecided: null,
     sawUnlogged: false,
   };
 }

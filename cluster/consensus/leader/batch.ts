@@ -258,7 +258,7 @@ export abstract class Batch {
 
   protected runOne(task: Task): boolean {
     const { operation, entries } = task;
-    assert(!task.isInDoubt, 'a write does not run again while its proposal may be chosen');
+    assert(task.undecided === null, 'a write does not run again while its proposal may be chosen');
     if (operation.suspension === null)
       for (let i = 0; i < entries.length; i++) operation.places[i].take(entries[i], this.view(entries[i]));
     operation.wrote = false;

@@ -4,7 +4,7 @@ import { ONLY_GROUP } from '../../ring/index.js';
 import { type Failure, OUT_OF_TURN, type StepId, tooFewReachable } from '../../rpc/index.js';
 import { bytesToSend } from '../proposal.js';
 import { IN_OWN_KEY, type ReplyLog } from '../reply-log.js';
-import { notApplied, pinAdded, type Task } from '../task.js';
+import { isRead, notApplied, pinAdded, type Task } from '../task.js';
 import { BATCH_MS, Batch, GIVEN_UP, MAX_PROPOSAL_BYTES, PROPOSAL_BYTES } from './batch.js';
 
 /**
@@ -69,6 +69,7 @@ export class GroupBatch extends Batch {
     if (mustWait || (id !== undefined && this.held?.get(id.replyLog)?.has(id.after)))
       return this.hold(task, id);
     task.replay = undefined;
+    task.publishes = false;
     this.checkSuspension(task);
     const replyLog = id && this.replyLogOf(id);
     if (id !== undefined && this.isDecided(task, id, replyLog!)) return;
@@ -90,7 +91,9 @@ export class GroupBatch extends Batch {
     }
     this.waiting.push(task);
     this.built += operation.request.builtBytes ?? 0;
-    if (replyLog !== undefined) this.noteAnswer(operation, replyLog, wrote);
+    if (replyLog === undefined) return;
+    task.publishes = operation.request.notices != null && !isRead(operation);
+    this.noteAnswer(operation, replyLog, wrote || task.publishes);
   }
 
   /** Whether the task may build a long reply, and must wait until earlier ones have been sent. */

@@ -12,7 +12,7 @@ function task(deadline = 1000): Task {
     readsOnly: false,
     confirmed: true,
     decided: false,
-    isInDoubt: false,
+    undecided: null,
     sawUnlogged: false,
     passedOver: false,
   };

@@ -100,7 +100,7 @@ export class Round {
     public tasks: Task[],
   ) {
     this.time = new RoundTime(world, proposal.slot, this.yes, this.failed);
-    for (const task of tasks) task.isInDoubt = task.operation.wrote;
+    for (const task of tasks) task.undecided = task.operation.wrote || task.publishes ? proposal : null;
   }
 
   /**

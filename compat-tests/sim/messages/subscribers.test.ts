@@ -35,10 +35,10 @@ class Scene extends ThreeNodes {
     this.world.runFor(BREAK_MS);
   }
 
-  heal(): void {
+  heal(forMs = BREAK_MS): void {
     this.world.network.healAll();
     for (const node of this.world.nodes) if (node.frozen) node.thaw();
-    this.world.runFor(BREAK_MS);
+    this.world.runFor(forMs);
   }
 }
 
@@ -267,3 +267,37 @@ it.each([1, 2, 3, 4, 5, 6, 7, 8])(
       }
   },
 );
+
+describe.each(['first', 'second'] as const)('a write of a client of the %s node', (place) => {
+  const PUBLISH = "redis.call('publish','news',ARGV[1])";
+
+  it.each<[string, (scene: Scene) => void]>([
+    ['is cut off', (scene) => scene.isolate(scene.first)],
+    ['loses both followers', ({ second, third }) => void [second, third].map((node) => node.freeze())],
+    ['is frozen', ({ first }) => first.freeze()],
+    ['is replaced', (scene) => scene.putFirst(scene.third)],
+  ])('sends its messages once if the leader %s during the round', (_, strike) => {
+    for (let afterMs = 0; afterMs < 5; afterMs += 0.75) {
+      const scene = new Scene(1);
+      scene.ask(scene.first, 'CONFIG SET notify-keyspace-events E$');
+      const { heard } = scene.subscriber(scene.third, 'PSUBSCRIBE *');
+      const lines = [
+        `EVAL ${PUBLISH} 1 list 0`,
+        'SET 1 x',
+        `EVAL ${PUBLISH}redis.call('lpush',KEYS[1],1) 1 list 2`,
+        `EVAL ${PUBLISH} 1 list 3`,
+      ];
+      const replies = scene.send(scene[place], ...lines);
+      scene.world.runFor(afterMs);
+      strike(scene);
+      scene.world.runFor(1500);
+      scene.heal(NOTICED_MS);
+      const stored = scene.ask(scene.third, 'EXISTS 1', 'EXISTS list').split(' ');
+      const due =
+        replies() === 'nil OK nil nil' ? numbers(4) : ['1', '2'].filter((_, i) => stored[i] === '1');
+      expect(heard, `after ${afterMs} ms`).toEqual(expect.arrayContaining(due));
+      expect(heard, `after ${afterMs} ms`).toEqual([...new Set(heard)]);
+      expect([heard.includes('1'), heard.includes('2')]).toEqual(stored.map((one) => one === '1'));
+    }
+  });
+});

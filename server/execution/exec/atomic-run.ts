@@ -49,11 +49,6 @@ export interface RunInput {
 const hasKeys = ({ row }: QueuedCommand): boolean => row.hasKeys;
 const keysOf = ({ row, argv, db }: QueuedCommand): KeyRef[] => row.keysOf(argv, db);
 
-/** A PUBLISH that a script has deferred. `behind` is the number of notifications to send before it. */
-interface Publish extends QueuedCommand {
-  readonly behind: number;
-}
-
 /**
  * Several commands that run atomically on one set of records: a transaction, a script or a SORT. This class
  * runs a command on those records, and adds the keys that were not declared. `ExecRun` routes the request.
@@ -72,8 +67,8 @@ export abstract class AtomicRun implements Request, Whole {
   step: Route['step'];
   workingSet: WorkingSet;
   notices: (() => void)[] | null = null;
-  /** The scripts' PUBLISH commands, deferred until it is certain that the scripts have taken effect. */
-  readonly publishes: Publish[] = [];
+  /** How many of the `notices` are sent before the reply: those up to a script's last PUBLISH. */
+  protected noticesBeforeReply = 0;
   /** One trace for each script that this run has started. */
   readonly traces: ScriptTrace[] = [];
   readonly withKeys: readonly QueuedCommand[];
@@ -173,7 +168,7 @@ export abstract class AtomicRun implements Request, Whole {
 
   protected dropEffects(): void {
     this.notices = null;
-    this.publishes.length = 0;
+    this.noticesBeforeReply = 0;
     this.traces.length = 0;
   }
 
@@ -209,9 +204,10 @@ export abstract class AtomicRun implements Request, Whole {
     if (this.notices !== null) values?.notified(this.notices.length, this.operation!);
   }
 
-  /** Adds a script's PUBLISH to `publishes`. Throws a `Refusal` if the messages no longer fit into memory. */
+  /** Adds a script's PUBLISH to `notices`. Throws a `Refusal` if the messages no longer fit into memory. */
   deferPublish(command: QueuedCommand): void {
-    this.publishes.push({ ...command, behind: this.notices?.length ?? 0 });
+    this.notices ??= [];
+    this.noticesBeforeReply = this.notices.push(() => this.newCall(command).runWithoutKeys());
     this.workingSet.scriptValues?.deferred(command.argv[2], this.operation!);
   }
 
@@ -240,12 +236,10 @@ export abstract class AtomicRun implements Request, Whole {
     return frame;
   }
 
-  /** Returns the frame's reply, and puts the frame back into the pool if it can be reused. */
+  /** Returns the frame's reply, and puts the frame back into the pool. */
   endFrame(frame: CommandFrame): ReplyBytes {
-    if (!frame.isCaptured) {
-      frame.letGo();
-      this.executor.frames.push(frame);
-    }
+    frame.letGo();
+    this.executor.frames.push(frame);
     return frame.reply.take();
   }
 

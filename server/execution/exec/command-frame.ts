@@ -43,11 +43,6 @@ export class CommandFrame extends LargeValues implements ServerCall {
   /** True if the command must not update its keys' access statistics (CLIENT NO-TOUCH). */
   noTouch = false;
   /**
-   * True if a pending notification may refer to this frame. The frame must then not be reused for another
-   * command.
-   */
-  isCaptured = false;
-  /**
    * True if the command is part of a long `SET`, and so may use the internal database. See
    * `pieces/long-set.ts`.
    */
@@ -94,7 +89,6 @@ export class CommandFrame extends LargeValues implements ServerCall {
 
   whenCertain(tell: () => void): void {
     const { whole } = this;
-    this.isCaptured = true;
     whole.notices ??= [];
     whole.notices.push(tell);
   }

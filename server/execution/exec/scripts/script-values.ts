@@ -43,6 +43,7 @@ export class ScriptValues {
   /** Counts a deferred message. Throws a `Refusal` like `wrote`. */
   deferred(message: string, operation: Operation): void {
     this.published += message.length + DEFERRED_BYTES;
+    this.notices++;
     if (this.published > UNMEASURED_BYTES) this.expectRoom(operation);
   }
 

@@ -253,11 +253,8 @@ export class ExecRun extends AtomicRun implements Routable, PacedRun {
     if (outcome instanceof NotAtHand) return outcome.obtain(() => this.follow());
     if (outcome === null || outcome instanceof Failure || this.isTrial) return this.done(outcome);
     this.countCalls();
-    let told = 0;
-    for (const command of this.publishes) {
-      while (told < command.behind) this.notices![told++]();
-      this.newCall(command).runWithoutKeys();
-    }
+    const told = this.noticesBeforeReply;
+    for (let i = 0; i < told; i++) this.notices![i]();
     if (outcome.length === this.input.queued.length) this.done(outcome, this.remoteReports ?? this.reports);
     else {
       if (outcome !== NO_REPLIES) this.runAll(outcome);
