@@ -4,7 +4,10 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 
 /** The program, and what runs in browsers; and what TypeScript remembers of each. */
-const PROJECTS = { 'tsconfig.build.json': 'dist/.tsbuildinfo', 'server/page': 'dist/.page.tsbuildinfo' };
+const PROJECTS = {
+  'tsconfig.build.json': 'dist/.tsbuildinfo',
+  'server/tools/page': 'dist/.page.tsbuildinfo',
+};
 
 function compile() {
   for (const project of Object.keys(PROJECTS)) {
@@ -31,10 +34,10 @@ function sources() {
 
 /** What browsers get as it is. The library comes along, so that nobody else has to install all of its package. */
 function copyPage() {
-  for (const name of readdirSync('server/page'))
-    if (/\.(html|css|svg)$/.test(name)) cpSync(`server/page/${name}`, `dist/server/page/${name}`);
-  cpSync('node_modules/preact/dist/preact.mjs', 'dist/server/page/preact.mjs');
-  cpSync('node_modules/preact/LICENSE', 'dist/server/page/preact.LICENSE');
+  for (const name of readdirSync('server/tools/page'))
+    if (/\.(html|css|svg)$/.test(name)) cpSync(`server/tools/page/${name}`, `dist/server/tools/page/${name}`);
+  cpSync('node_modules/preact/dist/preact.mjs', 'dist/server/tools/page/preact.mjs');
+  cpSync('node_modules/preact/LICENSE', 'dist/server/tools/page/preact.LICENSE');
 }
 
 compile();
@@ -48,4 +51,4 @@ if ([...wanted].some((path) => !there.has(path))) {
 }
 copyPage();
 await import('./dist/storage/engine/copy-binaries.js');
-await (await import('./dist/server/scripts/lua/build-binary.js')).buildBinary();
+await (await import('./dist/server/services/scripts/lua/build-binary.js')).buildBinary();

@@ -1,7 +1,7 @@
 // @module-tag redis
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { commandTable } from '../server/commands/all.js';
-import { categoriesOf } from '../server/execution/table/index.js';
+import { categoriesOf } from '../server/services/table/index.js';
 import { aclSteps, CONNECTIONS, USERS } from './differential/acl-steps.js';
 import { Random } from './differential/random.js';
 import { parseReply } from './differential/reply-tree.js';

@@ -13,12 +13,12 @@ it('npm run build compiles what has changed, and leaves nothing old', () => {
     cpSync(`storage/engine/${name}.ts`, join(project, `storage/engine/${name}.ts`));
   symlinkSync(resolve('node_modules'), join(project, 'node_modules'));
   for (const name of ['build-binary', 'imports', 'lua-module'])
-    cpSync(`server/scripts/lua/${name}.ts`, join(project, `server/scripts/lua/${name}.ts`));
+    cpSync(`server/services/scripts/lua/${name}.ts`, join(project, `server/services/scripts/lua/${name}.ts`));
   // The Lua binary takes seconds to build, and is up to date.
   for (const path of ['dist/lua', 'dist/.lua-stamp']) cpSync(path, join(project, path), { recursive: true });
-  mkdirSync(join(project, 'server/page'));
-  cpSync('server/page/tsconfig.json', join(project, 'server/page/tsconfig.json'));
-  writeFileSync(join(project, 'server/page/main.ts'), 'export const title = document.title;\n');
+  mkdirSync(join(project, 'server/tools/page'), { recursive: true });
+  cpSync('server/tools/page/tsconfig.json', join(project, 'server/tools/page/tsconfig.json'));
+  writeFileSync(join(project, 'server/tools/page/main.ts'), 'export const title = document.title;\n');
   const write = (name: string, value: number): void =>
     writeFileSync(join(project, `server/${name}.ts`), `export const value = ${value};\n`);
   const build = (): void =>
@@ -34,5 +34,5 @@ it('npm run build compiles what has changed, and leaves nothing old', () => {
   expect(existsSync(compiled('lost'))).toBe(true);
   expect(readFileSync(compiled('changed'), 'utf8')).toContain('value = 2');
   expect(existsSync(compiled('moved'))).toBe(false);
-  expect(existsSync(compiled('page/main'))).toBe(true);
+  expect(existsSync(compiled('tools/page/main'))).toBe(true);
 });

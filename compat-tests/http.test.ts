@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { ClusterView } from '../server/page/cluster-view.js';
+import type { ClusterView } from '../server/tools/page/cluster-view.js';
 import { certificates } from './harness/certificates.js';
 import { freePorts } from './harness/ports.js';
 import { RingCluster, temporaryFolder } from './harness/servers.js';

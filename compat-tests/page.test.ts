@@ -158,7 +158,7 @@ it('any node serves the page, and nothing of the program that the page does not 
     const url = await cluster.nodes[0].httpUrl();
     const statuses = [
       '',
-      'page/server/page/main.js',
+      'page/server/tools/page/main.js',
       'page/cluster/ring/ring.js',
       'page/server/main.js',
       'page/../package.json',

@@ -11,12 +11,8 @@ import { RateLimitedLog, type SocketListenerOptions } from '../cluster/transport
 import { Turn } from '../cluster/turn.js';
 import { BackPressure, ClientPorts, firstClientId, otherNode } from './connections/net/index.js';
 import { Monitor, SentinelPort, SingleMaster } from './connections/sentinel/index.js';
-import { LOOK_EVERY_MS, type openCertificates } from './connections/tls/index.js';
 import { answered, Question, type SavedRows } from './execution/node/index.js';
-import type { ConflictPolicies, PolicyWatch } from './execution/policies/index.js';
 import { Frontend } from './frontend.js';
-import type { HttpPort } from './monitoring/http/index.js';
-import { infoSections } from './monitoring/info/index.js';
 import {
   BufferGarbage,
   type Bus,
@@ -33,7 +29,11 @@ import {
   systemRandom,
   unloadedNote,
 } from './process/index.js';
+import { infoSections } from './services/info/index.js';
+import type { ConflictPolicies, PolicyWatch } from './services/policies/index.js';
 import { memoryLimitOf, rowCacheBytes, type Settings } from './settings/config/index.js';
+import { LOOK_EVERY_MS, type openCertificates } from './settings/tls/index.js';
+import type { HttpPort } from './tools/http/index.js';
 
 const TAKEN_OUT = 'this node was removed from its cluster; to join again, start it with an empty data folder';
 const SYNC_EVERY_MS = 1000;
@@ -151,7 +151,7 @@ export class ServerAssembly {
   private async openHttp(): Promise<void> {
     const { tls, settings } = this.opened;
     const { values } = settings;
-    const { HttpPort } = await import('./monitoring/http/http-port.js');
+    const { HttpPort } = await import('./tools/http/http-port.js');
     const host = {
       server: this.frontend.server,
       letIn: (socket: Duplex) => this.frontend.listener.accept(socket as Socket),

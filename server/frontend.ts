@@ -8,18 +8,9 @@ import type { RateLimitedLog } from '../cluster/transport/index.js';
 import type { Turn } from '../cluster/turn.js';
 import { jsonRow } from '../storage/records/index.js';
 import { commandTable, openTwins } from './commands/index.js';
-import { Census } from './connections/client/index.js';
 import { type BackPressure, Listener, type ListenerHost, logOut, Pause } from './connections/net/index.js';
-import {
-  FollowedImport,
-  Origin,
-  Roles,
-  type ServerContext,
-  SharedEvents,
-  SyncedCopies,
-} from './execution/call/index.js';
+import { Backups } from './execution/backup/index.js';
 import { BlockingCommands, Executor, RemoteCommands } from './execution/exec/index.js';
-import { HotKeys, HotReads } from './execution/hot-keys/index.js';
 import {
   ClusterUsers,
   DATABASES_ROW,
@@ -28,17 +19,26 @@ import {
   Question,
   type SavedRows,
 } from './execution/node/index.js';
-import type { ConflictPolicies } from './execution/policies/index.js';
-import { CrossSlotWatch } from './execution/sharding/index.js';
-import { KeyEvents } from './messaging/notifications/index.js';
-import { Subscribers } from './messaging/pubsub/index.js';
-import { Tracking } from './messaging/tracking/index.js';
-import { reportOf } from './monitoring/info/index.js';
-import { askReports, Stats } from './monitoring/observe/index.js';
-import { LIBRARIES, LibraryStore, Scripts, YES } from './scripts/index.js';
-import { DenialLog, usersOf } from './settings/acl/index.js';
+import { DenialLog, usersOf } from './services/acl/index.js';
+import {
+  FollowedImport,
+  Origin,
+  Roles,
+  type ServerContext,
+  SharedEvents,
+  SyncedCopies,
+} from './services/call/index.js';
+import { Census } from './services/client/index.js';
+import { HotKeys, HotReads } from './services/hot-keys/index.js';
+import { reportOf } from './services/info/index.js';
+import { KeyEvents } from './services/notifications/index.js';
+import { askReports, Stats } from './services/observe/index.js';
+import type { ConflictPolicies } from './services/policies/index.js';
+import { Subscribers } from './services/pubsub/index.js';
+import { LIBRARIES, LibraryStore, Scripts, YES } from './services/scripts/index.js';
+import { CrossSlotWatch } from './services/sharding/index.js';
+import { Tracking } from './services/tracking/index.js';
 import { luaLimits } from './settings/config/index.js';
-import { Backups } from './transfer/backup/index.js';
 
 /** The delay before asking peers for a script again, after none of them answered. */
 const LATER_MS = 50;

@@ -14,13 +14,13 @@ import { boundExpiredFields } from '../storage/values/index.js';
 import { ServerAssembly } from './assembly.js';
 import { commandTable, wrongRenames } from './commands/index.js';
 import { clientsThatFit } from './connections/net/index.js';
-import { openCertificates } from './connections/tls/index.js';
 import { readRows } from './execution/node/index.js';
-import { ConflictPolicies, loadPolicies, PolicyWatch, readModules } from './execution/policies/index.js';
-import { BackoffLog } from './monitoring/observe/index.js';
 import { type OpenDatabase, openBus, openDatabase, systemClock, wayOut } from './process/index.js';
-import { configuredUsers } from './settings/acl/index.js';
+import { configuredUsers } from './services/acl/index.js';
+import { BackoffLog } from './services/observe/index.js';
+import { ConflictPolicies, loadPolicies, PolicyWatch, readModules } from './services/policies/index.js';
 import { commandBytes, SettingError, type Settings } from './settings/config/index.js';
+import { openCertificates } from './settings/tls/index.js';
 
 /** A handle to a node that runs in this process. */
 export interface RunningServer {

@@ -3,8 +3,6 @@ import type { AddressInfo } from 'node:net';
 import type { Logger } from 'pino';
 import { listenAddresses } from '../cluster/transport/index.js';
 import { redisFilesNote } from '../storage/folder/index.js';
-import { TLS_FILE_SETTINGS } from './connections/tls/index.js';
-import { makeLogger } from './monitoring/observe/index.js';
 import {
   crashOnBugs,
   EXIT_FAILED,
@@ -14,6 +12,7 @@ import {
   noteAddress,
 } from './process/index.js';
 import { type RunningServer, startServer } from './ringkv.js';
+import { makeLogger } from './services/observe/index.js';
 import {
   heapGrowthWithin,
   memoryLimitOf,
@@ -21,6 +20,7 @@ import {
   SettingError,
   Settings,
 } from './settings/config/index.js';
+import { TLS_FILE_SETTINGS } from './settings/tls/index.js';
 import { VERSION } from './version.js';
 
 /**

@@ -1,5 +1,5 @@
-import type { RingView } from '../../server/cli/operator/ring-view.js';
-import { progressLine } from '../../server/cli/operator/tables.js';
+import type { RingView } from '../../server/tools/operator/ring-view.js';
+import { progressLine } from '../../server/tools/operator/tables.js';
 import { say } from '../report.js';
 import type { Load } from './load.js';
 

@@ -4,8 +4,8 @@
  * cut into pieces.
  */
 import RedisParser from 'redis-parser';
-import { RequestDecoder } from '../../server/connections/resp/decoder.js';
-import { DEFAULT_DECODER_LIMITS } from '../../server/connections/resp/limits.js';
+import { RequestDecoder } from '../../server/protocol/resp/decoder.js';
+import { DEFAULT_DECODER_LIMITS } from '../../server/protocol/resp/limits.js';
 import { median } from '../measure.js';
 
 const PIPELINE = 16;

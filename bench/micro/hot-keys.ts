@@ -2,7 +2,7 @@
  * What noticing hot keys costs a read: `node dist/bench/micro/hot-keys.js`. All keys alike (each sample takes
  * another's place: the dearest case), a few hot ones among them, and one key only; 100,000 keys.
  */
-import { COUNTERS, ReadCounts, SAMPLE_EVERY } from '../../server/execution/hot-keys/read-counts.js';
+import { COUNTERS, ReadCounts, SAMPLE_EVERY } from '../../server/services/hot-keys/read-counts.js';
 
 const KEYS = Array.from({ length: 100_000 }, (_, i) => `key:${String(i).padStart(12, '0')}`);
 const READS = 5_000_000;

@@ -30,7 +30,9 @@ export class Task {
   decided = false;
   /** The proposal with the task's writes, until it is chosen or cannot be chosen. Null at other times. */
   undecided: Proposal | null = null;
-  /** Whether the step's last run has messages to publish. Like a write, it must then take effect only once. */
+  /**
+   * Whether the step's last run has messages to publish. Like a write, it must then take effect only once.
+   */
   publishes?: boolean;
   /** Whether the task's last run only read, and saw a record that was neither logged here nor chosen. */
   sawUnlogged = false;

@@ -91,7 +91,7 @@ export class ClusterKeyspace implements NodePart {
   }
 
   /**
-   * Returns the next keys of a cluster-wide scan (see `server/execution/call/keyspace.ts`). `type` filters by
+   * Returns the next keys of a cluster-wide scan (see `server/services/call/keyspace.ts`). `type` filters by
    * value type. With more nodes than replicas, a node holds only short runs of adjacent slots. If one run has
    * too few keys and no `type` is given, the following slots are requested from their nodes in parallel.
    */
@@ -128,7 +128,7 @@ export class ClusterKeyspace implements NodePart {
   /**
    * Tries to visit all keys of a database from the local cache. `isAll` is false, possibly after some visits,
    * if the cache cannot answer for all of them. The caller must then scan. See
-   * `server/execution/call/keyspace.ts`.
+   * `server/services/call/keyspace.ts`.
    */
   eachCached(db: number, most: number, visit: (key: string) => void, done: (isAll: boolean) => void): void {
     const { epoch } = this.node.topology;

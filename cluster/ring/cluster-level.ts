@@ -39,7 +39,7 @@ export const ClusterLevel = {
   UrgentCopies: 8,
   /**
    * From this level, members share the value that `CONFIG SET` gave `notify-keyspace-events`
-   * (`server/execution/call/shared-events.ts`).
+   * (`server/services/call/shared-events.ts`).
    */
   SharedEvents: 9,
   /**

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freePorts } from '../../compat-tests/harness/ports.js';
-import { type RawConnection, RedisOracle } from '../../server/connections/resp/redis-oracle.test-support.js';
+import { type RawConnection, RedisOracle } from '../../server/protocol/resp/redis-oracle.test-support.js';
 import { setSlotPrefixes, slotOf } from './slot.js';
 
 it.each([

@@ -1,5 +1,5 @@
 import { createReadStream } from 'node:fs';
-import { readRdb } from '../../server/transfer/rdb/index.js';
+import { readRdb } from '../../server/services/rdb/index.js';
 
 /** The keys of an RDB file, sorted. Rejects if it is not whole. */
 export async function keysIn(path: string): Promise<string[]> {

@@ -2,7 +2,7 @@
 // paged, and gives nearly every string chunks.
 
 import { LONG_SET } from '../../server/execution/exec/pieces/long-set.js';
-import { TEXT_SLICE } from '../../server/execution/table/text.js';
+import { TEXT_SLICE } from '../../server/services/table/text.js';
 import { useTinyChunks, useTinyPages } from '../../storage/records/index.js';
 
 useTinyPages();

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { promisify } from 'node:util';
-import { type RingView, ringView } from '../../server/cli/operator/ring-view.js';
+import { type RingView, ringView } from '../../server/tools/operator/ring-view.js';
 import { RespConnection } from '../harness/connection.js';
 import { TestProcess } from '../harness/process.js';
 import { parseReply } from '../harness/replies.js';

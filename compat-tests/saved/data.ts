@@ -1,7 +1,7 @@
 // Data of all types and encodings, and one view of it whether it is asked of a server or read from a file.
 
-import { entryTexts, idText } from '../../server/streams/index.js';
-import type { RdbKey, SavedItem } from '../../server/transfer/rdb/index.js';
+import type { RdbKey, SavedItem } from '../../server/services/rdb/index.js';
+import { entryTexts, idText } from '../../server/services/streams/index.js';
 import {
   decodeDelivery,
   decodeGroup,

@@ -6,6 +6,19 @@ const under = (folder: string, names: string): string[] =>
     .split(/\s+/)
     .map((name) => `${folder}/${name}`);
 
+/** The folders of `server/`, from the lowest, each with its rooms. A floor that lists none is one room. */
+const FLOORS: Readonly<Record<string, string>> = {
+  protocol: 'resp/ formats/',
+  settings: 'config/ tls/',
+  services: `table/ streams/ rdb/ acl/ client/ hot-keys/ policies/ pubsub/ tracking/ scripts/ observe/
+    sharding/ call/ info/ notifications/ migration/`,
+  commands: '',
+  execution: 'node/ exec/ backup/',
+  connections: 'net/ sentinel/',
+  tools: 'plan/ page/ operator/ import/ follow/ http/ docs/',
+  process: '',
+};
+
 /**
  * The rooms (module folders) and the files between them, from the innermost to the outermost. Each can import
  * only those listed before it.
@@ -21,16 +34,9 @@ export const ROOMS: readonly string[] = [
      membership/ versions/ replication/ healing/ paxos/ consensus/ facts/ keyspace/ change-feed/ pubsub/
      rebalance/ handover/ eviction/ snapshot/ turn.ts blocking/ node/ transport/`,
   ),
-  ...under(
-    'server',
-    `version.ts start-node.ts connections/resp/ formats/ cli/plan/ page/ settings/config/ connections/tls/
-     execution/table/ streams/ transfer/rdb/ settings/acl/ connections/client/ execution/hot-keys/
-     execution/policies/ messaging/pubsub/ messaging/tracking/ scripts/ monitoring/observe/ execution/sharding/
-     execution/call/ monitoring/info/ messaging/notifications/ transfer/migration/ commands/ execution/node/
-     execution/exec/ transfer/backup/ connections/net/ connections/sentinel/ cli/operator/ transfer/import/
-     transfer/follow/ monitoring/http/ cli/docs/ process/
-     frontend.ts assembly.ts ringkv.ts run-server.ts child-node.ts main.ts`,
-  ),
+  ...under('server', 'version.ts start-node.ts'),
+  ...Object.entries(FLOORS).flatMap(([floor, rooms]) => under(`server/${floor}`, rooms)),
+  ...under('server', 'frontend.ts assembly.ts ringkv.ts run-server.ts child-node.ts main.ts'),
 ];
 
 /**
@@ -40,13 +46,13 @@ export const ROOMS: readonly string[] = [
 const PAST_THE_FACE: readonly (readonly [from: RegExp, to: RegExp])[] = [
   // Browsers fetch every file that the page imports, including the ring's, and cannot run code that needs
   // Node.js.
-  [/^server\/(page|cli\/plan)\//, /./],
+  [/^server\/tools\/(page|plan)\//, /./],
   [/^cluster\/ring\/[^/]*$/, /^storage\/values\/(slots|writers)\.ts$/],
   // Probes run `ringkv health` every few seconds, so that command must not load the server.
   [/^server\/main\.ts$/, /^server\/process\//],
   // All other commands read the table of settings, and most of them do not start a node.
   [/^server\/(settings\/config\/|process\/cluster-launcher\.ts$)/, /^cluster\/(ring|transport)\/[^/]*$/],
-  [/^server\/cli\/operator\//, /^cluster\/transport\/host-names\.ts$/],
+  [/^server\/tools\/operator\//, /^cluster\/transport\/host-names\.ts$/],
   // The pulse thread loads only what a connection needs.
   [/^cluster\/transport\//, /^cluster\/rpc\/frame-writer\.ts$/],
   [/^cluster\/(transport\/|rpc\/frame-writer)/, /^storage\/values\/spare-buffers\.ts$/],

@@ -6,12 +6,12 @@ import { importsOf, isProgram, type SourceFile } from './sources.js';
 /** The entry points of programs and scripts. These files need not be imported by any other file. */
 const ENTRANCES = new Set([
   'server/main.ts',
-  'server/cli/docs/main.ts',
-  'server/scripts/lua/build-binary.ts',
+  'server/tools/docs/main.ts',
+  'server/services/scripts/lua/build-binary.ts',
   'cluster/transport/pulse-worker.ts',
   'server/child-node.ts',
   'server/start-node.ts',
-  'server/page/main.ts',
+  'server/tools/page/main.ts',
   'compat-tests/harness/screenshot.ts',
   'compat-tests/harness/tiny-pages.ts',
   'compat-tests/suites/bundle.ts',
@@ -68,50 +68,53 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
   // Simulated clients use the server's own stream commands.
   [
     /^compat-tests\/sim\/clients\/stream-commands\.ts$/,
-    /^(compat-tests\/sim\/|cluster\/|storage\/|server\/(commands\/streams\/streams|execution\/(table\/collection-view|call\/server-call)|connections\/resp\/reply)\.ts$)/,
+    /^(compat-tests\/sim\/|cluster\/|storage\/|server\/(commands\/streams\/streams|services\/(table\/collection-view|call\/server-call)|protocol\/resp\/reply)\.ts$)/,
   ],
   [/^compat-tests\/sim\//, /^(compat-tests\/sim\/|cluster\/|storage\/|murmurhash$|node:buffer$)/],
   [/^cluster\//, /^(cluster\/|storage\/|murmurhash$|node:buffer$)/],
-  [/^server\/connections\/resp\//, /^(server\/connections\/resp\/|node:buffer$)/],
+  [/^server\/protocol\/resp\//, /^(server\/protocol\/resp\/|node:buffer$)/],
   [
     /^server\/commands\//,
     new RegExp(`^(server/|${PROTOCOL}|storage/values/|node:(crypto|buffer|module|zlib)$|@node-rs/xxhash$)`),
   ],
   // This command parses dumps, so it needs the RDB code.
   [
-    /^server\/cli\/operator\/restore-commands\.ts$/,
-    /^(server\/(cli\/operator|formats|transfer\/rdb)\/|node:buffer$)/,
+    /^server\/tools\/operator\/restore-commands\.ts$/,
+    /^(server\/(tools\/operator|protocol\/formats|services\/rdb)\/|node:buffer$)/,
   ],
   // The backup command verifies the RDB file and stores it.
   [
-    /^server\/cli\/operator\/backup\.ts$/,
-    /^(server\/(cli\/operator|formats|transfer\/rdb)\/|storage\/folder\/|node:)/,
+    /^server\/tools\/operator\/backup\.ts$/,
+    /^(server\/(tools\/operator|protocol\/formats|services\/rdb)\/|storage\/folder\/|node:)/,
   ],
   // The export needs the names of the value types.
   [
-    /^server\/cli\/operator\/export-source\.ts$/,
-    /^(server\/(cli\/operator|formats)\/|storage\/values\/version-type\.ts$|node:|ioredis$)/,
+    /^server\/tools\/operator\/export-source\.ts$/,
+    /^(server\/(tools\/operator|protocol\/formats)\/|storage\/values\/version-type\.ts$|node:|ioredis$)/,
   ],
   // Operator commands are only clients of a running node.
   [
-    /^server\/cli\/operator\//,
-    /^(server\/(cli\/operator|formats)\/|cluster\/transport\/host-names\.ts$|node:|redis-parser$|ioredis$|commander$)/,
+    /^server\/tools\/operator\//,
+    /^(server\/(tools\/operator|protocol\/formats)\/|cluster\/transport\/host-names\.ts$|node:|redis-parser$|ioredis$|commander$)/,
   ],
-  [/^server\/cli\/plan\//, /^(server\/cli\/plan\/|server\/formats\/units\.ts$|commander$)/],
+  [/^server\/tools\/plan\//, /^(server\/tools\/plan\/|server\/protocol\/formats\/units\.ts$|commander$)/],
   // The page runs in browsers, so it cannot import code that needs Node.js.
   [
-    /^server\/page\//,
-    /^(server\/page\/|server\/formats\/units\.ts$|server\/cli\/plan\/|cluster\/ring\/(ring[\w-]*|slot)\.ts$|preact$)/,
+    /^server\/tools\/page\//,
+    /^(server\/tools\/page\/|server\/protocol\/formats\/units\.ts$|server\/tools\/plan\/|cluster\/ring\/(ring[\w-]*|slot)\.ts$|preact$)/,
   ],
   [
-    /^server\/monitoring\/http\//,
+    /^server\/tools\/http\//,
     /^(server\/|cluster\/|node:|redis-parser$|hono(\/|$)|@hono\/node-server$|prom-client$)/,
   ],
-  [/^server\/scripts\/lua\/build-binary\.ts$/, /^(server\/scripts\/lua\/|node:|binaryen$)/],
+  [
+    /^server\/services\/scripts\/lua\/build-binary\.ts$/,
+    /^(server\/services\/scripts\/lua\/|node:|binaryen$)/,
+  ],
   [/^server\//, /^(server\/|cluster\/|storage\/|node:|pino|zod$|commander$)/],
   [
     /^bench\//,
-    /^(bench\/|compat-tests\/(harness|programs|workload)\/|compat-tests\/sim\/linearizability\/|cluster\/ring\/|storage\/values\/collections\/element\.ts$|server\/(connections\/resp|formats|cli\/operator|execution\/hot-keys)\/|node:|redis-parser$|commander$|ioredis$|redis$)/,
+    /^(bench\/|compat-tests\/(harness|programs|workload)\/|compat-tests\/sim\/linearizability\/|cluster\/ring\/|storage\/values\/collections\/element\.ts$|server\/(protocol\/resp|protocol\/formats|tools\/operator|services\/hot-keys)\/|node:|redis-parser$|commander$|ioredis$|redis$)/,
   ],
   // Examples import only what a user's program would, plus the harness that gives them a cluster to test
   // against.

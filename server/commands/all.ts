@@ -1,4 +1,4 @@
-import { CommandTable } from '../execution/table/index.js';
+import { CommandTable } from '../services/table/index.js';
 import { type Rename, renamesOnWire } from '../settings/config/index.js';
 import { aclCommand } from './acl/acl.js';
 import { bitmapCommands } from './bitmap/bitmap.js';

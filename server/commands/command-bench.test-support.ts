@@ -1,6 +1,6 @@
 import { patchedText } from '../../storage/values/chunked-string.js';
 import { STRING, TOMBSTONE } from '../../storage/values/record.js';
-import { ReplyWriter, type RespVersion } from '../connections/resp/reply.js';
+import { ReplyWriter, type RespVersion } from '../protocol/resp/reply.js';
 import {
   type Call,
   type CommandSpec,
@@ -8,7 +8,7 @@ import {
   NO_KEYS,
   ONE_KEY,
   type Value,
-} from '../execution/table/spec.js';
+} from '../services/table/spec.js';
 
 function noCollections(): never {
   throw new Error('this bench has strings only');

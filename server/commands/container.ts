@@ -1,6 +1,6 @@
-import { beforeNul } from '../connections/resp/index.js';
-import type { ServerCommandSpec } from '../execution/call/index.js';
-import { NO_KEYS } from '../execution/table/index.js';
+import { beforeNul } from '../protocol/resp/index.js';
+import type { ServerCommandSpec } from '../services/call/index.js';
+import { NO_KEYS } from '../services/table/index.js';
 
 /**
  * Builds the HELP subcommand of `container`. It puts Redis's title and HELP entry around `lines`

@@ -6,25 +6,20 @@ import type { RingControl } from '../../cluster/rebalance/ring-control.js';
 import { RingMeter } from '../../cluster/rebalance/ring-meter.js';
 import type { Topology } from '../../cluster/ring/topology.js';
 import type { Transport } from '../../cluster/rpc/transport.js';
-import { ClientState } from '../connections/client/client.js';
-import { ReplyWriter } from '../connections/resp/reply.js';
-import type { Keyspace, ScanItem } from '../execution/call/keyspace.js';
-import { Roles } from '../execution/call/roles.js';
-import type {
-  LinkView,
-  ServerCall,
-  ServerCommandSpec,
-  ServerContext,
-} from '../execution/call/server-call.js';
 import type { Executor } from '../execution/exec/executor.js';
 import { Transaction } from '../execution/exec/transactions/transaction.js';
-import type { CommandSpec } from '../execution/table/spec.js';
-import { CommandTable } from '../execution/table/table.js';
-import { Subscribers } from '../messaging/pubsub/subscribers.js';
-import { Tracking } from '../messaging/tracking/tracking.js';
-import { Stats } from '../monitoring/observe/stats.js';
-import { usersOf } from '../settings/acl/configured.js';
-import { DenialLog } from '../settings/acl/denial-log.js';
+import { ReplyWriter } from '../protocol/resp/reply.js';
+import { usersOf } from '../services/acl/configured.js';
+import { DenialLog } from '../services/acl/denial-log.js';
+import type { Keyspace, ScanItem } from '../services/call/keyspace.js';
+import { Roles } from '../services/call/roles.js';
+import type { LinkView, ServerCall, ServerCommandSpec, ServerContext } from '../services/call/server-call.js';
+import { ClientState } from '../services/client/client.js';
+import { Stats } from '../services/observe/stats.js';
+import { Subscribers } from '../services/pubsub/subscribers.js';
+import type { CommandSpec } from '../services/table/spec.js';
+import { CommandTable } from '../services/table/table.js';
+import { Tracking } from '../services/tracking/tracking.js';
 import { Settings } from '../settings/config/settings.js';
 
 /** The pub/sub options of a node without peers. */

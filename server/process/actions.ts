@@ -1,4 +1,4 @@
-import type { NodePort } from '../cli/operator/index.js';
+import type { NodePort } from '../tools/operator/index.js';
 
 export interface Actions {
   /** Runs a node. `flags` holds the unparsed command-line values by setting name. */

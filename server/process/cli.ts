@@ -1,6 +1,6 @@
 import { Command, InvalidArgumentError } from 'commander';
-import { addOperatorCommands, addPortOptions, type PortGiven, portOf } from '../cli/operator/index.js';
-import { withoutPasswords } from '../formats/index.js';
+import { withoutPasswords } from '../protocol/formats/index.js';
+import { addOperatorCommands, addPortOptions, type PortGiven, portOf } from '../tools/operator/index.js';
 import { VERSION } from '../version.js';
 import type { Actions } from './actions.js';
 import { EXIT_SETTINGS } from './exit-codes.js';
@@ -61,7 +61,7 @@ async function commandLine(actions: Actions, asked: string | undefined): Promise
   });
   addOperatorCommands(program, wholeNumber);
   if (!QUICK.has(asked)) (await import('./import-commands.js')).addImportCommands(program, wholeNumber);
-  if (!QUICK.has(asked)) (await import('../cli/plan/command.js')).addPlanCommand(program, EXIT_SETTINGS);
+  if (!QUICK.has(asked)) (await import('../tools/plan/command.js')).addPlanCommand(program, EXIT_SETTINGS);
   return program;
 }
 

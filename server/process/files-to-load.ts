@@ -1,8 +1,8 @@
 import { existsSync, statSync } from 'node:fs';
 import { join, relative, resolve, sep } from 'node:path';
-import { ADDRESS_FILE } from '../cli/operator/index.js';
+import { type Choice, isOwnBackup, refuseOrphans, savedIn, younger } from '../services/rdb/index.js';
 import type { Settings, SettingValues } from '../settings/config/index.js';
-import { type Choice, isOwnBackup, refuseOrphans, savedIn, younger } from '../transfer/rdb/index.js';
+import { ADDRESS_FILE } from '../tools/operator/index.js';
 
 export const loadFolder = ({ loadFrom, dir }: SettingValues): string => loadFrom || dir;
 

@@ -6,8 +6,9 @@ import type { Log } from '../../cluster/environment.js';
 import type { Node } from '../../cluster/node/index.js';
 import type { DataFolder } from '../../storage/folder/index.js';
 import { innerSockets, type Listener } from '../connections/net/index.js';
-import type { OriginFacts, ServerContext } from '../execution/call/index.js';
-import { userFrom } from '../settings/acl/index.js';
+import { userFrom } from '../services/acl/index.js';
+import type { OriginFacts, ServerContext } from '../services/call/index.js';
+import { openSaved, type SavedData } from '../services/rdb/index.js';
 import { commandBytes, loadedStringBytes, memoryLimitOf } from '../settings/config/index.js';
 import {
   type Checked,
@@ -20,8 +21,7 @@ import {
   type SavedOptions,
   shortageOf,
   Target,
-} from '../transfer/import/index.js';
-import { openSaved, type SavedData } from '../transfer/rdb/index.js';
+} from '../tools/import/index.js';
 import { EXIT_FAILED, EXIT_SETTINGS } from './exit-codes.js';
 import { dumpStamp, fileToLoad, loadFolder } from './files-to-load.js';
 

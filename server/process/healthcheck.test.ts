@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { isFit, type SeenMember } from '../cli/operator/readiness.js';
+import { isFit, type SeenMember } from '../tools/operator/readiness.js';
 
 describe('whether the next node may be restarted', () => {
   const member = (state: string, more: Partial<SeenMember> = {}): SeenMember => ({

@@ -8,7 +8,7 @@ import {
   type Reply,
   type SeenMember,
   withImagePassword,
-} from '../cli/operator/index.js';
+} from '../tools/operator/index.js';
 
 const PATIENCE_MS = 2000;
 

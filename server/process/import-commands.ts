@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
-import { addLoginOptions, addressOf, type LoginGiven, type NodeAddress } from '../cli/operator/index.js';
-import type { SourceGiven, SwitchGiven } from '../transfer/follow/index.js';
-import type { ImportOptions } from '../transfer/import/index.js';
+import type { SourceGiven, SwitchGiven } from '../tools/follow/index.js';
+import type { ImportOptions } from '../tools/import/index.js';
+import { addLoginOptions, addressOf, type LoginGiven, type NodeAddress } from '../tools/operator/index.js';
 
 const URL_START = /^[\w+-]+:\/\//;
 
@@ -48,9 +48,9 @@ export function addImportCommands(program: Command, wholeNumber: (text: string) 
   );
   addSourceOptions(importing).action(async (source: string, given: Given) => {
     if (given.follow)
-      return (await import('../transfer/follow/run.js')).runFollow(source, given, targetOf(given));
+      return (await import('../tools/follow/run.js')).runFollow(source, given, targetOf(given));
     if (!URL_START.test(source)) return fromSaved('import', source, given);
-    const { copyOfServer } = await import('../transfer/follow/server-copy.js');
+    const { copyOfServer } = await import('../tools/follow/server-copy.js');
     return fromSaved('import', (progress) => copyOfServer(source, given, progress), given);
   });
   const switching = program
@@ -73,7 +73,7 @@ export function addImportCommands(program: Command, wholeNumber: (text: string) 
     );
   addSourceOptions(addLoginOptions(switching, wholeNumber)).action(
     async (source: string, given: Given & SwitchGiven) =>
-      (await import('../transfer/follow/run.js')).runSwitch(source, given, addressOf(given)),
+      (await import('../tools/follow/run.js')).runSwitch(source, given, addressOf(given)),
   );
   loading(
     'restore <file>',
@@ -109,7 +109,7 @@ async function fromSaved(
   source: ImportOptions['source'],
   given: Given,
 ): Promise<void> {
-  const { importSaved } = await import('../transfer/import/import-saved.js');
+  const { importSaved } = await import('../tools/import/import-saved.js');
   await importSaved({
     command,
     source,

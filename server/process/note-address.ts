@@ -2,9 +2,9 @@ import { writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Logger } from 'pino';
 import { listenAddresses } from '../../cluster/transport/index.js';
-import { addressFile, addressVariables, type LocalNode, localNode } from '../cli/operator/index.js';
-import { clientIdentityOf } from '../connections/tls/index.js';
 import { hasTcpPort, type SettingValues } from '../settings/config/index.js';
+import { clientIdentityOf } from '../settings/tls/index.js';
+import { addressFile, addressVariables, type LocalNode, localNode } from '../tools/operator/index.js';
 
 const LOOPBACK_OF: Readonly<Record<string, string>> = { '0.0.0.0': '127.0.0.1', '::': '::1' };
 

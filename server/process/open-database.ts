@@ -85,7 +85,7 @@ export async function openDatabase(settings: Settings, log: Logger): Promise<Ope
 async function openLoadingPorts(values: SettingValues): Promise<() => void> {
   const close = await openLoadingPort(values);
   if (values.httpPort < 0) return close;
-  const { openLoadingHttp } = await import('../monitoring/http/loading-port.js');
+  const { openLoadingHttp } = await import('../tools/http/loading-port.js');
   const closeHttp = await openLoadingHttp(values, LOADING).catch((error) => {
     close();
     throw error;

@@ -32,7 +32,9 @@ export class Pending {
   checkedMs = 0;
   /** Maps each entry to its index in `entries`. Built on first use. */
   places: Map<RecordEntry, number> | undefined;
-  /** The `Request.notices` of tasks that stopped waiting for this node's proposal, to send if it is chosen. */
+  /**
+   * The `Request.notices` of tasks that stopped waiting for this node's proposal, to send if it is chosen.
+   */
   notices: (() => void)[][] | undefined;
   /** The proposal's keys whose value moves in from another key. Computed on first use. */
   private moves: readonly ProposalKey[] | undefined;

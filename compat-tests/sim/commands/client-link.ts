@@ -1,5 +1,5 @@
 import RedisParser from 'redis-parser';
-import { commandBytes } from '../../../server/cli/operator/command-bytes.js';
+import { commandBytes } from '../../../server/tools/operator/command-bytes.js';
 import { failed, type Outcome } from '../world/sim-call.js';
 import type { SimInstance } from '../world/sim-instance.js';
 import type { SimNode } from '../world/sim-node.js';

@@ -11,7 +11,7 @@ import { CommandCall } from '../../../server/execution/exec/command-call.js';
 import { ScriptPace } from '../../../server/execution/exec/scripts/script-pace.js';
 import type { AttemptEnd } from '../../../server/execution/exec/transactions/attempt.js';
 import { LongAttempt } from '../../../server/execution/exec/transactions/long-attempt.js';
-import { LongScripts } from '../../../server/scripts/long-scripts.js';
+import { LongScripts } from '../../../server/services/scripts/long-scripts.js';
 import { inScene, type Mutant, replace, replaceGetter, type Undo } from '../mutants/mutant.js';
 import {
   besideWriters,

@@ -1,6 +1,6 @@
 import { LONG_REPLY } from '../../../server/execution/exec/command-frame.js';
 import { FORWARDED_REPLY } from '../../../server/execution/exec/long-parts.js';
-import { TEXT_SLICE } from '../../../server/execution/table/index.js';
+import { TEXT_SLICE } from '../../../server/services/table/index.js';
 import { PIECES } from '../../../storage/records/index.js';
 import { useTinyPages } from '../../../storage/records/tiny-pages.js';
 import { CHUNKS } from '../../../storage/values/index.js';

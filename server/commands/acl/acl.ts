@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
-import { beforeNul, Errors } from '../../connections/resp/index.js';
-import type { ServerCommandSpec } from '../../execution/call/index.js';
-import { CATEGORIES, categoriesOf } from '../../execution/table/index.js';
-import { parseInteger } from '../../formats/index.js';
+import { parseInteger } from '../../protocol/formats/index.js';
+import { beforeNul, Errors } from '../../protocol/resp/index.js';
+import type { ServerCommandSpec } from '../../services/call/index.js';
+import { CATEGORIES, categoriesOf } from '../../services/table/index.js';
 import { container, helpRow, otherArguments } from '../container.js';
 import { aclAdminRow, aclRow } from './acl-row.js';
 import { changingRows } from './change-users.js';

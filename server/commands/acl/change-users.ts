@@ -1,5 +1,4 @@
-import { type ReplyWriter, toWire } from '../../connections/resp/index.js';
-import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
+import { type ReplyWriter, toWire } from '../../protocol/resp/index.js';
 import {
   type ChangeDone,
   type ChangeSource,
@@ -14,7 +13,8 @@ import {
   withPassword,
   withRules,
   writeAclFile,
-} from '../../settings/acl/index.js';
+} from '../../services/acl/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
 import { SettingError } from '../../settings/config/index.js';
 import { aclAdminRow } from './acl-row.js';
 

@@ -1,7 +1,7 @@
-import type { ClientState } from '../../connections/client/index.js';
-import type { ServerContext } from '../../execution/call/index.js';
-import type { CommandRow, CommandTable } from '../../execution/table/index.js';
-import { type Denial, type Denied, denialLine, type User } from '../../settings/acl/index.js';
+import { type Denial, type Denied, denialLine, type User } from '../../services/acl/index.js';
+import type { ServerContext } from '../../services/call/index.js';
+import type { ClientState } from '../../services/client/index.js';
+import type { CommandRow, CommandTable } from '../../services/table/index.js';
 import { clientLine } from '../connection/client-list.js';
 
 /**

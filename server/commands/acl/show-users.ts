@@ -1,6 +1,6 @@
-import { beforeNul, Errors, type ReplyWriter } from '../../connections/resp/index.js';
-import type { ServerCommandSpec } from '../../execution/call/index.js';
-import { channelsText, denialText, keysText, type Selector } from '../../settings/acl/index.js';
+import { beforeNul, Errors, type ReplyWriter } from '../../protocol/resp/index.js';
+import { channelsText, denialText, keysText, type Selector } from '../../services/acl/index.js';
+import type { ServerCommandSpec } from '../../services/call/index.js';
 import { aclAdminRow, aclRow } from './acl-row.js';
 import { denialOf } from './checks.js';
 

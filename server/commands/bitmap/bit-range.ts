@@ -1,6 +1,6 @@
-import { Errors } from '../../connections/resp/index.js';
-import { slicesOf, type Text } from '../../execution/table/index.js';
-import { parseInteger } from '../../formats/index.js';
+import { parseInteger } from '../../protocol/formats/index.js';
+import { Errors } from '../../protocol/resp/index.js';
+import { slicesOf, type Text } from '../../services/table/index.js';
 
 /** The bit offsets from `first` to `last`, inclusive. The range is empty if `last` is less than `first`. */
 export interface BitRange {

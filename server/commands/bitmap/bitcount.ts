@@ -1,5 +1,5 @@
-import { Errors, type ReplyWriter } from '../../connections/resp/index.js';
-import { type CommandSpec, ONE_KEY, type Text, textIn } from '../../execution/table/index.js';
+import { Errors, type ReplyWriter } from '../../protocol/resp/index.js';
+import { type CommandSpec, ONE_KEY, type Text, textIn } from '../../services/table/index.js';
 import { type BitRange, bitRange, parseIndex, parseUnit, partsOf } from './bit-range.js';
 
 export const bitcountCommand: CommandSpec = {

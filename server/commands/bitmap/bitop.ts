@@ -1,5 +1,5 @@
-import { Errors } from '../../connections/resp/index.js';
-import type { CommandSpec } from '../../execution/table/index.js';
+import { Errors } from '../../protocol/resp/index.js';
+import type { CommandSpec } from '../../services/table/index.js';
 
 /** The BITOP operations that combine a byte of the first source with the OR of the other sources' bytes. */
 const WITH_OTHERS: Readonly<Record<string, (first: number, others: number) => number>> = {

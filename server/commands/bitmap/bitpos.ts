@@ -1,6 +1,6 @@
-import { Errors } from '../../connections/resp/index.js';
-import { type CommandSpec, ONE_KEY, textIn } from '../../execution/table/index.js';
-import { parseInt64 } from '../../formats/index.js';
+import { parseInt64 } from '../../protocol/formats/index.js';
+import { Errors } from '../../protocol/resp/index.js';
+import { type CommandSpec, ONE_KEY, textIn } from '../../services/table/index.js';
 import { type BitRange, bitRange, parseIndex, parseUnit, partsOf } from './bit-range.js';
 
 export const bitposCommand: CommandSpec = {

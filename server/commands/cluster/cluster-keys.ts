@@ -1,7 +1,7 @@
 import { SLOTS, slotOf } from '../../../cluster/ring/index.js';
-import { Errors } from '../../connections/resp/index.js';
-import type { ServerCommandSpec } from '../../execution/call/index.js';
-import { parseInt64 } from '../../formats/index.js';
+import { parseInt64 } from '../../protocol/formats/index.js';
+import { Errors } from '../../protocol/resp/index.js';
+import type { ServerCommandSpec } from '../../services/call/index.js';
 import { clusterRow } from './cluster-row.js';
 
 export const clusterKeySlot: ServerCommandSpec = clusterRow(

@@ -1,6 +1,6 @@
 import type { State } from '../../../cluster/membership/index.js';
-import { Errors } from '../../connections/resp/index.js';
-import type { ServerCall } from '../../execution/call/index.js';
+import { Errors } from '../../protocol/resp/index.js';
+import type { ServerCall } from '../../services/call/index.js';
 import { serverMode } from '../../settings/config/index.js';
 import { type Cluster, nodeRow, topologyRow } from './cluster-row.js';
 import { slotMapOf } from './slot-map.js';

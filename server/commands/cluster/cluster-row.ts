@@ -1,13 +1,13 @@
 import { type MemberView, redisId } from '../../../cluster/membership/index.js';
 import type { Topology } from '../../../cluster/ring/index.js';
-import { beforeNul, Errors } from '../../connections/resp/index.js';
+import { beforeNul, Errors } from '../../protocol/resp/index.js';
 import {
   type ClusterNode,
   clusterNode,
   type ServerCall,
   type ServerCommandSpec,
-} from '../../execution/call/index.js';
-import { NO_KEYS } from '../../execution/table/index.js';
+} from '../../services/call/index.js';
+import { NO_KEYS } from '../../services/table/index.js';
 
 type RowParts = Pick<ServerCommandSpec, 'name' | 'since' | 'summary' | 'complexity'> &
   Partial<Pick<ServerCommandSpec, 'arity' | 'flags' | 'note' | 'syntax'>>;

@@ -1,6 +1,6 @@
 import { mastersOf, SLOTS } from '../../../cluster/ring/index.js';
-import { Errors } from '../../connections/resp/index.js';
-import { parseInteger } from '../../formats/index.js';
+import { parseInteger } from '../../protocol/formats/index.js';
+import { Errors } from '../../protocol/resp/index.js';
 import { otherArguments } from '../container.js';
 import { topologyRow } from './cluster-row.js';
 

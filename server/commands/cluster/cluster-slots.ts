@@ -1,5 +1,5 @@
-import { type ReplyBytes, ReplyWriter, type RespVersion } from '../../connections/resp/index.js';
-import type { ClusterNode } from '../../execution/call/index.js';
+import { type ReplyBytes, ReplyWriter, type RespVersion } from '../../protocol/resp/index.js';
+import type { ClusterNode } from '../../services/call/index.js';
 import { type Cluster, topologyRow } from './cluster-row.js';
 import { slotMapOf } from './slot-map.js';
 

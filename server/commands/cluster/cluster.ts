@@ -1,4 +1,4 @@
-import type { ServerCommandSpec } from '../../execution/call/index.js';
+import type { ServerCommandSpec } from '../../services/call/index.js';
 import { container, helpRow } from '../container.js';
 import { elsewhereCommands } from './cluster-elsewhere.js';
 import { clusterInfo } from './cluster-info.js';

@@ -1,6 +1,6 @@
 import { mastersOf, NOBODY, SLOTS, type Topology } from '../../../cluster/ring/index.js';
-import type { ReplyBytes } from '../../connections/resp/index.js';
-import type { ClusterNode } from '../../execution/call/index.js';
+import type { ReplyBytes } from '../../protocol/resp/index.js';
+import type { ClusterNode } from '../../services/call/index.js';
 
 /** Adjacent slots with the same master and the same replicas. */
 export interface SlotRange {

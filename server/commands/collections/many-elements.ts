@@ -1,5 +1,5 @@
-import type { ReplyWriter } from '../../connections/resp/index.js';
-import { type Call, type Elements, portionOf } from '../../execution/table/index.js';
+import type { ReplyWriter } from '../../protocol/resp/index.js';
+import { type Call, type Elements, portionOf } from '../../services/table/index.js';
 
 /** A reply that is written in slices pauses after about this many bytes, which take a few milliseconds. */
 const SLICE_BYTES = 32 * 1024;

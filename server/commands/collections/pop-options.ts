@@ -1,5 +1,5 @@
-import { Errors } from '../../connections/resp/index.js';
-import { parseInt64 } from '../../formats/index.js';
+import { parseInt64 } from '../../protocol/formats/index.js';
+import { Errors } from '../../protocol/resp/index.js';
 
 export interface PopOptions<End> {
   readonly keys: readonly string[];

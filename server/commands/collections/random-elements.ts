@@ -1,6 +1,6 @@
-import { Errors, Refusal } from '../../connections/resp/index.js';
-import { copies, type Elements, walk } from '../../execution/table/index.js';
-import { parseInt64 } from '../../formats/index.js';
+import { parseInt64 } from '../../protocol/formats/index.js';
+import { Errors, Refusal } from '../../protocol/resp/index.js';
+import { copies, type Elements, walk } from '../../services/table/index.js';
 
 /** Redis accepts counts from -LONG_MAX to LONG_MAX. */
 const MAX_COUNT = 2n ** 63n - 1n;

@@ -1,6 +1,6 @@
 import { type CollectionType, SORTED_SET, textOf } from '../../../storage/values/index.js';
-import { type Elements, portionOf } from '../../execution/table/index.js';
-import { scoreText } from '../../formats/index.js';
+import { scoreText } from '../../protocol/formats/index.js';
+import { type Elements, portionOf } from '../../services/table/index.js';
 import { membersIn } from '../sorted-sets/members.js';
 
 /**

@@ -1,6 +1,6 @@
-import { beforeNul, Errors } from '../../connections/resp/index.js';
-import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
-import { parseInteger } from '../../formats/index.js';
+import { parseInteger } from '../../protocol/formats/index.js';
+import { beforeNul, Errors } from '../../protocol/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
 import { serverMode } from '../../settings/config/index.js';
 import { REDIS_VERSION } from '../../version.js';
 import { BAD_NAME, isPlainWord } from './client-name.js';

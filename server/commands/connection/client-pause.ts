@@ -1,5 +1,5 @@
-import { beforeNul, Errors } from '../../connections/resp/index.js';
-import { parseInteger } from '../../formats/index.js';
+import { parseInteger } from '../../protocol/formats/index.js';
+import { beforeNul, Errors } from '../../protocol/resp/index.js';
 import { clientAdminRow } from './connection-row.js';
 
 /** Longer pauses are shortened to this, because Node.js timers cannot exceed 2^31 - 1 ms (24 days). */

@@ -1,6 +1,6 @@
-import type { ReplyMode } from '../../connections/client/index.js';
-import { Errors } from '../../connections/resp/index.js';
-import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
+import { Errors } from '../../protocol/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import type { ReplyMode } from '../../services/client/index.js';
 import { BAD_NAME, isPlainWord } from './client-name.js';
 import { clientAdminRow, clientRow } from './connection-row.js';
 

@@ -1,7 +1,7 @@
-import type { ClientState, TrackingOptions } from '../../connections/client/index.js';
-import { beforeNul, Errors } from '../../connections/resp/index.js';
-import type { ServerCall, ServerCommandSpec, ServerContext } from '../../execution/call/index.js';
-import { parseInteger } from '../../formats/index.js';
+import { parseInteger } from '../../protocol/formats/index.js';
+import { beforeNul, Errors } from '../../protocol/resp/index.js';
+import type { ServerCall, ServerCommandSpec, ServerContext } from '../../services/call/index.js';
+import type { ClientState, TrackingOptions } from '../../services/client/index.js';
 import { clientRow } from './connection-row.js';
 
 const ONE_REDIRECT = 'ERR A client can only redirect to a single other client';

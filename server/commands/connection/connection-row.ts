@@ -1,5 +1,5 @@
-import type { ServerCommandSpec } from '../../execution/call/index.js';
-import { type CommandFlag, NO_KEYS } from '../../execution/table/index.js';
+import type { ServerCommandSpec } from '../../services/call/index.js';
+import { type CommandFlag, NO_KEYS } from '../../services/table/index.js';
 
 type Common = 'flags' | 'keys' | 'group';
 

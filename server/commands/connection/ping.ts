@@ -1,8 +1,8 @@
-import { RoutingDetector } from '../../connections/client/index.js';
-import { Errors, type ReplyWriter } from '../../connections/resp/index.js';
-import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
-import { NO_KEYS } from '../../execution/table/index.js';
-import { parseInt64 } from '../../formats/index.js';
+import { parseInt64 } from '../../protocol/formats/index.js';
+import { Errors, type ReplyWriter } from '../../protocol/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import { RoutingDetector } from '../../services/client/index.js';
+import { NO_KEYS } from '../../services/table/index.js';
 import { fastRow, handshakeRow } from './connection-row.js';
 
 const ping: ServerCommandSpec = {

@@ -1,6 +1,6 @@
-import { Errors } from '../../connections/resp/index.js';
-import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
-import type { KeyRef } from '../../execution/table/index.js';
+import { Errors } from '../../protocol/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import type { KeyRef } from '../../services/table/index.js';
 import { parseDb, possibleDb } from './db-index.js';
 
 const SAME_OBJECT = 'ERR source and destination objects are the same';

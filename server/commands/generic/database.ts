@@ -1,7 +1,7 @@
-import { Errors } from '../../connections/resp/index.js';
-import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
-import { NO_KEYS } from '../../execution/table/index.js';
-import { parseInt32 } from '../../formats/index.js';
+import { parseInt32 } from '../../protocol/formats/index.js';
+import { Errors } from '../../protocol/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import { NO_KEYS } from '../../services/table/index.js';
 import { DB_RANGE, isDb } from './db-index.js';
 
 const NOT_SERIAL =

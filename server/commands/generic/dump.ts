@@ -4,10 +4,8 @@ import {
   isCollection,
   STREAM,
 } from '../../../storage/values/index.js';
-import { Errors, type ReplyWriter } from '../../connections/resp/index.js';
-import { bytesIn, type Call, type CommandSpec, ONE_KEY, textIn } from '../../execution/table/index.js';
-import { parseInt64 } from '../../formats/index.js';
-import { groupsOf, Stream } from '../../streams/index.js';
+import { parseInt64 } from '../../protocol/formats/index.js';
+import { Errors, type ReplyWriter } from '../../protocol/resp/index.js';
 import {
   canDump,
   collectionDumpParts,
@@ -15,7 +13,9 @@ import {
   encodeCollectionDump,
   encodeDump,
   stringDumpParts,
-} from '../../transfer/rdb/index.js';
+} from '../../services/rdb/index.js';
+import { groupsOf, Stream } from '../../services/streams/index.js';
+import { bytesIn, type Call, type CommandSpec, ONE_KEY, textIn } from '../../services/table/index.js';
 import { maxValueBytes, TOO_LONG } from '../strings/limits.js';
 
 /** An error message quotes at most this many bytes of a key. */

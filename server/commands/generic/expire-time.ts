@@ -1,4 +1,4 @@
-import { beforeNul } from '../../connections/resp/index.js';
+import { beforeNul } from '../../protocol/resp/index.js';
 
 const MAX_INT64 = 2n ** 63n - 1n;
 const MIN_INT64 = -(2n ** 63n);

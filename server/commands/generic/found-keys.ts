@@ -1,5 +1,5 @@
-import { ReplyWriter } from '../../connections/resp/index.js';
-import { globMatch } from '../../formats/index.js';
+import { globMatch } from '../../protocol/formats/index.js';
+import { ReplyWriter } from '../../protocol/resp/index.js';
 import type { SettingValues } from '../../settings/config/index.js';
 
 /** The estimated bytes that a key adds to a reply, in addition to its name. */

@@ -1,5 +1,5 @@
-import type { Keyspace, ServerCommandSpec } from '../../execution/call/index.js';
-import { NO_KEYS } from '../../execution/table/index.js';
+import type { Keyspace, ServerCommandSpec } from '../../services/call/index.js';
+import { NO_KEYS } from '../../services/table/index.js';
 import { FoundKeys } from './found-keys.js';
 
 /** The number of keys that KEYS requests in each call of `keyspace.scan`. */

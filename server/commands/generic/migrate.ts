@@ -1,8 +1,8 @@
-import { Errors, Refusal } from '../../connections/resp/index.js';
-import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
-import { parseInteger } from '../../formats/index.js';
-import { type Migration, migrate } from '../../transfer/migration/index.js';
-import { otherDump } from '../../transfer/rdb/index.js';
+import { parseInteger } from '../../protocol/formats/index.js';
+import { Errors, Refusal } from '../../protocol/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import { type Migration, migrate } from '../../services/migration/index.js';
+import { otherDump } from '../../services/rdb/index.js';
 
 const DEFAULT_TIMEOUT_MS = 1000;
 /** The longest delay that a Node.js timer accepts. */

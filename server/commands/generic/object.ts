@@ -8,7 +8,8 @@ import {
   STREAM,
   type Version,
 } from '../../../storage/values/index.js';
-import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
+import { parseInt64 } from '../../protocol/formats/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
 import {
   type Call,
   type Elements,
@@ -16,8 +17,7 @@ import {
   NO_KEYS,
   textIn,
   type Value,
-} from '../../execution/table/index.js';
-import { parseInt64 } from '../../formats/index.js';
+} from '../../services/table/index.js';
 
 const SECOND_ARGUMENT: KeyPositions = { first: 2, last: 2, step: 1 };
 /**

@@ -1,5 +1,5 @@
-import { Errors } from '../../connections/resp/index.js';
-import type { Call, CommandSpec, KeyPositions } from '../../execution/table/index.js';
+import { Errors } from '../../protocol/resp/index.js';
+import type { Call, CommandSpec, KeyPositions } from '../../services/table/index.js';
 
 const TWO_KEYS: KeyPositions = { first: 1, last: 2, step: 1 };
 

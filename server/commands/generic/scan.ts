@@ -1,8 +1,8 @@
 import { typeNamed } from '../../../storage/values/index.js';
-import { beforeNul, Errors, type ReplyWriter } from '../../connections/resp/index.js';
-import type { ScanItem, ServerCommandSpec } from '../../execution/call/index.js';
-import { NO_KEYS } from '../../execution/table/index.js';
-import { globMatch, parseInt64 } from '../../formats/index.js';
+import { globMatch, parseInt64 } from '../../protocol/formats/index.js';
+import { beforeNul, Errors, type ReplyWriter } from '../../protocol/resp/index.js';
+import type { ScanItem, ServerCommandSpec } from '../../services/call/index.js';
+import { NO_KEYS } from '../../services/table/index.js';
 import { FoundKeys } from './found-keys.js';
 
 /**

@@ -1,7 +1,7 @@
 import { slotOf } from '../../../cluster/ring/index.js';
-import { Errors } from '../../connections/resp/index.js';
-import type { ServerCall } from '../../execution/call/index.js';
-import { parseInteger } from '../../formats/index.js';
+import { parseInteger } from '../../protocol/formats/index.js';
+import { Errors } from '../../protocol/resp/index.js';
+import type { ServerCall } from '../../services/call/index.js';
 import { KeyPattern } from './key-pattern.js';
 
 export interface SortOptions {

@@ -1,8 +1,8 @@
 import { LIST, SET, SORTED_SET, TOMBSTONE } from '../../../storage/values/index.js';
-import { wrongType } from '../../connections/resp/index.js';
-import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
-import { ONE_KEY, storeKeyOf } from '../../execution/table/index.js';
-import { parseScore } from '../../formats/index.js';
+import { parseScore } from '../../protocol/formats/index.js';
+import { wrongType } from '../../protocol/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import { ONE_KEY, storeKeyOf } from '../../services/table/index.js';
 import { membersIn } from '../sorted-sets/members.js';
 import type { KeyPattern } from './key-pattern.js';
 import { ELSEWHERE, parseSort, type SortOptions } from './sort-options.js';

@@ -1,5 +1,5 @@
-import { Errors } from '../../connections/resp/index.js';
-import { parseScore } from '../../formats/index.js';
+import { parseScore } from '../../protocol/formats/index.js';
+import { Errors } from '../../protocol/resp/index.js';
 import { type Position, WORLD } from './cell.js';
 import type { Shape } from './shape.js';
 

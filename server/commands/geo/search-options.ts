@@ -1,5 +1,5 @@
-import { beforeNul, Errors } from '../../connections/resp/index.js';
-import { parseInteger } from '../../formats/index.js';
+import { parseInteger } from '../../protocol/formats/index.js';
+import { beforeNul, Errors } from '../../protocol/resp/index.js';
 import { parseBox, parsePosition, parseRadius, type Sized } from './arguments.js';
 import type { Position } from './cell.js';
 import { centreOf } from './polygon.js';

@@ -1,5 +1,5 @@
-import type { ReplyWriter } from '../../connections/resp/index.js';
-import { scoreText } from '../../formats/index.js';
+import { scoreText } from '../../protocol/formats/index.js';
+import type { ReplyWriter } from '../../protocol/resp/index.js';
 import type { Position } from './cell.js';
 
 /** Writes a distance with four decimal places, whatever its unit. */

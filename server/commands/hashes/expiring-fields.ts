@@ -1,6 +1,6 @@
 import { HASH } from '../../../storage/values/index.js';
-import { beforeNul, Errors } from '../../connections/resp/index.js';
-import { type CommandSpec, KEEP_EXPIRY, ONE_KEY } from '../../execution/table/index.js';
+import { beforeNul, Errors } from '../../protocol/resp/index.js';
+import { type CommandSpec, KEEP_EXPIRY, ONE_KEY } from '../../services/table/index.js';
 import {
   FIELDS_TWICE,
   parseFieldCount,

@@ -1,5 +1,5 @@
-import { Errors } from '../../connections/resp/index.js';
-import { parseInt64 } from '../../formats/index.js';
+import { parseInt64 } from '../../protocol/formats/index.js';
+import { Errors } from '../../protocol/resp/index.js';
 import { expiryTime } from '../generic/expire-time.js';
 
 /** The latest expiry that a field may have, in Unix ms. Redis's limit is 46 bits. */

@@ -1,7 +1,7 @@
 import { HASH } from '../../../storage/values/index.js';
-import { Errors } from '../../connections/resp/index.js';
-import { type CommandSpec, ONE_KEY } from '../../execution/table/index.js';
-import { addInt64, parseInt64 } from '../../formats/index.js';
+import { addInt64, parseInt64 } from '../../protocol/formats/index.js';
+import { Errors } from '../../protocol/resp/index.js';
+import { type CommandSpec, ONE_KEY } from '../../services/table/index.js';
 import { addLongDoubles, formatLongDouble, parseLongDouble, ZERO } from '../strings/long-double.js';
 
 /** HINCRBY, HINCRBYFLOAT. */

@@ -6,7 +6,7 @@ import {
   type Elements,
   ONE_KEY,
   walk,
-} from '../../execution/table/index.js';
+} from '../../services/table/index.js';
 import { replyEach } from '../collections/many-elements.js';
 
 const WHOLE = 'O(N) for a hash of N fields';

@@ -1,6 +1,6 @@
 import { HASH } from '../../../storage/values/index.js';
-import { Errors } from '../../connections/resp/index.js';
-import { ahead, among, type Call, type CommandSpec, ONE_KEY } from '../../execution/table/index.js';
+import { Errors } from '../../protocol/resp/index.js';
+import { ahead, among, type Call, type CommandSpec, ONE_KEY } from '../../services/table/index.js';
 
 /**
  * Sets the fields in the arguments, and returns how many are new. If a field lacks its value, it writes an

@@ -1,5 +1,5 @@
 import { REGISTERS, Sketch } from '../../../storage/values/index.js';
-import { ALL_KEYS, type Call, type CommandSpec, ONE_KEY } from '../../execution/table/index.js';
+import { ALL_KEYS, type Call, type CommandSpec, ONE_KEY } from '../../services/table/index.js';
 import { debugCommands } from './debug.js';
 import { placeOf } from './element-hash.js';
 import { estimated } from './estimate.js';

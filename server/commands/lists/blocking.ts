@@ -1,7 +1,7 @@
 import { LIST } from '../../../storage/values/index.js';
-import { Errors } from '../../connections/resp/index.js';
-import type { Awaited, ServerCommandSpec } from '../../execution/call/index.js';
-import { type CommandSpec, NO_KEYS } from '../../execution/table/index.js';
+import { Errors } from '../../protocol/resp/index.js';
+import type { Awaited, ServerCommandSpec } from '../../services/call/index.js';
+import { type CommandSpec, NO_KEYS } from '../../services/table/index.js';
 import {
   blockingRow,
   keysAndTimeout,

@@ -1,8 +1,8 @@
 import { LIST } from '../../../storage/values/index.js';
-import { Errors } from '../../connections/resp/index.js';
-import type { ServerCommandSpec } from '../../execution/call/index.js';
-import { type CommandSpec, countCopy, type Elements, ONE_KEY, walk } from '../../execution/table/index.js';
-import { parseInteger } from '../../formats/index.js';
+import { parseInteger } from '../../protocol/formats/index.js';
+import { Errors } from '../../protocol/resp/index.js';
+import type { ServerCommandSpec } from '../../services/call/index.js';
+import { type CommandSpec, countCopy, type Elements, ONE_KEY, walk } from '../../services/table/index.js';
 import { keepsFew, namesOf, replyEach } from '../collections/many-elements.js';
 import { blockingListCommands } from './blocking.js';
 import { lposCommand } from './lpos.js';

@@ -1,6 +1,6 @@
-import { type ChannelKind, Kind } from '../../connections/client/index.js';
-import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
-import { NO_KEYS, ONE_KEY } from '../../execution/table/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import { type ChannelKind, Kind } from '../../services/client/index.js';
+import { NO_KEYS, ONE_KEY } from '../../services/table/index.js';
 
 const COMMON = { arity: 3, flags: ['pubsub', 'loading', 'stale', 'fast'], group: 'pubsub' } as const;
 

@@ -1,7 +1,7 @@
-import { type ChannelKind, Kind, type Listeners } from '../../connections/client/index.js';
-import type { ServerCall, ServerCommandSpec, ServerContext } from '../../execution/call/index.js';
-import { NO_KEYS } from '../../execution/table/index.js';
-import { globMatch } from '../../formats/index.js';
+import { globMatch } from '../../protocol/formats/index.js';
+import type { ServerCall, ServerCommandSpec, ServerContext } from '../../services/call/index.js';
+import { type ChannelKind, Kind, type Listeners } from '../../services/client/index.js';
+import { NO_KEYS } from '../../services/table/index.js';
 import { container, helpRow } from '../container.js';
 import { publishCommands } from './publish.js';
 import { subscribeCommands } from './subscribe.js';

@@ -1,6 +1,6 @@
-import { type ChannelKind, Kind } from '../../connections/client/index.js';
-import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
-import { type KeyPositions, NO_KEYS } from '../../execution/table/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import { type ChannelKind, Kind } from '../../services/client/index.js';
+import { type KeyPositions, NO_KEYS } from '../../services/table/index.js';
 
 /**
  * Describes the subscribe and unsubscribe commands for one kind of subscription: channels, patterns or shard

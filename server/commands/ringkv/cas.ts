@@ -1,6 +1,6 @@
-import { Errors } from '../../connections/resp/index.js';
-import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
-import { KEEP_EXPIRY, ONE_KEY, type Value } from '../../execution/table/index.js';
+import { Errors } from '../../protocol/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import { KEEP_EXPIRY, ONE_KEY, type Value } from '../../services/table/index.js';
 import { ExpiryOption, writeUntil } from '../strings/expiry.js';
 import { isVersionText, versionText } from './dots.js';
 

@@ -1,7 +1,7 @@
 import { type Level, levelName, parseLevel } from '../../../cluster/ring/index.js';
-import { isError } from '../../connections/resp/index.js';
-import type { ServerCommandSpec } from '../../execution/call/index.js';
-import { NO_KEYS } from '../../execution/table/index.js';
+import { isError } from '../../protocol/resp/index.js';
+import type { ServerCommandSpec } from '../../services/call/index.js';
+import { NO_KEYS } from '../../services/table/index.js';
 
 const LEVELS = 'DEFAULT, ONE, TWO, QUORUM, ALL, SERIAL or a number of replicas';
 

@@ -1,5 +1,5 @@
-import { MARKS_DB, type ServerCall, type ServerCommandSpec } from '../../execution/call/index.js';
-import { NO_KEYS } from '../../execution/table/index.js';
+import { MARKS_DB, type ServerCall, type ServerCommandSpec } from '../../services/call/index.js';
+import { NO_KEYS } from '../../services/table/index.js';
 import { container, helpRow } from '../container.js';
 
 /**

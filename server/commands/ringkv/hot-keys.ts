@@ -1,7 +1,7 @@
-import { Errors } from '../../connections/resp/index.js';
-import type { ServerCommandSpec } from '../../execution/call/index.js';
-import { NO_KEYS } from '../../execution/table/index.js';
-import { parseInteger } from '../../formats/index.js';
+import { parseInteger } from '../../protocol/formats/index.js';
+import { Errors } from '../../protocol/resp/index.js';
+import type { ServerCommandSpec } from '../../services/call/index.js';
+import { NO_KEYS } from '../../services/table/index.js';
 
 const DEFAULT_COUNT = 16;
 

@@ -1,9 +1,9 @@
 import { contextDominates, covers } from '../../../cluster/versions/index.js';
 import { bytesOf, chunksOf, type KeyRecord, type Version } from '../../../storage/values/index.js';
-import { Errors } from '../../connections/resp/index.js';
-import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
-import { isLive, longestLife } from '../../execution/policies/index.js';
-import { ONE_KEY } from '../../execution/table/index.js';
+import { Errors } from '../../protocol/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import { isLive, longestLife } from '../../services/policies/index.js';
+import { ONE_KEY } from '../../services/table/index.js';
 import { ExpiryOption, expiryPlacesFrom } from '../strings/expiry.js';
 import { decodeToken } from './context-token.js';
 import { dotText } from './dots.js';

@@ -10,10 +10,10 @@ import {
   WAIT,
 } from '../../../cluster/rebalance/index.js';
 import { modeName } from '../../../cluster/ring/index.js';
-import { Errors, toWire } from '../../connections/resp/index.js';
-import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
-import { prefixesFor } from '../../execution/sharding/index.js';
-import { NO_KEYS } from '../../execution/table/index.js';
+import { Errors, toWire } from '../../protocol/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import { prefixesFor } from '../../services/sharding/index.js';
+import { NO_KEYS } from '../../services/table/index.js';
 import { writeMap } from './ring.js';
 
 const DECIMAL = /^\d{1,3}(\.\d{1,6})?$/;

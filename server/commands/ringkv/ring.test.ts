@@ -13,7 +13,7 @@ import { parseRing, ringText } from '../../../cluster/ring/ring-json.js';
 import { advanced, changed, everybody, firstRing, type RingState } from '../../../cluster/ring/ring-state.js';
 import { type Member, Topology } from '../../../cluster/ring/topology.js';
 import { parseReply, type Reply } from '../../../compat-tests/differential/reply-tree.js';
-import { ringView } from '../../cli/operator/ring-view.js';
+import { ringView } from '../../tools/operator/ring-view.js';
 import { TestDesk } from '../server-bench.test-support.js';
 import { ringCommands } from './ring.js';
 import { ringChangeCommands } from './ring-changes.js';

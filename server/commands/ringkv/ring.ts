@@ -9,9 +9,9 @@ import {
   type Topology,
   votingTrouble,
 } from '../../../cluster/ring/index.js';
-import { type ReplyWriter, toWire } from '../../connections/resp/index.js';
-import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
-import { NO_KEYS } from '../../execution/table/index.js';
+import { type ReplyWriter, toWire } from '../../protocol/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import { NO_KEYS } from '../../services/table/index.js';
 
 /**
  * `KV.RING` replies with the ring's state, the progress of a ring change, and one map per member with its

@@ -7,9 +7,9 @@ import {
   writerName,
   written,
 } from '../../../storage/values/index.js';
-import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
-import { isLive } from '../../execution/policies/index.js';
-import { ALL_KEYS, ONE_KEY } from '../../execution/table/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import { isLive } from '../../services/policies/index.js';
+import { ALL_KEYS, ONE_KEY } from '../../services/table/index.js';
 import { encodeToken } from './context-token.js';
 import { dotText, versionText } from './dots.js';
 

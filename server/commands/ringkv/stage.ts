@@ -1,5 +1,5 @@
-import { MARKS_DB, type ServerCommandSpec } from '../../execution/call/index.js';
-import { textIn } from '../../execution/table/index.js';
+import { MARKS_DB, type ServerCommandSpec } from '../../services/call/index.js';
+import { textIn } from '../../services/table/index.js';
 
 /**
  * A partly written long value expires if its next piece does not arrive within this time, in ms. No request

@@ -1,7 +1,7 @@
-import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
-import { NO_KEYS } from '../../execution/table/index.js';
-import { globMatch } from '../../formats/index.js';
-import { dumpLibraries, type RestorePolicy } from '../../scripts/index.js';
+import { globMatch } from '../../protocol/formats/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import { dumpLibraries, type RestorePolicy } from '../../services/scripts/index.js';
+import { NO_KEYS } from '../../services/table/index.js';
 import { container, helpRow } from '../container.js';
 
 const HELP = `LOAD [REPLACE] <FUNCTION CODE>

@@ -1,5 +1,5 @@
-import type { ServerCommandSpec } from '../../execution/call/index.js';
-import { NO_KEYS } from '../../execution/table/index.js';
+import type { ServerCommandSpec } from '../../services/call/index.js';
+import { NO_KEYS } from '../../services/table/index.js';
 import { container, helpRow } from '../container.js';
 import { changed, functionCommands } from './functions.js';
 
@@ -149,7 +149,7 @@ const SUBCOMMANDS: readonly ServerCommandSpec[] = [
   { ...helpRow('script', '5.0.0', HELP), group: 'scripting' },
 ];
 
-/** The Lua scripting commands. The code that runs scripts is in `server/scripts/`. */
+/** The Lua scripting commands. The code that runs scripts is in `server/services/scripts/`. */
 export const scriptCommands: readonly ServerCommandSpec[] = [
   evalRow('eval', 'writes', '2.6.0', 'Runs a Lua script'),
   evalRow('evalsha', 'writes', '2.6.0', 'Runs a Lua script'),

@@ -1,5 +1,6 @@
-import { type ReplyBytes, ReplyWriter } from '../../connections/resp/index.js';
-import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
+import { globMatch } from '../../protocol/formats/index.js';
+import { type ReplyBytes, ReplyWriter } from '../../protocol/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
 import {
   type CommandRow,
   categoriesOf,
@@ -8,8 +9,7 @@ import {
   keySpecsOf,
   keysAt,
   NO_KEYS,
-} from '../../execution/table/index.js';
-import { globMatch } from '../../formats/index.js';
+} from '../../services/table/index.js';
 import { helpRow } from '../container.js';
 
 const COMMON = {

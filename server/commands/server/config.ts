@@ -1,8 +1,8 @@
-import { Errors, fromWire, toWire } from '../../connections/resp/index.js';
-import type { ServerCommandSpec } from '../../execution/call/index.js';
-import { NO_KEYS } from '../../execution/table/index.js';
-import { globMatch } from '../../formats/index.js';
-import { showInSettings } from '../../settings/acl/index.js';
+import { globMatch } from '../../protocol/formats/index.js';
+import { Errors, fromWire, toWire } from '../../protocol/resp/index.js';
+import { showInSettings } from '../../services/acl/index.js';
+import type { ServerCommandSpec } from '../../services/call/index.js';
+import { NO_KEYS } from '../../services/table/index.js';
 import { takeUserSettings } from '../acl/change-users.js';
 import { container, helpRow } from '../container.js';
 

@@ -1,6 +1,6 @@
-import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
-import { NO_KEYS } from '../../execution/table/index.js';
-import { type InfoFields, roleFields } from '../../monitoring/info/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import { type InfoFields, roleFields } from '../../services/info/index.js';
+import { NO_KEYS } from '../../services/table/index.js';
 
 /** INFO shows these sections only if they are requested by name, or with `all` or `everything`. */
 const EXTRA_SECTIONS = new Set(['commandstats', 'latencystats']);

@@ -1,7 +1,7 @@
-import { beforeNul } from '../../connections/resp/index.js';
-import type { ServerCommandSpec } from '../../execution/call/index.js';
-import { type CommandRow, NO_KEYS, redisBuckets } from '../../execution/table/index.js';
-import { time } from '../../formats/index.js';
+import { time } from '../../protocol/formats/index.js';
+import { beforeNul } from '../../protocol/resp/index.js';
+import type { ServerCommandSpec } from '../../services/call/index.js';
+import { type CommandRow, NO_KEYS, redisBuckets } from '../../services/table/index.js';
 import { container, helpRow } from '../container.js';
 
 const COMMON = {

@@ -1,6 +1,6 @@
-import type { ServerCommandSpec } from '../../execution/call/index.js';
-import { NO_KEYS } from '../../execution/table/index.js';
-import { heapSpaces } from '../../monitoring/observe/index.js';
+import type { ServerCommandSpec } from '../../services/call/index.js';
+import { heapSpaces } from '../../services/observe/index.js';
+import { NO_KEYS } from '../../services/table/index.js';
 import { overBudget } from '../../settings/config/index.js';
 
 const COMMON = {

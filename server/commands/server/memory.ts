@@ -1,8 +1,8 @@
 import { memoryOf } from '../../../storage/values/index.js';
-import { Errors } from '../../connections/resp/index.js';
-import type { ServerCommandSpec } from '../../execution/call/index.js';
-import { NO_KEYS } from '../../execution/table/index.js';
-import { parseInteger } from '../../formats/index.js';
+import { parseInteger } from '../../protocol/formats/index.js';
+import { Errors } from '../../protocol/resp/index.js';
+import type { ServerCommandSpec } from '../../services/call/index.js';
+import { NO_KEYS } from '../../services/table/index.js';
 import { container, helpRow } from '../container.js';
 import { memoryReports } from './memory-reports.js';
 

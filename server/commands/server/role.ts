@@ -1,5 +1,5 @@
-import type { ServerCommandSpec } from '../../execution/call/index.js';
-import { NO_KEYS } from '../../execution/table/index.js';
+import type { ServerCommandSpec } from '../../services/call/index.js';
+import { NO_KEYS } from '../../services/table/index.js';
 
 /** ROLE. Its offsets are 0, because nodes replicate records and not a stream of bytes. */
 export const roleCommand: ServerCommandSpec = {

@@ -1,7 +1,7 @@
-import { Errors, type ReplyWriter } from '../../connections/resp/index.js';
-import type { ServerCommandSpec } from '../../execution/call/index.js';
-import { NO_KEYS } from '../../execution/table/index.js';
-import { parseInt64 } from '../../formats/index.js';
+import { parseInt64 } from '../../protocol/formats/index.js';
+import { Errors, type ReplyWriter } from '../../protocol/resp/index.js';
+import type { ServerCommandSpec } from '../../services/call/index.js';
+import { NO_KEYS } from '../../services/table/index.js';
 import { checkedTimeout } from '../collections/blocking.js';
 
 /**

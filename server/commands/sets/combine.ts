@@ -1,5 +1,6 @@
 import { SET } from '../../../storage/values/index.js';
-import { Errors } from '../../connections/resp/index.js';
+import { parseInt64 } from '../../protocol/formats/index.js';
+import { Errors } from '../../protocol/resp/index.js';
 import {
   ALL_KEYS,
   bytesIn,
@@ -11,8 +12,7 @@ import {
   type NewElement,
   NO_KEYS,
   walk,
-} from '../../execution/table/index.js';
-import { parseInt64 } from '../../formats/index.js';
+} from '../../services/table/index.js';
 import { replyEach } from '../collections/many-elements.js';
 
 /**

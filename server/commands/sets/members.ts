@@ -7,7 +7,7 @@ import {
   type Edit,
   type Elements,
   ONE_KEY,
-} from '../../execution/table/index.js';
+} from '../../services/table/index.js';
 
 /**
  * Adds distinct `members` to the set at `key`, whose current contents are `set`, and returns how many are

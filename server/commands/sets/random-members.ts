@@ -1,7 +1,7 @@
 import { SET } from '../../../storage/values/index.js';
-import { Errors } from '../../connections/resp/index.js';
-import { type Call, type CommandSpec, type Elements, ONE_KEY, walk } from '../../execution/table/index.js';
-import { parseInt64 } from '../../formats/index.js';
+import { parseInt64 } from '../../protocol/formats/index.js';
+import { Errors } from '../../protocol/resp/index.js';
+import { type Call, type CommandSpec, type Elements, ONE_KEY, walk } from '../../services/table/index.js';
 import { keepsFew, namesOf, replyEach } from '../collections/many-elements.js';
 import { chosen, parseRandomCount } from '../collections/random-elements.js';
 import { removeMembers } from './members.js';

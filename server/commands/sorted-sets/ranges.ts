@@ -1,5 +1,5 @@
-import { beforeNul, Errors } from '../../connections/resp/index.js';
-import { parseInteger, strtod } from '../../formats/index.js';
+import { parseInteger, strtod } from '../../protocol/formats/index.js';
+import { beforeNul, Errors } from '../../protocol/resp/index.js';
 import type { Members } from './members.js';
 
 export type RangeKind = 'rank' | 'score' | 'lex';

@@ -1,7 +1,7 @@
 import { SORTED_SET } from '../../../storage/values/index.js';
-import type { ReplyWriter } from '../../connections/resp/index.js';
-import type { Call, Elements } from '../../execution/table/index.js';
-import { type Scored, scoreText, storedScore, strtod } from '../../formats/index.js';
+import { type Scored, scoreText, storedScore, strtod } from '../../protocol/formats/index.js';
+import type { ReplyWriter } from '../../protocol/resp/index.js';
+import type { Call, Elements } from '../../services/table/index.js';
 import { type Members, membersIn } from './members.js';
 
 export function scoreOf(set: Elements, member: string): number | undefined {

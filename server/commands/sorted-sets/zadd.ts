@@ -1,5 +1,6 @@
 import { SORTED_SET } from '../../../storage/values/index.js';
-import { Errors } from '../../connections/resp/index.js';
+import { parseScore, scoreText, storedScore } from '../../protocol/formats/index.js';
+import { Errors } from '../../protocol/resp/index.js';
 import {
   ahead,
   type Call,
@@ -7,8 +8,7 @@ import {
   type Edit,
   type Elements,
   ONE_KEY,
-} from '../../execution/table/index.js';
-import { parseScore, scoreText, storedScore } from '../../formats/index.js';
+} from '../../services/table/index.js';
 import { scoreOf } from './sorted-set.js';
 
 const OPTIONS = ['nx', 'xx', 'gt', 'lt', 'ch', 'incr'] as const;

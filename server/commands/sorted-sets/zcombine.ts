@@ -1,5 +1,6 @@
 import { SET, SORTED_SET } from '../../../storage/values/index.js';
-import { Errors } from '../../connections/resp/index.js';
+import { byScore, parseInt64, parseScore, type Scored, strtod } from '../../protocol/formats/index.js';
+import { Errors } from '../../protocol/resp/index.js';
 import {
   type Call,
   type CommandSpec,
@@ -9,8 +10,7 @@ import {
   NO_KEYS,
   ONE_KEY,
   walk,
-} from '../../execution/table/index.js';
-import { byScore, parseInt64, parseScore, type Scored, strtod } from '../../formats/index.js';
+} from '../../services/table/index.js';
 import { storeScored, writeMembers } from './sorted-set.js';
 
 /** An input of ZUNION, ZINTER or ZDIFF: a sorted set, or a plain set whose members all have the score 1. */

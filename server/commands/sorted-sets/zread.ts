@@ -1,5 +1,6 @@
 import { SORTED_SET } from '../../../storage/values/index.js';
-import { Errors } from '../../connections/resp/index.js';
+import { scoreText } from '../../protocol/formats/index.js';
+import { Errors } from '../../protocol/resp/index.js';
 import {
   ahead,
   among,
@@ -7,8 +8,7 @@ import {
   type CommandSpec,
   type Elements,
   ONE_KEY,
-} from '../../execution/table/index.js';
-import { scoreText } from '../../formats/index.js';
+} from '../../services/table/index.js';
 import { keepsFew, namesOf } from '../collections/many-elements.js';
 import { membersIn } from './members.js';
 import { parseRange, type RangeKind } from './ranges.js';

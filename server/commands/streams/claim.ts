@@ -1,6 +1,5 @@
-import { beforeNul, Errors } from '../../connections/resp/index.js';
-import { type Call, type CommandSpec, countCopy, type Edit, ONE_KEY } from '../../execution/table/index.js';
-import { parseInt64 } from '../../formats/index.js';
+import { parseInt64 } from '../../protocol/formats/index.js';
+import { beforeNul, Errors } from '../../protocol/resp/index.js';
 import {
   type ConsumerGroup,
   type Entry,
@@ -13,7 +12,8 @@ import {
   parseId,
   parseInterval,
   writeEntries,
-} from '../../streams/index.js';
+} from '../../services/streams/index.js';
+import { type Call, type CommandSpec, countCopy, type Edit, ONE_KEY } from '../../services/table/index.js';
 import { seen } from './xreadgroup.js';
 
 function writeClaimed({ reply }: Call, entries: readonly Entry[], onlyIds: boolean): void {

@@ -1,8 +1,15 @@
 import { ENTRY, encodeFacts, FACTS, FIRST_ID, idIn, STREAM } from '../../../storage/values/index.js';
-import { Errors } from '../../connections/resp/index.js';
-import { among, type Call, type CommandSpec, ONE_KEY } from '../../execution/table/index.js';
-import { parseInt64 } from '../../formats/index.js';
-import { editStream, INVALID_ID, parseId, parseInterval, streamOf, writeEntry } from '../../streams/index.js';
+import { parseInt64 } from '../../protocol/formats/index.js';
+import { Errors } from '../../protocol/resp/index.js';
+import {
+  editStream,
+  INVALID_ID,
+  parseId,
+  parseInterval,
+  streamOf,
+  writeEntry,
+} from '../../services/streams/index.js';
+import { among, type Call, type CommandSpec, ONE_KEY } from '../../services/table/index.js';
 import { replyEach } from '../collections/many-elements.js';
 import { cutCount, parseTrimOptions, trimmed, trimming } from './trim.js';
 

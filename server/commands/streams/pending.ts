@@ -1,7 +1,6 @@
 import { FIRST_ID } from '../../../storage/values/index.js';
-import { Errors } from '../../connections/resp/index.js';
-import { type Call, type CommandSpec, countCopy, ONE_KEY } from '../../execution/table/index.js';
-import { parseInt64 } from '../../formats/index.js';
+import { parseInt64 } from '../../protocol/formats/index.js';
+import { Errors } from '../../protocol/resp/index.js';
 import {
   type ConsumerGroup,
   editStream,
@@ -12,7 +11,8 @@ import {
   type Pending,
   parseId,
   parseInterval,
-} from '../../streams/index.js';
+} from '../../services/streams/index.js';
+import { type Call, type CommandSpec, countCopy, ONE_KEY } from '../../services/table/index.js';
 
 function summary({ reply }: Call, group: ConsumerGroup): void {
   let count = 0;

@@ -1,6 +1,6 @@
 import { MISSED, ofGroup } from '../../../storage/values/index.js';
-import type { Edit } from '../../execution/table/index.js';
-import { groupsOf, type Stream } from '../../streams/index.js';
+import { groupsOf, type Stream } from '../../services/streams/index.js';
+import type { Edit } from '../../services/table/index.js';
 
 /**
  * How a deletion or trim treats an entry that consumer groups have not acknowledged. `keepref` deletes the

@@ -1,6 +1,5 @@
-import { Errors } from '../../connections/resp/index.js';
-import { countCopy, type Edit } from '../../execution/table/index.js';
-import { parseInt64 } from '../../formats/index.js';
+import { parseInt64 } from '../../protocol/formats/index.js';
+import { Errors } from '../../protocol/resp/index.js';
 import {
   type Entry,
   INVALID_ID,
@@ -8,7 +7,8 @@ import {
   parseId,
   parseOpenId,
   type Stream,
-} from '../../streams/index.js';
+} from '../../services/streams/index.js';
+import { countCopy, type Edit } from '../../services/table/index.js';
 import { keepsFew } from '../collections/many-elements.js';
 import { forgetting, isAwaited, parseReferences, type References } from './references.js';
 

@@ -1,8 +1,7 @@
 import { createHash } from 'node:crypto';
 import { ENTRY, encodeEntry, FIRST_ID, ID_BYTES, LAST_ID, STREAM } from '../../../storage/values/index.js';
-import { Errors } from '../../connections/resp/index.js';
-import { hasPeers, type ServerCall, type ServerCommandSpec } from '../../execution/call/index.js';
-import { ONE_KEY } from '../../execution/table/index.js';
+import { Errors } from '../../protocol/resp/index.js';
+import { hasPeers, type ServerCall, type ServerCommandSpec } from '../../services/call/index.js';
 import {
   BEGINNING,
   editStream,
@@ -14,7 +13,8 @@ import {
   Producers,
   type Stream,
   streamOf,
-} from '../../streams/index.js';
+} from '../../services/streams/index.js';
+import { ONE_KEY } from '../../services/table/index.js';
 import { TOO_LONG } from '../strings/limits.js';
 import { cutCount, parseTrimOptions, trimmed, trimming } from './trim.js';
 

@@ -1,8 +1,15 @@
-import { Errors } from '../../connections/resp/index.js';
-import type { ServerCommandSpec } from '../../execution/call/index.js';
-import { ONE_KEY } from '../../execution/table/index.js';
-import { parseInt64 } from '../../formats/index.js';
-import { editStream, INVALID_ID, type Memory, Producers, parseId, streamOf } from '../../streams/index.js';
+import { parseInt64 } from '../../protocol/formats/index.js';
+import { Errors } from '../../protocol/resp/index.js';
+import type { ServerCommandSpec } from '../../services/call/index.js';
+import {
+  editStream,
+  INVALID_ID,
+  type Memory,
+  Producers,
+  parseId,
+  streamOf,
+} from '../../services/streams/index.js';
+import { ONE_KEY } from '../../services/table/index.js';
 
 const MOST_SECONDS = 86_400;
 const MOST_NAMES = 10_000;

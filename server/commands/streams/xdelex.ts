@@ -1,6 +1,5 @@
-import { Errors } from '../../connections/resp/index.js';
-import { type Call, type CommandSpec, type Edit, ONE_KEY } from '../../execution/table/index.js';
-import { parseInt64 } from '../../formats/index.js';
+import { parseInt64 } from '../../protocol/formats/index.js';
+import { Errors } from '../../protocol/resp/index.js';
 import {
   type ConsumerGroup,
   editStream,
@@ -8,7 +7,8 @@ import {
   INVALID_ID,
   parseId,
   streamOf,
-} from '../../streams/index.js';
+} from '../../services/streams/index.js';
+import { type Call, type CommandSpec, type Edit, ONE_KEY } from '../../services/table/index.js';
 import { forgetting, isAwaited, parseReferences, type References } from './references.js';
 
 const ABSENT = -1;

@@ -1,8 +1,7 @@
 import { FIRST_ID, type Group, MISSED, STREAM } from '../../../storage/values/index.js';
-import { Errors } from '../../connections/resp/index.js';
-import type { ServerCommandSpec } from '../../execution/call/index.js';
-import { type Call, type CommandSpec, countCopy, type KeyPositions } from '../../execution/table/index.js';
-import { parseInt64 } from '../../formats/index.js';
+import { parseInt64 } from '../../protocol/formats/index.js';
+import { Errors } from '../../protocol/resp/index.js';
+import type { ServerCommandSpec } from '../../services/call/index.js';
 import {
   BEGINNING,
   ConsumerGroup,
@@ -13,7 +12,8 @@ import {
   parseBound,
   parseId,
   streamOf,
-} from '../../streams/index.js';
+} from '../../services/streams/index.js';
+import { type Call, type CommandSpec, countCopy, type KeyPositions } from '../../services/table/index.js';
 import { container, helpRow, otherArguments } from '../container.js';
 
 const NO_KEY =

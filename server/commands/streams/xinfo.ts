@@ -1,8 +1,7 @@
 import { FIRST_ID } from '../../../storage/values/index.js';
-import { Errors, type ReplyWriter } from '../../connections/resp/index.js';
-import type { ServerCommandSpec } from '../../execution/call/index.js';
-import { type CommandSpec, countCopy, type KeyPositions } from '../../execution/table/index.js';
-import { parseInt64 } from '../../formats/index.js';
+import { parseInt64 } from '../../protocol/formats/index.js';
+import { Errors, type ReplyWriter } from '../../protocol/resp/index.js';
+import type { ServerCommandSpec } from '../../services/call/index.js';
 import {
   type ConsumerGroup,
   type Entry,
@@ -16,7 +15,8 @@ import {
   streamOf,
   writeEntries,
   writeEntry,
-} from '../../streams/index.js';
+} from '../../services/streams/index.js';
+import { type CommandSpec, countCopy, type KeyPositions } from '../../services/table/index.js';
 import { container, helpRow, otherArguments } from '../container.js';
 
 const SECOND: KeyPositions = { first: 2, last: 2, step: 1 };

@@ -1,7 +1,6 @@
 import { entriesAfter, FIRST_ID, LAST_ID, STREAM } from '../../../storage/values/index.js';
-import type { ReplyWriter } from '../../connections/resp/index.js';
-import type { Reading, ServerCommandSpec } from '../../execution/call/index.js';
-import type { Call } from '../../execution/table/index.js';
+import type { ReplyWriter } from '../../protocol/resp/index.js';
+import type { Reading, ServerCommandSpec } from '../../services/call/index.js';
 import {
   type Entry,
   INVALID_ID,
@@ -11,7 +10,8 @@ import {
   type Stream,
   streamOf,
   writeEntries,
-} from '../../streams/index.js';
+} from '../../services/streams/index.js';
+import type { Call } from '../../services/table/index.js';
 import { nullArray, readingRow } from '../collections/blocking.js';
 import { parseRead, type ReadRequest, streamKeys } from './read-request.js';
 

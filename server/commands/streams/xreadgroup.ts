@@ -1,6 +1,5 @@
 import { entriesFor, FIRST_ID, STREAM } from '../../../storage/values/index.js';
-import type { Reading, ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
-import { type Call, countCopy, type Edit } from '../../execution/table/index.js';
+import type { Reading, ServerCall, ServerCommandSpec } from '../../services/call/index.js';
 import {
   type ConsumerGroup,
   editStream,
@@ -15,7 +14,8 @@ import {
   writeEntries,
   writeEntry,
   writeIdAndTexts,
-} from '../../streams/index.js';
+} from '../../services/streams/index.js';
+import { type Call, countCopy, type Edit } from '../../services/table/index.js';
 import { nullArray, readingRow } from '../collections/blocking.js';
 import { leading } from '../collections/many-elements.js';
 import { parseRead, type ReadRequest, streamKeys } from './read-request.js';

@@ -1,6 +1,6 @@
 import { isCollection } from '../../../storage/values/index.js';
-import { Errors } from '../../connections/resp/index.js';
-import { type Call, type CommandSpec, ONE_KEY } from '../../execution/table/index.js';
+import { Errors } from '../../protocol/resp/index.js';
+import { type Call, type CommandSpec, ONE_KEY } from '../../services/table/index.js';
 import { digestOf } from './digest.js';
 import { holdsFor, valueCondition } from './value-condition.js';
 

@@ -1,5 +1,5 @@
 import { isCollection } from '../../../storage/values/index.js';
-import { Errors } from '../../connections/resp/index.js';
+import { Errors } from '../../protocol/resp/index.js';
 import {
   ALL_KEYS,
   bulkInSlices,
@@ -10,7 +10,7 @@ import {
   TEXT_SLICE,
   textIn,
   type Value,
-} from '../../execution/table/index.js';
+} from '../../services/table/index.js';
 import { ExpiryOption, expiryPlacesFrom } from './expiry.js';
 
 /**

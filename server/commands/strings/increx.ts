@@ -1,4 +1,5 @@
-import { Errors } from '../../connections/resp/index.js';
+import { normalized, parseInt64 } from '../../protocol/formats/index.js';
+import { Errors } from '../../protocol/resp/index.js';
 import {
   type Addition,
   type Call,
@@ -7,8 +8,7 @@ import {
   ONE_KEY,
   shortText,
   type Value,
-} from '../../execution/table/index.js';
-import { normalized, parseInt64 } from '../../formats/index.js';
+} from '../../services/table/index.js';
 import { ALL_UNITS, type ExpiryUnit, expireTime } from './expiry.js';
 import {
   addLongDoubles,

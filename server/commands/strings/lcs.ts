@@ -1,7 +1,7 @@
 import { isCollection } from '../../../storage/values/index.js';
-import { Errors } from '../../connections/resp/index.js';
-import type { CommandSpec } from '../../execution/table/index.js';
-import { parseInteger } from '../../formats/index.js';
+import { parseInteger } from '../../protocol/formats/index.js';
+import { Errors } from '../../protocol/resp/index.js';
+import type { CommandSpec } from '../../services/table/index.js';
 import { maxBulkBytes } from './limits.js';
 
 /** A run of bytes that both strings contain, with its inclusive offsets in `a` and in `b`. */

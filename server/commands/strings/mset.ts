@@ -1,4 +1,5 @@
-import { Errors } from '../../connections/resp/index.js';
+import { parseInteger } from '../../protocol/formats/index.js';
+import { Errors } from '../../protocol/resp/index.js';
 import {
   type Call,
   type CommandSpec,
@@ -7,8 +8,7 @@ import {
   type KeyPositions,
   type KeyRef,
   NO_KEYS,
-} from '../../execution/table/index.js';
-import { parseInteger } from '../../formats/index.js';
+} from '../../services/table/index.js';
 import { ExpiryOption, writeUntil } from './expiry.js';
 
 /** The key positions of a command whose arguments alternate between keys and values. */

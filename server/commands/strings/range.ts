@@ -1,12 +1,12 @@
-import { Errors } from '../../connections/resp/index.js';
+import { parseInteger } from '../../protocol/formats/index.js';
+import { Errors } from '../../protocol/resp/index.js';
 import {
   type CommandSpec,
   type Handler,
   ONE_KEY,
   replyWithSlice,
   textIn,
-} from '../../execution/table/index.js';
-import { parseInteger } from '../../formats/index.js';
+} from '../../services/table/index.js';
 import { isTooLong, TOO_LONG } from './limits.js';
 
 /**

@@ -1,5 +1,5 @@
 import { TICK_MS } from '../../../cluster/node-part.js';
-import type { Stats } from '../../monitoring/observe/index.js';
+import type { Stats } from '../../services/observe/index.js';
 import { type SettingValues, unmeasuredKeys } from '../../settings/config/index.js';
 import { ByteWindow } from './byte-window.js';
 import { ReadTurns, type Starter } from './read-turns.js';

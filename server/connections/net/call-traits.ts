@@ -1,6 +1,6 @@
 import { slotOf } from '../../../cluster/ring/index.js';
 import type { CommandCall, Executor } from '../../execution/exec/index.js';
-import { countedKeys } from '../../execution/table/index.js';
+import { countedKeys } from '../../services/table/index.js';
 import type { Admission, Applicant } from './admission.js';
 import { SUBSCRIBING } from './command-checks.js';
 import type { Hold } from './pending-slots.js';

@@ -1,8 +1,8 @@
 import { isLoopback } from '../../../cluster/transport/index.js';
 import { refuseByRights } from '../../commands/index.js';
-import type { ServerContext } from '../../execution/call/index.js';
-import { newUser, type User, type UserChanges } from '../../settings/acl/index.js';
-import { type ClientState, Kind } from '../client/index.js';
+import { newUser, type User, type UserChanges } from '../../services/acl/index.js';
+import type { ServerContext } from '../../services/call/index.js';
+import { type ClientState, Kind } from '../../services/client/index.js';
 import type { Session } from './session.js';
 
 export const PROTECTED =

@@ -4,7 +4,7 @@ import { advanced, changed, firstRing } from '../../../cluster/ring/ring-state.j
 import { Topology } from '../../../cluster/ring/topology.js';
 import { connectionCommands } from '../../commands/connection/connection.js';
 import { TestDesk } from '../../commands/server-bench.test-support.js';
-import type { ClientState } from '../client/client.js';
+import type { ClientState } from '../../services/client/client.js';
 import { otherNode, tellToMove } from './client-migration.js';
 
 let desk: TestDesk;

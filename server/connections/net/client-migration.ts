@@ -1,6 +1,6 @@
 import { membersToBe, type Topology } from '../../../cluster/ring/index.js';
-import type { ClientState } from '../client/index.js';
-import { ReplyWriter } from '../resp/index.js';
+import { ReplyWriter } from '../../protocol/resp/index.js';
+import type { ClientState } from '../../services/client/index.js';
 
 /**
  * Returns the client address of another live node that stays in the cluster, or null if there is none. The

@@ -1,9 +1,9 @@
 import { denialOf } from '../../commands/index.js';
-import { LOADING_FILES, NO_REPLICAS, type ServerContext } from '../../execution/call/index.js';
-import type { CommandRow } from '../../execution/table/index.js';
-import { denialLine } from '../../settings/acl/index.js';
-import type { ClientState } from '../client/index.js';
-import { Errors } from '../resp/index.js';
+import { Errors } from '../../protocol/resp/index.js';
+import { denialLine } from '../../services/acl/index.js';
+import { LOADING_FILES, NO_REPLICAS, type ServerContext } from '../../services/call/index.js';
+import type { ClientState } from '../../services/client/index.js';
+import type { CommandRow } from '../../services/table/index.js';
 import { isOutOfMemory, lacksReplicas } from './write-checks.js';
 
 /**

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { Stats } from '../../monitoring/observe/stats.js';
+import type { Stats } from '../../services/observe/stats.js';
 import { Connection } from './connection.js';
 import { SessionBench } from './session.test-support.js';
 import { SlowReaders } from './slow-readers.js';

@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net';
-import type { Stats } from '../../monitoring/observe/index.js';
+import type { ReplyBytes, RequestDecoder } from '../../protocol/resp/index.js';
+import type { ClientState } from '../../services/client/index.js';
+import type { Stats } from '../../services/observe/index.js';
 import type { OutputLimit, OutputLimits } from '../../settings/config/index.js';
-import type { ClientState } from '../client/index.js';
-import type { ReplyBytes, RequestDecoder } from '../resp/index.js';
 import { Outbox } from './outbox.js';
 import type { Session } from './session.js';
 import { BEHIND_BYTES, type Reader, type SlowReaders } from './slow-readers.js';

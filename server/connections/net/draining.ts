@@ -1,4 +1,4 @@
-import type { ClientState } from '../client/index.js';
+import type { ClientState } from '../../services/client/index.js';
 import type { Connection, ConnectionWatcher } from './connection.js';
 import { PausingHabit } from './pausing-habit.js';
 

@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net';
 import type { Turn } from '../../../cluster/turn.js';
-import type { ServerContext } from '../../execution/call/index.js';
 import { type Executor, Transaction, takesAnySize } from '../../execution/exec/index.js';
+import { RequestDecoder } from '../../protocol/resp/index.js';
+import type { ServerContext } from '../../services/call/index.js';
+import { ClientState } from '../../services/client/index.js';
 import { requestBytes } from '../../settings/config/index.js';
-import { ClientState } from '../client/index.js';
-import { RequestDecoder } from '../resp/index.js';
 import { Admission } from './admission.js';
 import { follow, isKeptOut, PROTECTED } from './changed-users.js';
 import { tellToMove } from './client-migration.js';

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { ListenerTls } from '../../../cluster/transport/index.js';
 import type { SettingValues } from '../../settings/config/index.js';
-import { identityOf, readFiles } from '../tls/index.js';
+import { identityOf, readFiles } from '../../settings/tls/index.js';
 import { ClientPorts } from './client-ports.js';
 import { endSoon } from './connection.js';
 

@@ -1,6 +1,6 @@
 import type { CommandCall, Executor } from '../../execution/exec/index.js';
-import type { ClientState } from '../client/index.js';
-import type { ReplyBytes } from '../resp/index.js';
+import type { ReplyBytes } from '../../protocol/resp/index.js';
+import type { ClientState } from '../../services/client/index.js';
 
 /** Writes bytes after the session's earlier replies, and calls `next` when the client has room for more. */
 export type SendPart = (bytes: ReplyBytes, next: () => void) => void;

@@ -1,5 +1,5 @@
-import type { ServerContext } from '../../execution/call/index.js';
-import { type ReplyBytes, ReplyWriter } from '../resp/index.js';
+import { type ReplyBytes, ReplyWriter } from '../../protocol/resp/index.js';
+import type { ServerContext } from '../../services/call/index.js';
 
 /**
  * The interval between two batches of `NOQUORUM` replies to one client, in ms. A batch is sent sooner if its

@@ -1,7 +1,7 @@
 import { refuseByRights } from '../../commands/index.js';
 import type { CallOwner, CommandCall, Executor } from '../../execution/exec/index.js';
-import type { ClientState } from '../client/index.js';
-import { isRefusal, type SkippedCommand } from '../resp/index.js';
+import { isRefusal, type SkippedCommand } from '../../protocol/resp/index.js';
+import type { ClientState } from '../../services/client/index.js';
 
 /**
  * Rejects a call with an error. Call this only after earlier commands have finished, because it marks the

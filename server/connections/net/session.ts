@@ -7,8 +7,6 @@ import {
   runsAlone,
   slotForSteps,
 } from '../../execution/exec/index.js';
-import type { User } from '../../settings/acl/index.js';
-import type { ClientState } from '../client/index.js';
 import {
   Errors,
   ProtocolError,
@@ -16,7 +14,9 @@ import {
   ReplyWriter,
   type RequestDecoder,
   SkippedCommand,
-} from '../resp/index.js';
+} from '../../protocol/resp/index.js';
+import type { User } from '../../services/acl/index.js';
+import type { ClientState } from '../../services/client/index.js';
 import type { Admission, Applicant } from './admission.js';
 import {
   countsForAdmission,

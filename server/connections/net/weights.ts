@@ -1,5 +1,4 @@
 import { largeOf } from '../../../storage/records/index.js';
-import type { ServerContext } from '../../execution/call/index.js';
 import {
   type CommandCall,
   type Executor,
@@ -7,6 +6,7 @@ import {
   RequestMemory,
   takesAnySize,
 } from '../../execution/exec/index.js';
+import type { ServerContext } from '../../services/call/index.js';
 import { requestBytes, unmeasuredKeys } from '../../settings/config/index.js';
 import { SHORT_READ_KEYS } from './admission.js';
 

@@ -7,10 +7,10 @@ import {
   hasPeers,
   haveTooFewReplicas,
   type ServerContext,
-} from '../../execution/call/index.js';
-import type { CommandRow } from '../../execution/table/index.js';
-import { needsMemory } from '../../scripts/index.js';
-import type { ClientState } from '../client/index.js';
+} from '../../services/call/index.js';
+import type { ClientState } from '../../services/client/index.js';
+import { needsMemory } from '../../services/scripts/index.js';
+import type { CommandRow } from '../../services/table/index.js';
 
 interface Command {
   readonly row: CommandRow;

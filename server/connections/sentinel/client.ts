@@ -1,9 +1,9 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { plainHost, type ServerContext } from '../../execution/call/index.js';
-import { globMatch } from '../../formats/index.js';
+import { globMatch } from '../../protocol/formats/index.js';
+import { ProtocolError, ReplyWriter, RequestDecoder } from '../../protocol/resp/index.js';
+import { plainHost, type ServerContext } from '../../services/call/index.js';
 import { endSoon } from '../net/index.js';
-import { ProtocolError, ReplyWriter, RequestDecoder } from '../resp/index.js';
 import type { Monitor } from './monitor.js';
 import { seenBy, type View } from './view.js';
 

@@ -8,11 +8,11 @@ import {
   parseHello,
   WRONG_PASSWORD,
 } from '../../commands/index.js';
-import { unknownCommand, unknownSubcommand } from '../../execution/table/index.js';
-import { hashOf } from '../../settings/acl/index.js';
+import { Errors, toWire } from '../../protocol/resp/index.js';
+import { hashOf } from '../../services/acl/index.js';
+import { unknownCommand, unknownSubcommand } from '../../services/table/index.js';
 import { REDIS_VERSION } from '../../version.js';
 import { isWebBrowser } from '../net/index.js';
-import { Errors, toWire } from '../resp/index.js';
 import { MAX_INPUT_BYTES, type SentinelClient, type SentinelCommand } from './client.js';
 import { info } from './info.js';
 import { SUBCOMMANDS } from './subcommands.js';

@@ -3,8 +3,8 @@ import type { SentinelFacts } from '../../../cluster/membership/index.js';
 import type { Assembly } from '../../../cluster/node/index.js';
 import type { NodePart } from '../../../cluster/node-part.js';
 import { isLoopback } from '../../../cluster/transport/index.js';
-import type { ServerContext } from '../../execution/call/index.js';
 import { Question } from '../../execution/node/index.js';
+import type { ServerContext } from '../../services/call/index.js';
 import { instancesOf, otherSentinelsIn, primaryOf, type View } from './view.js';
 
 // The words of the queries and answers between members' Sentinel ports.

@@ -1,7 +1,7 @@
 import type { Assembly } from '../../../cluster/node/index.js';
 import type { NodePart } from '../../../cluster/node-part.js';
-import { endpoint, plainHost, type ReplicaLink, type Role, STRANDED } from '../../execution/call/index.js';
-import type { ClientState } from '../client/index.js';
+import { endpoint, plainHost, type ReplicaLink, type Role, STRANDED } from '../../services/call/index.js';
+import type { ClientState } from '../../services/client/index.js';
 import type { Listener } from '../net/index.js';
 import type { Monitor } from './monitor.js';
 import { type Instance, replicasIn, seenBy, type View } from './view.js';

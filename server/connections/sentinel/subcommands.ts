@@ -1,6 +1,6 @@
 // The subcommands of SENTINEL.
 import { isLoopback } from '../../../cluster/transport/index.js';
-import type { ReplyWriter } from '../resp/index.js';
+import type { ReplyWriter } from '../../protocol/resp/index.js';
 import type { SentinelClient, SentinelCommand } from './client.js';
 import { type Fields, primaryFields, replicaFields, sentinelFields } from './fields.js';
 import { otherSentinelsIn, replicasIn, type View } from './view.js';

@@ -8,12 +8,12 @@ import {
 import { DEFAULT, type Level, slotOf } from '../../../cluster/ring/index.js';
 import type { Failure } from '../../../cluster/rpc/index.js';
 import { expiriesOf, type KeyRecord, visible } from '../../../storage/values/index.js';
-import type { ClientState, QueuedCommand, ScriptReport, WatchedKey } from '../../connections/client/index.js';
-import { CommandError, type ReplyBytes } from '../../connections/resp/index.js';
-import type { OwnWrite, ScriptNeeds } from '../../scripts/index.js';
-import { ALL_RIGHTS, type Rights } from '../../settings/acl/index.js';
+import { CommandError, type ReplyBytes } from '../../protocol/resp/index.js';
+import { ALL_RIGHTS, type Rights } from '../../services/acl/index.js';
+import type { ClientState, QueuedCommand, ScriptReport, WatchedKey } from '../../services/client/index.js';
+import type { OwnWrite, ScriptNeeds } from '../../services/scripts/index.js';
+import type { KeyRef } from '../../services/table/index.js';
 import { SMALL_STEP_KEYS } from '../../settings/config/index.js';
-import type { KeyRef } from '../table/index.js';
 import type { RemoteSettings } from './call-codec.js';
 import { type CallOwner, type CommandCall, NO_OWNER } from './command-call.js';
 import { CommandFrame, mayReplyAtLength } from './command-frame.js';

@@ -4,8 +4,8 @@ import { NO_ROOM, TOO_LONG } from '../../../cluster/rpc/calls.js';
 import { Failure } from '../../../cluster/rpc/index.js';
 import { packStrings } from '../../../storage/values/string-list.js';
 import { stringCommands } from '../../commands/strings/strings.js';
-import { rightsFrom } from '../../settings/acl/index.js';
-import { CommandTable } from '../table/table.js';
+import { rightsFrom } from '../../services/acl/index.js';
+import { CommandTable } from '../../services/table/table.js';
 import {
   decodeAnswer,
   decodeRequest,

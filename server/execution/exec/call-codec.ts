@@ -2,10 +2,10 @@ import { constants } from 'node:buffer';
 import type { Visit } from '../../../cluster/blocking/index.js';
 import { Failure, NO_ROOM, TOO_LONG } from '../../../cluster/rpc/index.js';
 import { packStrings, unpackStrings } from '../../../storage/values/index.js';
-import type { ExecOutcome, QueuedCommand, ScriptReport, WatchedKey } from '../../connections/client/index.js';
-import type { ReplyBytes, RespVersion } from '../../connections/resp/index.js';
-import { ALL_RIGHTS, type Denial, type Rights, rightsFrom } from '../../settings/acl/index.js';
-import type { CommandTable } from '../table/index.js';
+import type { ReplyBytes, RespVersion } from '../../protocol/resp/index.js';
+import { ALL_RIGHTS, type Denial, type Rights, rightsFrom } from '../../services/acl/index.js';
+import type { ExecOutcome, QueuedCommand, ScriptReport, WatchedKey } from '../../services/client/index.js';
+import type { CommandTable } from '../../services/table/index.js';
 import type { ScriptCaller } from './scripts/script-caller.js';
 
 /** The client state that is sent with a command when the command is forwarded to another node. */

@@ -2,9 +2,9 @@ import { expect, it } from 'vitest';
 import type { Node } from '../../../cluster/node/node.js';
 import { DEFAULT } from '../../../cluster/ring/levels.js';
 import { BARE } from '../../commands/command-bench.test-support.js';
-import { ClientState } from '../../connections/client/client.js';
-import type { ServerCommandSpec, ServerContext } from '../call/server-call.js';
-import { CommandTable } from '../table/table.js';
+import type { ServerCommandSpec, ServerContext } from '../../services/call/server-call.js';
+import { ClientState } from '../../services/client/client.js';
+import { CommandTable } from '../../services/table/table.js';
 import { Executor } from './executor.js';
 
 it('a handler that throws costs its client an error, and nobody else anything', () => {

@@ -8,9 +8,9 @@ import { DEFAULT, type Level, ONE, SERIAL } from '../../../cluster/ring/index.js
 import { Failure, TOO_LONG } from '../../../cluster/rpc/index.js';
 import { largeOf } from '../../../storage/records/index.js';
 import type { KeyRecord } from '../../../storage/values/index.js';
-import type { ClientState } from '../../connections/client/index.js';
-import type { ReplyBytes } from '../../connections/resp/index.js';
-import { hasPeers, type LateReply, MARKS_DB, withInternal } from '../call/index.js';
+import type { ReplyBytes } from '../../protocol/resp/index.js';
+import { hasPeers, type LateReply, MARKS_DB, withInternal } from '../../services/call/index.js';
+import type { ClientState } from '../../services/client/index.js';
 import {
   bytesIn,
   type CommandRow,
@@ -19,7 +19,7 @@ import {
   type Levels,
   namedElements,
   TEXT_SLICE,
-} from '../table/index.js';
+} from '../../services/table/index.js';
 import { encodeCommand, encodeReply, type RemoteSettings } from './call-codec.js';
 import { CommandFrame, LONG_REPLY, mayReplyAtLength } from './command-frame.js';
 import { restsOnExpiry } from './expired-read.js';

@@ -2,10 +2,10 @@ import { NotAtHand, type Operation } from '../../../cluster/replication/index.js
 import { DEFAULT, type Level, slotOf } from '../../../cluster/ring/index.js';
 import { LargeVersion, SingleRecord } from '../../../storage/values/index.js';
 import { STAGED_VALUE_LOST } from '../../commands/index.js';
-import type { ClientState } from '../../connections/client/index.js';
-import { CommandError, Refusal, ReplyWriter } from '../../connections/resp/index.js';
-import { type LateReply, MARKS_DB, runCommand, type ServerCall } from '../call/index.js';
-import { bytesIn, type CommandRow, type Elements, textIn } from '../table/index.js';
+import { CommandError, Refusal, ReplyWriter } from '../../protocol/resp/index.js';
+import { type LateReply, MARKS_DB, runCommand, type ServerCall } from '../../services/call/index.js';
+import type { ClientState } from '../../services/client/index.js';
+import { bytesIn, type CommandRow, type Elements, textIn } from '../../services/table/index.js';
 import { LargeValues } from './large-values.js';
 import { STAGE_FIRST } from './staging.js';
 import { withPagesExplained } from './working-set.js';

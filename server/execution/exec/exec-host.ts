@@ -1,9 +1,9 @@
 import type { LongWork } from '../../../cluster/long-work.js';
 import type { Node } from '../../../cluster/node/index.js';
 import type { Coordinator } from '../../../cluster/replication/index.js';
-import type { ReplyBytes } from '../../connections/resp/index.js';
-import type { ServerContext } from '../call/index.js';
-import type { CommandRow } from '../table/index.js';
+import type { ReplyBytes } from '../../protocol/resp/index.js';
+import type { ServerContext } from '../../services/call/index.js';
+import type { CommandRow } from '../../services/table/index.js';
 import type { CommandCall } from './command-call.js';
 import type { CommandFrame } from './command-frame.js';
 import type { LargeSteps } from './large-steps.js';

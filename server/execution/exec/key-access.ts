@@ -37,10 +37,9 @@ import {
   type WriterTable,
   written,
 } from '../../../storage/values/index.js';
-import { wrongType } from '../../connections/resp/index.js';
-import type { DraftReads } from '../../messaging/tracking/index.js';
-import { allowed, type ServerContext } from '../call/index.js';
-import { type ConflictPolicy, isLive } from '../policies/index.js';
+import { wrongType } from '../../protocol/resp/index.js';
+import { allowed, type ServerContext } from '../../services/call/index.js';
+import { type ConflictPolicy, isLive } from '../../services/policies/index.js';
 import {
   CollectionView,
   type CommandRow,
@@ -53,7 +52,8 @@ import {
   NO_ELEMENTS,
   type Staged,
   type Value,
-} from '../table/index.js';
+} from '../../services/table/index.js';
+import type { DraftReads } from '../../services/tracking/index.js';
 import type { Staging } from './staging.js';
 import { WorkingSet } from './working-set.js';
 

@@ -2,8 +2,8 @@ import type { LongWork } from '../../../cluster/long-work.js';
 import type { Request } from '../../../cluster/replication/index.js';
 import { Failure } from '../../../cluster/rpc/index.js';
 import { loadAll, type RecordEntry, type RecordStore } from '../../../storage/records/index.js';
+import type { ServerContext } from '../../services/call/index.js';
 import { requestBytes, SMALL_STEP_KEYS, unmeasuredKeys } from '../../settings/config/index.js';
-import type { ServerContext } from '../call/index.js';
 import { argumentBytes, loadedBytes, registerRefusal, valueMemory, valuesRefusal } from './step-memory.js';
 
 /** The most records that are loaded at once to measure a step. */

@@ -16,8 +16,8 @@ import {
   STREAM,
   STRING,
 } from '../../../storage/values/index.js';
-import { MARKS_DB, type ServerContext } from '../call/index.js';
-import { KEEP_EXPIRY, textIn, type Value } from '../table/index.js';
+import { MARKS_DB, type ServerContext } from '../../services/call/index.js';
+import { KEEP_EXPIRY, textIn, type Value } from '../../services/table/index.js';
 import { FEW_EDITS, KeyAccess } from './key-access.js';
 
 /**

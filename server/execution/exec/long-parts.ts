@@ -1,4 +1,4 @@
-import { Refusal } from '../../connections/resp/index.js';
+import { Refusal } from '../../protocol/resp/index.js';
 import { requestBytes } from '../../settings/config/index.js';
 import type { CommandFrame } from './command-frame.js';
 import { hasChunks } from './large-values.js';

@@ -1,6 +1,6 @@
 import type { IncomingCall, PeerId } from '../../../cluster/rpc/index.js';
-import { ClientState, type ExecDone } from '../../connections/client/index.js';
-import { awaitedBy } from '../call/index.js';
+import { awaitedBy } from '../../services/call/index.js';
+import { ClientState, type ExecDone } from '../../services/client/index.js';
 import { BlockingAttempt } from './blocking/blocking-attempt.js';
 import {
   decodeRequest,

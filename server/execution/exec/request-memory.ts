@@ -1,11 +1,11 @@
 // Estimates the memory that a request needs for its arguments. The figures are measured peaks on the node
 // that needs the most.
 
-import type { ClientState, RequestSize } from '../../connections/client/index.js';
-import { Refusal } from '../../connections/resp/index.js';
+import { Refusal } from '../../protocol/resp/index.js';
+import { hasPeers, type ServerContext } from '../../services/call/index.js';
+import type { ClientState, RequestSize } from '../../services/client/index.js';
+import type { CommandRow } from '../../services/table/index.js';
 import { heapRoomBytes, memoryLimitOf, requestBytes } from '../../settings/config/index.js';
-import { hasPeers, type ServerContext } from '../call/index.js';
-import type { CommandRow } from '../table/index.js';
 
 /**
  * Bytes of memory per key, per element or score, and per byte sent. They cover the copies in the record, the

@@ -1,7 +1,7 @@
 import { ONLY_GROUP, type Topology } from '../../../cluster/ring/index.js';
 import { type Bounce, Failure, ForwardedRequest, type Lanes, type Step } from '../../../cluster/rpc/index.js';
-import { Errors } from '../../connections/resp/index.js';
-import type { Levels } from '../table/index.js';
+import { Errors } from '../../protocol/resp/index.js';
+import type { Levels } from '../../services/table/index.js';
 import { SCRIPT_TOO_LONG } from './call-codec.js';
 import type { ExecHost } from './exec-host.js';
 import { demoteToPlainWrite } from './joint.js';

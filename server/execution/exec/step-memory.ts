@@ -2,9 +2,9 @@
 
 import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { type KeyRecord, LargeVersion, SingleRecord } from '../../../storage/values/index.js';
-import { Refusal } from '../../connections/resp/index.js';
+import { Refusal } from '../../protocol/resp/index.js';
+import { hasPeers, type ServerContext } from '../../services/call/index.js';
 import { commandBytes, requestBytes, SMALL_STEP_KEYS } from '../../settings/config/index.js';
-import { hasPeers, type ServerContext } from '../call/index.js';
 import { limitText } from './request-memory.js';
 
 /**

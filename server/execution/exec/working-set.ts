@@ -4,10 +4,10 @@ import {
   TooManyExpired,
   UnreadablePage,
 } from '../../../storage/values/index.js';
-import { Refusal } from '../../connections/resp/index.js';
+import { Refusal } from '../../protocol/resp/index.js';
+import { hasPeers, quoted, type ServerContext } from '../../services/call/index.js';
+import { ahead, type Edit, type Meter, memoryOfAll } from '../../services/table/index.js';
 import { commandBytes } from '../../settings/config/index.js';
-import { hasPeers, quoted, type ServerContext } from '../call/index.js';
-import { ahead, type Edit, type Meter, memoryOfAll } from '../table/index.js';
 import { ScriptValues } from './scripts/script-values.js';
 import { hasOlderPeers, valuesRefusal } from './step-memory.js';
 

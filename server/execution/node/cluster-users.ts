@@ -9,7 +9,7 @@ import {
   type UserStore,
   type Users,
   userFrom,
-} from '../../settings/acl/index.js';
+} from '../../services/acl/index.js';
 import { KnownConfig, type SavedConfig } from './known-config.js';
 import { editedUser, StoredUsers } from './stored-users.js';
 

@@ -1,6 +1,6 @@
 import { storedDatabases } from '../../../storage/records/index.js';
 import type { VersionType } from '../../../storage/values/index.js';
-import type { Keyspace, ScanItem } from '../call/index.js';
+import type { Keyspace, ScanItem } from '../../services/call/index.js';
 
 type Failure = string | null;
 

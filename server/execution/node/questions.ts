@@ -1,6 +1,6 @@
-import { reportOf } from '../../monitoring/info/index.js';
-import { REPORT } from '../../monitoring/observe/index.js';
-import { ORIGIN, type ServerContext, SYNC_LOG, TELL_EVENTS, TELL_IMPORT } from '../call/index.js';
+import { ORIGIN, type ServerContext, SYNC_LOG, TELL_EVENTS, TELL_IMPORT } from '../../services/call/index.js';
+import { reportOf } from '../../services/info/index.js';
+import { REPORT } from '../../services/observe/index.js';
 
 /**
  * The numbers of the queries between nodes that the server answers. They are part of the wire format, and

@@ -4,8 +4,8 @@ import { slotOf } from '../../../cluster/ring/slot.js';
 import { NOBODY, Topology } from '../../../cluster/ring/topology.js';
 import { commandTable } from '../../commands/all.js';
 import { TestDesk } from '../../commands/server-bench.test-support.js';
-import type { ClientState } from '../../connections/client/client.js';
-import { RoutingDetector } from '../../connections/client/routing-detector.js';
+import type { ClientState } from '../../services/client/client.js';
+import { RoutingDetector } from '../../services/client/routing-detector.js';
 import { Redirects } from './redirects.js';
 
 const table = commandTable();

@@ -1,8 +1,8 @@
 import { mastersOf, NOBODY, SLOTS, slotOf, type Topology } from '../../../cluster/ring/index.js';
-import type { ClientState } from '../../connections/client/index.js';
-import { Errors } from '../../connections/resp/index.js';
-import { clusterNode, type ServerContext } from '../call/index.js';
-import type { CommandRow } from '../table/index.js';
+import { Errors } from '../../protocol/resp/index.js';
+import { clusterNode, type ServerContext } from '../../services/call/index.js';
+import type { ClientState } from '../../services/client/index.js';
+import type { CommandRow } from '../../services/table/index.js';
 
 /**
  * The time allowed for all nodes to learn that the set of slow members has changed, in ms. No client is

@@ -1,7 +1,6 @@
 import { readFacts, type SavedFacts } from '../../../cluster/node/index.js';
 import type { StorageEngine } from '../../../storage/engine/index.js';
 import { DamagedRow, metaKey, parseJsonRow } from '../../../storage/records/index.js';
-import { isLibrary, LIBRARIES_ROW, type StoredLibrary } from '../../scripts/index.js';
 import {
   EVENTS_ROW,
   type EventsSetting,
@@ -12,7 +11,8 @@ import {
   NO_IMPORT,
   ORIGIN_ROW,
   type OriginFacts,
-} from '../call/index.js';
+} from '../../services/call/index.js';
+import { isLibrary, LIBRARIES_ROW, type StoredLibrary } from '../../services/scripts/index.js';
 import { KNOWN_CONFIG_ROW, type SavedConfig } from './known-config.js';
 
 /** The key of the row that stores the mapping of database numbers, which SWAPDB changes. */

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { globMatch } from '../../formats/index.js';
+import { globMatch } from '../../protocol/formats/index.js';
 import { type ConfigLine, parseLine } from './config-line.js';
 import { inDir, locateFile } from './paths.js';
 import { replaceFile } from './replace-file.js';

@@ -1,4 +1,4 @@
-import { toWire } from '../../connections/resp/index.js';
+import { toWire } from '../../protocol/resp/index.js';
 import { wordsOf } from './words.js';
 
 export type Rename = readonly [from: string, to: string];

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
-import { beforeNul } from '../../connections/resp/index.js';
-import { imagePassword, isServiceLink, withoutPasswords } from '../../formats/index.js';
+import { imagePassword, isServiceLink, withoutPasswords } from '../../protocol/formats/index.js';
+import { beforeNul } from '../../protocol/resp/index.js';
 import { rewriteConfigFile } from './config-file.js';
 import { type ConfigLine, printLine } from './config-line.js';
 import { conflictsIn, unprotectedHosts } from './conflicts.js';

@@ -1,4 +1,4 @@
-import { fromWire, splitArguments, toWire } from '../../connections/resp/index.js';
+import { fromWire, splitArguments, toWire } from '../../protocol/resp/index.js';
 
 /**
  * Splits text into words at whitespace, keeping double-quoted words whole. Text that does not fit this simple

@@ -10,7 +10,7 @@ import {
   TOMBSTONE,
   UnreadablePage,
 } from '../../../../storage/values/index.js';
-import type { Awaited } from '../../call/index.js';
+import type { Awaited } from '../../../services/call/index.js';
 import { encodeCommand } from '../call-codec.js';
 import { type CallOwner, CommandCall } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';

@@ -9,8 +9,8 @@ import {
 import { slotOf } from '../../../../cluster/ring/index.js';
 import { SELF } from '../../../../cluster/rpc/index.js';
 import { refuseByRights } from '../../../commands/index.js';
-import { Errors, type ReplyBytes } from '../../../connections/resp/index.js';
-import type { Awaited, BlockingCalls, LateReply, Reading, ServerCall } from '../../call/index.js';
+import { Errors, type ReplyBytes } from '../../../protocol/resp/index.js';
+import type { Awaited, BlockingCalls, LateReply, Reading, ServerCall } from '../../../services/call/index.js';
 import { type CommandCall, replyingTo } from '../command-call.js';
 import type { Executor } from '../executor.js';
 import { isJoint } from '../joint.js';

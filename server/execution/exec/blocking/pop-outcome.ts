@@ -1,5 +1,5 @@
 import { Failure, type ForwardedRequest } from '../../../../cluster/rpc/index.js';
-import type { ReplyBytes } from '../../../connections/resp/index.js';
+import type { ReplyBytes } from '../../../protocol/resp/index.js';
 import type { CommandCall } from '../command-call.js';
 
 /**

@@ -1,7 +1,7 @@
 import { DEFAULT, slotOf } from '../../../../cluster/ring/index.js';
-import type { ReplyBytes } from '../../../connections/resp/index.js';
-import { awaitedBy, type BlockingCalls, type LateReply, type Reading } from '../../call/index.js';
-import { type Call, CommandRow, type Levels } from '../../table/index.js';
+import type { ReplyBytes } from '../../../protocol/resp/index.js';
+import { awaitedBy, type BlockingCalls, type LateReply, type Reading } from '../../../services/call/index.js';
+import { type Call, CommandRow, type Levels } from '../../../services/table/index.js';
 import type { CommandCall } from '../command-call.js';
 import type { Executor } from '../executor.js';
 import { becomesStep, inOneGroup } from '../router.js';

@@ -1,6 +1,6 @@
 import { slotOf, type Topology } from '../../../../cluster/ring/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
-import type { ReplyBytes } from '../../../connections/resp/index.js';
+import type { ReplyBytes } from '../../../protocol/resp/index.js';
 import type { CommandCall } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
 import { Forwarded } from '../router.js';

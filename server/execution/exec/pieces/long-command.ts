@@ -1,5 +1,5 @@
 import { Failure } from '../../../../cluster/rpc/index.js';
-import type { Refusal, ReplyBytes } from '../../../connections/resp/index.js';
+import type { Refusal, ReplyBytes } from '../../../protocol/resp/index.js';
 import { SMALL_STEP_KEYS, unmeasuredKeys } from '../../../settings/config/index.js';
 import type { CommandCall } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';

@@ -1,7 +1,7 @@
 import { slotOf, tagOf } from '../../../../cluster/ring/index.js';
 import { Effect, Failure } from '../../../../cluster/rpc/index.js';
-import type { ReplyBytes } from '../../../connections/resp/index.js';
-import type { CommandRow } from '../../table/index.js';
+import type { ReplyBytes } from '../../../protocol/resp/index.js';
+import type { CommandRow } from '../../../services/table/index.js';
 import type { CommandCall } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
 import { hasChunks } from '../large-values.js';

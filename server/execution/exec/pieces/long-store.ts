@@ -10,8 +10,8 @@ import {
   type Version,
   visible,
 } from '../../../../storage/values/index.js';
-import type { ReplyBytes } from '../../../connections/resp/index.js';
-import type { Staged } from '../../table/index.js';
+import type { ReplyBytes } from '../../../protocol/resp/index.js';
+import type { Staged } from '../../../services/table/index.js';
 import type { CommandCall } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
 import { STAGE_FIRST, type Staging, type StagingOrder } from '../staging.js';

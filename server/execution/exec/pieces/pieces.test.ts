@@ -9,10 +9,10 @@ import { visible } from '../../../../storage/values/visible.js';
 import { getCommands } from '../../../commands/strings/get.js';
 import { msetCommands } from '../../../commands/strings/mset.js';
 import { setCommands } from '../../../commands/strings/set.js';
-import { ClientState } from '../../../connections/client/client.js';
-import type { ReplyBytes } from '../../../connections/resp/reply.js';
-import type { ServerContext } from '../../call/server-call.js';
-import { CommandTable } from '../../table/table.js';
+import type { ReplyBytes } from '../../../protocol/resp/reply.js';
+import type { ServerContext } from '../../../services/call/server-call.js';
+import { ClientState } from '../../../services/client/client.js';
+import { CommandTable } from '../../../services/table/table.js';
 import { Executor } from '../executor.js';
 import { LongExec } from '../transactions/long-exec.js';
 

@@ -1,10 +1,15 @@
 import { slotOf } from '../../../../cluster/ring/index.js';
 import { logDenial } from '../../../commands/index.js';
-import type { ClientState, ExecDone, QueuedCommand } from '../../../connections/client/index.js';
-import type { Rights } from '../../../settings/acl/index.js';
+import type { Rights } from '../../../services/acl/index.js';
+import {
+  asksForReplicas,
+  hasPeers,
+  haveTooFewReplicas,
+  type ServerContext,
+} from '../../../services/call/index.js';
+import type { ClientState, ExecDone, QueuedCommand } from '../../../services/client/index.js';
+import type { KeyRef } from '../../../services/table/index.js';
 import type { Rename } from '../../../settings/config/index.js';
-import { asksForReplicas, hasPeers, haveTooFewReplicas, type ServerContext } from '../../call/index.js';
-import type { KeyRef } from '../../table/index.js';
 
 /**
  * The facts about a client that its scripts need on whichever node they run. They are captured when the

@@ -1,6 +1,6 @@
 import type { NotAtHand, Operation } from '../../../../cluster/replication/index.js';
-import { Refusal } from '../../../connections/resp/index.js';
-import type { LongScripts, ScriptNeeds } from '../../../scripts/index.js';
+import { Refusal } from '../../../protocol/resp/index.js';
+import type { LongScripts, ScriptNeeds } from '../../../services/scripts/index.js';
 
 /** The usual length of a long script's turn, in ms. Other clients are served between two turns. */
 const TURN_MS = 8;

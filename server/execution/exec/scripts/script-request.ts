@@ -1,7 +1,7 @@
 import { slotOf } from '../../../../cluster/ring/index.js';
 import { Failure, hasSlotSteps, type Lanes } from '../../../../cluster/rpc/index.js';
-import { hasPeers } from '../../call/index.js';
-import { countedKeys } from '../../table/index.js';
+import { hasPeers } from '../../../services/call/index.js';
+import { countedKeys } from '../../../services/table/index.js';
 import type { CommandCall } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
 import { ExecRun } from '../transactions/exec-run.js';

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
 import { NotAtHand } from '../../../../cluster/replication/operation.js';
-import { ReplyWriter } from '../../../connections/resp/reply.js';
-import type { LibraryStore } from '../../../scripts/library-store.js';
-import type { LongScriptsHost } from '../../../scripts/long-scripts.js';
-import { ScriptNeeds } from '../../../scripts/script-needs.js';
-import { Scripts } from '../../../scripts/scripts.js';
-import { ALL_RIGHTS } from '../../../settings/acl/index.js';
+import { ReplyWriter } from '../../../protocol/resp/reply.js';
+import { ALL_RIGHTS } from '../../../services/acl/index.js';
+import type { LibraryStore } from '../../../services/scripts/library-store.js';
+import type { LongScriptsHost } from '../../../services/scripts/long-scripts.js';
+import { ScriptNeeds } from '../../../services/scripts/script-needs.js';
+import { Scripts } from '../../../services/scripts/scripts.js';
 import type { AtomicRun } from '../atomic-run.js';
 import { ScriptRun } from './script-run.js';
 import { ScriptTrace } from './script-trace.js';

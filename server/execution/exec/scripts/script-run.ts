@@ -1,9 +1,11 @@
 import { NotAtHand } from '../../../../cluster/replication/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
 import { denialOf } from '../../../commands/index.js';
-import { Kind, type QueuedCommand } from '../../../connections/client/index.js';
-import { CommandError, Errors, isError, Refusal, type ReplyBytes } from '../../../connections/resp/index.js';
-import { globMatch, parseInt64 } from '../../../formats/index.js';
+import { globMatch, parseInt64 } from '../../../protocol/formats/index.js';
+import { CommandError, Errors, isError, Refusal, type ReplyBytes } from '../../../protocol/resp/index.js';
+import { type Denial, denialLine } from '../../../services/acl/index.js';
+import { hasPeers, NO_REPLICAS, type ServerContext } from '../../../services/call/index.js';
+import { Kind, type QueuedCommand } from '../../../services/client/index.js';
 import {
   ALLOWED,
   LOOKS_AT_ALL,
@@ -13,11 +15,9 @@ import {
   type ScriptCalls,
   SHA_LENGTH,
   withOwnWrites,
-} from '../../../scripts/index.js';
-import { type Denial, denialLine } from '../../../settings/acl/index.js';
+} from '../../../services/scripts/index.js';
+import { type CommandRow, countedKeys } from '../../../services/table/index.js';
 import { luaBytes, MOST_LUA_BYTES, memoryLimitOf, requestBytes } from '../../../settings/config/index.js';
-import { hasPeers, NO_REPLICAS, type ServerContext } from '../../call/index.js';
-import { type CommandRow, countedKeys } from '../../table/index.js';
 import { type AtomicRun, NOT_LOCAL } from '../atomic-run.js';
 import { replyingTo } from '../command-call.js';
 import type { CommandFrame } from '../command-frame.js';

@@ -1,9 +1,9 @@
 import { partOf } from '../../../../storage/values/index.js';
-import type { ScriptReport } from '../../../connections/client/index.js';
-import { isError } from '../../../connections/resp/index.js';
-import { ScriptCounts, scriptLine } from '../../../monitoring/observe/index.js';
-import type { Denial } from '../../../settings/acl/index.js';
-import type { CommandRow } from '../../table/index.js';
+import { isError } from '../../../protocol/resp/index.js';
+import type { Denial } from '../../../services/acl/index.js';
+import type { ScriptReport } from '../../../services/client/index.js';
+import { ScriptCounts, scriptLine } from '../../../services/observe/index.js';
+import type { CommandRow } from '../../../services/table/index.js';
 import type { ScriptCaller } from './script-caller.js';
 
 /** MONITOR shows at most this many bytes of one script's calls. Further calls are only counted. */

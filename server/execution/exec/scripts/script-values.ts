@@ -1,6 +1,6 @@
 import type { Operation } from '../../../../cluster/replication/index.js';
 import { type KeyRecord, type LargeElements, LargeVersion } from '../../../../storage/values/index.js';
-import type { ServerContext } from '../../call/index.js';
+import type { ServerContext } from '../../../services/call/index.js';
 import { valueMemory, valuesRefusal } from '../step-memory.js';
 
 /**

@@ -1,8 +1,8 @@
 import { NotAtHand, type Operation, Overlay } from '../../../../cluster/replication/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
 import type { KeyRecord } from '../../../../storage/values/index.js';
-import type { QueuedCommand } from '../../../connections/client/index.js';
-import { CommandError, isError, Refusal, type ReplyBytes } from '../../../connections/resp/index.js';
+import { CommandError, isError, Refusal, type ReplyBytes } from '../../../protocol/resp/index.js';
+import type { QueuedCommand } from '../../../services/client/index.js';
 import type { AtomicRun } from '../atomic-run.js';
 import { type PacedRun, ScriptPace } from '../scripts/script-pace.js';
 import { endOfScript, ScriptRun } from '../scripts/script-run.js';

@@ -1,7 +1,7 @@
 import { beforeEach, expect, it } from 'vitest';
 import { Failure } from '../../../../cluster/rpc/index.js';
-import type { ExecDone, QueuedCommand } from '../../../connections/client/client-transaction.js';
-import type { CommandRow } from '../../table/table.js';
+import type { ExecDone, QueuedCommand } from '../../../services/client/client-transaction.js';
+import type { CommandRow } from '../../../services/table/table.js';
 import { CrossSlotExec, Parts } from './cross-slot-exec.js';
 
 /** Its arguments are its keys. */

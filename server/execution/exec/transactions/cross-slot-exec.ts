@@ -1,7 +1,7 @@
 import { slotOf } from '../../../../cluster/ring/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
-import type { ExecDone, QueuedCommand } from '../../../connections/client/index.js';
-import { isError, type ReplyBytes, reasonOf } from '../../../connections/resp/index.js';
+import { isError, type ReplyBytes, reasonOf } from '../../../protocol/resp/index.js';
+import type { ExecDone, QueuedCommand } from '../../../services/client/index.js';
 import { replyAt } from '../call-codec.js';
 
 /** Runs the parts of a cross-slot transaction. Each method calls its `done` exactly once. */

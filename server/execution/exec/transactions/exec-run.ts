@@ -2,12 +2,12 @@ import { askAgain, NotAtHand, Operation } from '../../../../cluster/replication/
 import { ONLY_GROUP, slotOf } from '../../../../cluster/ring/index.js';
 import { Failure, type Lanes } from '../../../../cluster/rpc/index.js';
 import { largeSiblings } from '../../../../storage/records/index.js';
-import type { ExecDone, ExecOutcome, ScriptReport } from '../../../connections/client/index.js';
-import type { ReplyBytes } from '../../../connections/resp/index.js';
-import { DraftReads } from '../../../messaging/tracking/index.js';
-import { ScriptNeeds } from '../../../scripts/index.js';
-import { hasPeers, withInternal } from '../../call/index.js';
-import { isSerial } from '../../table/index.js';
+import type { ReplyBytes } from '../../../protocol/resp/index.js';
+import { hasPeers, withInternal } from '../../../services/call/index.js';
+import type { ExecDone, ExecOutcome, ScriptReport } from '../../../services/client/index.js';
+import { ScriptNeeds } from '../../../services/scripts/index.js';
+import { isSerial } from '../../../services/table/index.js';
+import { DraftReads } from '../../../services/tracking/index.js';
 import { AtomicRun, type RunInput } from '../atomic-run.js';
 import { decodeAnswer, encodeExec, encodeOutcome, GARBLED } from '../call-codec.js';
 import { replyingTo } from '../command-call.js';

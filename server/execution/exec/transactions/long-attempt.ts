@@ -1,7 +1,7 @@
 import type { Suspension } from '../../../../cluster/replication/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
-import type { QueuedCommand } from '../../../connections/client/index.js';
-import { busyLineOf, type LongScript, UNKILLABLE } from '../../../scripts/index.js';
+import type { QueuedCommand } from '../../../services/client/index.js';
+import { busyLineOf, type LongScript, UNKILLABLE } from '../../../services/scripts/index.js';
 import type { AtomicRun } from '../atomic-run.js';
 import { type Attempt, type AttemptEnd, PAUSED } from './attempt.js';
 

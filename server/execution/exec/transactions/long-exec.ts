@@ -1,6 +1,6 @@
 import { Failure } from '../../../../cluster/rpc/index.js';
-import type { ExecDone, QueuedCommand } from '../../../connections/client/index.js';
-import type { ReplyBytes } from '../../../connections/resp/index.js';
+import type { ReplyBytes } from '../../../protocol/resp/index.js';
+import type { ExecDone, QueuedCommand } from '../../../services/client/index.js';
 import { unmeasuredKeys } from '../../../settings/config/index.js';
 import type { RunInput } from '../atomic-run.js';
 import { replyAt } from '../call-codec.js';

@@ -1,9 +1,9 @@
 import { logDenial } from '../../../commands/index.js';
-import type { ClientState, QueuedCommand } from '../../../connections/client/index.js';
-import { type ReplyBytes, ReplyWriter } from '../../../connections/resp/index.js';
-import { parseInt32 } from '../../../formats/index.js';
-import { type Denial, denialLine } from '../../../settings/acl/index.js';
-import type { ServerContext } from '../../call/index.js';
+import { parseInt32 } from '../../../protocol/formats/index.js';
+import { type ReplyBytes, ReplyWriter } from '../../../protocol/resp/index.js';
+import { type Denial, denialLine } from '../../../services/acl/index.js';
+import type { ServerContext } from '../../../services/call/index.js';
+import type { ClientState, QueuedCommand } from '../../../services/client/index.js';
 
 const CHANGED =
   'NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. This command is no longer allowed for the following reason: no permission to';

@@ -1,14 +1,14 @@
 import { SERIAL, slotOf } from '../../../../cluster/ring/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
+import { Errors, type ReplyBytes } from '../../../protocol/resp/index.js';
 import type {
   ClientState,
   ClientTransaction,
   ExecDone,
   QueuedCommand,
   WatchedKey,
-} from '../../../connections/client/index.js';
-import { Errors, type ReplyBytes } from '../../../connections/resp/index.js';
-import type { CommandRow, KeyRef } from '../../table/index.js';
+} from '../../../services/client/index.js';
+import type { CommandRow, KeyRef } from '../../../services/table/index.js';
 import type { RunInput } from '../atomic-run.js';
 import type { Stage } from '../call-codec.js';
 import type { CommandCall } from '../command-call.js';

@@ -8,8 +8,8 @@ import {
   type WriterTable,
   written,
 } from '../../../../storage/values/index.js';
-import { hasPeers } from '../../call/index.js';
-import type { KeyRef } from '../../table/index.js';
+import { hasPeers } from '../../../services/call/index.js';
+import type { KeyRef } from '../../../services/table/index.js';
 import { decodeAnswer, encodeWatch, GARBLED, type RemoteSettings } from '../call-codec.js';
 import type { ExecHost } from '../exec-host.js';
 import type { Routable } from '../routable.js';

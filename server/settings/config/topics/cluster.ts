@@ -1,7 +1,7 @@
 import { MAX_REPLICAS } from '../../../../cluster/ring/ring-state.js';
 import { LEAST_WEIGHT, MOST_WEIGHT } from '../../../../cluster/ring/ring-tokens.js';
 import { MOST_FRAME_BYTES } from '../../../../cluster/transport/limits.js';
-import { MAX_DATABASES } from '../../../formats/index.js';
+import { MAX_DATABASES } from '../../../protocol/formats/index.js';
 import { addresses, decimal, GB, integer, MB, memory, oneOf, text, yesNo } from '../kinds.js';
 import { mutable, mutableBytes, mutableMs, row } from '../setting-row.js';
 import { ringName } from './node.js';

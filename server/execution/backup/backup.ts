@@ -1,0 +1,178 @@
+import type { Clock, Log } from '../../../cluster/environment.js';
+import type { Assembly } from '../../../cluster/node/index.js';
+import type { Snapshot, SnapshotKey } from '../../../cluster/snapshot/index.js';
+import { isPlainDefaultUser } from '../../protocol/formats/index.js';
+import type { ServerContext } from '../../services/call/index.js';
+import { type RdbFormat, RdbWriter } from '../../services/rdb/index.js';
+import type { Settings } from '../../settings/config/index.js';
+import { REDIS_VERSION, VERSION } from '../../version.js';
+import { KeyWriter } from './key-writer.js';
+
+/**
+ * Minimum size of a piece of the backup, which goes to a disk or socket in one write. The last may be
+ * smaller.
+ */
+const PIECE_BYTES = 256 * 1024;
+
+export interface BackupHost {
+  readonly cluster: Pick<Assembly, 'snapshots' | 'store'>;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly settings: Settings;
+  readonly server: () => ServerContext;
+}
+
+/** What a backup holds: keys, function libraries and users (`all`), only libraries, or none of these. */
+export type Contents = 'all' | 'functions' | 'nothing';
+
+/** Encodes one snapshot of the cluster as an RDB file. It reads the snapshot only as pieces are requested. */
+export class Backup {
+  /** True once `nextPiece` has reached the end of the file. */
+  isWhole = false;
+  private readonly file: RdbWriter;
+  private readonly chunks = this.write();
+  private snapshot: Snapshot | undefined;
+  private writer: KeyWriter | undefined;
+  private cancelled: Error | undefined;
+  /**
+   * Rejects the wait for the snapshot to open. Without it, a node that is stopping would wait forever for a
+   * member that does not answer.
+   */
+  private stopWaiting: ((reason: Error) => void) | undefined;
+
+  constructor(
+    private readonly host: BackupHost,
+    format: RdbFormat,
+    readonly contents: Contents = 'all',
+    private readonly acceptsMinority = false,
+  ) {
+    this.file = new RdbWriter(format);
+  }
+
+  get keys(): number {
+    return this.writer?.keys ?? 0;
+  }
+
+  get percent(): number {
+    return this.isWhole ? 100 : Math.floor(100 * (this.snapshot?.progress ?? 0));
+  }
+
+  /**
+   * Warnings for the user about the finished file, such as possibly missing writes or data that Redis cannot
+   * load.
+   */
+  get notes(): readonly string[] {
+    const { fieldExpiries, producers, readableEntries } = this.file.lacking;
+    const absent = this.snapshot?.absent ?? [];
+    const onlyOurs = 'which ringkv restore brings back in full, but Redis does not. Keys affected';
+    const notes: readonly (readonly [count: number, what: string])[] = [
+      [
+        absent.length,
+        `a possible gap: any writes stored only on ${absent.join(', ')} are missing from it, even acknowledged ones. Back up again when all members are up. Members that took no part`,
+      ],
+      [this.writer?.withSiblings ?? 0, `keys with concurrent versions, ${onlyOurs}`],
+      [fieldExpiries, `hashes with field expiries, ${onlyOurs}`],
+      [producers, `streams with IDMP producers, ${onlyOurs}`],
+      [
+        readableEntries,
+        'streams with a text whose length crashes Redis before 8.8, so do not load it into such a Redis (see DUMP in docs/commands.md). Keys affected',
+      ],
+    ];
+    return notes.filter(([count]) => count > 0).map(([count, what]) => `${what}: ${count}`);
+  }
+
+  /**
+   * Returns the next bytes of the file. Calls must not overlap, and must stop after `isWhole` or a rejection.
+   */
+  async nextPiece(): Promise<Buffer> {
+    if (this.cancelled !== undefined) throw this.cancelled;
+    const parts: Buffer[] = [];
+    for (let bytes = 0; bytes < PIECE_BYTES && !this.isWhole; ) {
+      const { done, value } = await this.chunks.next();
+      if (this.cancelled !== undefined) throw this.cancelled;
+      this.isWhole = done === true;
+      if (done) break;
+      parts.push(value);
+      bytes += value.length;
+    }
+    return Buffer.concat(parts);
+  }
+
+  /** Closes the snapshot. Pending and later calls of `nextPiece` reject. */
+  cancel(reason: Error): void {
+    this.cancelled ??= reason;
+    this.snapshot?.close(reason.message);
+    this.stopWaiting?.(reason);
+  }
+
+  private async *write(): AsyncGenerator<Buffer> {
+    const { file, contents } = this;
+    const snapshot = await this.open();
+    const { origin, scripts, users, policies, writers } = this.host.server();
+    // The default user comes last, because a restore that runs as that user may lose its rights by restoring
+    // it.
+    const ownUsers = users.sorted().filter(({ line }) => !isPlainDefaultUser(line));
+    ownUsers.sort((a, b) => Number(a.name === 'default') - Number(b.name === 'default'));
+    file.field('redis-ver', REDIS_VERSION);
+    file.field('ctime', String(Math.floor(snapshot.now / 1000)));
+    file.ownField({ kind: 'version', version: VERSION });
+    if (origin.fact.value.isStandalone) file.ownField({ kind: 'standalone' });
+    if (contents !== 'nothing') for (const { code } of scripts.functions.all.values()) file.library(code);
+    if (contents === 'all') {
+      this.writer = new KeyWriter(file, policies, writers, snapshot.now);
+      yield* this.writeKeys(snapshot, this.writer);
+      for (const { name, text } of ownUsers) file.ownField({ kind: 'user', name, rules: text.split(' ') });
+    }
+    snapshot.close();
+    yield* file.end();
+  }
+
+  private async *writeKeys(snapshot: Snapshot, writer: KeyWriter): AsyncGenerator<Buffer> {
+    for (let isLast = false; !isLast; ) {
+      const batch = await nextBatch(snapshot);
+      isLast = batch.isLast;
+      for (const key of batch.keys) {
+        const steps = writer.write(key);
+        while (steps !== undefined && !steps.next().done) yield* this.giveWay();
+        if (this.file.isFull) yield* this.giveWay();
+      }
+    }
+  }
+
+  /**
+   * Yields the buffered output if the buffer is full, and lets the event loop serve clients. It does so after
+   * each chunk, so a long string does not block them.
+   */
+  private async *giveWay(): AsyncGenerator<Buffer> {
+    const turn = (): Promise<void> => new Promise((resolve) => this.host.clock.defer(resolve));
+    if (!this.file.isFull) return await turn();
+    for (const chunk of this.file.take()) {
+      yield chunk;
+      await turn();
+    }
+  }
+
+  private open(): Promise<Snapshot> {
+    return new Promise((resolve, reject) => {
+      this.stopWaiting = reject;
+      this.host.cluster.snapshots.open((result) => {
+        if (typeof result === 'string') return reject(failure(result));
+        this.snapshot = result;
+        if (this.cancelled === undefined) resolve(result);
+        else this.cancel(this.cancelled);
+      }, this.acceptsMinority);
+    });
+  }
+}
+
+function nextBatch(snapshot: Snapshot): Promise<{ keys: readonly SnapshotKey[]; isLast: boolean }> {
+  return new Promise((resolve, reject) => {
+    snapshot.next((line, keys, isLast) =>
+      line === null ? resolve({ keys, isLast }) : reject(failure(line)),
+    );
+  });
+}
+
+function failure(errorLine: string): Error {
+  return new Error(errorLine.replace(/^ERR /, ''));
+}

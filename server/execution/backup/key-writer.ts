@@ -1,0 +1,78 @@
+import type { SnapshotKey } from '../../../cluster/snapshot/index.js';
+import {
+  chunksOf,
+  collectionOf,
+  haveFieldsExpired,
+  isCollection,
+  LargeVersion,
+  reconciled,
+  textOf,
+  type Version,
+  type WriterTable,
+  written,
+} from '../../../storage/values/index.js';
+import { type ConflictPolicies, hasRivals, isLive } from '../../services/policies/index.js';
+import { type RdbWriter, type Sibling, UnexpiredFields } from '../../services/rdb/index.js';
+import { CollectionView } from '../../services/table/index.js';
+
+/**
+ * Writes each key of a snapshot to the RDB file as an ordinary Redis client would read it at `now`. Unmerged
+ * concurrent versions (siblings) are also written, in a RingKV-specific field.
+ */
+export class KeyWriter {
+  keys = 0;
+  withSiblings = 0;
+
+  constructor(
+    private readonly file: RdbWriter,
+    private readonly policies: ConflictPolicies,
+    private readonly writers: WriterTable,
+    /** Time of the snapshot, in Unix ms. Expiries are judged against it. */
+    private readonly now: number,
+  ) {}
+
+  /**
+   * For a collection or a long string, returns a generator that the caller must run to write the key. Other
+   * keys are handled at once, and the result is undefined.
+   */
+  write(found: SnapshotKey): Generator<void> | undefined {
+    const { db, key, record, shown } = found;
+    if (hasRivals(record)) return void this.writeSiblings(found);
+    if (shown === undefined) return undefined;
+    if (shown instanceof LargeVersion && haveFieldsExpired(shown, this.now))
+      return this.writeUnexpired(found, shown);
+    this.keys++;
+    const { type, expireAt } = shown;
+    const chunks = chunksOf(shown);
+    if (chunks !== undefined) return this.file.longString(db, key, expireAt, chunks);
+    if (!isCollection(type)) return void this.file.string(db, key, expireAt, shown.payload);
+    const { elements } = collectionOf(shown, this.writers);
+    return this.file.collection(db, key, expireAt, type, new CollectionView(elements));
+  }
+
+  private *writeUnexpired({ db, key }: SnapshotKey, { collection, expireAt }: LargeVersion): Generator<void> {
+    const fields = yield* UnexpiredFields.of(collection.elements, this.now);
+    if (fields.size === 0) return;
+    this.keys++;
+    yield* this.file.unexpiredHash(db, key, expireAt, fields);
+  }
+
+  private writeSiblings({ db, key, record, shown }: SnapshotKey): void {
+    const { file, policies, now, writers } = this;
+    const policy = policies.of(db, key);
+    const versions = written(policy === null ? reconciled(record.siblings, writers) : record.siblings);
+    if (!versions.some((version) => isLive(version, now))) return;
+    const value = policy === null ? shown : policies.resolveOrNewest(policy, versions, key, now);
+    if (value !== undefined) {
+      this.keys++;
+      file.string(db, key, value.expireAt, value.payload);
+    }
+    if (value !== undefined && versions.length < 2) return;
+    this.withSiblings++;
+    const sibling = (version: Version): Sibling =>
+      isLive(version, now)
+        ? { value: textOf(version), expireAt: version.expireAt }
+        : { value: null, expireAt: 0 };
+    file.ownField({ kind: 'siblings', db, key, versions: versions.map(sibling).reverse() });
+  }
+}

@@ -1,0 +1,100 @@
+import { type FactWorld, SharedFact } from '../../../cluster/facts/index.js';
+import { INTERNAL_DB, metaKey } from '../../../storage/records/index.js';
+import { MAX_DATABASES } from '../../protocol/formats/index.js';
+
+export const IMPORT_ROW = metaKey('import');
+/** The number of the query that sends an `ImportState` to a peer. */
+export const TELL_IMPORT = 85;
+
+/**
+ * The database number for an importer's marks, which record its position in the source. No client can select
+ * it.
+ */
+export const MARKS_DB: number = MAX_DATABASES;
+
+export interface ImportState {
+  /**
+   * Identifies the importer that may write. It is a time in Unix ms, higher than any earlier run that the
+   * node knew. Of two states, the higher run wins.
+   */
+  readonly run: number;
+  /** The address of the followed Redis, or empty if no import is in progress. */
+  readonly source: string;
+}
+
+export const NO_IMPORT: ImportState = { run: 0, source: '' };
+
+export function isImportState(value: unknown): value is ImportState {
+  const { run, source } = (value ?? {}) as Partial<ImportState>;
+  return Number.isSafeInteger(run) && typeof source === 'string';
+}
+
+/** Extends a map of database numbers, so that `MARKS_DB` refers to the internal database. */
+export function withInternal(physical: readonly number[]): readonly number[] {
+  return Object.assign([...physical], { [MARKS_DB]: INTERNAL_DB });
+}
+
+/**
+ * The cluster-wide state of `ringkv import --follow`, kept as a shared fact.
+ *
+ * During the import, keys expire as on a Redis replica. Clients do not see an expired key, but no node
+ * deletes it, and the importer's commands still find it: its renewal may be on the way, and otherwise the
+ * source sends a DEL. The stored expiries are the true ones, so ending the import changes no key.
+ */
+export class FollowedImport {
+  readonly fact: SharedFact<ImportState>;
+
+  constructor(
+    saved: ImportState,
+    world: FactWorld,
+    private readonly nowMs: () => number,
+  ) {
+    this.fact = new SharedFact(
+      world,
+      {
+        row: IMPORT_ROW,
+        merge: (own, told) => (isLater(told, own) ? told : own),
+        isWorthTelling: ({ run }) => run > 0,
+        tell: (peer, state, done) =>
+          world.node.query(peer, TELL_IMPORT, JSON.stringify(state), (answer) => done(answer === '1')),
+      },
+      saved,
+    );
+  }
+
+  get state(): ImportState {
+    return this.fact.value;
+  }
+
+  get isOn(): boolean {
+    return this.state.source !== '';
+  }
+
+  /**
+   * Begins a new run, or ends the import if `source` is empty. `done` gets an error line, or null when a
+   * majority has the change on disk.
+   */
+  change(source: string, done: (failure: string | null, run: number) => void): void {
+    const run = Math.max(this.nowMs(), this.state.run + 1);
+    this.fact.change({ run, source }, (failure) => done(failure, run));
+  }
+
+  /** Merges the import state that a peer has sent, and replies whether it was stored. */
+  answer(payload: string, reply: (answer: string) => void): void {
+    const told = parse(payload);
+    if (isImportState(told)) this.fact.take(told, (failure) => reply(failure === null ? '1' : '0'));
+    else reply('0');
+  }
+}
+
+function isLater(one: ImportState, other: ImportState): boolean {
+  return one.run === other.run ? one.source > other.source : one.run > other.run;
+}
+
+function parse(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,294 @@
+import type { Blocking } from '../../../cluster/blocking/index.js';
+import type { Eviction } from '../../../cluster/eviction/index.js';
+import type { HandoffFigures, RepairControl } from '../../../cluster/healing/index.js';
+import type { Loads } from '../../../cluster/keyspace/index.js';
+import type { MemberView } from '../../../cluster/membership/index.js';
+import type { Availability } from '../../../cluster/node/index.js';
+import type { RingControl, RingFigures } from '../../../cluster/rebalance/index.js';
+import type { Level, Topology } from '../../../cluster/ring/index.js';
+import type {
+  CollectionType,
+  ElementMap,
+  KeyRecord,
+  RangeWrite,
+  Version,
+  WriterTable,
+} from '../../../storage/values/index.js';
+import type { ReplyBytes, ReplyWriter } from '../../protocol/resp/index.js';
+import type { Settings } from '../../settings/config/index.js';
+import type { DenialLog, Users } from '../acl/index.js';
+import type { Census, ClientState } from '../client/index.js';
+import type { HotKeys, HotReads } from '../hot-keys/index.js';
+import type { NodeReport, Stats } from '../observe/index.js';
+import type { ConflictPolicies } from '../policies/index.js';
+import type { Subscribers } from '../pubsub/index.js';
+import type { Scripts } from '../scripts/index.js';
+import type { CrossSlotWatch } from '../sharding/index.js';
+import type { Call, CommandRow, CommandSpec, CommandTable, Elements } from '../table/index.js';
+import type { Tracking } from '../tracking/index.js';
+import type { BackupCalls } from './backups.js';
+import type { FollowedImport } from './followed-import.js';
+import type { Keyspace } from './keyspace.js';
+import type { Origin } from './origin.js';
+import type { Roles } from './roles.js';
+import type { SharedEvents } from './shared-events.js';
+import type { SyncedCopies } from './synced-copies.js';
+
+/**
+ * A reply that a handler completes asynchronously. It keeps its place in the reply order, and the
+ * connection's next commands wait for it.
+ */
+export interface LateReply {
+  readonly reply: ReplyWriter;
+  /** Call once, after the reply is written. */
+  done(): void;
+}
+
+/** A `Call` with access to the client and the server, for connection, server and keyspace commands. */
+export interface ServerCall extends Call {
+  /** Writes one piece of a long value to a key of the internal database, and renews that key's expiry. */
+  stagePiece(name: string, piece: RangeWrite, expireAt: number): void;
+  /** True if the command runs as a step of an unsharded cluster's register. */
+  readonly isInStep: boolean;
+  /** True if the command runs inside a transaction or script. */
+  readonly isInner: boolean;
+  /** True if the command was replicated from a Redis that `ringkv import --follow` follows. */
+  readonly isFollower: boolean;
+  /** The client's write level. In a forwarded command, `client` is a stand-in that lacks it. */
+  readonly writeLevel: Level;
+  readonly client: ClientState;
+  readonly server: ServerContext;
+  readonly row: CommandRow;
+  /**
+   * The number of keys fetched for the command. It is 0 for a command marked `alone`, except inside a
+   * transaction or script.
+   */
+  readonly keys: { readonly count: number };
+  /** Maps database numbers to stored databases, as of the start of the command. */
+  readonly physical: readonly number[];
+  /** Returns the key's whole record with all siblings, for commands that show versions. */
+  recordOf(key: string, db?: number): KeyRecord | null;
+  /**
+   * Wraps the elements of one of the key's versions, so that reading them counts against the memory limit.
+   */
+  viewOf(key: string, elements: ElementMap): Elements;
+  /**
+   * Returns the string of one of the key's versions, or null for a tombstone. A long string counts against
+   * `max-command-memory`.
+   */
+  wholeText(key: string, version: Version): string | null;
+  /**
+   * Writes a version that replaces exactly the versions that `context` covers. A null payload deletes those
+   * versions.
+   */
+  supersede(key: string, context: readonly number[], payload: string | null, expireAt: number): void;
+  /**
+   * Returns the usable part of a causal context that a client has sent back. Returns null if the context is
+   * too far ahead of this node's clock.
+   */
+  admitContext(key: string, context: readonly number[]): readonly number[] | null;
+  /** Defers the reply. The handler must then write it to the returned object, and not to `call.reply`. */
+  later(): LateReply;
+  /**
+   * Calls `tell` once it is certain that the command, and any transaction or script around it, has taken
+   * effect.
+   */
+  whenCertain(tell: () => void): void;
+  /**
+   * Makes keys readable that the command did not declare. Only commands marked `reaches` may call this.
+   * Returns false if a key is in a slot that the command may not use.
+   */
+  reach(keys: Iterable<string>): boolean;
+}
+
+export type ServerCommandSpec = CommandSpec<ServerCall>;
+
+/** A connection to another member. */
+export interface LinkView {
+  /** The member's number. */
+  readonly peer: number;
+  /** True if this node opened the connection. */
+  readonly dialled: boolean;
+  /** When the connection was opened, in Unix ms. */
+  readonly sinceMs: number;
+  /** The bytes queued for sending that the kernel has not taken yet. */
+  readonly queuedBytes: number;
+}
+
+/** The parts of the running server that commands may use. It is built once at start-up. */
+export interface ServerContext {
+  readonly settings: Settings;
+  readonly table: CommandTable;
+  /** Connected clients by id, in order of connecting. */
+  readonly clients: ReadonlyMap<number, ClientState>;
+  readonly census: Census;
+  readonly users: Users;
+  /** The entries of ACL LOG. */
+  readonly denials: DenialLog;
+  readonly stats: Stats;
+  readonly keyspace: Keyspace;
+  readonly policies: ConflictPolicies;
+  /** The state of CLIENT TRACKING. */
+  readonly tracking: Tracking;
+  readonly subscribers: Subscribers;
+  readonly keyEvents: CallWatcher;
+  readonly blocking: BlockingCalls;
+  /** Enforces `maxmemory`. */
+  readonly memory: Eviction;
+  readonly hotKeys: HotKeys;
+  readonly hotReads: HotReads;
+  readonly scripts: Scripts;
+  readonly crossSlot: CrossSlotWatch;
+  readonly backups: BackupCalls;
+  readonly origin: Origin;
+  readonly followed: FollowedImport;
+  readonly sharedEvents: Pick<SharedEvents, 'share' | 'answer'>;
+  readonly availability: Pick<Availability, 'serves' | 'isCutOff' | 'outageMs' | 'isOutOfService'>;
+  readonly roles: Roles;
+  /** Returns why a joining node has to wait for an operator, or null if it need not. */
+  shardingObjection(): string | null;
+  /** Writes a script's `redis.log` line to the server's log. */
+  logOfScript(text: string, isWarning: boolean): void;
+  /**
+   * Maps each database number that a client may SELECT to its stored database. Each SWAPDB creates a new
+   * array.
+   */
+  physicalDatabases(): readonly number[];
+  readonly startedMs: number;
+  /** 40 hex digits, new for each start (INFO run_id). */
+  readonly runId: string;
+  /**
+   * The INFO fields of parts that commands cannot reach (storage, cluster, cache), by section and field name.
+   */
+  infoSections(): Readonly<Record<string, Readonly<Record<string, string | number>>>>;
+  /** A monotonic time in fractional ms, for measuring latencies. */
+  preciseNow(): number;
+  /** Reports an unexpected exception from a command's handler. */
+  failed(command: string, error: Error): void;
+  nowMs(): number;
+  setTimer(ms: number, run: () => void): void;
+  /** Pauses clients until this time in Unix ms (CLIENT PAUSE). With `writesOnly`, reads continue. */
+  pause(untilMs: number, writesOnly: boolean): void;
+  unpause(): void;
+  /** Holds all commands until this time in Unix ms (DEBUG SLEEP), independently of CLIENT PAUSE. */
+  sleep(untilMs: number): void;
+  /**
+   * Runs a command for a client at the given consistency level. `done` gets the reply, possibly before this
+   * returns.
+   */
+  execute(
+    client: ClientState,
+    argv: readonly string[],
+    level: Level,
+    done: (reply: ReplyBytes) => void,
+  ): void;
+  /** Returns the error line that says why this node does not serve keys yet. */
+  formingText(): string;
+  /** Returns the ring and which members are up, or null while the cluster is forming. */
+  topology(): Topology | null;
+  /** Returns the controls for changing the ring, or null while the cluster is forming. */
+  ring(): RingControl | null;
+  /** Returns the progress of the current ring change, or null while the cluster is forming. */
+  ringFigures(): RingFigures | null;
+  /** Asks the members for their load. Call this only after the cluster has formed. */
+  readonly loads: Loads['ask'];
+  /**
+   * Collects each member's report about itself, by member number. Call this only after the cluster has
+   * formed.
+   */
+  reports(done: (reports: readonly (NodeReport | undefined)[]) => void): void;
+  /** Returns the controls of anti-entropy repair, or null while the cluster is forming. */
+  repair(): RepairControl | null;
+  /**
+   * Returns figures on the hints kept for members that missed writes, or null while the cluster is forming.
+   */
+  hints(): readonly HandoffFigures[] | null;
+  /** Whether the disk refuses writes, and how many damaged records are not replaced yet. */
+  diskTroubles(): { readonly refuses: boolean; readonly damaged: number };
+  /** Returns this node's view of each member, by member number. It is empty while the cluster is forming. */
+  memberViews(): readonly MemberView[];
+  /** The connections to other members. */
+  links(): readonly LinkView[];
+  readonly writers: WriterTable;
+  /** The number of replicas that must have a write at this level before it is acknowledged. */
+  writeReplicas(level: Level): number;
+  readonly syncedCopies: SyncedCopies;
+  /** Counts the live keys of a slot on this node's disk. */
+  keysHere(db: number, slot: number): number;
+  /** Begins a graceful stop, after which the process exits. */
+  shutdown(): void;
+}
+
+/** What a blocking command waits for, and what it does then. */
+export interface Awaited {
+  /** How long to wait, in ms. 0 means for ever. */
+  readonly timeoutMs: number;
+  /** The keys to wait for. The command takes from the first one that has elements. */
+  readonly keys: readonly string[];
+  readonly type: CollectionType;
+  /**
+   * For a stream: describes which of its entries the command waits for, in the form that `available` takes.
+   */
+  readonly of?: (key: string) => string;
+  /** The most elements that the command takes. The default is one. */
+  readonly most?: number;
+  /**
+   * Whether the mere passing of time has given the command something to take from this key. It is undefined
+   * if that cannot happen.
+   */
+  readonly isDue?: ((call: Call, key: string) => boolean) | undefined;
+  /** Called when the client begins to wait for this key. */
+  arrives?(call: Call, key: string): void;
+  /** A further key that the command writes, such as the destination of `BLMOVE`. */
+  readonly target?: string;
+  /** Takes from `key`, which has elements, and writes the reply. */
+  take(call: ServerCall, key: string): void;
+  /** Writes the reply for when there is nothing to take inside a transaction, where commands never block. */
+  nothing(reply: ReplyWriter): void;
+}
+
+/** A command that reads several streams, which may be in several slots, and may wait for them. */
+export interface Reading extends Omit<Awaited, 'timeoutMs'> {
+  /** How long to wait, in ms. 0 means for ever, and undefined means that the command does not block. */
+  readonly timeoutMs: number | undefined;
+  /** True if the command replies at once, whatever the streams hold. */
+  readonly neverWaits?: boolean;
+  /** Reads all streams, and writes the reply. */
+  readAll(call: ServerCall): void;
+  /**
+   * Returns the arguments with relative IDs such as `$` replaced by fixed ones, so that they mean the same
+   * after waiting. It is undefined if there are none.
+   */
+  readonly fix: ((call: Call) => readonly string[]) | undefined;
+}
+
+/** Runs blocking commands such as `BLPOP`, which wait until a key has an element to take. */
+export interface BlockingCalls {
+  /** The cluster's wait queues, which decide which blocked client is served next. */
+  readonly blocking: Blocking;
+  start(call: ServerCall, awaited: Awaited): void;
+  /** Runs `XREAD` or `XREADGROUP`. With `BLOCK`, it waits if the streams have no new entries. */
+  read(call: ServerCall, reading: Reading): void;
+}
+
+/** Produces keyspace notifications. While `isOn`, commands with keys are run through `run`. */
+export interface CallWatcher {
+  readonly isOn: boolean;
+  run(call: ServerCall): void;
+}
+
+/**
+ * Runs the command's handler. The cast is safe, because the server's table holds only `ServerCommandSpec`s.
+ */
+export function runCommand(call: ServerCall): void {
+  (call.row.spec as ServerCommandSpec).run(call);
+}
+
+/**
+ * Whether the cluster has other members. A single node needs no register, because nothing can come between a
+ * command's reads and its writes.
+ */
+export function hasPeers(server: ServerContext): boolean {
+  const topology = server.topology();
+  return topology !== null && !topology.alone;
+}

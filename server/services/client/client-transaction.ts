@@ -1,0 +1,103 @@
+import type { Failure } from '../../../cluster/rpc/index.js';
+import type { ReplyBytes } from '../../protocol/resp/index.js';
+import type { Denial } from '../acl/index.js';
+import type { Call, CommandRow, KeyRef } from '../table/index.js';
+
+export interface QueuedCommand {
+  readonly argv: readonly string[];
+  readonly row: CommandRow;
+  readonly db: number;
+  /** Set if a script calls the command, or if the command applies an effect of a long script. */
+  readonly isOfScript?: true;
+}
+
+export interface WatchedKey extends KeyRef {
+  /**
+   * The key's `fingerprint` at the time of the WATCH. A different fingerprint later means that the key has
+   * changed.
+   */
+  readonly state: string;
+}
+
+/** The result of a transaction: a failure, null if a watched key had changed, or one reply per command. */
+export type ExecOutcome = Failure | null | readonly ReplyBytes[];
+/**
+ * Receives the result of a transaction. `reports` has one entry per script that ran, if the caller needs
+ * them.
+ */
+export type ExecDone = (outcome: ExecOutcome, reports?: readonly ScriptReport[]) => void;
+
+/** The information about a script's run that the client's node needs in addition to the reply. */
+export interface ScriptReport {
+  /** The script's calls, formatted as lines for MONITOR. */
+  readonly shown: readonly string[];
+  /** The keys that the script has read, for CLIENT TRACKING. */
+  readonly reads: readonly string[];
+  /** The script's calls that ACL rules denied, for ACL LOG. */
+  readonly denials: readonly Denial[];
+}
+
+/** The memory that a command or transaction needs. A `row` is undefined for an unknown command. */
+export interface RequestSize {
+  readonly needed: number;
+  /** The error line to reply with if the request does not fit into memory. */
+  readonly refusal: string;
+  /**
+   * Returns the size of the request with one more command, which has `count` arguments of `bytes` bytes in
+   * total.
+   */
+  with(row: CommandRow | undefined, count: number, bytes: number): RequestSize;
+  /**
+   * Returns the most argument bytes that one more command of `count` arguments may have. It is negative if
+   * even empty arguments would not fit.
+   */
+  bytesLeft(row: CommandRow | undefined, count: number): number;
+}
+
+/**
+ * The MULTI and WATCH state of one client. The executor implements it, and its methods accept only `Call`
+ * objects that the executor has created.
+ */
+export interface ClientTransaction {
+  readonly active: boolean;
+  /** The commands queued since MULTI. */
+  readonly commands: readonly QueuedCommand[];
+  /** True if at least one queued command is a write. */
+  readonly writes: boolean;
+  /** The approximate memory of the queued commands, in bytes. */
+  readonly bytes: number;
+  /**
+   * The memory needed so far by the request that the client's next command belongs to. That is the open
+   * transaction, or else an empty request.
+   */
+  readonly memory: RequestSize;
+  readonly watched: readonly KeyRef[];
+  /** The keys of all queued commands. */
+  readonly keys: readonly KeyRef[];
+  /** Begins a transaction. Returns false if one is already open. */
+  begin(): boolean;
+  /** Whether the command is to be queued instead of run. */
+  takes(row: CommandRow): boolean;
+  /**
+   * Queues a command. Returns an error line if the transaction no longer fits into `memory-limit`, and
+   * otherwise null.
+   */
+  queue(argv: readonly string[], row: CommandRow): string | null;
+  /**
+   * Drops the queued commands, because the transaction does not fit into memory. Returns `reason`. EXEC will
+   * fail with the first such reason.
+   */
+  refuse(reason: string): string;
+  /** Records that a command was rejected while being queued, so that EXEC will fail. */
+  spoil(): void;
+  /** Discards the transaction because its EXEC was rejected, and returns the error line for that EXEC. */
+  abort(objection: string): string;
+  /** Forgets queued commands and watched keys. */
+  discard(): void;
+  /** Watches the keys of the WATCH command `call`, and replies to it at once or later. */
+  watch(call: Call): void;
+  unwatch(): void;
+  readsWatchedKey(row: CommandRow, argv: readonly string[]): boolean;
+  /** Runs the queued commands, and replies to the EXEC command `call` at once or later. */
+  exec(call: Call): void;
+}

@@ -1,0 +1,100 @@
+import { z } from 'zod';
+import type { Peers } from '../../../cluster/rpc/index.js';
+import { type LatencyHistogram, latencyHistogram } from '../table/index.js';
+
+/**
+ * How long to wait for members' reports, in ms. Slower members are left out, so that they do not delay the
+ * others' reports.
+ */
+const PATIENCE_MS = 1500;
+
+/**
+ * The number of the query that asks a member for its report. It is part of the wire format, and must not
+ * change.
+ */
+export const REPORT = 66;
+
+type Reachable = Pick<Peers, 'topology' | 'isUp' | 'query'>;
+
+const count = z.number().nonnegative();
+/**
+ * The rate and latencies of a node's reads or writes. `histogram` is a flat list of pairs: the index of a
+ * non-empty bucket, and its number of calls.
+ */
+const work = z.object({ perSecond: count, histogram: z.array(count) });
+
+/**
+ * The schema of a node's report about itself. Newer versions may add fields, but existing fields must not
+ * change.
+ */
+const nodeReport = z.object({
+  read: work,
+  write: work,
+  clients: count,
+  memoryBytes: count,
+  diskSize: count,
+  diskFree: count,
+  writeError: z.string(),
+  damagedRecords: count,
+  certificateSeconds: z.number().nullable(),
+  hints: z.array(
+    z.object({ member: z.string(), count, bytes: count, oldest: count, delivering: z.boolean() }),
+  ),
+  repair: z.object({ running: z.boolean(), slotsLeft: count, slotsTotal: count, failing: z.boolean() }),
+  /** The node's quorum settings. Versions up to 0.10 omit them. */
+  quorums: z.object({ read: z.number(), write: z.number(), minReplicas: count.optional() }).optional(),
+  /** The keys evicted since the start of the process with this `runId`. Versions up to 0.11 omit this. */
+  evictions: z.object({ runId: z.string(), keys: count, isUnderWay: z.boolean() }).optional(),
+  /**
+   * The node's `maxmemory` (`bound`), and the bytes that count against it (`used`). Versions up to 0.14 omit
+   * this.
+   */
+  room: z.object({ bound: count, used: count }).optional(),
+});
+export type NodeReport = z.infer<typeof nodeReport>;
+
+/** Parses a member's report. Returns undefined if the answer is missing, empty or invalid. */
+export function parseReport(answer: string | null): NodeReport | undefined {
+  if (answer === null || answer === '') return undefined;
+  try {
+    return nodeReport.parse(JSON.parse(answer));
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * Asks the live members for their reports. `done` gets them by member number, with undefined for each member
+ * that gave no valid report in time.
+ */
+export function askReports(
+  node: Reachable,
+  own: NodeReport,
+  done: (reports: readonly (NodeReport | undefined)[]) => void,
+): void {
+  const { topology } = node;
+  const reports: (NodeReport | undefined)[] = topology.members.map(() => undefined);
+  reports[topology.self] = own;
+  const peers = topology.peers.filter((peer) => node.isUp(peer));
+  let left = peers.length;
+  let isOver = false;
+  const finish = (): void => {
+    clearTimeout(timer);
+    if (!isOver) done(reports);
+    isOver = true;
+  };
+  const timer = setTimeout(finish, PATIENCE_MS);
+  if (left === 0) return finish();
+  for (const peer of peers)
+    node.query(peer, REPORT, '', (answer) => {
+      reports[peer] = parseReport(answer);
+      if (--left === 0) finish();
+    });
+}
+
+/** Adds up histograms that are given as flat lists of bucket index and count. */
+export function summed(histograms: readonly (readonly number[])[]): LatencyHistogram {
+  const sum = latencyHistogram();
+  for (const pairs of histograms) for (let i = 0; i < pairs.length; i += 2) sum[pairs[i]] += pairs[i + 1];
+  return sum;
+}

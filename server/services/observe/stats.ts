@@ -1,0 +1,241 @@
+import type { Level } from '../../../cluster/ring/index.js';
+import { isError, type ReplyBytes } from '../../protocol/resp/index.js';
+import type { SettingValues } from '../../settings/config/index.js';
+import type { ClientState, QueuedCommand } from '../client/index.js';
+import { bucketOf, type CommandRow, type CommandTable, type Levels, levelOf } from '../table/index.js';
+import { LatencyEvents } from './latency-events.js';
+import { Monitors } from './monitors.js';
+import { Rate } from './rate.js';
+import { ReadyChecks } from './ready-checks.js';
+import { RecentLoad } from './recent-load.js';
+import { errorName, type ScriptCounts } from './script-counts.js';
+import { SlowLog } from './slow-log.js';
+import { MemoryGauge, usedMemory } from './used-memory.js';
+
+/**
+ * The most commands of one slow transaction that enter the slow log, so that a long transaction does not push
+ * out all other entries.
+ */
+const LOGGED_TOGETHER = 16;
+
+/**
+ * The most distinct error names that are counted, because scripts can invent names. Further names count as
+ * ERR.
+ */
+const MOST_ERRORS = 128;
+
+/** The properties of a call that the statistics need. */
+interface TimedCall extends Levels {
+  readonly row: CommandRow;
+  readonly argv: readonly string[];
+  readonly client: ClientState;
+  readonly serial: boolean;
+  /** When the call began, in ms of `preciseNow`. */
+  readonly startedAt: number;
+}
+
+/**
+ * The server's statistics. Counters run from its start, or from the last CONFIG RESETSTAT if `reset` clears
+ * them.
+ */
+export class Stats {
+  totalConnections = 0;
+  rejectedConnections = 0;
+  totalCommands = 0;
+  netIn = 0;
+  netOut = 0;
+  socketReads = 0;
+  socketWrites = 0;
+  /**
+   * The number of connections closed for exceeding `client-query-buffer-limit`. `outputLimitCloses` counts
+   * those closed for `client-output-buffer-limit`.
+   */
+  inputLimitCloses = 0;
+  outputLimitCloses = 0;
+  /**
+   * The number of times that a connection had to wait because the node was overloaded. `heldByLag` counts
+   * those times at which `max-lag` was exceeded.
+   */
+  held = 0;
+  heldByLag = 0;
+  /** The number, total duration and longest duration of the commands that entered the slow log. */
+  slow = { count: 0, usec: 0, mostUsec: 0 };
+  /** The number of copies of all data that clients have asked for with SYNC. */
+  fullSyncs = 0;
+  hits = 0;
+  misses = 0;
+  /**
+   * The number of commands that scripts have run, including those of discarded runs. Calls that were joined
+   * into one command count once.
+   */
+  scriptCallsRun = 0;
+  errorReplies = 0;
+  /** The number of error replies by error name, which is their first word. */
+  readonly errors = new Map<string, number>();
+  readonly slowLog: SlowLog;
+  readonly latency: LatencyEvents;
+  readonly readyChecks: ReadyChecks;
+  readonly monitors = new Monitors();
+  readonly recent = new RecentLoad();
+  readonly commandRate = new Rate();
+  /** The bytes per second received from clients. `outputRate` measures the bytes sent. */
+  readonly inputRate = new Rate();
+  readonly outputRate = new Rate();
+  readonly heap = new MemoryGauge();
+  /** The size of the live keys and values, which `maxmemory` limits. */
+  readonly liveData = new MemoryGauge();
+  readonly memoryAtStart = usedMemory();
+
+  constructor(
+    private readonly values: SettingValues,
+    private readonly preciseNow: () => number,
+    private readonly nowMs: () => number,
+  ) {
+    this.slowLog = new SlowLog(values, nowMs);
+    this.readyChecks = new ReadyChecks(preciseNow);
+    this.latency = new LatencyEvents(nowMs);
+  }
+
+  /**
+   * Records a command whose reply is final. Its duration includes waiting for replicas, as the client
+   * experiences it.
+   */
+  finished(call: TimedCall, failed: boolean): void {
+    const usec = this.usecOf(call);
+    this.totalCommands++;
+    call.client.commandsRun++;
+    this.count(call.row, levelOf(call.row, call), usec, failed);
+    if (this.mayBeSlow(usec)) this.finishedSlowly(call.row, call.argv, call.client, usec);
+    if (this.monitors.on) this.monitors.tell(call.row, call.argv, call.client.db, call.client, this.nowMs());
+  }
+
+  /** Counts an error reply. `reply` includes the leading minus sign. */
+  failed(reply: string): void {
+    this.countErrors(errorName(reply), 1);
+  }
+
+  /**
+   * Adds the calls of a script that ran on this node, for a client of any node. Their time is counted only as
+   * part of the script's.
+   */
+  ranScript({ rows, errors }: ScriptCounts, levels: Levels & { readonly serial: boolean }): void {
+    for (const [row, { ok, failed, rejected }] of rows) {
+      row.ran.add(levelOf(row, levels), false, ok);
+      row.ran.add(levelOf(row, levels), true, failed);
+      row.rejectedCalls += rejected;
+      this.totalCommands += ok + failed;
+    }
+    if (errors !== undefined)
+      for (const [name, count] of errors) if (count > 0) this.countErrors(name, count);
+  }
+
+  /**
+   * Records the commands of an EXEC, each with the duration of the whole transaction. `outcome` is their
+   * replies, or the error that prevented them. `from` and `count` allow recording a long transaction in
+   * slices.
+   */
+  finishedTogether(
+    commands: readonly QueuedCommand[],
+    exec: TimedCall,
+    outcome: string | readonly ReplyBytes[],
+    from = 0,
+    count = commands.length,
+  ): void {
+    const usec = this.usecOf(exec);
+    commands.slice(from, from + count).forEach(({ row, argv, db }, at) => {
+      const i = from + at;
+      this.totalCommands++;
+      exec.client.commandsRun++;
+      const failed = typeof outcome === 'string' || isError(outcome[i]);
+      this.count(row, levelOf(row, exec), usec, failed);
+      if (failed && typeof outcome !== 'string') this.failed(outcome[i] as string);
+      // MONITOR shows a SELECT with the database that it has selected.
+      const shownDb = row.spec.name === 'select' ? (commands[i + 1] ?? exec.client).db : db;
+      if (this.monitors.on) this.monitors.tell(row, argv, shownDb, exec.client, this.nowMs());
+    });
+    if (from > 0 || !this.mayBeSlow(usec)) return;
+    for (const { row, argv } of commands.slice(0, LOGGED_TOGETHER))
+      this.finishedSlowly(row, argv, exec.client, usec);
+  }
+
+  /**
+   * Records a command that ran inside KV.AT. Only the command's own statistics change, because the client
+   * sent just the outer command.
+   */
+  finishedWithin(row: CommandRow, level: Level, startedAt: number, failed: boolean): void {
+    this.count(row, level, this.usecOf({ startedAt }), failed);
+  }
+
+  /** Called every 100 ms. */
+  sample(table: CommandTable, liveBytes: number): void {
+    const now = this.preciseNow();
+    this.recent.sample(table, now);
+    this.commandRate.sample(this.totalCommands, now);
+    this.inputRate.sample(this.netIn, now);
+    this.outputRate.sample(this.netOut, now);
+    this.sampleMemory(liveBytes);
+  }
+
+  sampleMemory(liveBytes: number): void {
+    this.heap.sample(usedMemory(), this.nowMs());
+    this.liveData.sample(liveBytes, this.nowMs());
+  }
+
+  reset(): void {
+    this.totalConnections = 0;
+    this.rejectedConnections = 0;
+    this.totalCommands = 0;
+    this.netIn = 0;
+    this.netOut = 0;
+    this.socketReads = 0;
+    this.socketWrites = 0;
+    this.inputLimitCloses = 0;
+    this.outputLimitCloses = 0;
+    this.slow = { count: 0, usec: 0, mostUsec: 0 };
+    this.fullSyncs = 0;
+    this.hits = 0;
+    this.misses = 0;
+    this.scriptCallsRun = 0;
+    this.errorReplies = 0;
+    this.errors.clear();
+    for (const rate of [this.commandRate, this.inputRate, this.outputRate]) rate.reset();
+  }
+
+  private countErrors(name: string, count: number): void {
+    this.errorReplies += count;
+    const kind = this.errors.size < MOST_ERRORS || this.errors.has(name) ? name : 'ERR';
+    this.errors.set(kind, (this.errors.get(kind) ?? 0) + count);
+  }
+
+  private usecOf({ startedAt }: Pick<TimedCall, 'startedAt'>): number {
+    return Math.max(0, Math.round((this.preciseNow() - startedAt) * 1000));
+  }
+
+  private count(row: CommandRow, level: Level, usec: number, failed: boolean): void {
+    row.ran.add(level, failed);
+    row.usec += usec;
+    row.histogram[bucketOf(usec)]++;
+  }
+
+  private mayBeSlow(usec: number): boolean {
+    return usec > 1000 || this.values.slowlogLogSlowerThan < 1000;
+  }
+
+  private finishedSlowly(
+    { spec }: CommandRow,
+    argv: readonly string[],
+    client: ClientState,
+    usec: number,
+  ): void {
+    const { slowlogLogSlowerThan, latencyMonitorThreshold } = this.values;
+    if (slowlogLogSlowerThan >= 0 && usec >= slowlogLogSlowerThan && !spec.flags.includes('skip_slowlog')) {
+      this.slowLog.add(argv, usec, client);
+      const { slow } = this;
+      this.slow = { count: slow.count + 1, usec: slow.usec + usec, mostUsec: Math.max(slow.mostUsec, usec) };
+    }
+    if (latencyMonitorThreshold > 0 && usec >= latencyMonitorThreshold * 1000) {
+      const event = spec.flags.includes('fast') ? 'fast-command' : 'command';
+      this.latency.add(event, Math.round(usec / 1000));
+    }
+  }
+}

@@ -1,0 +1,135 @@
+import { constants } from 'node:buffer';
+import zlib from 'node:zlib';
+import type { CollectionType } from '../../../storage/values/index.js';
+import { type Elements, slicesOf, type Text } from '../table/index.js';
+import { collectionOf, hasFieldExpiry } from './collection-decoder.js';
+import { crc64 } from './crc64.js';
+import { CHECKSUM_BYTES, FOOTER_BYTES, framed } from './frame.js';
+import { Output, packed } from './output.js';
+import { type DumpedCollection, readValue, stringAt } from './reader.js';
+import { withoutProducers } from './stream.js';
+import { tellsOfProducers } from './stream-decoder.js';
+import { VERSION_WITH_SHORT_LENGTHS } from './stream-encoder.js';
+import {
+  FIRST_VERSION,
+  RDB_STRING,
+  VALKEY_VERSION,
+  writeCollection,
+  writeString,
+  writeValkeyHash,
+} from './value-encoders.js';
+
+/** Most bytes that a dump adds to a string: the type, the length and the footer. */
+const MAX_FRAME_BYTES = 1 + 5 + FOOTER_BYTES;
+/** Whether the dump of a string of this length fits into V8's longest string. */
+export function canDump(length: number): boolean {
+  return length <= constants.MAX_STRING_LENGTH - MAX_FRAME_BYTES;
+}
+
+export function encodeDump(payload: string): string {
+  const out = new Output();
+  writeString(out, undefined, payload);
+  return framed([...out.take()], FIRST_VERSION);
+}
+
+/** Encodes a string's dump in parts: yields the total length as a number, and then the bytes as strings. */
+export function* stringDumpParts(text: Text): Iterable<string | number> {
+  const out = new Output();
+  out.head(RDB_STRING, undefined);
+  out.length(text.length);
+  const head = Buffer.concat([...out.take()]);
+  yield head.length + text.length + FOOTER_BYTES;
+  yield head.latin1Slice();
+  let sum = crc64(head);
+  for (const [slice] of slicesOf(text, 0, text.length)) {
+    sum = crc64(Buffer.from(slice, 'latin1'), sum);
+    yield slice;
+  }
+  const version = Buffer.from([FIRST_VERSION, 0]);
+  yield version.latin1Slice() + crc64(version, sum).latin1Slice();
+}
+
+export function encodeCollectionDump(type: CollectionType, elements: Elements): string {
+  return framed(...packed((out) => writeCollection(out, undefined, type, elements, 'oldest')));
+}
+
+/**
+ * Encodes a collection's dump in parts that each take little time. It yields empty strings, as chances to
+ * pause, while a first pass measures the dump. Then it yields the total length as a number, and then the
+ * bytes.
+ */
+export function* collectionDumpParts(type: CollectionType, elements: Elements): Iterable<string | number> {
+  let length = CHECKSUM_BYTES;
+  for (const part of unframed(type, elements)) {
+    length += part.length;
+    yield '';
+  }
+  yield length;
+  let sum: Buffer | undefined;
+  for (const part of unframed(type, elements)) {
+    sum = crc64(part, sum);
+    yield part.latin1Slice();
+  }
+  yield sum!.latin1Slice();
+}
+
+/** Yields a collection's dump without the checksum: the value, then the RDB version. */
+function* unframed(type: CollectionType, elements: Elements): Iterable<Buffer> {
+  const out = new Output();
+  const encoding = writeCollection(out, undefined, type, elements, 'oldest');
+  for (;;) {
+    const step = encoding.next();
+    yield* out.take();
+    // The version is little-endian.
+    yield Buffer.from(step.done ? [step.value, step.value >> 8] : []);
+    if (step.done) return;
+  }
+}
+
+/**
+ * Re-encodes one of our dumps for a server that refused it, or returns undefined if there is no other
+ * encoding. Valkey has its own format for hashes with field expiries. Valkey, and Redis before 8.6, do not
+ * know the IDMP producers of streams.
+ */
+export function otherDump(dump: string): string | undefined {
+  const value = Buffer.from(dump.slice(0, -FOOTER_BYTES), 'latin1');
+  const hasShortLengths = dump.charCodeAt(value.length) === VERSION_WITH_SHORT_LENGTHS;
+  if (tellsOfProducers(value[0])) {
+    const stream = readValue(value, withoutProducers, constants.MAX_LENGTH);
+    return stream === 'other' ? undefined : framed(stream[0], hasShortLengths ? VALKEY_VERSION : stream[1]);
+  }
+  if (hasShortLengths) return framed([value], VALKEY_VERSION);
+  const hash = hasFieldExpiry(value[0]) ? collectionOf(value, constants.MAX_LENGTH) : 'other';
+  return hash === 'other' ? undefined : framed(...packed((out) => writeValkeyHash(out, hash)));
+}
+
+/** The decoded value of a dump: a string or a collection. */
+export type Dumped = { readonly payload: string } | DumpedCollection;
+
+/**
+ * Decodes a dump from RingKV or Redis. Returns 'damaged' if the checksum is wrong, 'other' if the value is
+ * malformed or of an unsupported type, and 'too long' for a string value longer than `maxBytes`, which even a
+ * short compressed dump can hold.
+ */
+export function decodeDump(dump: string, maxBytes: number): Dumped | 'damaged' | 'other' | 'too long' {
+  const bytes = Buffer.from(dump, 'latin1');
+  const end = bytes.length - CHECKSUM_BYTES;
+  if (bytes.length < FOOTER_BYTES || !crc64(bytes.subarray(0, end)).equals(bytes.subarray(end)))
+    return formerly(bytes);
+  const value = bytes.subarray(0, end - 2);
+  if (value[0] !== RDB_STRING) return collectionOf(value);
+  const found = stringAt(value, 1, maxBytes);
+  if (found === undefined) return 'other';
+  return found === 'too long' ? found : { payload: found.text };
+}
+
+/**
+ * Decodes the dump format of early RingKV versions: a byte 1, the value, and a CRC-32 over both. Users may
+ * keep such dumps for years.
+ */
+function formerly(bytes: Buffer): Dumped | 'damaged' {
+  const end = bytes.length - 4;
+  if (end < 1 || bytes[0] !== 1 || zlib.crc32(bytes.subarray(0, end)) !== bytes.readUInt32BE(end))
+    return 'damaged';
+  return { payload: bytes.latin1Slice(1, end) };
+}

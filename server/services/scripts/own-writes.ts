@@ -1,0 +1,58 @@
+import { globMatch } from '../../protocol/formats/index.js';
+import { bulksOf } from './reply-bulks.js';
+
+/** A key that the running script or transaction has created or deleted so far. */
+export interface OwnWrite {
+  readonly key: string;
+  /** The key's type as TYPE reports it, or null if the key was deleted. */
+  readonly type: string | null;
+}
+
+/** Commands that read the whole stored keyspace, and so miss the writes that a script has not yet applied. */
+export const LOOKS_AT_ALL: ReadonlySet<string> = new Set(['keys', 'scan', 'dbsize', 'randomkey']);
+
+/**
+ * Adjusts the reply of KEYS, SCAN, DBSIZE or RANDOMKEY for the keys that the running script or transaction
+ * has created or deleted. `ownWrites` returns those among the given keys, or all of them for null.
+ */
+export function withOwnWrites(
+  name: string,
+  argv: readonly string[],
+  reply: string,
+  ownWrites: (among: readonly string[] | null) => readonly OwnWrite[],
+): string {
+  if (reply.startsWith('-')) return reply;
+  const found = bulksOf(reply);
+  const cursor = name === 'scan' ? found.shift()! : '0';
+  // SCAN returns the newly created keys in its last reply, whose cursor is 0.
+  const writes = ownWrites(cursor === '0' ? null : found);
+  if (writes.length === 0) return reply;
+  const made = writes.filter(({ type }) => type !== null);
+  if (name === 'dbsize')
+    return `:${Math.max(0, Number(reply.slice(1)) + made.length - (writes.length - made.length))}\r\n`;
+  const own = new Set(writes.map(({ key }) => key));
+  const keys = found.filter((key) => !own.has(key));
+  const pattern = (name === 'keys' ? argv[1] : optionOf(argv, 'match')) ?? '*';
+  const wanted = optionOf(argv, 'type')?.toLowerCase();
+  for (const { key, type } of made) if (globMatch(pattern, key) && (wanted ?? type) === type) keys.push(key);
+  if (name === 'randomkey') return keys.length === 0 ? '$-1\r\n' : bulk(keys[0]);
+  return name === 'scan' ? scanReply(cursor, keys) : bulks(keys);
+}
+
+export function scanReply(cursor: string, keys: readonly string[]): string {
+  return `*2\r\n${bulk(cursor)}${bulks(keys)}`;
+}
+
+/** Returns the value of a SCAN option, or undefined if it is absent. The last occurrence wins. */
+export function optionOf(argv: readonly string[], name: string): string | undefined {
+  const at = argv.findLastIndex((word, i) => i >= 2 && i % 2 === 0 && word.toLowerCase() === name);
+  return at < 0 ? undefined : argv[at + 1];
+}
+
+function bulks(texts: readonly string[]): string {
+  return `*${texts.length}\r\n${texts.map(bulk).join('')}`;
+}
+
+function bulk(text: string): string {
+  return `$${text.length}\r\n${text}\r\n`;
+}

@@ -1,0 +1,34 @@
+import { expect, it } from 'vitest';
+import { cursorAt } from '../../../cluster/keyspace/index.js';
+import { optionOf, scanReply } from './own-writes.js';
+import { bulksOf } from './reply-bulks.js';
+import { ScanPages } from './scan-pages.js';
+
+/** Lua's `unpack` takes fewer values. */
+const UNPACK_LIMIT = 8000;
+const KEYS = Array.from({ length: 60_000 }, (_, i) => `${i % 5 < 2 ? 'a' : 'b'}:${i}`)
+  .map((key) => ({ key, at: cursorAt(key) }))
+  .sort((a, b) => a.at - b.at);
+
+/** SCAN with MATCH a:*. */
+function scan(argv: readonly string[], done: (reply: string) => void): void {
+  const rest = KEYS.filter(({ at }) => at >= Number(argv[1]));
+  const count = Math.min(Number(optionOf(argv, 'count')), 10_000);
+  const keys = rest.slice(0, count).flatMap(({ key }) => (key.startsWith('a:') ? [key] : []));
+  done(scanReply(String(rest[count]?.at ?? 0), keys));
+}
+
+it('pages of a large COUNT fit into unpack where those of SCAN itself do', () => {
+  const pages = new ScanPages();
+  const found: string[] = [];
+  let cursor = '0';
+  do {
+    const argv = ['scan', cursor, 'match', 'a:*', 'count', '10000'];
+    if (pages.find(0, argv) === undefined) pages.read(0, argv, scan, () => {});
+    const [next, ...keys] = bulksOf(pages.find(0, argv)!);
+    expect(keys.length).toBeLessThan(UNPACK_LIMIT);
+    found.push(...keys);
+    cursor = next;
+  } while (cursor !== '0');
+  expect([found.length, new Set(found).size]).toEqual([24_000, 24_000]);
+});

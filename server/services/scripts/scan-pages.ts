@@ -1,0 +1,137 @@
+import { cursorAt } from '../../../cluster/keyspace/index.js';
+import { optionOf, scanReply } from './own-writes.js';
+import { bulksOf } from './reply-bulks.js';
+
+const DEFAULT_COUNT = 10;
+/** The COUNT of one read-ahead SCAN, which is the most keys that a SCAN examines on disk. */
+const STEP = 10_000;
+/**
+ * How many keys successive reads fetch ahead. The numbers start small, because a script may call SCAN only
+ * once or twice. The last number applies to all later reads.
+ */
+const AHEAD = [1000, STEP, 2 * STEP, 4 * STEP, 8 * STEP];
+/**
+ * The COUNT of a single attempt to scan the whole database from cursor 0. If it has no more keys than this
+ * and all are cached, SCAN answers without reading the disk.
+ */
+const MOST_FROM_CACHE = 200_000;
+/**
+ * Limits the keys in one reply, whatever COUNT says. Scripts pass them to `unpack`, which takes fewer than
+ * 8,000 values. In Redis a larger COUNT is safe if few keys match.
+ */
+const MOST_IN_PAGE = 5000;
+/** Matches a valid SCAN cursor other than the initial 0. */
+const LATER_CURSOR = /^[1-9]\d{0,13}$/;
+/**
+ * Beyond this size all cached replies are dropped. Only a long script gets that far, and it does not restart
+ * for a missing reply.
+ */
+const MOST_BYTES = 32 << 20;
+/** The approximate memory overhead of one cached reply, in addition to its text. */
+const PAGE_BYTES = 256;
+
+/** Runs a command, and calls `done` with its reply, either synchronously or later. */
+type Ask = (argv: readonly string[], done: (reply: string) => void) => void;
+
+interface Found {
+  readonly key: string;
+  /** The SCAN cursor that points at this key. */
+  readonly at: number;
+}
+
+/** The cached SCAN replies for one database and one set of options. */
+interface Walk {
+  /** Encoded replies, keyed by the cursor of the request. */
+  readonly pages: Map<string, string>;
+  /** The number of `read` calls so far, which determines how far the next one reads ahead. */
+  reads: number;
+}
+
+/**
+ * Caches SCAN replies for a script. The disk answers asynchronously, so each uncached SCAN restarts or pauses
+ * the script. After the first SCAN, many keys are therefore read at once and split into replies of COUNT
+ * matching keys. Their cursors are valid for any SCAN.
+ */
+export class ScanPages {
+  private readonly walks = new Map<string, Walk>();
+  /** The approximate memory used by the cached replies. */
+  private bytes = 0;
+
+  find(db: number, argv: readonly string[]): string | undefined {
+    return this.walks.get(nameOf(db, argv))?.pages.get(argv[1]);
+  }
+
+  /**
+   * Fetches the reply for this SCAN, and perhaps later ones. Once `done` is called, `find` returns that
+   * reply.
+   */
+  read(db: number, argv: readonly string[], ask: Ask, done: () => void): void {
+    if (this.bytes > MOST_BYTES) this.forget();
+    const name = nameOf(db, argv);
+    const walk = this.walks.get(name) ?? { pages: new Map<string, string>(), reads: 0 };
+    this.walks.set(name, walk);
+    const answer = (reply: string): void => {
+      this.keep(walk, argv[1], reply);
+      done();
+    };
+    const count = countOf(argv);
+    const ahead = AHEAD[Math.min(walk.reads++, AHEAD.length) - 1] ?? 0;
+    if (!LATER_CURSOR.test(argv[1]) || !(count >= 1 && count < ahead)) return ask(argv, answer);
+    const first = Number(argv[1]);
+    const found: Found[] = [];
+    const step = (cursor: string, wanted: number, left: number): void =>
+      ask([argv[0], cursor, ...argv.slice(2), 'count', String(wanted)], (reply) => {
+        if (reply.startsWith('-')) return answer(reply);
+        const [next, ...keys] = bulksOf(reply);
+        for (const key of keys) {
+          const at = cursorAt(key);
+          if (at >= first) found.push({ key, at });
+        }
+        if (next !== '0' && Number(next) <= first) return step(argv[1], STEP, 0);
+        if (next !== '0' && left > 0) return step(next, STEP, left - STEP);
+        for (const [at, page] of pagesOf(argv[1], found, count, next)) this.keep(walk, at, page);
+        done();
+      });
+    if (ahead === STEP) step('0', MOST_FROM_CACHE, 0);
+    else step(argv[1], Math.min(ahead, STEP), ahead - STEP);
+  }
+
+  private keep({ pages }: Walk, cursor: string, reply: string): void {
+    pages.set(cursor, reply);
+    this.bytes += reply.length + PAGE_BYTES;
+  }
+
+  private forget(): void {
+    for (const { pages } of this.walks.values()) pages.clear();
+    this.bytes = 0;
+  }
+}
+
+/**
+ * Splits keys into SCAN replies, keyed by the cursor of the request. `found` holds all matching keys from the
+ * cursor `first` up to the cursor `end`.
+ */
+function pagesOf(first: string, found: Found[], count: number, end: string): Map<string, string> {
+  const pages = new Map<string, string>();
+  const sorted = found.sort((a, b) => a.at - b.at);
+  let cursor = first;
+  let page: string[] = [];
+  for (const [i, { key, at }] of sorted.entries()) {
+    // Keys with the same hash stay in one reply, because no cursor can point between them.
+    if (page.length >= Math.min(count, MOST_IN_PAGE) && at !== sorted[i - 1].at) {
+      pages.set(cursor, scanReply(String(at), page));
+      cursor = String(at);
+      page = [];
+    }
+    page.push(key);
+  }
+  return pages.set(cursor, scanReply(end, page));
+}
+
+function nameOf(db: number, argv: readonly string[]): string {
+  return JSON.stringify([db, ...argv.slice(2)]);
+}
+
+function countOf(argv: readonly string[]): number {
+  return Number(optionOf(argv, 'count') ?? DEFAULT_COUNT);
+}

@@ -1,0 +1,224 @@
+import { Errors } from '../../protocol/resp/index.js';
+import type { Rename } from '../../settings/config/index.js';
+import { CallCounts } from './call-counts.js';
+import { CommandNames } from './command-names.js';
+import { countedKeys } from './counted-keys.js';
+import { latencyHistogram } from './latency-histogram.js';
+import type { CommandSpec, KeyRef } from './spec.js';
+import { unknownCommand, unknownSubcommand } from './unknown-command.js';
+
+/**
+ * A command's spec with the handler's call type left open. The table never runs a handler: `runCommand` does.
+ */
+export type RowSpec = CommandSpec<never>;
+
+const COLLECTIONS: ReadonlySet<string> = new Set(['hash', 'list', 'set', 'sorted-set', 'geo', 'stream']);
+/**
+ * Commands that have a limit which Redis does not have. Scripts, SORT and collection commands have such
+ * limits too.
+ */
+const WITH_LIMITS: ReadonlySet<string> = new Set(
+  'copy move rename renamenx restore restore-asking migrate dump kv.siblings kv.follow|mark'.split(' '),
+);
+/** Commands that do not count as an access to their keys for eviction, as in Redis. */
+const WITHOUT_USE = /^(exists|type|p?ttl|p?expiretime|del|unlink|watch|(object|memory|debug)\|.*)$/;
+/** Keyless commands that depend on no other command, and so need not wait for earlier ones. */
+const INDEPENDENT = new Set(['ping', 'echo', 'time']);
+/**
+ * The most spellings of command names (`GET`, `get`, `Get`) that are cached. Others are converted to lower
+ * case on each lookup.
+ */
+const MAX_SPELLINGS = 4096;
+
+/** A command or subcommand in the table, with the properties that the hot path needs computed in advance. */
+export class CommandRow {
+  readonly isWrite: boolean;
+  readonly isScript: boolean;
+  /** True if the command may touch keys that its arguments do not declare. */
+  readonly reaches: boolean;
+  readonly hasKeys: boolean;
+  /** True if the command only reads keys. CLIENT TRACKING remembers those keys. */
+  readonly isRead: boolean;
+  /** True if the command counts as an access to its keys for eviction. */
+  readonly usesKeys: boolean;
+  /** True if the records of the command's keys are fetched before its handler runs. */
+  readonly fetchesKeys: boolean;
+  /** True if the command has exactly one key, its first argument. */
+  readonly oneKey: boolean;
+  /** True for FLUSHALL, FLUSHDB and SWAPDB. */
+  readonly isFlush: boolean;
+  /** True if the command can hit a limit that Redis does not have, and throw a `Refusal`. */
+  readonly mayBeRefused: boolean;
+  /** True if the command reads only a part of what may be a large collection. */
+  readonly readsParts: boolean;
+  /**
+   * True if the command runs after all earlier commands of its connection have finished, and before later
+   * ones start.
+   */
+  readonly alone: boolean;
+  /** True if the command is allowed before AUTH. */
+  readonly noAuth: boolean;
+  /** True if the command is refused between MULTI and EXEC. */
+  readonly noMulti: boolean;
+  /**
+   * True if repeating the command gives the same reply. That is false for DEL, whose retry would answer 0.
+   */
+  readonly answersAlike: boolean;
+  /** A copy of `spec.serial`. All rows have the same object shape, unlike the specs. */
+  readonly serial: RowSpec['serial'];
+  readonly subcommands: readonly CommandRow[];
+  /** Counts the calls that were run. */
+  readonly ran = new CallCounts();
+  /** The number of calls that were rejected without running. */
+  rejectedCalls = 0;
+  /** The total time of all calls, in microseconds. */
+  usec = 0;
+  /** Counts the calls by their duration. */
+  readonly histogram = latencyHistogram();
+
+  constructor(
+    readonly spec: RowSpec,
+    readonly parent: CommandRow | undefined,
+  ) {
+    const { first, last, step } = spec.keys;
+    this.isScript = spec.script !== undefined;
+    this.reaches = this.isScript || spec.reaches === true;
+    this.isWrite = spec.flags.includes('write') || spec.script === 'writes';
+    const { counted, keysOf } = spec;
+    // A shard channel has a slot, as a key does, but no record to fetch.
+    const isChannel = spec.group === 'pubsub';
+    this.hasKeys = !isChannel && (first > 0 || keysOf !== undefined || counted !== undefined);
+    this.isRead = this.hasKeys && spec.flags.includes('readonly');
+    this.usesKeys = this.hasKeys && !this.isScript && !WITHOUT_USE.test(spec.name);
+    const isFirst = first === 1 && last === 1 && step === 1;
+    this.oneKey = isFirst && keysOf === undefined && counted === undefined && spec.reaches === undefined;
+    this.fetchesKeys = this.hasKeys && spec.alone !== true;
+    this.alone = !this.fetchesKeys && !INDEPENDENT.has(spec.name);
+    this.isFlush = this.isWrite && !this.hasKeys;
+    this.mayBeRefused = this.reaches || WITH_LIMITS.has(spec.name) || COLLECTIONS.has(spec.group);
+    this.readsParts = !this.isWrite && (spec.hasShortReply === true || COLLECTIONS.has(spec.group));
+    this.noMulti = spec.flags.includes('no_multi');
+    this.answersAlike = spec.fanout !== 'sum';
+    this.serial = spec.serial;
+    this.noAuth = spec.flags.includes('no_auth');
+    this.subcommands = (spec.subcommands ?? []).map((sub) => new CommandRow(sub, this));
+  }
+
+  get calls(): number {
+    return this.ran.all;
+  }
+
+  keysOf(argv: readonly string[], db: number): KeyRef[] {
+    if (this.spec.keysOf !== undefined) return this.spec.keysOf(argv, db);
+    if (this.oneKey && argv.length > 1) return [{ db, key: argv[1] }];
+    const { counted, countedStride, keys } = this.spec;
+    const { first, last, step } = keys;
+    const refs =
+      counted === undefined ? [] : countedKeys(counted, argv, countedStride).map((key) => ({ db, key }));
+    if (first === 0) return refs;
+    const end = last < 0 ? argv.length + last : Math.min(last, argv.length - 1);
+    for (let i = first; i <= end; i += step) refs.push({ db, key: argv[i] });
+    return refs;
+  }
+
+  resetStats(): void {
+    this.ran.reset();
+    this.rejectedCalls = 0;
+    this.usec = 0;
+    this.histogram.fill(0);
+  }
+
+  arityFits(length: number): boolean {
+    const { arity } = this.spec;
+    return arity >= 0 ? length === arity : length >= -arity;
+  }
+}
+
+/** All commands by name. Lookups ignore case. */
+export class CommandTable {
+  readonly rows: readonly CommandRow[];
+  /** The placeholder row for an unknown command, so that every call has a row. */
+  readonly none: CommandRow;
+  /** The commands by the names that this node's clients use, after `rename-command`. */
+  readonly names: CommandNames<CommandRow>;
+  private readonly byName = new Map<string, CommandRow>();
+  private readonly spellings = new Map<string, CommandRow>();
+
+  constructor(specs: readonly RowSpec[], renames: readonly Rename[] = []) {
+    this.rows = specs.map((spec) => new CommandRow(spec, undefined));
+    for (const row of this.rows) {
+      if (this.byName.has(row.spec.name)) throw new Error(`two rows for ${row.spec.name}`);
+      this.byName.set(row.spec.name, row);
+    }
+    this.none = new CommandRow(NO_COMMAND, undefined);
+    this.names = new CommandNames(this, renames);
+  }
+
+  /** The names that the clients of a node with these renames use. */
+  namesWith(renames: readonly Rename[]): CommandNames<CommandRow> {
+    return renames === this.names.renames ? this.names : new CommandNames(this, renames);
+  }
+
+  /** Yields all commands and their subcommands. */
+  *everyRow(): Generator<CommandRow> {
+    for (const row of this.rows) {
+      yield row;
+      yield* row.subcommands;
+    }
+  }
+
+  lookup(name: string): CommandRow | undefined {
+    const spelled = this.spellings.get(name);
+    if (spelled !== undefined) return spelled;
+    const row = this.byName.get(name.toLowerCase());
+    if (row !== undefined && this.spellings.size < MAX_SPELLINGS) this.spellings.set(name, row);
+    return row;
+  }
+
+  /** Finds a command by name, or a subcommand by `parent|sub`. */
+  named(name: string): CommandRow | undefined {
+    const [parent, sub] = name.toLowerCase().split('|');
+    const row = this.byName.get(parent);
+    return sub === undefined || row === undefined ? row : subcommandOf(row, sub);
+  }
+
+  /** Finds the command or subcommand that `argv` calls, without checking the number of arguments. */
+  find(argv: readonly string[]): CommandRow | undefined {
+    const row = this.lookup(argv[0]);
+    return row === undefined || row.subcommands.length === 0 || argv.length < 2
+      ? row
+      : subcommandOf(row, argv[1]);
+  }
+
+  /**
+   * Finds the command or subcommand that `argv` calls. Returns an error line if it is unknown, or has the
+   * wrong number of arguments.
+   */
+  resolve(argv: readonly string[]): CommandRow | string {
+    const row = this.lookup(argv[0]);
+    if (row === undefined) return unknownCommand(argv);
+    const target = row.subcommands.length > 0 && argv.length > 1 ? subcommandOf(row, argv[1]) : row;
+    if (target === undefined) return unknownSubcommand(row.spec.name, argv[1]);
+    if (target.arityFits(argv.length)) return target;
+    target.rejectedCalls++;
+    return Errors.arity(target.spec.name);
+  }
+}
+
+function subcommandOf(row: CommandRow, name: string): CommandRow | undefined {
+  const wanted = `${row.spec.name}|${name.toLowerCase()}`;
+  return row.subcommands.find((sub) => sub.spec.name === wanted);
+}
+
+const NO_COMMAND: RowSpec = {
+  name: 'unknown',
+  arity: -1,
+  flags: [],
+  keys: { first: 0, last: 0, step: 0 },
+  since: '0.1.0',
+  group: 'server',
+  summary: '',
+  complexity: '',
+  syntax: '',
+  run: () => {},
+};

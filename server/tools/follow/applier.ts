@@ -1,0 +1,186 @@
+import { isRefusal, reasonOf } from '../../protocol/resp/index.js';
+import { SMALL_STEP_KEYS } from '../../settings/config/index.js';
+import { type Argv, type Limits, passes } from '../import/index.js';
+import { Unreachable } from '../operator/index.js';
+import { MarkMoved, type Marks, type Position, slotMark } from './marks.js';
+import { CannotApply, NewCopyNeeded } from './stops.js';
+import type { StreamWrite, Unit } from './stream-reader.js';
+
+/**
+ * Most keys that one transaction writes to a cluster. One more key is needed for the mark that stores the
+ * position.
+ */
+const MOST_KEYS = SMALL_STEP_KEYS - 1;
+/** Most connections that write to a sharded target in parallel. Each runs one transaction at a time. */
+const CONNECTIONS = 32;
+
+export interface ApplierWorld {
+  /**
+   * Returns access to the marks (the importer's progress keys in the target) over the connection with this
+   * number.
+   */
+  connection(number: number): Promise<Marks>;
+  /** Name of the mark (a progress key in the target) that stores this shard's position. */
+  readonly mark: string;
+  /** Index of this shard in the source, and the number of the source's shards. */
+  readonly shard: number;
+  readonly shards: number;
+}
+
+/**
+ * Applies the replication stream of one source shard to the target, each write exactly once. Progress is
+ * stored in marks, which are internal keys of the target.
+ *
+ * - On a single node and in an unsharded cluster, one transaction writes a batch and advances the position.
+ * - In a sharded cluster, each slot's part of a batch advances a mark in that slot, and the position advances
+ *   when all parts are done. After a restart, a slot's mark shows which writes after the position the slot
+ *   already has. A transaction of the source stays atomic within each slot.
+ * - Commands without keys, and in a cluster transactions with more than `MOST_KEYS` keys, run while the
+ *   position is flagged as in doubt.
+ */
+export class Applier {
+  /** Last known value of each slot's progress mark in the target, as `<offset> <replication id>`. */
+  private readonly slotMarks = new Map<number, string>();
+  private id: string;
+
+  constructor(
+    private position: Position,
+    private readonly marks: Marks,
+    private readonly world: ApplierWorld,
+  ) {
+    this.id = position.id;
+  }
+
+  /**
+   * Must be called first. Resolves with the mode that decides how writes are split: `sharded` if the target
+   * is sharded or has been since the full copy, else the target's mode.
+   */
+  async prepare(): Promise<Limits['mode']> {
+    const { mode } = this.marks.target.limits;
+    if (mode === 'sharded' && !this.position.bySlot) await this.moveTo({ bySlot: true });
+    return this.position.bySlot ? 'sharded' : mode;
+  }
+
+  /**
+   * Applies the units in order, then publishes their messages. `id` is the source's current replication id.
+   */
+  async apply(units: readonly Unit[], id: string): Promise<void> {
+    this.id = id;
+    const most = this.marks.target.limits.mode === 'single' ? Number.POSITIVE_INFINITY : MOST_KEYS;
+    let [first, keys] = [0, 0];
+    for (const [i, unit] of units.entries()) {
+      const count = unit.writes.reduce((sum, write) => sum + write.keys, 0);
+      const isGuarded = count <= most && unit.writes.every((write) => write.keys > 0);
+      keys += count;
+      if (isGuarded && keys <= most) continue;
+      await this.guarded(units.slice(first, i));
+      if (!isGuarded) await this.inDoubt(unit);
+      [first, keys] = isGuarded ? [i, count] : [i + 1, 0];
+    }
+    await this.guarded(units.slice(first));
+    // Pub/sub messages are not tracked by a mark. A fault may lose one, as between Redis and its subscribers.
+    const messages = units.flatMap((unit) => unit.messages);
+    if (messages.length > 0) await this.marks.target.send(0, messages);
+  }
+
+  /** Flags the stored position as in doubt, so that the importer's next start takes a new full copy. */
+  async giveUp(): Promise<void> {
+    await this.moveTo({ doubt: 0 });
+  }
+
+  private async guarded(units: readonly Unit[]): Promise<void> {
+    const last = units.at(-1);
+    if (last === undefined) return;
+    const writes = units.flatMap((unit) => unit.writes);
+    await this.write(writes, { id: this.id, offset: last.end, db: last.db });
+  }
+
+  private async inDoubt({ writes, end, db }: Unit): Promise<void> {
+    let doubt = 0;
+    let [part, keys]: [StreamWrite[], number] = [[], 0];
+    for (const write of writes) {
+      keys += write.keys;
+      if (write.keys === 0 || keys > MOST_KEYS) {
+        await this.write(part, { doubt: ++doubt });
+        [part, keys] = [[], write.keys];
+      }
+      if (write.keys === 0) await this.alone(write);
+      else part.push(write);
+    }
+    await this.write(part, { id: this.id, offset: end, db, doubt: undefined });
+  }
+
+  private async alone({ db, argv }: StreamWrite): Promise<void> {
+    const name = argv[0].toUpperCase();
+    const isOneOfSeveral = this.world.shards > 1;
+    // No command deletes exactly one master's keys. A scan would miss expired keys, and keys that a replica
+    // lacks.
+    if (isOneOfSeveral && name.startsWith('FLUSH'))
+      throw new NewCopyNeeded('a master of the source was flushed');
+    if (name.startsWith('FLUSH') && !(await this.marks.target.has(name)))
+      throw new NewCopyNeeded(`the source was flushed, and ${name} is disabled or renamed on the target`);
+    const [answer] = await this.marks.target.send(db, [isOneOfSeveral ? repeatable(argv) : argv]);
+    if (!(answer instanceof Error) || (isOneOfSeveral && answer.message === 'ERR Library not found')) return;
+    const failure = `${name}: ${answer.message}`;
+    throw passes(answer) ? new NewCopyNeeded(failure) : new CannotApply(failure);
+  }
+
+  private async write(writes: readonly StreamWrite[], change: Partial<Position>): Promise<void> {
+    const { bySlot } = this.position;
+    try {
+      if (bySlot) await this.writeBySlot(writes);
+      await this.moveTo(change, bySlot ? [] : writes);
+    } catch (error) {
+      const { message } = error as Error;
+      if (message.startsWith('CROSSSLOT') && !bySlot) throw new Unreachable('the target has been sharded');
+      throw isRefusal(message) ? new CannotApply(reasonOf(message)) : error;
+    }
+  }
+
+  private async moveTo(change: Partial<Position>, writes: readonly StreamWrite[] = []): Promise<void> {
+    const next = { ...this.position, ...change };
+    await this.marks.move(this.world.mark, JSON.stringify(this.position), JSON.stringify(next), writes);
+    this.position = next;
+  }
+
+  private async writeBySlot(writes: readonly StreamWrite[]): Promise<void> {
+    const bySlot = new Map<number, StreamWrite[]>();
+    for (const write of writes)
+      if (bySlot.get(write.lane)?.push(write) === undefined) bySlot.set(write.lane, [write]);
+    const waiting = bySlot.entries();
+    const working = Array.from({ length: Math.min(CONNECTIONS, bySlot.size) }, async (_, number) => {
+      const marks = await this.world.connection(number);
+      for (const [slot, its] of waiting) await this.writeSlot(marks, slot, its);
+    });
+    await Promise.all(working);
+  }
+
+  private async writeSlot(marks: Marks, slot: number, all: readonly StreamWrite[]): Promise<void> {
+    const name = slotMark(slot, this.position.copy, this.world.shard);
+    for (;;) {
+      const from = this.slotMarks.get(slot) ?? '';
+      const [offset, id] = from.split(' ');
+      const writes = all.filter(({ end }) => end > Number(offset));
+      if (Number(offset) >= all[0].end && id !== this.id)
+        throw new NewCopyNeeded('the target has writes that a failover of the source may have lost');
+      if (writes.length === 0) return;
+      const to = `${writes.at(-1)!.end} ${this.id}`;
+      try {
+        await marks.move(name, from, to, writes);
+        return void this.slotMarks.set(slot, to);
+      } catch (error) {
+        if (!(error instanceof MarkMoved)) throw error;
+        this.slotMarks.set(slot, error.found);
+      }
+    }
+  }
+}
+
+/**
+ * Makes FUNCTION RESTORE use REPLACE, unless it uses FLUSH. Every master of a source cluster sends the same
+ * libraries, and the target has only one set of them.
+ */
+function repeatable(argv: Argv): Argv {
+  const appends = /^function restore$/i.test(`${argv[0]} ${argv[1]}`) && argv[3]?.toUpperCase() !== 'FLUSH';
+  return appends ? ['FUNCTION', 'RESTORE', argv[2], 'REPLACE'] : argv;
+}

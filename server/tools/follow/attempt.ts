@@ -1,0 +1,235 @@
+import { setTimeout as wait } from 'node:timers/promises';
+import { readCommands, readRdb } from '../../services/rdb/index.js';
+import {
+  answerAsStandalone,
+  empty,
+  type Loaded,
+  Loader,
+  LogWrites,
+  Rehearsal,
+  RenamedCommands,
+  roomsOf,
+  shortageOf,
+  type Target,
+  TargetWriter,
+  type Writer,
+} from '../import/index.js';
+import { type NodeAddress, Unreachable } from '../operator/index.js';
+import { Applier } from './applier.js';
+import { COPY_MARK, joinImport, Marks, type Position, positionMark } from './marks.js';
+import { lacksStream, Replica, type ReplicaWorld } from './replica.js';
+import { type Shard, slotsOf, WHOLE } from './source.js';
+import { asking } from './source-link.js';
+import { CannotApply, NewCopyNeeded } from './stops.js';
+import { StreamReader } from './stream-reader.js';
+
+/**
+ * Interval at which the importer checks whether its import has ended, and whether slots are moving in the
+ * source.
+ */
+const LOOK_EVERY_MS = 500;
+
+export interface AttemptWorld extends ReplicaWorld {
+  readonly target: NodeAddress;
+}
+
+/**
+ * One attempt to follow all shards of the source, starting from their stored positions or from a full copy.
+ * It ends at the first fault that reconnecting cannot fix.
+ */
+export class Attempt {
+  readonly replicas: readonly Replica[];
+  phase: 'asking' | 'receiving' | 'loading' | 'following' = 'asking';
+  /** Load counters of each shard's full copy. An entry is added when that copy starts loading. */
+  readonly loaded: Loaded[] = [];
+  /** Rejects with the first error that ends the background receiving of a shard's stream. */
+  readonly failed: Promise<never>;
+  private fail!: (error: unknown) => void;
+  private readonly connections: Promise<Marks>[] = [];
+  private run = 0;
+  /**
+   * For each shard, what its full copy says about the stream that follows: the selected database and known
+   * Lua scripts.
+   */
+  private readonly contexts: { db: number; readonly scripts: string[] }[];
+  private isClosed = false;
+
+  constructor(
+    readonly shards: readonly Shard[],
+    private readonly world: AttemptWorld,
+  ) {
+    this.replicas = shards.map((shard) => new Replica(shard, world));
+    this.contexts = shards.map(() => ({ db: 0, scripts: [] }));
+    this.failed = new Promise((_, reject) => {
+      this.fail = reject;
+    });
+    this.failed.catch(() => {});
+  }
+
+  /**
+   * Asks each shard to continue its stream from the stored position. Resolves with null if all do, or else
+   * with the reason why a full copy is needed.
+   */
+  async resume(positions: readonly Position[]): Promise<string | null> {
+    await Promise.all(this.replicas.map((replica, i) => replica.open(positions[i])));
+    const full = this.replicas.find(({ start }) => start.isFull);
+    if (full !== undefined) return lacksStream(full.shard);
+    for (const replica of this.replicas) replica.receiveStream().catch(this.fail);
+    return null;
+  }
+
+  /**
+   * Receives the full copies into temporary files and checks them, without writing to the target. Rejects if
+   * they hold data that the target cannot take or has no room for.
+   */
+  async receiveCopies(target: Target): Promise<void> {
+    await this.mustBeSettled();
+    await Promise.all(
+      this.replicas.map(async (replica) => {
+        if (!replica.start?.isFull) await replica.open(undefined);
+        this.phase = 'receiving';
+        await replica.receiveCopy();
+        replica.receiveStream().catch(this.fail);
+      }),
+    );
+    await this.mustBeSettled();
+    const rehearsal = new Rehearsal(target.limits);
+    for (const [i, { copy }] of this.replicas.entries()) {
+      const loader = loaderFor(rehearsal);
+      for await (const items of readRdb(copy.peek())) {
+        for (const item of items) if (item.kind === 'aux') this.note(i, item.name, item.value);
+        await loader.take(items);
+      }
+    }
+    await rehearsal.tryOn(target);
+    const shortage = shortageOf(await roomsOf(target), rehearsal.bytes, Number.MAX_SAFE_INTEGER);
+    if (shortage !== undefined)
+      throw new Error(
+        `the import stopped because ${shortage}, plus room for the writes that arrive until the switch. Raise maxmemory and run this command again`,
+      );
+  }
+
+  /**
+   * Opens the first connection for writing. All connections of this attempt join the import under the run
+   * number `run`.
+   */
+  join(run: number): Promise<Marks> {
+    this.run = run;
+    return this.connection(0);
+  }
+
+  /**
+   * Writes the full copies to the target, after emptying it if `isReplacing`. Stores and returns the
+   * positions at which the streams continue.
+   */
+  async loadCopies(isReplacing: boolean): Promise<readonly Position[]> {
+    const { run: copy, replicas, contexts } = this;
+    const marks = await this.connection(0);
+    this.phase = 'loading';
+    await marks.overwrite(COPY_MARK, String(copy));
+    const news = this.shards[0].name === WHOLE ? await answerAsStandalone(marks.target) : undefined;
+    if (news !== undefined) this.world.notice(news);
+    if (isReplacing) await empty(marks.target);
+    for (const replica of replicas) {
+      const loader = loaderFor(new TargetWriter(marks.target));
+      this.loaded.push(loader.loaded);
+      for await (const items of readRdb(replica.copy.drain())) await loader.take(items);
+      await loader.flush();
+      replica.copy.close();
+    }
+    const positions = replicas.map(({ start: { id, offset } }, i) => ({
+      copy,
+      id,
+      offset,
+      db: contexts[i].db,
+    }));
+    for (const [i, shard] of this.shards.entries())
+      await marks.overwrite(positionMark(shard), JSON.stringify(positions[i]));
+    return positions;
+  }
+
+  /** Applies the shards' streams from these positions until an error occurs. */
+  follow(positions: readonly Position[]): Promise<never> {
+    this.phase = 'following';
+    return Promise.race([this.watch(), ...positions.map((position, i) => this.followShard(i, position))]);
+  }
+
+  close(): void {
+    this.isClosed = true;
+    for (const replica of this.replicas) replica.close();
+    for (const opening of this.connections) opening.then(({ target }) => target.close()).catch(() => {});
+  }
+
+  private async followShard(shard: number, position: Position): Promise<never> {
+    const replica = this.replicas[shard];
+    const marks = await this.connection(0);
+    const applier = new Applier(position, marks, {
+      connection: (number) => this.connection(number),
+      mark: positionMark(replica.shard),
+      shard,
+      shards: this.shards.length,
+    });
+    const log = new LogWrites({ ...marks.target.limits, mode: await applier.prepare() });
+    log.db = position.db;
+    log.keepsProducers = true;
+    for (const script of this.contexts[shard].scripts) log.learn(script);
+    const reader = new StreamReader(log, slotsOf(replica.shard), (offset) => replica.arrivalOf(offset));
+    const renamed = new RenamedCommands(marks.target, async (argv) => {
+      const { address } = (await this.world.source.shards())[shard] ?? replica.shard;
+      return asking(address, async ({ link }) => (await link.pipeline([argv]))[0]);
+    });
+    try {
+      for await (const commands of readCommands(replica.stream.drain(), { offset: position.offset })) {
+        await renamed.restore(commands);
+        const units = reader.unitsOf(commands);
+        if (units.length === 0) continue;
+        await applier.apply(units, replica.id);
+        replica.noteApplied(units.at(-1)!.end);
+      }
+    } catch (error) {
+      if (error instanceof CannotApply) await applier.giveUp();
+      throw error;
+    }
+    throw new Error('the replication stream from the source has ended');
+  }
+
+  private async watch(): Promise<never> {
+    const { target } = await this.connection(0);
+    const { source } = this.world;
+    const bear = (error: Error): true => {
+      if (error instanceof Unreachable) return true;
+      throw error;
+    };
+    for (;;) {
+      await wait(LOOK_EVERY_MS);
+      // The target closes the connections of an import that has ended, and answers ENDED when they are
+      // reopened.
+      await target.send(0, [['PING']]).catch(bear);
+      if (!(await source.isSettled(this.shards).catch(bear)))
+        throw new NewCopyNeeded('slots are moving in the source');
+    }
+  }
+
+  private async mustBeSettled(): Promise<void> {
+    if (!(await this.world.source.isSettled(this.shards)))
+      throw new NewCopyNeeded('slots are moving in the source');
+  }
+
+  private note(shard: number, name: string, value: string): void {
+    if (name === 'lua') this.contexts[shard].scripts.push(value);
+    // A source that is itself a replica does not begin its stream with a SELECT.
+    if (name === 'repl-stream-db') this.contexts[shard].db = Math.max(0, Number(value));
+  }
+
+  private connection(number: number): Promise<Marks> {
+    if (this.isClosed) return Promise.reject(new Error('the attempt is closed'));
+    const { target, notice } = this.world;
+    this.connections[number] ??= joinImport(target, this.run).then((joined) => new Marks(joined, notice));
+    return this.connections[number];
+  }
+}
+
+/** Creates a loader that keeps expired keys, because the stream may still extend their expiry. */
+function loaderFor(writer: Writer): Loader {
+  return new Loader(writer, { expiry: (expireAt) => expireAt });
+}

@@ -1,0 +1,182 @@
+import { randomInt } from 'node:crypto';
+import { setTimeout as wait } from 'node:timers/promises';
+import { shownKey } from '../../protocol/formats/index.js';
+import type { Argv, Target } from '../import/index.js';
+import { fieldsOf, type Reply } from '../operator/index.js';
+import { sourceError } from './source-address.js';
+import type { SourceLink } from './source-link.js';
+
+/**
+ * Elements or bytes of a large value that are compared, besides its size. The limits are low because the
+ * source's writers are paused meanwhile.
+ */
+const ELEMENTS = 100;
+const BYTES = 65_536;
+/**
+ * A key that expires within this time is not compared, because the clocks of source and target may disagree.
+ */
+const EXPIRES_SOON_MS = 10_000;
+/**
+ * A difference is reported only after this many tries. A field may expire between two reads, and a replica of
+ * the target may count its keys before it has the last write.
+ */
+const TRIES = 4;
+const TRY_AGAIN_AFTER_MS = 250;
+
+type Ask = (...commands: Argv[]) => Promise<readonly Reply[]>;
+
+export interface Compared {
+  readonly keys: number;
+  readonly sampled: number;
+}
+
+/**
+ * Compares source and target: the number of keys in each database, and about `sample` keys. Throws at the
+ * first difference. The masters must accept no writes meanwhile.
+ */
+export async function compare(
+  masters: readonly SourceLink[],
+  target: Target,
+  sample: number,
+): Promise<Compared> {
+  const counts = await Promise.all(masters.map(keyCounts));
+  const keys = counts.flatMap((ofMaster) => [...ofMaster.values()]).reduce((sum, count) => sum + count, 0);
+  for (let db = 0; db < target.limits.databases; db++) {
+    const expected = counts.reduce((sum, ofMaster) => sum + (ofMaster.get(db) ?? 0), 0);
+    await agreeing(async () => {
+      const found = await target.ask(db, 'DBSIZE');
+      return found === expected
+        ? null
+        : `database ${db} has ${expected} keys in the source and ${found} in the target`;
+    });
+  }
+  let sampled = 0;
+  for (const [i, master] of masters.entries())
+    for (const [db, count] of counts[i]) {
+      if (db !== 0 || counts[i].size > 1) await master.ask('SELECT', String(db));
+      sampled += await compareKeys(master, target, db, Math.ceil((sample * count) / keys));
+    }
+  return { keys, sampled };
+}
+
+async function keyCounts(master: SourceLink): Promise<ReadonlyMap<number, number>> {
+  const lines = String(await master.ask('INFO', 'keyspace')).matchAll(/^db(\d+):keys=(\d+)/gm);
+  return new Map(Array.from(lines, ([, db, keys]) => [Number(db), Number(keys)]));
+}
+
+async function agreeing(difference: () => Promise<string | null>): Promise<void> {
+  for (let tries = 1; ; tries++) {
+    const found = await difference();
+    if (found === null) return;
+    if (tries === TRIES) throw new Error(found);
+    await wait(TRY_AGAIN_AFTER_MS);
+  }
+}
+
+async function compareKeys(master: SourceLink, target: Target, db: number, count: number): Promise<number> {
+  const there: Ask = async (...commands) => {
+    const answers = await master.link.pipeline(commands);
+    const at = answers.findIndex((answer) => answer instanceof Error);
+    if (at === -1) return answers as readonly Reply[];
+    throw sourceError(master.address, commands[at][0], (answers[at] as Error).message);
+  };
+  const here: Ask = (...commands) => target.repeat(db, commands);
+  // Redis 6.2 has no PEXPIRETIME, and does not replicate exact expiry times either.
+  const isExact = !((await master.link.pipeline([['PEXPIRETIME']]))[0] as Error).message.includes(
+    'unknown command',
+  );
+  let compared = 0;
+  const compareKey = async (key: string): Promise<string | null> => {
+    const [type, ttl] = (await there(['TYPE', key], ['PTTL', key])) as [string, number];
+    if (ttl !== -1 && ttl < EXPIRES_SOON_MS) return null;
+    const names = await someNames(there, key, type);
+    const look = (ask: Ask): Promise<string> => described(ask, key, type, names, isExact);
+    const [theirs, ours] = await Promise.all([look(there), look(here)]);
+    if (theirs !== ours)
+      return `${shownKey(key)} in database ${db} differs between the source and the target`;
+    compared++;
+    return null;
+  };
+  await Promise.all((await someKeys(there, count)).map((key) => agreeing(() => compareKey(key))));
+  return compared;
+}
+
+/**
+ * Returns up to `count` keys, scanning from a random cursor. RANDOMKEY is avoided because it hangs a paused
+ * Redis whose keys have all expired.
+ */
+async function someKeys(there: Ask, count: number): Promise<readonly string[]> {
+  const keys = new Set<string>();
+  for (const first of [String(randomInt(1, 2 ** 31)), '0']) {
+    let cursor = first;
+    do {
+      if (keys.size >= count) break;
+      const [[next, found]] = (await there(['SCAN', cursor, 'COUNT', '100'])) as [[string, string[]]];
+      for (const key of found) keys.add(key);
+      cursor = next;
+    } while (cursor !== '0');
+  }
+  return [...keys].slice(0, count);
+}
+
+/**
+ * Picks members of a set or fields of a hash from the source, to be looked up on both sides, which order them
+ * differently. Returns none for other types.
+ */
+async function someNames(there: Ask, key: string, type: string): Promise<readonly string[]> {
+  if (type !== 'set' && type !== 'hash') return [];
+  const scan = [type === 'set' ? 'SSCAN' : 'HSCAN', key, '0', 'COUNT', String(ELEMENTS)];
+  const [[, found]] = (await there(scan)) as [[string, string[]]];
+  return found.filter((_, i) => type === 'set' || i % 2 === 0);
+}
+
+async function described(
+  ask: Ask,
+  key: string,
+  type: string,
+  names: readonly string[],
+  isExact: boolean,
+): Promise<string> {
+  const [found, expiry] = await ask(['TYPE', key], [isExact ? 'PEXPIRETIME' : 'PTTL', key]);
+  const value = found === type ? await partOfValue(ask, key, type, names) : null;
+  return JSON.stringify([found, isExact ? expiry : expiry === -1, value]);
+}
+
+async function partOfValue(ask: Ask, key: string, type: string, names: readonly string[]): Promise<unknown> {
+  const last = String(ELEMENTS - 1);
+  switch (type) {
+    case 'string': {
+      const [length, start] = await ask(['STRLEN', key], ['GETRANGE', key, '0', String(BYTES - 1)]);
+      // Contents are not compared: one HyperLogLog has several encodings, and a paused Redis does not answer
+      // PFCOUNT.
+      return String(start).startsWith('HYLL') ? 'HYLL' : [length, start];
+    }
+    case 'list':
+      return ask(['LLEN', key], ['LRANGE', key, '0', last], ['LRANGE', key, `-${ELEMENTS}`, '-1']);
+    case 'set':
+      return ask(['SCARD', key], ...(names.length === 0 ? [] : [['SMISMEMBER', key, ...names]]));
+    case 'hash':
+      // Sizes are not compared, because Redis's HLEN counts expired fields.
+      return names.length === 0 ? null : ask(['HMGET', key, ...names]);
+    case 'zset': {
+      const [size, ranked] = await ask(['ZCARD', key], ['ZRANGE', key, '0', last, 'WITHSCORES']);
+      return [
+        size,
+        (ranked as string[]).map((text, i) => (i % 2 === 0 ? text : Number.parseFloat(text) || text)),
+      ];
+    }
+    case 'stream': {
+      const newest = ['XREVRANGE', key, '+', '-', 'COUNT', String(ELEMENTS)];
+      const [length, entries, groups] = await ask(['XLEN', key], newest, ['XINFO', 'GROUPS', key]);
+      // Pending entries are not compared: only Redis 6.2 keeps those that are claimed after their deletion.
+      const facts = (groups as Reply[]).map(fieldsOf);
+      return [
+        length,
+        entries,
+        facts.map((one) => ['name', 'last-delivered-id'].map((name) => one.get(name))),
+      ];
+    }
+    default:
+      return null;
+  }
+}

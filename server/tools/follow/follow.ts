@@ -1,0 +1,218 @@
+import { setTimeout as wait } from 'node:timers/promises';
+import { size } from '../../protocol/formats/index.js';
+import { Evictions, empty, isEmpty, librariesIn, passes, Target } from '../import/index.js';
+import type { NodeAddress } from '../operator/index.js';
+import { Attempt } from './attempt.js';
+import {
+  COPY_MARK,
+  type ImportStatus,
+  importStatus,
+  joinImport,
+  MarkMoved,
+  Marks,
+  type Position,
+} from './marks.js';
+import { type Shard, Source } from './source.js';
+import { type SourceAddress, titleOf } from './source-address.js';
+import { CannotApply, NewCopyNeeded } from './stops.js';
+import { missingAt, sideEffectsOn } from './warnings.js';
+
+const TRY_AGAIN_AFTER_MS = 1000;
+
+export interface FollowOptions {
+  readonly source: SourceAddress;
+  readonly target: NodeAddress;
+  /** True if the import may delete the data that the target already holds (`--replace`). */
+  readonly replace: boolean;
+  /** Shows the user a line about progress, a warning, or a fault from which the importer is recovering. */
+  say(line: string): void;
+}
+
+/**
+ * Implements `ringkv import redis://host --follow`: loads a full copy, then applies the replication stream
+ * until `ringkv switch` ends the import.
+ *
+ * Whichever process dies, the target applies each write of the source exactly once, or gets a new full copy.
+ * All state is in the target (`marks.ts`), so any importer can take over. A new copy always covers all
+ * shards, because `FLUSHALL` is the only sure way to delete the keys that the source has deleted meanwhile.
+ */
+export class Follow {
+  private readonly source: Source;
+  private attempt: Attempt | undefined;
+  /** The run number that KV.FOLLOW BEGIN last gave this importer, or 0 while it has no run. */
+  private run = 0;
+  private mustCopy = false;
+  /**
+   * Counts the target's evictions since this importer's latest full copy began or, without one, since it
+   * resumed.
+   */
+  private evictions: Evictions | undefined;
+
+  constructor(private readonly options: FollowOptions) {
+    this.source = new Source(options.source);
+  }
+
+  /** One line for the progress display that describes what the importer is doing. */
+  get state(): string {
+    const { phase = 'asking', replicas = [], loaded = [] } = this.attempt ?? {};
+    const sum = (numbers: readonly number[]): number => numbers.reduce((all, one) => all + one, 0);
+    if (phase === 'asking') return 'waiting for the source';
+    if (phase === 'receiving')
+      return `receiving the full copy: ${size(sum(replicas.map(({ copy }) => copy.length)))}`;
+    if (phase === 'loading') return `writing the full copy: ${sum(loaded.map(({ keys }) => keys))} keys`;
+    const behind = size(sum(replicas.map(({ bytesBehind }) => bytesBehind)));
+    const lag = `lag ${Math.max(...replicas.map(({ lagMs }) => lagMs))} ms, ${behind} to apply`;
+    return replicas.every(({ isConnected }) => isConnected)
+      ? `following: ${lag}`
+      : 'following: the connection to the source is lost, reconnecting';
+  }
+
+  /**
+   * Follows the source until the import is ended. Rejects on a permanent fault, or at the end if the target
+   * has evicted keys.
+   */
+  async untilEnded(): Promise<void> {
+    const target = await Target.open(this.options.target);
+    // These first requests are outside the retry loop, so a wrong address is reported instead of retried
+    // forever.
+    for (const warning of [
+      ...(await sideEffectsOn(await this.source.shards())),
+      ...(await missingAt(target)),
+    ])
+      this.options.say(warning);
+    for (; ; await wait(TRY_AGAIN_AFTER_MS)) {
+      try {
+        await this.tryOnce(target);
+      } catch (thrown) {
+        const error = thrown as Error;
+        if (error.message.startsWith('ENDED ')) break;
+        this.bear(error);
+      } finally {
+        this.attempt?.close();
+        this.attempt = undefined;
+      }
+    }
+    const evicted = await this.evictions?.news();
+    if (evicted !== undefined)
+      throw new Error(`the import has ended, but ${evicted}, so it may lack keys of the source`);
+  }
+
+  /** Reports an error that another attempt can fix, and throws any other. */
+  private bear(error: Error): void {
+    const { say } = this.options;
+    if (error instanceof CannotApply)
+      throw new Error(
+        `the import stopped because a write of the source cannot be applied: ${error.message}. Run this command again to start over with a new full copy, or send KV.FOLLOW END to the target to abandon the import`,
+      );
+    if (error instanceof NewCopyNeeded) {
+      this.mustCopy = true;
+      say(
+        `${error.message}; a new full copy is needed, which the importer attempts by itself: it empties the target first`,
+      );
+    } else if (passes(error) || error instanceof MarkMoved) say(`${error.message}; trying again`);
+    else throw error;
+  }
+
+  private async tryOnce(target: Target): Promise<never> {
+    const { options, source } = this;
+    await this.mustBeCurrent();
+    const shards = await source.shards();
+    const attempt = new Attempt(shards, { ...options, source, notice: options.say });
+    this.attempt = attempt;
+    return Promise.race([attempt.failed, this.carryOut(attempt, target)]);
+  }
+
+  private async carryOut(attempt: Attempt, target: Target): Promise<never> {
+    const { say } = this.options;
+    const status = await importStatus(target);
+    const saved = await this.savedPositions(status, attempt.shards);
+    if (saved !== undefined) {
+      const why = await attempt.resume(saved);
+      if (why === null) {
+        await attempt.join(await this.begin(target));
+        this.evictions ??= await Evictions.fromNow(target);
+        say('resuming the import where it stopped');
+        return attempt.follow(saved);
+      }
+      say(
+        `${why}; a new full copy is needed, which the importer attempts by itself: it empties the target first`,
+      );
+    }
+    await this.mayReplace(status, target);
+    await attempt.receiveCopies(target);
+    // Check again: receiving the copy may have taken long, and a client may have written to the target
+    // meanwhile.
+    const isReplacing = await this.mayReplace(await importStatus(target), target);
+    if (isReplacing && !(await target.has('FLUSHALL'))) await this.emptyByWalk(target);
+    await attempt.join(await this.begin(target));
+    this.evictions = await Evictions.fromNow(target);
+    const positions = await attempt.loadCopies(isReplacing);
+    const evicted = await this.evictions.news();
+    if (evicted !== undefined) say(evicted);
+    this.mustCopy = false;
+    const keys = attempt.loaded.reduce((sum, loaded) => sum + loaded.keys, 0);
+    say(`${keys} keys copied; following until \`ringkv switch\` ends the import`);
+    return attempt.follow(positions);
+  }
+
+  private async savedPositions(
+    status: ImportStatus,
+    shards: readonly Shard[],
+  ): Promise<readonly Position[] | undefined> {
+    if (this.run === 0 && status.source === null) return undefined;
+    const joined = await joinImport(this.options.target, this.run || status.run);
+    const positions = new Marks(joined, this.options.say).positions(shards).finally(() => joined.close());
+    return positions.then((found) => (this.mustCopy ? undefined : found));
+  }
+
+  /**
+   * Returns true if the target may be emptied before the copy is loaded, and false if it is empty already.
+   * Rejects if it holds data that this importer must not delete.
+   */
+  private async mayReplace({ source }: ImportStatus, target: Target): Promise<boolean> {
+    if (this.options.replace || this.run !== 0 || source === titleOf(this.options.source)) return true;
+    if (source !== null)
+      throw new Error(
+        `the import was refused because the target has an unfinished import from another source, ${source}. Add --replace to abandon that import and delete ALL keys and function libraries of the target first`,
+      );
+    if (!(await isEmpty(target)))
+      throw new Error(
+        'the import was refused because the target already holds keys. Use an empty target, or add --replace to delete ALL its keys and function libraries first',
+      );
+    // The first full copy would keep the libraries, but any later one would delete them.
+    if ((await librariesIn(target)) > 0)
+      throw new Error(
+        'the target holds function libraries: --replace deletes ALL of them before the copy is written',
+      );
+    return false;
+  }
+
+  /**
+   * Empties a target that has no FLUSHALL by scanning it. It first invalidates the stored positions and ends
+   * the import: a scan misses expired keys, and the target deletes those only while no import is under way.
+   */
+  private async emptyByWalk(target: Target): Promise<void> {
+    const joined = await joinImport(this.options.target, await this.begin(target));
+    await new Marks(joined, this.options.say)
+      .overwrite(COPY_MARK, String(this.run))
+      .finally(() => joined.close());
+    await target.ask(0, 'KV.FOLLOW', 'END');
+    this.run = 0;
+    await empty(target);
+  }
+
+  /**
+   * Begins a new run of the import and returns its number. The target then disconnects all earlier importers,
+   * and this importer's earlier attempts.
+   */
+  private async begin(target: Target): Promise<number> {
+    await this.mustBeCurrent();
+    this.run = Number(await target.ask(0, 'KV.FOLLOW', 'BEGIN', titleOf(this.options.source)));
+    return this.run;
+  }
+
+  /** Rejects if the import has ended, or another importer has taken it over. */
+  private async mustBeCurrent(): Promise<void> {
+    if (this.run !== 0) (await joinImport(this.options.target, this.run)).close();
+  }
+}

@@ -1,0 +1,144 @@
+import { setTimeout as wait } from 'node:timers/promises';
+import { tagOf } from '../../../cluster/ring/index.js';
+import { type Argv, explained, passes, Target, type Write } from '../import/index.js';
+import { type Answer, fieldsOf, type NodeAddress, Unreachable } from '../operator/index.js';
+import type { StreamPlace } from './psync.js';
+import type { Shard } from './source.js';
+
+const TRY_AGAIN_AFTER_MS = 100;
+/**
+ * Name of the mark (a progress key in the target) that holds the number of the newest full copy. Positions
+ * that belong to another copy are ignored.
+ */
+export const COPY_MARK = 'follow copy';
+
+/** How far the target has applied a source shard's replication stream. It is stored in the target as JSON. */
+export interface Position extends StreamPlace {
+  readonly copy: number;
+  /** The database that the stream has selected at this position. */
+  readonly db: number;
+  /**
+   * Set if the target is or was sharded. Each slot then has its own progress mark, which may be ahead of this
+   * position.
+   */
+  readonly bySlot?: true;
+  /**
+   * Defined while writes run that cannot safely be resumed, and after a write could not be applied. An
+   * importer that finds it defined must take a new full copy.
+   */
+  readonly doubt?: number | undefined;
+}
+
+export const positionMark = ({ name }: Shard): string => `follow position ${name}`;
+
+/**
+ * Name of the mark that records one slot's progress in a shard's stream. Its hash tag places it in that slot.
+ */
+export const slotMark = (slot: number, copy: number, shard: number): string =>
+  `${tagOf(slot)}follow ${copy} ${shard}`;
+
+/** Thrown when a mark (a progress key in the target) holds neither its expected old value nor the new one. */
+export class MarkMoved extends Error {
+  constructor(readonly found: string) {
+    super('the import position stored in the target is not the expected one');
+  }
+}
+
+export interface ImportStatus {
+  /** The source of the import under way, or null if there is none. */
+  readonly source: string | null;
+  readonly run: number;
+}
+
+export async function importStatus(target: Target): Promise<ImportStatus> {
+  const fields = fieldsOf(await target.ask(0, 'KV.FOLLOW', 'STATUS'));
+  return { source: fields.get('source') as string | null, run: Number(fields.get('run')) };
+}
+
+/**
+ * Connects to the target as run `run` of the import. No key expires for these connections, and the target
+ * closes them when another run begins or the import ends.
+ */
+export function joinImport(address: NodeAddress, run: number): Promise<Target> {
+  return Target.open(address, [['KV.FOLLOW', 'JOIN', String(run)]]);
+}
+
+/**
+ * Reads and updates marks: internal keys of the target in which the importer stores its progress
+ * (`commands/ringkv/follow.ts`). While the target is unavailable, calls retry without a time limit.
+ */
+export class Marks {
+  /** `target` must have joined the import. `notice` is called with a message before each retry. */
+  constructor(
+    readonly target: Target,
+    private readonly notice: (text: string) => void,
+  ) {}
+
+  /** Returns the mark's value, or the empty string if the mark does not exist. */
+  async read(name: string): Promise<string> {
+    const outcome = await this.run([name], []);
+    if (outcome instanceof Error) throw outcome;
+    return String(outcome[0]);
+  }
+
+  /**
+   * Atomically applies the writes and changes the mark from `from` to `to`. The writes take effect only once,
+   * however often the transaction has to be resent.
+   */
+  async move(name: string, from: string, to: string, writes: readonly Write[] = []): Promise<void> {
+    const outcome = await this.run([name, from, to], writes);
+    if (!(outcome instanceof Error)) return;
+    const found = await this.read(name);
+    if (found !== to) throw found === from ? outcome : new MarkMoved(found);
+  }
+
+  async overwrite(name: string, to: string): Promise<void> {
+    await this.move(name, await this.read(name), to);
+  }
+
+  /**
+   * Returns the stored position of each shard, or undefined if any is missing, in doubt, or from another full
+   * copy.
+   */
+  async positions(shards: readonly Shard[]): Promise<readonly Position[] | undefined> {
+    const copy = Number(await this.read(COPY_MARK));
+    const positions: Position[] = [];
+    for (const shard of shards) {
+      const position = JSON.parse((await this.read(positionMark(shard))) || 'null') as Position | null;
+      if (position?.copy !== copy || position.doubt !== undefined) return undefined;
+      positions.push(position);
+    }
+    return positions;
+  }
+
+  private async run(mark: Argv, writes: readonly Write[]): Promise<readonly Answer[] | Error> {
+    const first = writes[0]?.db ?? 0;
+    const commands: Argv[] = [['MULTI'], ['KV.FOLLOW', 'MARK', ...mark]];
+    let selected = first;
+    for (const { db, argv } of writes) {
+      if (db !== selected) commands.push(['SELECT', String(db)]);
+      commands.push(argv);
+      selected = db;
+    }
+    if (selected !== first) commands.push(['SELECT', String(first)]);
+    commands.push(['EXEC']);
+    for (;;) {
+      const outcome = await this.target.send(first, commands).then(
+        (answers) => outcomeOf(commands, answers),
+        (error: Error) => (passes(error) ? error : Promise.reject(error)),
+      );
+      if (!(outcome instanceof Error && passes(outcome))) return outcome;
+      this.notice(`the target does not answer: ${outcome.message}; trying again`);
+      await wait(TRY_AGAIN_AFTER_MS);
+    }
+  }
+}
+
+function outcomeOf(commands: readonly Argv[], answers: readonly Answer[]): readonly Answer[] | Error {
+  const last = answers.at(-1);
+  if (Array.isArray(last)) return last;
+  if (last instanceof Unreachable) return last;
+  const at = answers.findIndex((answer) => answer instanceof Error);
+  const error = answers[at] as Error;
+  return error === last || passes(error) ? error : explained(error, commands[at]);
+}

@@ -1,0 +1,134 @@
+import {
+  call,
+  commandBytes,
+  fieldsOf,
+  type NodeAddress,
+  type Reply,
+  Unreachable,
+} from '../operator/index.js';
+import { nameOf, SENTINEL_FORM, SENTINEL_PASSWORD_VARIABLE, type SourceAddress } from './source-address.js';
+import { asking, type SourceLink } from './source-link.js';
+
+/** Sentinels find each other by messages on this channel of every server that they watch. */
+export const HELLO_CHANNEL = '__sentinel__:hello';
+
+/**
+ * Whether Sentinels watch the server. Returns undefined if the server refuses the commands that would reveal
+ * it.
+ */
+export async function isWatched({ link }: SourceLink): Promise<boolean | undefined> {
+  const [counted] = await link.pipeline([['PUBSUB', 'NUMSUB', HELLO_CHANNEL]]);
+  if (Array.isArray(counted) && counted[1] > 0) return true;
+  const [clients] = await link.pipeline([['CLIENT', 'LIST']]);
+  if (typeof clients === 'string') return / name=sentinel-/.test(clients);
+  return Array.isArray(counted) ? false : undefined;
+}
+
+/** Matches a Sentinel's hello message, and captures the Sentinel's host and port and the master's name. */
+const HELLO = /^([^,\s]+),(\d+),\w{40},\d+,([^,]+),/m;
+/** How long to wait for a hello message. Each Sentinel sends one every two seconds. */
+const HELLO_WITHIN_MS = 10_000;
+
+/** Finds the Sentinels that watch a server, by waiting for the next hello message on that server. */
+export async function sentinelsOf(server: NodeAddress): Promise<Sentinels> {
+  const { user = 'default', password } = server;
+  const socket = call(server, true, () => {});
+  const timer = setTimeout(
+    () => socket.destroy(new Error('no Sentinel announced itself in time')),
+    HELLO_WITHIN_MS,
+  );
+  if (password !== '' || user !== 'default') socket.write(commandBytes(['AUTH', user, password]));
+  socket.write(commandBytes(['SUBSCRIBE', HELLO_CHANNEL]));
+  try {
+    for await (const chunk of socket) {
+      const [, host, port, masterName] = HELLO.exec(String(chunk)) ?? [];
+      if (host !== undefined) return new Sentinels({ ...server, host, port: Number(port), masterName });
+    }
+    throw new Error('the connection was closed');
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+/**
+ * Finds a master and its replicas through Sentinels. If one is unreachable, it tries the others that were
+ * given or that a Sentinel has named.
+ */
+export class Sentinels {
+  private others: readonly NodeAddress[] = [];
+  private name: string | undefined;
+
+  constructor(private readonly source: SourceAddress) {
+    this.name = source.masterName;
+  }
+
+  master(): Promise<NodeAddress> {
+    return this.askAny((sentinel) => this.ask(sentinel));
+  }
+
+  /**
+   * Returns the replicas that the Sentinels know, including disconnected ones. Importers, whose port is 0,
+   * are omitted.
+   */
+  replicas(): Promise<NodeAddress[]> {
+    return this.askAny(async (sentinel) => {
+      await this.ask(sentinel);
+      const rows = ((await sentinel.ask('SENTINEL', 'REPLICAS', this.name!)) as readonly Reply[]).map(
+        fieldsOf,
+      );
+      return rows.map((row) => this.at(row.get('ip'), row.get('port'))).filter(({ port }) => port > 0);
+    });
+  }
+
+  private at(host?: Reply, port?: Reply): NodeAddress {
+    return { ...this.source, host: String(host), port: Number(port) };
+  }
+
+  private async askAny<T>(question: (sentinel: SourceLink) => Promise<T>): Promise<T> {
+    let failure: unknown;
+    for (const address of [this.source, ...(this.source.moreSentinels ?? []), ...this.others]) {
+      try {
+        return await asking({ ...address, user: undefined, password: '' }, question);
+      } catch (error) {
+        if (!(error instanceof Unreachable)) throw error;
+        failure ??= error;
+      }
+    }
+    throw failure;
+  }
+
+  private async ask(sentinel: SourceLink): Promise<NodeAddress> {
+    await this.logIn(sentinel);
+    const rows = async (...argv: string[]): Promise<ReadonlyMap<string, Reply>[]> =>
+      ((await sentinel.ask('SENTINEL', ...argv)) as readonly Reply[]).map(fieldsOf);
+    const names = (await rows('MASTERS')).map((row) => String(row.get('name')));
+    this.name ??= names.length === 1 ? names[0] : undefined;
+    if (this.name === undefined || !names.includes(this.name))
+      throw new Error(
+        `the Sentinel ${nameOf(sentinel.address)} watches ${names.join(', ') || 'no master'}: the source must be ${SENTINEL_FORM}`,
+      );
+    this.others = (await rows('SENTINELS', this.name)).map((row) => this.at(row.get('ip'), row.get('port')));
+    return this.at(
+      ...((await sentinel.ask('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', this.name)) as readonly Reply[]),
+    );
+  }
+
+  /**
+   * Logs in if the Sentinel requires it. Without a separate Sentinel password it tries that of the servers,
+   * which most such Sentinels share.
+   */
+  private async logIn({ link, address }: SourceLink): Promise<void> {
+    const [pong] = await link.pipeline([['PING']]);
+    if (!(pong instanceof Error && pong.message.startsWith('NOAUTH'))) return;
+    const { user, password, sentinelPassword = password } = this.source;
+    const tryAs = (name: string): Promise<Reply> => link.command('AUTH', name, sentinelPassword);
+    await tryAs(user ?? 'default')
+      .catch(() => tryAs('default'))
+      .catch((error: Error) => {
+        if (error instanceof Unreachable) throw error;
+        throw new Error(
+          `${nameOf(address)} refuses the login: put its password in ${SENTINEL_PASSWORD_VARIABLE}`,
+        );
+      });
+  }
+}

@@ -1,0 +1,54 @@
+import { size } from '../../protocol/formats/index.js';
+import { readRdb, type SavedData } from '../../services/rdb/index.js';
+import type { Progress } from '../operator/index.js';
+import { Replica } from './replica.js';
+import { Source, WHOLE } from './source.js';
+import { nameOf, type SourceGiven, sourceAddress } from './source-address.js';
+
+const SHOW_EVERY_MS = 100;
+
+/**
+ * Receives a full copy of a server, or of each master of a cluster, into temporary files. The result is read
+ * like a saved RDB file.
+ */
+export async function copyOfServer(url: string, given: SourceGiven, progress: Progress): Promise<SavedData> {
+  const address = sourceAddress(url, given);
+  const source = new Source(address);
+  const shards = await source.shards();
+  const mustBeSettled = async (): Promise<void> => {
+    if (!(await source.isSettled(shards)))
+      throw new Error(
+        'slots are moving in the source cluster: run the import again when its resharding is over',
+      );
+  };
+  await mustBeSettled();
+  const replicas = shards.map((shard) => new Replica(shard, { source, notice: () => {} }));
+  const received = (): number => replicas.reduce((sum, { copy }) => sum + copy.length, 0);
+  const timer = setInterval(
+    () => progress.show(`receiving the full copy: ${size(received())}`),
+    SHOW_EVERY_MS,
+  );
+  await Promise.all(replicas.map((replica) => replica.receiveOnlyCopy())).finally(() => clearInterval(timer));
+  await mustBeSettled();
+  let bytesRead = 0;
+  const counted = async function* (chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer, void> {
+    for await (const chunk of chunks) {
+      bytesRead += chunk.length;
+      yield chunk;
+    }
+  };
+  const file = `the copy of ${nameOf(address)}`;
+  return {
+    description: shards.length === 1 ? file : `the copies of ${shards.length} masters`,
+    file,
+    hasClusterConfig: shards[0].name !== WHOLE,
+    totalBytes: received(),
+    get bytesRead() {
+      return bytesRead;
+    },
+    async *read(options) {
+      bytesRead = 0;
+      for (const { copy } of replicas) yield* readRdb(counted(copy.peek()), options);
+    },
+  };
+}

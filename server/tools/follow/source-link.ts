@@ -1,0 +1,60 @@
+import { isPassing, type NodeAddress, NodeLink, type Reply, Unreachable } from '../operator/index.js';
+import { nameOf, sourceError } from './source-address.js';
+
+/** A server's reply to INFO replication, with its role, replication id and offset parsed. */
+export interface Replication {
+  readonly text: string;
+  readonly isMaster: boolean;
+  readonly id: string | undefined;
+  readonly offset: number;
+}
+
+/** An ordinary client connection to a server of the source. */
+export class SourceLink {
+  private constructor(
+    readonly address: NodeAddress,
+    readonly link: NodeLink,
+  ) {}
+
+  static async open(address: NodeAddress): Promise<SourceLink> {
+    try {
+      return new SourceLink(address, await NodeLink.open(address));
+    } catch (error) {
+      throw told(address, 'AUTH', error as Error);
+    }
+  }
+
+  async replication(): Promise<Replication> {
+    const text = String(await this.ask('INFO', 'replication'));
+    const field = (name: string): string | undefined => new RegExp(`^${name}:(\\S+)`, 'm').exec(text)?.[1];
+    return {
+      text,
+      isMaster: field('role') === 'master',
+      id: field('master_replid'),
+      offset: Number(field('master_repl_offset')),
+    };
+  }
+
+  async ask(...argv: string[]): Promise<Reply> {
+    try {
+      return await this.link.command(...argv);
+    } catch (error) {
+      throw told(this.address, argv[0], error as Error);
+    }
+  }
+}
+
+export function told(address: NodeAddress, command: string, error: Error): Error {
+  if (!(error instanceof Unreachable || isPassing(error)))
+    return sourceError(address, command, error.message);
+  const name = nameOf(address);
+  const why = error.message.replace(/: does the node (want --tls|trust .*)\?$/, (_, what: string) =>
+    what.startsWith('want') ? ': does it want rediss://?' : ': does it want --source-cert and --source-key?',
+  );
+  return new Unreachable(why.includes(String(address.port)) ? why : `${name}: ${why}`);
+}
+
+export async function asking<T>(address: NodeAddress, work: (server: SourceLink) => Promise<T>): Promise<T> {
+  const server = await SourceLink.open(address);
+  return work(server).finally(() => server.link.close());
+}

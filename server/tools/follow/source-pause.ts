@@ -1,0 +1,127 @@
+import { setTimeout as wait } from 'node:timers/promises';
+import { type NodeAddress, Unreachable } from '../operator/index.js';
+import { isWatched } from './sentinels.js';
+import type { Source } from './source.js';
+import { nameOf } from './source-address.js';
+import { asking, SourceLink } from './source-link.js';
+
+const LOOK_EVERY_MS = 10;
+/**
+ * Most times that a replica is polled for its master's last writes before it is paused anyway. It gets this
+ * time to catch up because the importer may be following that replica.
+ */
+const MOST_LOOKS = 30;
+const WITHOUT_SENTINELS =
+  'Stop the Sentinels, or send each SENTINEL REMOVE with the name of the master. Then give the master as the source';
+
+interface Standby {
+  /** The replica's master, or undefined if no master lists the replica as connected. */
+  readonly master: SourceLink | undefined;
+  readonly replica: SourceLink;
+}
+
+/**
+ * Pauses writes on the source. Where a failover is possible, the replicas are paused too, since a pause
+ * outlasts a promotion: Sentinels take a paused master for dead, and a Redis Cluster replaces a master that
+ * is shut down.
+ */
+export class SourcePause {
+  private constructor(
+    private readonly masters: readonly SourceLink[],
+    private readonly standbys: readonly Standby[],
+    /**
+     * Addresses of servers that the cluster or the Sentinels know, but that are unreachable and so are not
+     * paused.
+     */
+    readonly unreached: readonly string[],
+  ) {}
+
+  /**
+   * Finds and connects to the replicas to pause, without pausing anything yet. Rejects if a replica that may
+   * be promoted cannot be paused.
+   */
+  static async of(source: Source, masters: readonly SourceLink[], isCluster: boolean): Promise<SourcePause> {
+    const mayFailOver = isCluster || (await isWatched(masters[0]));
+    if (mayFailOver === false) return new SourcePause(masters, [], []);
+    const way = isCluster ? 'Stop that replica' : WITHOUT_SENTINELS;
+    const refusal = (what: string, { message }: Error): Error =>
+      new Error(
+        `${what}: ${message}. The switch was refused, since a failover could promote an unpaused replica, whose writes would be lost. ${way}, and run this command again`,
+      );
+    const members = await (mayFailOver ? source.members() : Promise.resolve([])).catch((error: Error) => {
+      throw refusal('the Sentinels cannot be asked for the replicas', error);
+    });
+    const found = new Map<string, { address: NodeAddress; master?: SourceLink }>();
+    for (const address of members) found.set(nameOf(address), { address });
+    for (const master of masters) {
+      found.delete(nameOf(master.address));
+      for (const address of await replicasOf(master)) found.set(nameOf(address), { address, master });
+    }
+    const [standbys, unreached]: [Standby[], string[]] = [[], []];
+    await Promise.all(
+      Array.from(found, async ([name, { address, master }]) => {
+        try {
+          const replica = await SourceLink.open(address);
+          if (!(await replica.replication()).isMaster) standbys.push({ master, replica });
+          // A cluster may have masters without slots.
+          else if (!isCluster || master !== undefined)
+            throw new Error('the server at this address is a master');
+        } catch (error) {
+          if (master === undefined && error instanceof Unreachable) unreached.push(name);
+          else throw refusal(`the replica ${name} cannot be paused`, error as Error);
+        }
+      }),
+    );
+    return new SourcePause(masters, standbys, unreached);
+  }
+
+  get replicaNames(): string[] {
+    return this.standbys.map(({ replica }) => nameOf(replica.address));
+  }
+
+  /**
+   * Pauses writes for `ms` on the masters, then on the replicas. Rejects if a replica has already become a
+   * master.
+   */
+  async hold(ms: number): Promise<void> {
+    const pause = (server: SourceLink): Promise<unknown> =>
+      server.ask('CLIENT', 'PAUSE', String(ms), 'WRITE');
+    await Promise.all(this.masters.map(pause));
+    await Promise.all(
+      this.standbys.map(async ({ master, replica }) => {
+        const end = await (master ?? replica).replication();
+        for (let look = 0; look < MOST_LOOKS && (await replica.replication()).offset < end.offset; look++)
+          await wait(LOOK_EVERY_MS);
+        await pause(replica);
+        if ((await replica.replication()).isMaster)
+          throw new Error(`${nameOf(replica.address)} has become a master`);
+      }),
+    );
+  }
+
+  /**
+   * Lifts the pause over new connections, since the old ones may have failed. Returns a sentence for the user
+   * that says whether the source accepts writes again.
+   */
+  async lift(): Promise<string> {
+    const left: string[] = [];
+    // Unpause the masters first, so that no Sentinel sees a live replica beside a dead master.
+    for (const servers of [this.masters, this.standbys.map(({ replica }) => replica)])
+      await Promise.all(
+        servers.map(({ address }) =>
+          asking(address, (server) => server.ask('CLIENT', 'UNPAUSE')).catch(() =>
+            left.push(nameOf(address)),
+          ),
+        ),
+      );
+    return left.length === 0
+      ? 'keep your applications on the source, which accepts writes again'
+      : `the source may still be paused, so send CLIENT UNPAUSE to ${left.join(' and ')}`;
+  }
+}
+
+/** Returns the replicas that are connected to the master. Importers, whose port is 0, are omitted. */
+async function replicasOf(master: SourceLink): Promise<NodeAddress[]> {
+  const lines = (await master.replication()).text.matchAll(/^slave\d+:ip=([^,]+),port=([1-9]\d*)/gm);
+  return Array.from(lines, ([, host, port]) => ({ ...master.address, host, port: Number(port) }));
+}

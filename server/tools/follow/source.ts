@@ -1,0 +1,136 @@
+import { SLOTS } from '../../../cluster/ring/index.js';
+import { addressOfMember, fieldsOf, type NodeAddress, Unreachable } from '../operator/index.js';
+import { Sentinels, sentinelsOf } from './sentinels.js';
+import { nameOf, type SourceAddress } from './source-address.js';
+import { asking, told } from './source-link.js';
+
+/** The shard name for a source that is not a Redis Cluster, and so has a single shard. */
+export const WHOLE = 'all';
+
+/** One master of the source. Each has its own replication stream. */
+export interface Shard {
+  /**
+   * The shard's slots, as in `0-5460,7000`, or `WHOLE` outside a cluster. So the name survives a failover,
+   * and changes with a resharding.
+   */
+  readonly name: string;
+  readonly address: NodeAddress;
+}
+
+/**
+ * Returns an array with 1 for each slot of the shard and 0 for the others, or undefined if the source is not
+ * a cluster.
+ */
+export function slotsOf({ name }: Shard): Uint8Array | undefined {
+  if (name === WHOLE) return undefined;
+  const slots = new Uint8Array(SLOTS);
+  for (const range of name.split(',')) {
+    const [first, last = first] = range.split('-').map(Number);
+    slots.fill(1, first, last + 1);
+  }
+  return slots;
+}
+
+export function areSameShards(some: readonly Shard[], others: readonly Shard[]): boolean {
+  return some.length === others.length && some.every(({ name }, i) => name === others[i].name);
+}
+
+/**
+ * The Redis to import from: a single server, a master found through Sentinels, or a Redis Cluster found
+ * through any of its nodes.
+ */
+export class Source {
+  private others: readonly NodeAddress[] = [];
+  private isCluster: boolean | undefined;
+  private sentinels: Sentinels | undefined;
+
+  constructor(readonly address: SourceAddress) {
+    if (address.moreSentinels === undefined) return;
+    this.sentinels = new Sentinels(address);
+    this.isCluster = false;
+  }
+
+  /** Returns the source's current masters, ordered by their first slot. */
+  async shards(): Promise<readonly Shard[]> {
+    this.isCluster ??= await asking(this.address, async (server) => {
+      // HELLO is tried before INFO because every user may send it.
+      const [hello] = await server.link.pipeline([['HELLO']]);
+      if (hello instanceof Unreachable) throw told(this.address, 'HELLO', hello);
+      if (hello instanceof Error)
+        return /cluster_enabled:1/.test(String(await server.ask('INFO', 'cluster')));
+      const mode = fieldsOf(hello).get('mode');
+      if (mode === 'sentinel') this.sentinels = new Sentinels(this.address);
+      return mode === 'cluster';
+    });
+    if (!this.isCluster) return [{ name: WHOLE, address: (await this.sentinels?.master()) ?? this.address }];
+    let failure: unknown;
+    for (const address of [this.address, ...this.others]) {
+      try {
+        return this.noted(address, await nodesAt(address));
+      } catch (error) {
+        if (!(error instanceof Unreachable)) throw error;
+        failure ??= error;
+      }
+    }
+    throw failure;
+  }
+
+  /**
+   * Returns the nodes of the cluster, or else the replicas that the Sentinels know, including disconnected
+   * ones. `shards` must have been called first.
+   */
+  async members(): Promise<readonly NodeAddress[]> {
+    return this.isCluster ? this.others : (this.sentinels ?? (await sentinelsOf(this.address))).replicas();
+  }
+
+  /**
+   * Whether the source still has these shards, and no slot is moving. It asks every master, because only the
+   * two that are involved know of a moving slot.
+   */
+  async isSettled(shards: readonly Shard[]): Promise<boolean> {
+    if (!this.isCluster) return true;
+    for (const { address } of shards) {
+      const nodes = await nodesAt(address);
+      if (nodes.some(({ isMoving }) => isMoving) || !areSameShards(shards, this.noted(address, nodes)))
+        return false;
+    }
+    return true;
+  }
+
+  private noted(asked: NodeAddress, nodes: readonly ClusterNode[]): readonly Shard[] {
+    // A node that has never met another does not know its own host.
+    const addressOf = ({ endpoint }: ClusterNode): NodeAddress =>
+      endpoint.startsWith(':') ? asked : addressOfMember(asked, endpoint);
+    this.others = nodes.filter(({ endpoint }) => !endpoint.startsWith(':')).map(addressOf);
+    const masters = nodes.filter(({ slots }) => slots !== '');
+    if (masters.length === 0)
+      throw new Error(
+        `${nameOf(asked)} is in a Redis Cluster that has no slots assigned, so it cannot be imported`,
+      );
+    return masters
+      .map((node) => ({ name: node.slots, address: addressOf(node) }))
+      .sort((a, b) => Number.parseInt(a.name, 10) - Number.parseInt(b.name, 10));
+  }
+}
+
+interface ClusterNode {
+  readonly endpoint: string;
+  readonly slots: string;
+  readonly isMoving: boolean;
+}
+
+async function nodesAt(address: NodeAddress): Promise<readonly ClusterNode[]> {
+  const text = String(await asking(address, (server) => server.ask('CLUSTER', 'NODES')));
+  return text
+    .trim()
+    .split('\n')
+    .map((line) => {
+      const words = line.trim().split(' ');
+      const slots = words.slice(8).filter((word) => !word.startsWith('['));
+      return {
+        endpoint: words[1].split('@')[0],
+        slots: slots.join(','),
+        isMoving: slots.length + 8 < words.length,
+      };
+    });
+}

@@ -1,0 +1,195 @@
+import type { ServerContext } from '../../services/call/index.js';
+import { type NodeReport, percentilesMs, summed } from '../../services/observe/index.js';
+import { type MemberRow, type RingView, ringView } from '../operator/index.js';
+import { type ClusterView, GRAVITIES, type HintView, type MemberView, type WorkView } from '../page/index.js';
+import { adviceOn } from './advice.js';
+import { ErrorReply, sound } from './answer.js';
+import type { InnerClient, Reply } from './inner-client.js';
+
+/** An overview is reused for this many ms. */
+const FRESH_MS = 500;
+const HOT_KEYS = 10;
+
+type Reports = readonly (NodeReport | undefined)[];
+
+/**
+ * Builds the overview for `/cluster`, on any node, from the ring and the members' reports about themselves.
+ */
+export class ClusterOverview {
+  private latest: Promise<ClusterView> | undefined;
+  private lookedAt = 0;
+
+  constructor(private readonly server: ServerContext) {}
+
+  /**
+   * Returns a new or recent overview. The caller must have checked that `client` may see it. Rejects while
+   * the cluster is forming.
+   */
+  look(client: InnerClient): Promise<ClusterView> {
+    const now = this.server.preciseNow();
+    if (this.latest === undefined || now - this.lookedAt > FRESH_MS) {
+      this.lookedAt = now;
+      this.latest = this.gather(client);
+      this.latest.catch(() => {
+        this.latest = undefined;
+      });
+    }
+    return this.latest;
+  }
+
+  private async gather(client: InnerClient): Promise<ClusterView> {
+    const { server } = this;
+    const ring = ringView(inText(sound(await client.command('KV.RING', 'VOTES'))));
+    const [reports, hot] = await Promise.all([
+      new Promise<Reports>((resolve) => server.reports(resolve)),
+      new Promise<ClusterView['hotKeys']>((resolve) =>
+        server.hotKeys.report(HOT_KEYS, ({ keys }) => resolve(keys.map(hotKey))),
+      ),
+    ]);
+    // This node may have been removed from the cluster while it waited for the reports.
+    if (server.topology() === null) throw new ErrorReply(server.formingText());
+    const told = reports.filter((report) => report !== undefined);
+    const facts = {
+      time: server.nowMs(),
+      asked: ring.members.find(({ self }) => self)?.address ?? '',
+      replicas: ring.replicas!,
+      vnodes: server.settings.values.vnodes,
+      slotPrefixes: server.settings.values.slotPrefixes,
+      ring: this.ringOf(ring),
+      read: workOf(told.map(({ read }) => read)),
+      write: workOf(told.map(({ write }) => write)),
+      members: ring.members.map((row) => this.memberOf(row, reports)),
+      hints: hintsOf(told).map((hint) => ({ ...hint, member: calledIn(ring, hint.member) })),
+      repair: this.repairOf(ring, reports),
+      hotKeys: hot,
+    };
+    const advice = adviceOn(facts);
+    const gravity = Math.max(0, ...advice.map((one) => GRAVITIES.indexOf(one.gravity)));
+    return { ...facts, advice, state: GRAVITIES[gravity] };
+  }
+
+  private ringOf(all: RingView): ClusterView['ring'] {
+    const { members, replicas: _, ...view } = all;
+    const topology = this.server.topology()!;
+    const { current, other } = topology.ring;
+    const plain = ({ name, tokens, rack, weight }: (typeof current)[number]) => ({
+      name,
+      tokens,
+      rack,
+      weight,
+    });
+    return {
+      ...view,
+      change:
+        members
+          .filter(({ role }) => role !== 'member')
+          .map(({ address, role }) => `${address} ${role}`)
+          .join(', ') || view.change,
+      waitingFor: view.waitingFor.map((name) => calledIn(all, name)),
+      withoutMajority: withoutMajority(topology),
+      current: current.map(plain),
+      other: other?.map(plain) ?? null,
+    };
+  }
+
+  private memberOf(row: MemberRow, reports: Reports): MemberView {
+    const topology = this.server.topology()!;
+    const number = topology.numberOf(row.bus);
+    const { id, address, bus, rack, state, filling, role, clockOffBy, version } = row;
+    return {
+      ...{ id, address, bus, rack, state, filling, role, clockOffBy, version },
+      slow: number !== undefined && topology.slow[number] === 1,
+      weight: Number(row.weight),
+      share: Number((Number(row.percent) / 100).toFixed(3)),
+      keys: row.keys < 0 ? null : row.keys,
+      diskBytes: row.diskBytes < 0 ? null : row.diskBytes,
+      report: number === undefined ? null : reportOf(reports[number]),
+    };
+  }
+
+  private repairOf(ring: RingView, reports: Reports): ClusterView['repair'] {
+    const { members } = this.server.topology()!;
+    const repairs = reports.flatMap((report) => (report === undefined ? [] : [report.repair]));
+    return {
+      running: repairs.some(({ running }) => running),
+      slotsLeft: repairs.reduce((sum, { slotsLeft }) => sum + slotsLeft, 0),
+      slotsTotal: repairs.reduce((sum, { slotsTotal }) => sum + slotsTotal, 0),
+      failing: members
+        .filter((_, number) => reports[number]?.repair.failing)
+        .map(({ name }) => calledIn(ring, name)),
+    };
+  }
+}
+
+/**
+ * Returns the client address of the member with this name in the ring, because operators know nodes by that
+ * address. For a former member it returns the name.
+ */
+function calledIn({ members }: RingView, name: string): string {
+  return members.find(({ bus }) => bus === name)?.address ?? name;
+}
+
+function reportOf(report: NodeReport | undefined): MemberView['report'] {
+  if (report === undefined) return null;
+  const { hints: _, repair: __, read, write, ...own } = report;
+  return { ...own, read: workOf([read]), write: workOf([write]) };
+}
+
+function workOf(all: readonly NodeReport['read'][]): WorkView {
+  const [p50, p99, p999] = percentilesMs(summed(all.map(({ histogram }) => histogram)));
+  return { perSecond: Math.round(all.reduce((sum, { perSecond }) => sum + perSecond, 0)), p50, p99, p999 };
+}
+
+/** Adds up the hints for each target member, because several nodes may keep hints for the same one. */
+function hintsOf(reports: readonly NodeReport[]): HintView[] {
+  const all = new Map<string, HintView>();
+  for (const hint of reports.flatMap(({ hints }) => hints)) {
+    if (hint.count === 0) continue;
+    const known = all.get(hint.member) ?? { ...hint, count: 0, bytes: 0 };
+    all.set(hint.member, {
+      member: hint.member,
+      count: known.count + hint.count,
+      bytes: known.bytes + hint.bytes,
+      oldest: Math.max(known.oldest, hint.oldest),
+      delivering: known.delivering || hint.delivering,
+    });
+  }
+  return [...all.values()];
+}
+
+type Ring = NonNullable<ReturnType<ServerContext['topology']>>;
+
+/**
+ * The cached result of `shareWithoutMajority`. It is recomputed when the topology or its membership version
+ * changes.
+ */
+let judged:
+  | { readonly topology: WeakRef<Ring>; readonly version: number; readonly share: number }
+  | undefined;
+
+function withoutMajority(topology: Ring): number {
+  const { membershipVersion: version } = topology;
+  if (judged?.topology.deref() !== topology || judged.version !== version)
+    judged = { topology: new WeakRef(topology), version, share: shareWithoutMajority(topology) };
+  return judged.share;
+}
+
+function shareWithoutMajority(topology: Ring): number {
+  const slots = topology.firstLive.length;
+  let without = 0;
+  for (let slot = 0; slot < slots; slot++) {
+    let alive = 0;
+    for (const replica of topology.replicas(slot)) alive += topology.alive[replica];
+    if (alive < topology.majorityOf(slot)) without++;
+  }
+  return without / slots;
+}
+
+function hotKey({ db, key, perSecond }: { db: number; key: string; perSecond: number }) {
+  return { db, key: Buffer.from(key, 'latin1').toString(), readsPerSecond: Math.round(perSecond) };
+}
+
+function inText(reply: Reply): Parameters<typeof ringView>[0] {
+  if (Buffer.isBuffer(reply)) return reply.toString();
+  return Array.isArray(reply) ? reply.map(inText) : (reply as number | null);
+}

@@ -1,0 +1,45 @@
+import type { ServerContext } from '../../services/call/index.js';
+import type { CommandRow } from '../../services/table/index.js';
+import type { Metric, Sample } from './exposition.js';
+
+/**
+ * Returns the command counts by name, level and outcome, and the error counts. The number of series is
+ * bounded, whatever clients send.
+ */
+export function commandMetrics({ stats }: ServerContext, rows: readonly CommandRow[]): Metric[] {
+  const of = (value: (row: CommandRow) => number): Sample[] =>
+    rows.map((row) => [{ command: row.spec.name }, value(row)]);
+  return [
+    {
+      name: 'ringkv_commands_total',
+      type: 'counter',
+      help: 'Commands that were run, by outcome and, for commands with keys, by consistency level.',
+      samples: rows.flatMap(byLevel),
+    },
+    {
+      name: 'ringkv_commands_failed_total',
+      type: 'counter',
+      help: 'Commands that have ended in an error.',
+      samples: of(({ ran }) => ran.failed),
+    },
+    {
+      name: 'ringkv_commands_rejected_total',
+      type: 'counter',
+      help: 'Commands that were refused before they ran.',
+      samples: of(({ rejectedCalls }) => rejectedCalls),
+    },
+    {
+      name: 'ringkv_errors_total',
+      type: 'counter',
+      help: 'Error replies to clients, by their first word.',
+      samples: [...stats.errors].map(([kind, count]) => [{ kind }, count]),
+    },
+  ];
+}
+
+function byLevel({ spec, ran }: CommandRow): Sample[] {
+  return [...ran.byLevel()].flatMap(([level, ok, failed]): Sample[] => [
+    [{ command: spec.name, level, outcome: 'ok' }, ok],
+    [{ command: spec.name, level, outcome: 'failed' }, failed],
+  ]);
+}

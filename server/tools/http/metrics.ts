@@ -1,0 +1,97 @@
+import { statfsSync } from 'node:fs';
+import { monitorEventLoopDelay } from 'node:perf_hooks';
+import type { ServerContext } from '../../services/call/index.js';
+import { commandMetrics } from './command-metrics.js';
+import { durations } from './duration-metrics.js';
+import type { Metric, Sample } from './exposition.js';
+import { fromInfo, rocksLevels } from './info-metrics.js';
+import { memberMetrics } from './member-metrics.js';
+
+/**
+ * The sampling interval for the event loop's delay, in ms. Node.js reports the whole time between two
+ * samples, so this interval is subtracted.
+ */
+const LOOK_EVERY_MS = 20;
+
+/**
+ * Collects the metrics for `/metrics`. The number of series depends on commands and members, never on keys.
+ */
+export class Metrics {
+  private readonly delay = monitorEventLoopDelay({ resolution: LOOK_EVERY_MS });
+
+  constructor(private readonly server: ServerContext) {
+    this.delay.enable();
+  }
+
+  stop(): void {
+    this.delay.disable();
+  }
+
+  collect(): Metric[] {
+    const sections = this.server.infoSections();
+    const rows = [...this.server.table.everyRow()].filter((row) => row.calls + row.rejectedCalls > 0);
+    return [
+      ...fromInfo(sections),
+      cpu(),
+      ...this.disk(),
+      ...this.eventLoop(),
+      ...rocksLevels(sections['Persistence']),
+      ...memberMetrics(this.server),
+      ...commandMetrics(this.server, rows),
+      ...durations(this.server, rows),
+    ];
+  }
+
+  private disk(): Metric[] {
+    const { bavail, blocks, bsize } = statfsSync(this.server.settings.values.dir);
+    const size: readonly Sample[] = [[{}, blocks * bsize]];
+    return [
+      {
+        name: 'ringkv_disk_size_bytes',
+        type: 'gauge',
+        help: 'Size of the disk that the data folder is on.',
+        samples: size,
+      },
+      {
+        name: 'ringkv_disk_free_bytes',
+        type: 'gauge',
+        help: 'Free space on the disk that the data folder is on.',
+        samples: [[{}, bavail * bsize]],
+      },
+    ];
+  }
+
+  private eventLoop(): Metric[] {
+    const { delay } = this;
+    const [typical, worst] = [delay.percentile(99), delay.max].map((ns): readonly Sample[] => [
+      [{}, Math.max(0, ns / 1e9 - LOOK_EVERY_MS / 1000)],
+    ]);
+    delay.reset();
+    const help = 'Delay of the event loop since the last request for metrics';
+    return [
+      {
+        name: 'ringkv_event_loop_delay_p99_seconds',
+        type: 'gauge',
+        help: `${help}, 99th percentile.`,
+        samples: typical,
+      },
+      {
+        name: 'ringkv_event_loop_delay_max_seconds',
+        type: 'gauge',
+        help: `${help}, maximum.`,
+        samples: worst,
+      },
+    ];
+  }
+}
+
+/** Returns the process's CPU time, under Prometheus's standard name for it. */
+function cpu(): Metric {
+  const { user, system } = process.cpuUsage();
+  return {
+    name: 'process_cpu_seconds_total',
+    type: 'counter',
+    help: 'CPU time that the node has used.',
+    samples: [[{}, (user + system) / 1e6]],
+  };
+}

@@ -1,0 +1,121 @@
+import { Hono, type MiddlewareHandler } from 'hono';
+import { etag } from 'hono/etag';
+import { HTTPException } from 'hono/http-exception';
+import { votingTrouble } from '../../../cluster/ring/index.js';
+import { LOADING_FILES } from '../../services/call/index.js';
+import { isFit } from '../operator/index.js';
+import { answer, ErrorReply, errorAnswer, json, plain, refuse } from './answer.js';
+import { ClusterOverview } from './cluster-overview.js';
+import { EXPOSITION_TYPE, exposition } from './exposition.js';
+import { refuseForeignSites } from './foreign-sites.js';
+import { type Deed, type HttpHost, Visitor } from './http-clients.js';
+import { deleteKey, getKey, putKey } from './kv.js';
+import { type HttpEnv, limitedBody } from './kv-request.js';
+import type { Metrics } from './metrics.js';
+import { openApi } from './openapi.js';
+import { PAGE_HEADERS, pageFiles } from './page-files.js';
+
+/**
+ * Builds the routes of the HTTP port. `/health` and `/ready` need no password, so that load balancers can use
+ * them. The other paths need a login, and all but `/openapi.json` need permission for the command that they
+ * stand for.
+ */
+export function routes(host: HttpHost, metrics: Metrics): Hono<HttpEnv> {
+  const { server } = host;
+  const overview = new ClusterOverview(server);
+  /** The status page's files. They are read on first use, because most nodes never serve the page. */
+  let files: ReturnType<typeof pageFiles> | undefined;
+  const known: MiddlewareHandler<HttpEnv> = (c, next) => {
+    const visitor = Visitor.of(host, c.env.incoming.socket);
+    c.set('visitor', visitor);
+    return visitor.inTurn(() => visitor.admit(c.env.incoming).then(next));
+  };
+  /**
+   * Refuses requests from other sites' pages. It guards only paths that reveal keys, so probes and scrapers
+   * may use any host name.
+   */
+  const ours: MiddlewareHandler<HttpEnv> = (c, next) => {
+    refuseForeignSites(c.env.incoming, server.settings.values, server.users.default.isOpen);
+    return next();
+  };
+  const as =
+    (...deed: Deed): MiddlewareHandler<HttpEnv> =>
+    (c, next) => {
+      c.var.visitor.need(deed);
+      return next();
+    };
+  const certified: MiddlewareHandler<HttpEnv> = (c, next) => {
+    if (c.var.visitor.lacksCertificate)
+      refuse(
+        401,
+        'unauthorized',
+        'the request was refused because tls-auth-clients is yes: present a client certificate over HTTPS, or log in with a password',
+      );
+    return next();
+  };
+  const limit = limitedBody(() => server.settings.values.protoMaxBulkLen);
+
+  const app = new Hono<HttpEnv>()
+    // This reports only that the process is alive, even if it cannot serve keys.
+    .get('/health', () => plain(200, 'ok'))
+    .get('/ready', () => readiness(host))
+    .get('/metrics', known, as('INFO'), async () =>
+      answer(200, EXPOSITION_TYPE, await exposition(metrics.collect())),
+    )
+    .get('/cluster', ours, known, as('KV.RING'), async ({ var: { visitor } }) => {
+      const view = await overview.look(await visitor.clientAt());
+      return json(
+        200,
+        visitor.may(['KV.HOTKEYS']) && !visitor.lacksCertificate ? view : { ...view, hotKeys: [] },
+      );
+    })
+    .get('/openapi.json', known, () => json(200, openApi))
+    .on('GET', ['/', '/page/*'], known, as('KV.RING'), etag(), (c) => {
+      files ??= pageFiles();
+      const file = files.get(c.req.path);
+      return file === undefined ? c.notFound() : answer(200, file.type, file.text, PAGE_HEADERS);
+    })
+    .get('/kv/', ours, known, certified, getKey)
+    .put('/kv/', ours, known, certified, limit, putKey)
+    .delete('/kv/', ours, known, certified, limit, deleteKey);
+
+  for (const path of new Set(app.routes.map(({ path }) => path))) {
+    const allow = path === '/kv/' ? 'GET, HEAD, PUT, DELETE' : 'GET, HEAD';
+    app.all(path, () =>
+      json(405, { error: 'method_not_allowed', message: `this path allows only ${allow}` }, { allow }),
+    );
+  }
+  return app
+    .notFound(({ req }) => json(404, { error: 'not_found', message: `there is nothing at ${req.path}` }))
+    .onError((error, { env }) => {
+      if (error instanceof HTTPException) return error.getResponse();
+      if (error instanceof ErrorReply) return errorAnswer(error.message);
+      // Do not log a failure if the client disconnected while sending its body.
+      if (env.incoming.errored === null) server.failed('http', error);
+      return json(500, { error: 'internal' });
+    });
+}
+
+function readiness({ server, missing }: HttpHost): Response {
+  const why = missing();
+  if (why !== null) return plain(503, why);
+  if (server.origin.isLoading) return plain(503, LOADING_FILES);
+  const topology = server.topology()!;
+  if (server.availability.isOutOfService())
+    return plain(
+      503,
+      votingTrouble(topology) ??
+        'this node is not ready, because it reaches too few other nodes for its default consistency levels: check that they are up and reachable',
+    );
+  const { self } = topology;
+  const sights = server
+    .memberViews()
+    .map(({ state, facts }, i) => ({ state, filling: facts?.filling === true, self: i === self }));
+  const uptimeS = (server.nowMs() - server.startedMs) / 1000;
+  return isFit(sights, uptimeS)
+    ? plain(200, 'ready')
+    : plain(
+        503,
+        'this node is not ready yet: it is still connecting to other nodes or catching up with them',
+      );
+}

@@ -1,0 +1,158 @@
+import { LIST, pageOrder, STREAM } from '../../../storage/values/index.js';
+import {
+  type Dumped,
+  type DumpedCollection,
+  dumpOf,
+  encodeDump,
+  fieldExpiryCommands,
+  streamParts,
+  TYPE_COMMANDS,
+} from '../../services/rdb/index.js';
+import type { Replacement } from './key-writes.js';
+import type { Argv } from './target.js';
+
+/**
+ * A collection within both limits is written by one RESTORE. A larger one is written in pieces of at most
+ * this size, each of which takes a node a few milliseconds.
+ */
+const PIECE_ELEMENTS = 1000;
+const PIECE_BYTES = 256 * 1024;
+/**
+ * Most stream entries in one piece. It is lower than for other types because each entry needs its own XADD.
+ */
+const PIECE_ENTRIES = 200;
+
+/** A key to write to the target, with its value (or one `part` of it) and the expiries to set. */
+export interface WholeKey {
+  readonly db: number;
+  readonly key: string;
+  readonly value: Dumped;
+  /** The expiry in Unix ms, or 0 for none. */
+  readonly expireAt: number;
+  /** RESTORE's IDLETIME or FREQ option with its number, or an empty array. */
+  readonly usage: Argv;
+  /**
+   * Set if `value` is only one part of a very large collection. Only the last part carries the key's expiry.
+   */
+  readonly part?: Part | undefined;
+}
+
+export interface Part {
+  /** Number of elements in the earlier parts of the collection. */
+  readonly before: number;
+  /**
+   * True if an element of an earlier part has an expiry, so the collection's size in the target cannot be
+   * verified.
+   */
+  readonly mayHaveShrunk: boolean;
+}
+
+type Elements = DumpedCollection['elements'];
+
+export function isInPieces({ elements }: DumpedCollection, part?: Part): boolean {
+  return part !== undefined || endOfPiece(elements, 0, PIECE_ELEMENTS) < elements.length;
+}
+
+/**
+ * Returns the single SET or RESTORE that writes a string, or a collection for which `isInPieces` is false.
+ */
+export function replacementOf({ key, value, expireAt, usage }: WholeKey): Replacement {
+  if ('payload' in value && usage.length === 0)
+    return [
+      expireAt === 0 ? ['SET', key, value.payload] : ['SET', key, value.payload, 'PXAT', timeText(expireAt)],
+    ];
+  const dump = 'payload' in value ? encodeDump(value.payload) : dumpOf(value);
+  return [['RESTORE', key, timeText(expireAt), dump, 'REPLACE', 'ABSTTL', ...usage]];
+}
+
+/** Formats an expiry in decimal. Redis's latest expiry, 2^63 - 1, rounds up as a double, so it is capped. */
+function timeText(ms: number): string {
+  return ms >= 2 ** 63 ? String(2n ** 63n - 1n) : String(ms > Number.MAX_SAFE_INTEGER ? BigInt(ms) : ms);
+}
+
+/**
+ * One batch of the commands that write a large collection. It is sent after all earlier batches, and is safe
+ * to repeat.
+ */
+export interface Installment {
+  readonly commands: readonly Argv[];
+  /**
+   * If set, the element count that the last command must return. Any other reply means that elements were
+   * lost.
+   */
+  readonly count?: number;
+}
+
+/**
+ * Yields the batches of commands that write a large collection, or one part of it. Expiries come last, so
+ * that nothing expires while the elements are added.
+ */
+export function* inPieces(
+  key: string,
+  value: DumpedCollection,
+  expireAt: number,
+  part?: Part,
+): Generator<Installment> {
+  const before = part?.before ?? 0;
+  const { add, argumentsOf, count } = TYPE_COMMANDS[value.type];
+  const stream = value.type === STREAM ? streamParts(value) : undefined;
+  const elements = stream?.entries ?? inPageOrder(value);
+  if (before === 0)
+    yield { commands: [stream ? ['RESTORE', key, '0', dumpOf(stream.rest), 'REPLACE'] : ['DEL', key]] };
+  for (const [start, piece] of piecesOf(elements, stream ? PIECE_ENTRIES : PIECE_ELEMENTS)) {
+    // This is safe to repeat: XADD refuses an id that it has seen, and the transaction leaves no gaps.
+    if (stream)
+      yield { commands: [['MULTI'], ...piece.map((one) => [add, key, ...argumentsOf(one)]), ['EXEC']] };
+    else
+      yield { commands: [...undoing(key, value, before + start), [add, key, ...piece.flatMap(argumentsOf)]] };
+  }
+  yield {
+    commands: [...(stream ? [['XSETID', key, ...stream.facts]] : []), [count, key]],
+    ...(!part?.mayHaveShrunk && { count: before + elements.length }),
+  };
+  for (const [, piece] of piecesOf(elements.filter(([, , endsAt]) => endsAt)))
+    yield { commands: fieldExpiryCommands(key, piece) };
+  if (expireAt !== 0) yield { commands: [['PEXPIREAT', key, timeText(expireAt)]] };
+}
+
+/**
+ * Sorts elements in the order of the target's storage pages, so that each piece changes only a few pages. In
+ * another order each element would rewrite a page. Lists keep their order.
+ */
+function inPageOrder({ type, elements }: DumpedCollection): Elements {
+  if (type === LIST) return elements;
+  return Array.from(
+    pageOrder(elements.length, (i) => elements[i][0]),
+    (i) => elements[i],
+  );
+}
+
+/**
+ * For a list, returns a command that removes the elements that an earlier try of this piece pushed, from
+ * index `start` on.
+ */
+function undoing(key: string, { type }: DumpedCollection, start: number): readonly Argv[] {
+  if (type !== LIST) return [];
+  return [start === 0 ? ['DEL', key] : ['LTRIM', key, '0', String(start - 1)]];
+}
+
+function* piecesOf(
+  elements: Elements,
+  most = PIECE_ELEMENTS,
+): Generator<readonly [start: number, piece: Elements]> {
+  for (let start = 0; start < elements.length; ) {
+    const end = Math.max(start + 1, endOfPiece(elements, start, most));
+    yield [start, elements.slice(start, end)];
+    start = end;
+  }
+}
+
+function endOfPiece(elements: Elements, start: number, most: number): number {
+  const last = Math.min(elements.length, start + most);
+  let bytes = 0;
+  for (let end = start; end < last; end++) {
+    bytes += elements[end][0].length + elements[end][1].length;
+    if (bytes > PIECE_BYTES) return end;
+  }
+  return last;
+}

@@ -1,0 +1,126 @@
+import { patiently } from '../operator/index.js';
+import { type Argv, explained, isOfItem, passes, type Skip, type Target } from './target.js';
+
+/**
+ * A batch is full at `BATCH_KEYS` keys or `BATCH_BYTES` bytes; a longer MSET would be split by the node. At
+ * most `BATCHES_AT_ONCE` batches are in flight.
+ */
+const BATCH_KEYS = 1000;
+const BATCH_BYTES = 512 * 1024;
+const BATCHES_AT_ONCE = 3;
+
+/**
+ * Commands that replace one key, whatever it holds. They are safe to repeat, and to reorder with those of
+ * other keys.
+ */
+export type Replacement = readonly Argv[];
+
+export function bytesOf(commands: readonly Argv[]): number {
+  let bytes = 0;
+  for (const argv of commands) for (const one of argv) bytes += one.length;
+  return bytes;
+}
+
+/** Writes whole keys in pipelined batches, and retries the keys that fail with a temporary error. */
+export class KeyWrites {
+  private db = 0;
+  private batch: Replacement[] = [];
+  private bytes = 0;
+  /** The batches in flight, oldest first. */
+  private readonly underWay: Promise<void>[] = [];
+
+  constructor(
+    private readonly target: Target,
+    private readonly skip?: Skip,
+  ) {}
+
+  /** Whether a key of this database fits into the current batch. If not, call `send` before `add`. */
+  hasRoom(db: number): boolean {
+    return (
+      this.batch.length === 0 ||
+      (db === this.db && this.batch.length < BATCH_KEYS && this.bytes < BATCH_BYTES)
+    );
+  }
+
+  add(db: number, commands: Replacement): void {
+    this.db = db;
+    this.batch.push(commands);
+    this.bytes += bytesOf(commands);
+  }
+
+  /**
+   * Appends the commands to those of `key` if that is the last key of the unsent batch. Returns whether it
+   * did.
+   */
+  extend(db: number, key: string, commands: readonly Argv[]): boolean {
+    const last = this.batch.at(-1);
+    if (db !== this.db || last?.[0][1] !== key) return false;
+    this.batch[this.batch.length - 1] = [...last, ...commands];
+    this.bytes += bytesOf(commands);
+    return true;
+  }
+
+  /**
+   * Sends the current batch. Resolves when there is room for another, and rejects if a batch that it waits
+   * for fails.
+   */
+  async send(): Promise<void> {
+    const { db, batch, bytes } = this;
+    if (batch.length === 0) return;
+    [this.batch, this.bytes] = [[], 0];
+    const writing = this.write(db, withMsets(batch));
+    // A failure is thrown later, when this batch is awaited.
+    writing.catch(() => {});
+    this.underWay.push(writing);
+    const most = bytes > BATCHES_AT_ONCE * BATCH_BYTES ? 0 : BATCHES_AT_ONCE - 1;
+    while (this.underWay.length > most) await this.underWay.shift();
+  }
+
+  /** Sends the current batch, and resolves when all batches are acknowledged. */
+  async flush(): Promise<void> {
+    await this.send();
+    while (this.underWay.length > 0) await this.underWay.shift();
+  }
+
+  private write(db: number, batch: readonly Replacement[]): Promise<void> {
+    let left = batch;
+    return patiently(async () => {
+      const answers = await this.target.send(db, left.flat());
+      let passing: Error | undefined;
+      let at = 0;
+      left = left.filter((commands) => {
+        const first = at;
+        at += commands.length;
+        for (let i = first; i < at; i++) {
+          const answer = answers[i];
+          if (!(answer instanceof Error)) continue;
+          if (this.skip !== undefined && !passes(answer) && isOfItem(answer) && commands[0][0] !== 'MSET') {
+            this.skip(commands[i - first], answer);
+            return false;
+          }
+          if (!passes(answer)) throw explained(answer, commands[i - first]);
+          passing = answer;
+          return true;
+        }
+        return false;
+      });
+      if (passing !== undefined) throw passing;
+    }, passes);
+  }
+}
+
+/** Combines the batch's SETs without options into one MSET, which costs a node half as much. */
+function withMsets(batch: readonly Replacement[]): readonly Replacement[] {
+  const joined: Replacement[] = [];
+  let mset: string[] | undefined;
+  for (const commands of batch) {
+    const [first] = commands;
+    if (commands.length > 1 || first.length !== 3 || first[0] !== 'SET') joined.push(commands);
+    else if (mset !== undefined) mset.push(first[1], first[2]);
+    else {
+      mset = ['MSET', first[1], first[2]];
+      joined.push([mset]);
+    }
+  }
+  return joined;
+}

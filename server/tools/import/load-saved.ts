@@ -1,0 +1,118 @@
+import { shownKey } from '../../protocol/formats/index.js';
+import { ReadError, type SavedData } from '../../services/rdb/index.js';
+import { HoldingWriter } from './holding-writer.js';
+import { type Loaded, Loader, type LoaderOptions } from './loader.js';
+import { Rehearsal } from './rehearsal.js';
+import { RenamedCommands } from './renamed-commands.js';
+import type { Argv, Skip, Target } from './target.js';
+import { TargetWriter } from './writer.js';
+
+export interface SavedOptions extends Pick<LoaderOptions, 'leftOut' | 'partBytes'> {
+  /**
+   * Called if the last command or transaction of an AOF is incomplete. Without this callback, the load fails.
+   */
+  readonly cutTail?: ((error: ReadError) => void) | undefined;
+  /**
+   * Called for each command or value that the target refuses, which is then skipped. Without this callback,
+   * the load fails.
+   */
+  readonly refused?: ((problem: string) => void) | undefined;
+  /**
+   * If set, the load waits after each batch of items until the target has acknowledged it, and then awaits
+   * this callback.
+   */
+  readonly written?: () => Promise<void>;
+  /** Called after each batch of items. */
+  readonly progress?: ((loaded: Loaded) => void) | undefined;
+}
+
+/** The result of reading the data without writing it. Expired keys are included in the count of keys. */
+export interface Checked extends Loaded {
+  /** The ACL SETUSER commands for the users in a backup (`Loader.users`). */
+  readonly users: readonly Argv[];
+  /**
+   * True if the data has keys or commands, and nothing shows that it comes from a server with cluster
+   * support.
+   */
+  readonly isStandalone: boolean;
+  /**
+   * Estimated bytes that the keys will count against `maxmemory`, not including the effect of any logged
+   * commands.
+   */
+  readonly bytes: number;
+  /** Holds a sample of each command that the real load will send. */
+  readonly rehearsal: Rehearsal;
+}
+
+/** Reads all of the data as `loadSaved` does, and writes nothing. */
+export async function checkSaved(
+  data: SavedData,
+  target: Target,
+  options: SavedOptions = {},
+): Promise<Checked> {
+  const rehearsal = new Rehearsal(target.limits);
+  const loader = new Loader(rehearsal, { ...options, expiry: (expireAt) => expireAt, partBytes: 0 });
+  await feed(data, loader, target, options);
+  const { loaded, users } = loader;
+  if (loaded.commands > 0 && loaded.hasExpiries)
+    rehearsal.note([
+      ['SCAN', '0'],
+      ['PEXPIRETIME', ''],
+      ['PEXPIREAT', '', '1'],
+    ]);
+  const isStandalone = loaded.keys + loaded.commands > 0 && !loaded.isOfCluster && !data.hasClusterConfig;
+  const bytes = rehearsal.bytes - (loaded.commands > 0 ? 0 : rehearsal.expiredBytes);
+  return { ...loaded, bytes, users, isStandalone, rehearsal };
+}
+
+/**
+ * Writes the data to the target, except for users. Set `hasCommands` if it may be an AOF: expiries are then
+ * postponed until the end of the load.
+ */
+export async function loadSaved(
+  data: SavedData,
+  target: Target,
+  hasCommands: boolean,
+  options: SavedOptions = {},
+): Promise<Loaded> {
+  const { refused } = options;
+  const skip: Skip | undefined =
+    refused &&
+    ((argv, { message }) => {
+      loader.loaded.leftOut++;
+      refused(`${argv[0].toUpperCase()} ${shownKey(argv[1] ?? '')}: ${message}`);
+    });
+  const holding = hasCommands ? new HoldingWriter(target, undefined, skip) : undefined;
+  const loader = new Loader(holding ?? new TargetWriter(target, skip), {
+    ...options,
+    expiry: holding?.expiry,
+  });
+  try {
+    await feed(data, loader, target, options);
+    await holding?.release(loader.loaded.hasFieldExpiries);
+    return loader.loaded;
+  } finally {
+    holding?.close();
+  }
+}
+
+async function feed(
+  data: SavedData,
+  loader: Loader,
+  target: Target,
+  { cutTail, progress, written }: SavedOptions,
+): Promise<void> {
+  const renamed = new RenamedCommands(target);
+  try {
+    for await (const items of data.read()) {
+      await renamed.restore(items);
+      await loader.take(items);
+      if (written !== undefined) await loader.flush().then(written);
+      progress?.(loader.loaded);
+    }
+  } catch (error) {
+    if (!(error instanceof ReadError) || error.fault !== 'cut tail' || cutTail === undefined) throw error;
+    cutTail(error);
+  }
+  await loader.flush();
+}

@@ -1,0 +1,163 @@
+import { isRefusal } from '../../protocol/resp/index.js';
+import { type Answer, patiently, Unreachable } from '../operator/index.js';
+import { bytesOf } from './key-writes.js';
+import { type Argv, explained, isOfItem, passes, type Skip, type Target } from './target.js';
+
+/**
+ * A batch is full at this many commands or bytes. Batches are small because a node serves no other client
+ * while it runs one.
+ */
+const BATCH_COMMANDS = 200;
+const BATCH_BYTES = 512 * 1024;
+/** Most keys in one transaction that is sent to a cluster. */
+const MOST_KEYS = 20_000;
+/** Matches the error for a write that took effect, and whose reply alone is missing. */
+const WAS_RUN = /^ERR the command was run/;
+/** Matches script errors that the target caused, and that the script cannot have had on the source. */
+const OF_THE_TARGET =
+  /^(OOM|NOPERM|MISCONF|CROSSSLOT|SIBLINGS) |slot|non local|ACL failure|Unknown Redis command/i;
+
+/** A write from an AOF or replication stream, with the facts needed to order and retry it. */
+export interface Write {
+  readonly db: number;
+  readonly argv: Argv;
+  readonly keys: number;
+  /**
+   * Writes with the same lane must keep their order. The lane is the slot in a sharded cluster, and 0
+   * otherwise.
+   */
+  readonly lane: number;
+  /** True if repeating this write, followed by all later writes, gives the same result. */
+  readonly isIdempotent: boolean;
+  /**
+   * True for a script. It may raise an error after writing, as it did on the source, and that does not fail
+   * the load.
+   */
+  readonly isScript: boolean;
+}
+
+/**
+ * Runs writes in order, each exactly once. They are sent as transactions, one at a time, because a pipeline
+ * would continue after a refused write. A write that was certainly not applied is resent. One that may have
+ * been applied is resent only if it is idempotent.
+ */
+export class Replay {
+  private batch: Write[] = [];
+  private bytes = 0;
+  private keys = 0;
+  private underWay: Promise<void> | undefined;
+
+  constructor(
+    private readonly target: Target,
+    private readonly skip?: Skip,
+  ) {}
+
+  /**
+   * Queues one command or one transaction of the source. The writes stay in one transaction if the target can
+   * run them as one.
+   */
+  async add(writes: readonly Write[]): Promise<void> {
+    if (this.batch.length + writes.length > BATCH_COMMANDS || this.bytes >= BATCH_BYTES) await this.send();
+    for (const write of writes) {
+      if (!this.mayJoin(write)) await this.send();
+      this.batch.push(write);
+      this.bytes += bytesOf([write.argv]);
+      this.keys += write.keys;
+    }
+  }
+
+  /** Sends the queued writes, and resolves when all are acknowledged. */
+  async flush(): Promise<void> {
+    await this.send();
+    await this.underWay;
+  }
+
+  /**
+   * Whether the write can join the current batch's transaction. A cluster runs commands without keys last in
+   * a transaction, so they go alone. A sharded cluster also splits a transaction at each SELECT.
+   */
+  private mayJoin({ db, keys }: Write): boolean {
+    const last = this.batch.at(-1);
+    const { mode } = this.target.limits;
+    if (last === undefined) return true;
+    if (keys === 0 || last.keys === 0) return false;
+    return mode === 'single' || (this.keys + keys <= MOST_KEYS && (mode !== 'sharded' || db === last.db));
+  }
+
+  private async send(): Promise<void> {
+    const { batch } = this;
+    if (batch.length === 0) return;
+    [this.batch, this.bytes, this.keys] = [[], 0, 0];
+    await this.underWay;
+    this.underWay = this.run(batch);
+    // A failure is thrown by the next `send` or `flush`.
+    this.underWay.catch(() => {});
+  }
+
+  private run(batch: readonly Write[]): Promise<void> {
+    let left = batch;
+    return patiently(async () => {
+      const answers = await this.outcomes(left);
+      const waiting = new Map<number, Error>();
+      left = left.filter((write, i) => {
+        const answer = answers[i];
+        const isAgain = answer instanceof Error && passes(answer);
+        const overtaken = isAgain ? undefined : waiting.get(write.lane);
+        if (overtaken)
+          throw new Error(
+            `a write failed and cannot be retried in order, since a later write has already run: ${overtaken.message}`,
+          );
+        if (!isAgain) return this.settle(write, answer);
+        if (!write.isIdempotent && isInDoubt(answer))
+          throw new Error(
+            `${write.argv[0]} may have been applied and must not run twice, so the load stopped: ${answer.message}`,
+          );
+        waiting.set(write.lane, answer);
+        return true;
+      });
+      for (const error of waiting.values()) throw error;
+    }, passes);
+  }
+
+  private settle(write: Write, answer: Answer): false {
+    if (!(answer instanceof Error) || WAS_RUN.test(answer.message)) return false;
+    const isOwnError =
+      write.isScript && / script: \w+, on /.test(answer.message) && !OF_THE_TARGET.test(answer.message);
+    if (isOwnError && !isRefusal(answer.message)) return false;
+    if (this.skip === undefined || !isOfItem(answer)) throw explained(answer, write.argv);
+    this.skip(write.argv, answer);
+    return false;
+  }
+
+  /** Sends the writes, as a transaction if there are several, and returns one answer for each. */
+  private async outcomes(writes: readonly Write[]): Promise<readonly Answer[]> {
+    const [{ db, argv }] = writes;
+    if (writes.length === 1) return this.target.send(db, [argv]);
+    const commands: Argv[] = [];
+    const places = writes.map((write, i) => {
+      if (write.db !== (writes[i - 1]?.db ?? db)) commands.push(['SELECT', String(write.db)]);
+      return commands.push(write.argv) - 1;
+    });
+    if (writes.at(-1)!.db !== db) commands.push(['SELECT', String(db)]);
+    const [begun, ...queued] = await this.target.send(db, [['MULTI'], ...commands, ['EXEC']]);
+    const ended = queued.pop()!;
+    if (begun instanceof Error && !passes(begun)) throw explained(begun, ['MULTI']);
+    // If MULTI failed, each command has run on its own.
+    const answers = begun instanceof Error ? queued : ended;
+    if (Array.isArray(answers)) return places.map((place) => answers[place]);
+    const refused = queued.findIndex((one) => one instanceof Error && !(one instanceof Unreachable));
+    const error = (queued[refused] ?? ended) as Error;
+    if (passes(error) || WAS_RUN.test(error.message)) return writes.map(() => error);
+    // One refused write has undone the whole transaction. Resend the writes singly, so that only that one is
+    // skipped.
+    if (this.skip !== undefined && isRefusal(error.message)) {
+      for (const write of writes) await this.run([write]);
+      return writes.map(() => null);
+    }
+    throw explained(error, commands[refused] ?? ['EXEC']);
+  }
+}
+
+function isInDoubt(error: Error): boolean {
+  return error instanceof Unreachable || /may have been|applied in part/.test(error.message);
+}

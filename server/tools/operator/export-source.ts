@@ -1,0 +1,160 @@
+// The queries that `ringkv export` sends to the exported server, other than SCAN and DUMP.
+import { type Redis, ReplyError } from 'ioredis';
+import { HASH, LIST, SET, SORTED_SET } from '../../../storage/values/index.js';
+import { isPlainDefaultUser } from '../../protocol/formats/index.js';
+import { commandBytes } from './command-bytes.js';
+import { missingCommand } from './missing-command.js';
+import { patiently } from './patience.js';
+import type { PlainValue } from './restore-commands.js';
+
+const UNKNOWN_COMMAND = /^ERR unknown command/;
+const SLOTS = 16_384;
+
+/**
+ * Returns the reply or the server's error reply, after retrying transient errors. Connection errors are
+ * thrown.
+ */
+async function replyOrRefusal<T>(ask: () => Promise<T>): Promise<T | Error> {
+  try {
+    return await patiently(ask);
+  } catch (error) {
+    if (error instanceof ReplyError) return error as Error;
+    throw error;
+  }
+}
+
+/**
+ * Returns the reasons why this Redis may hold only part of the data: it is a disconnected replica, or one
+ * shard of a cluster.
+ */
+export async function whatIsMissing(redis: Redis): Promise<readonly string[]> {
+  const info = await replyOrRefusal(() => redis.info());
+  // On any RingKV node, SCAN covers the whole cluster.
+  if (info instanceof Error || /^ringkv_version:/m.test(info)) return [];
+  const missing: string[] = [];
+  if (/^master_link_status:down/m.test(info))
+    missing.push(
+      'the exported server is a replica that is not connected to its primary, so its keys may be old or missing: export the primary',
+    );
+  if (/^cluster_enabled:1/m.test(info) && !(await hasAllSlots(redis)))
+    missing.push('the exported node of a Redis Cluster holds only a part of the keys: export each primary');
+  return missing;
+}
+
+async function hasAllSlots(redis: Redis): Promise<boolean> {
+  const nodes = await replyOrRefusal(() => redis.call('CLUSTER', 'NODES'));
+  return !(nodes instanceof Error) && String(nodes).includes(` 0-${SLOTS - 1}`);
+}
+
+/**
+ * Returns the commands that load the server's function libraries. Calls `lacks` if the libraries cannot be
+ * read.
+ */
+export async function libraryCommands(
+  redis: Redis,
+  lacks: (what: string) => void,
+): Promise<readonly Buffer[]> {
+  const libraries = await replyOrRefusal(() => redis.callBuffer('FUNCTION', 'LIST', 'WITHCODE'));
+  if (libraries instanceof Error) {
+    const missing = missingCommand(libraries.message);
+    // Redis before 7.0 has no functions, so an unknown FUNCTION command means that nothing is missing.
+    const isOld = /^redis_version:[1-6]\./m.test(String(await replyOrRefusal(() => redis.info('server'))));
+    if (missing === undefined || !isOld)
+      lacks(`function libraries are left out: ${missing ?? libraries.message}`);
+    return [];
+  }
+  return (libraries as Buffer[][]).map((fields) => {
+    const code = fields[fields.findIndex((field, i) => i % 2 === 0 && String(field) === 'library_code') + 1];
+    return commandBytes(['FUNCTION', 'LOAD', 'REPLACE', code]);
+  });
+}
+
+/**
+ * Returns the commands that recreate the server's ACL users, with hashed passwords. If `isWanted` is
+ * undefined, users are exported only from RingKV, because a hosted Redis may have its provider's users. Calls
+ * `lacks` if the users cannot be read.
+ */
+export async function userCommands(
+  redis: Redis,
+  isWanted: boolean | undefined,
+  lacks: (what: string) => void,
+): Promise<readonly Buffer[]> {
+  // Probe with a RingKV command, because INFO may be forbidden. NOPERM also proves that the command exists,
+  // since servers report an unknown command first.
+  const isRingKv = async (): Promise<boolean> => {
+    const reply = await replyOrRefusal(() => redis.call('KV.CONSISTENCY'));
+    return !(reply instanceof Error) || reply.message.startsWith('NOPERM');
+  };
+  if (!(isWanted ?? (await isRingKv()))) return [];
+  const lines = await replyOrRefusal(() => redis.callBuffer('ACL', 'LIST'));
+  if (lines instanceof Error) {
+    if (!/^ERR unknown/i.test(lines.message))
+      lacks(
+        `users are left out, since they could not be read (add --no-users to export without them): ${lines.message}`,
+      );
+    return [];
+  }
+  const isDefault = (line: string): number => Number(line.startsWith('user default '));
+  return (lines as Buffer[])
+    .map((line) => line.latin1Slice())
+    .filter((line) => !isPlainDefaultUser(line))
+    .sort((a, b) => isDefault(a) - isDefault(b))
+    .map((line) => {
+      const [, name, ...rules] = line.split(' ').map((word) => Buffer.from(word, 'latin1'));
+      return commandBytes(['ACL', 'SETUSER', name, 'reset', ...rules]);
+    });
+}
+
+/**
+ * Reads a value with ordinary commands such as GET or HGETALL instead of DUMP. Returns undefined if the key
+ * does not exist, and `foreign` with the type's name if these commands cannot read that type completely.
+ */
+export async function readPlainly(
+  redis: Redis,
+  key: Buffer,
+): Promise<PlainValue | { readonly foreign: string } | undefined> {
+  const texts = async (command: string, ...args: readonly string[]): Promise<string[]> =>
+    ((await redis.callBuffer(command, key, ...args)) as Buffer[]).flat().map((one) => one.latin1Slice());
+  const type = await redis.type(key);
+  switch (type) {
+    case 'none':
+      return undefined;
+    case 'string': {
+      const text = await redis.getBuffer(key);
+      return text === null ? undefined : { text };
+    }
+    case 'list':
+      return { type: LIST, elements: (await texts('LRANGE', '0', '-1')).map((value) => ['', value]) };
+    case 'set':
+      return { type: SET, elements: (await texts('SMEMBERS')).map((member) => [member, '']) };
+    case 'zset':
+      return { type: SORTED_SET, elements: pairs(await texts('ZRANGE', '0', '-1', 'WITHSCORES')) };
+    case 'hash':
+      return { type: HASH, elements: await withExpiries(redis, key, pairs(await texts('HGETALL'))) };
+    default:
+      return { foreign: type };
+  }
+}
+
+function pairs(texts: readonly string[]): (readonly [string, string])[] {
+  return Array.from({ length: texts.length / 2 }, (_, i) => [texts[2 * i], texts[2 * i + 1]]);
+}
+
+async function withExpiries(
+  redis: Redis,
+  key: Buffer,
+  fields: readonly (readonly [string, string])[],
+): Promise<readonly (readonly [name: string, value: string, expireAt?: number])[]> {
+  if (fields.length === 0) return fields;
+  const names = fields.map(([name]) => Buffer.from(name, 'latin1'));
+  try {
+    const times = (await redis.call('HPEXPIRETIME', [key, 'FIELDS', names.length, ...names])) as number[];
+    // HPEXPIRETIME returns -1 for a field without expiry, and -2 for a field that no longer exists.
+    return fields.flatMap(([name, value], i) =>
+      times[i] === -2 ? [] : [[name, value, Math.max(0, times[i])] as const],
+    );
+  } catch (error) {
+    if (UNKNOWN_COMMAND.test((error as Error).message)) return fields;
+    throw error;
+  }
+}

@@ -1,0 +1,161 @@
+import { size, time } from '../../protocol/formats/index.js';
+import type { MemberRow, RingView } from './ring-view.js';
+
+const PHASES = ['copying', 'joint', 'sealed', 'clearing'];
+const BAR_WIDTH = 24;
+const SHOWN_ID = 8;
+
+/**
+ * Formats the output of `ringkv status`: a summary of the cluster, any ring change, and a table of members.
+ */
+export function statusText(view: RingView): string {
+  const up = view.members.filter(({ state }) => state === 'up').length;
+  const rows = view.members.map((one) => [
+    one.id.slice(0, SHOWN_ID),
+    one.address,
+    one.bus,
+    one.rack,
+    stateOf(one),
+    one.role,
+    `${one.percent} %`,
+    count(one.keys),
+    size(one.diskBytes),
+    one.version || '?',
+  ]);
+  const head = ['node', 'clients', 'bus', 'rack', 'state', 'part', 'share', 'keys', 'disk', 'version'];
+  return [
+    `${up} of ${view.members.length} nodes up, ring ${view.epoch} (${view.phase}), ${view.mode}`,
+    ...changeLines(view),
+    ...(view.joinObjection === undefined ? [] : [`no node can join: ${view.joinObjection}`]),
+    ...copiesLines(view),
+    ...serviceLines(view),
+    '',
+    ...columns(head, rows),
+  ].join('\n');
+}
+
+/**
+ * Returns the line about replicas. It is separate from the first line of the status, which scripts compare.
+ */
+function copiesLines({ replicas, members }: RingView): string[] {
+  if (replicas === undefined) return [];
+  const copies = Math.min(replicas, members.filter(({ slots }) => slots > 0).length);
+  return [`replicas ${replicas}: ${copies} ${copies === 1 ? 'copy' : 'copies'} of each key`];
+}
+
+function serviceLines({ leader, canLose, votingTrouble }: RingView): string[] {
+  if (canLose === undefined) return [];
+  const nodes = `${Math.abs(canLose)} more ${Math.abs(canLose) === 1 ? 'node' : 'nodes'}`;
+  const line =
+    canLose < 0
+      ? `no majority: requests fail until ${nodes} can vote. If most machines are lost for good, see ringkv force-new-cluster`
+      : `${leader ? `leader ${leader}` : 'each slot has its own leader'}; the cluster can lose ${nodes}`;
+  return votingTrouble ? [line, votingTrouble] : [line];
+}
+
+function stateOf({ state, clockOffBy, filling, votes = true, self }: MemberRow): string {
+  const clock = clockOffBy === 0 ? '' : `, clock off by ${clockOffBy} ms`;
+  return `${state}${clock}${filling ? ', filling' : ''}${votes ? '' : ', cannot vote'}${self ? ' (asked)' : ''}`;
+}
+
+/**
+ * Formats the output of `ringkv ring`: each member's share of the slots, and its remaining work in a ring
+ * change.
+ */
+export function ringText(view: RingView): string {
+  const head = ['node', 'bus', ...NUMBERS, 'part', 'done'];
+  const rows = view.members.map((one) => [
+    one.id.slice(0, SHOWN_ID),
+    one.bus,
+    one.weight,
+    String(one.slots),
+    `${one.percent} %`,
+    count(one.keys),
+    size(one.diskBytes),
+    String(one.slotsToGet),
+    String(one.slotsToClear),
+    one.role,
+    doneOf(one),
+  ]);
+  const first = `ring ${view.epoch} (${view.phase})${view.replicas ? `, replicas ${view.replicas}` : ''}`;
+  return [first, ...changeLines(view), '', ...columns(head, rows)].join('\n');
+}
+
+/**
+ * Describes which failures a cluster with these numbers of replicas and members survives at the default
+ * quorums.
+ */
+export function toleranceText(replicas: number, members: number): string {
+  const copies = Math.min(replicas, members);
+  if (copies === 1)
+    return 'with 1 copy of each key the cluster survives no failure: a lost disk loses its keys';
+  const failures = Math.floor((copies - 1) / 2);
+  const start = `with ${copies} copies of each key the cluster survives`;
+  if (failures === 0) return `${start} a lost disk, but no node may be down: a majority needs both copies`;
+  return `${start} the failure of ${failures} ${failures === 1 ? 'node' : 'nodes'}`;
+}
+
+/** Formats the progress of a ring change as one line. */
+export function progressLine(view: RingView): string {
+  const step = PHASES.indexOf(view.phase) + 1;
+  if (step === 0) return `ring ${view.epoch} (${view.phase})`;
+  const { slotsLeft, slotsTotal } = view;
+  const share = slotsTotal === 0 ? (view.waitingFor.length === 0 ? 1 : 0) : 1 - slotsLeft / slotsTotal;
+  const rate = view.bytesPerSecond === 0 ? '' : `, ${size(view.bytesPerSecond)}/s`;
+  const rest = view.secondsLeft === null ? '' : `, about ${time(view.secondsLeft)} left`;
+  const slots = slotsTotal === 0 ? '' : ` ${slotsTotal - slotsLeft} of ${slotsTotal} slots,`;
+  return `${bar(share)} step ${step} of 4 (${view.phase}):${slots} ${size(view.bytes)} received${rate}${rest}`;
+}
+
+function changeLines(view: RingView): string[] {
+  if (view.phase === 'stable') return [];
+  const waiting = view.waitingFor.length === 0 ? [] : [`waiting for: ${view.waitingFor.join(', ')}`];
+  return [`change: ${view.change}`, progressLine(view), ...waiting, ...stuckLines(view)];
+}
+
+/**
+ * Returns advice if the ring change is waiting for members that are down, which usually needs an operator.
+ */
+function stuckLines({ members, phase, change, waitingFor }: RingView): string[] {
+  const down = members.filter(({ state, bus }) => state === 'down' && waitingFor.includes(bus));
+  if (down.length === 0) return [];
+  const names = down.map(({ bus }) => bus).join(', ');
+  // A member can be removed or replaced only in the `copying` phase, and not while the number of replicas
+  // changes.
+  const start =
+    phase === 'copying' && !change.startsWith('replicas from')
+      ? 'start, remove or replace each node that is down'
+      : 'start each node that is down';
+  return [`the change is stuck without ${names}: ${start}, or cancel the change (ringkv rollback)`];
+}
+
+function doneOf({ done, slotsLeft, slotsTotal, slotsToGet, slotsToClear }: MemberRow): string {
+  if (slotsToGet + slotsToClear === 0) return '-';
+  if (done) return 'yes';
+  return slotsTotal === 0 ? 'no' : `${slotsTotal - slotsLeft} of ${slotsTotal}`;
+}
+
+function bar(share: number): string {
+  const full = Math.round(Math.min(1, Math.max(0, share)) * BAR_WIDTH);
+  return `[${'#'.repeat(full)}${'.'.repeat(BAR_WIDTH - full)}]`;
+}
+
+function count(keys: number): string {
+  return keys < 0 ? '?' : keys.toLocaleString('en');
+}
+
+/**
+ * The titles of the numeric columns, which are right-aligned. They are listed by title because a node id can
+ * look like a number.
+ */
+const NUMBERS: readonly string[] = ['weight', 'slots', 'share', 'keys', 'disk', 'to get', 'to clear'];
+
+export function columns(head: readonly string[], rows: readonly (readonly string[])[]): string[] {
+  const widths = head.map((title, i) => Math.max(title.length, ...rows.map((row) => row[i].length)));
+  const line = (cells: readonly string[]): string =>
+    cells
+      .map((cell, i) => (NUMBERS.includes(head[i]) ? cell.padStart(widths[i]) : cell.padEnd(widths[i])))
+      .join('  ')
+      .trimEnd();
+  return [line(head), ...rows.map(line)];
+}

@@ -1,0 +1,148 @@
+import type { RingMember } from '../../../cluster/ring/ring-tokens.js';
+
+/**
+ * The response of `/cluster`, which the status page shows. Times are in ms and sizes in bytes, unless a name
+ * says otherwise. Members are referred to by their `address`.
+ */
+export interface ClusterView {
+  /** When the view was made, in Unix ms. */
+  readonly time: number;
+  /** The address of the node that answered the request. */
+  readonly asked: string;
+  /** The highest severity in `advice`, or `ok` if there is no advice. */
+  readonly state: Gravity;
+  readonly advice: readonly Advice[];
+  readonly replicas: number;
+  readonly vnodes: number;
+  /** The value of the `slot-prefixes` setting: key prefixes whose keys share a slot. */
+  readonly slotPrefixes: string;
+  readonly ring: RingChangeView;
+  readonly read: WorkView;
+  readonly write: WorkView;
+  readonly members: readonly MemberView[];
+  /** For each member that has missed writes, a summary of the hints that other nodes keep for it. */
+  readonly hints: readonly HintView[];
+  readonly repair: RepairView;
+  readonly hotKeys: readonly HotKeyView[];
+}
+
+export const GRAVITIES = ['ok', 'info', 'warning', 'critical'] as const;
+export type Gravity = (typeof GRAVITIES)[number];
+
+/** A condition that the operator should know about, and what to do about it. */
+export interface Advice {
+  readonly gravity: Exclude<Gravity, 'ok'>;
+  readonly title: string;
+  readonly text: string;
+  /** Commands for the operator to type. Words in capitals are placeholders. */
+  readonly commands: readonly string[];
+}
+
+/** The recent rate and latency percentiles (ms) of client commands that have keys. */
+export interface WorkView {
+  readonly perSecond: number;
+  readonly p50: number;
+  readonly p99: number;
+  readonly p999: number;
+}
+
+export interface RingChangeView {
+  readonly epoch: number;
+  readonly phase: string;
+  /** A description of the ring change in progress. Empty if there is none. */
+  readonly change: string;
+  /** `sharded` or `unsharded`. */
+  readonly mode: string;
+  readonly slotsLeft: number;
+  readonly slotsTotal: number;
+  readonly bytes: number;
+  readonly bytesPerSecond: number;
+  /** The estimated time until the slots have moved. Null if there is no estimate. */
+  readonly secondsLeft: number | null;
+  readonly waitingFor: readonly string[];
+  /** Why no node can join, and what to do about it. Undefined if a node can join. */
+  readonly joinObjection?: string;
+  /** The leader of an unsharded cluster. Empty if the cluster is sharded or has no majority. */
+  readonly leader?: string;
+  /** How many more nodes may fail before writes stop. Negative if too many have already failed. */
+  readonly canLose?: number;
+  /** A text that says which nodes cannot vote, and what to do. Empty if all can vote. */
+  readonly votingTrouble?: string;
+  /** The fraction of slots, from 0 to 1, that have fewer than a majority of their replicas up. */
+  readonly withoutMajority: number;
+  /**
+   * The ring members that own the slots. During a ring change, `other` lists the future members, or the
+   * former ones in the phase `clearing`. Otherwise `other` is null.
+   */
+  readonly current: readonly RingMember[];
+  readonly other: readonly RingMember[] | null;
+}
+
+export interface MemberView {
+  readonly id: string;
+  /** The address that clients connect to. */
+  readonly address: string;
+  /** The member's cluster bus address, which is its name in the ring. */
+  readonly bus: string;
+  readonly rack: string;
+  readonly weight: number;
+  /** `up`, `suspect` or `down`, as seen by the node that answered the request. */
+  readonly state: string;
+  readonly filling: boolean;
+  /** The member answers slowly, so the other nodes avoid it where they can. */
+  readonly slow: boolean;
+  /** The member's role in the ring change in progress. It is `member` if the node has no special role. */
+  readonly role: string;
+  /** The offset of the member's clock in ms, if it exceeds the allowed drift. Otherwise 0. */
+  readonly clockOffBy: number;
+  readonly version: string;
+  /** The member's fraction of all slot replicas in the cluster, from 0 to 1. */
+  readonly share: number;
+  /** The member's key count. Null if the member did not report it. */
+  readonly keys: number | null;
+  readonly diskBytes: number | null;
+  /**
+   * Statistics that the member reports about itself. Null if it sent none, for example because it is down or
+   * runs an older version.
+   */
+  readonly report: MemberReport | null;
+}
+
+export interface MemberReport {
+  readonly read: WorkView;
+  readonly write: WorkView;
+  readonly clients: number;
+  readonly memoryBytes: number;
+  readonly diskSize: number;
+  readonly diskFree: number;
+  /** Why the member's disk refuses writes. Empty if the disk accepts them. */
+  readonly writeError: string;
+  readonly damagedRecords: number;
+  /** Seconds until the first of the member's TLS certificates expires. Null if it has no certificate. */
+  readonly certificateSeconds: number | null;
+}
+
+export interface HintView {
+  readonly member: string;
+  readonly count: number;
+  readonly bytes: number;
+  readonly oldest: number;
+  readonly delivering: boolean;
+}
+
+/**
+ * The progress of repair, summed over all nodes. A slot counts once for each pair of nodes that compare it.
+ */
+export interface RepairView {
+  readonly running: boolean;
+  readonly slotsLeft: number;
+  readonly slotsTotal: number;
+  /** The addresses of nodes whose repair could not compare all their data. */
+  readonly failing: readonly string[];
+}
+
+export interface HotKeyView {
+  readonly db: number;
+  readonly key: string;
+  readonly readsPerSecond: number;
+}

@@ -1,0 +1,123 @@
+import { h, type JSX } from 'preact';
+import { buildRing, type RingMember } from '../../../cluster/ring/ring.js';
+import { slotPlace, slotsByPlace } from '../../../cluster/ring/ring-places.js';
+import type { MemberView } from './cluster-view.js';
+import { percent } from './words.js';
+
+const CENTRE = 160;
+/** The outer and inner radius of the outer band, which shows each member's share of the data. */
+const OUTER = [154, 118] as const;
+/**
+ * The outer and inner radius of the inner band, which shows the first replica at each position of the ring.
+ */
+const INNER = [108, 98] as const;
+const MARKED = (INNER[0] + INNER[1]) / 2;
+/** The gap between two members' arcs, as a fraction of the circle. */
+const GAP = 0.003;
+const PLACES = 2 ** 32;
+/** The number of member colours in the style sheet. */
+export const COLOURS = 8;
+
+export const colourOf = (index: number): string => `member-${index % COLOURS}`;
+
+export type RingPart = Pick<MemberView, 'address' | 'bus' | 'share' | 'state' | 'filling'>;
+
+/**
+ * A marker on the ring drawing. `at` is its position from 0 to 1, and `stands` is `out` for a highlighted
+ * one.
+ */
+export interface Mark {
+  readonly at: number;
+  readonly stands: 'out' | 'back';
+}
+
+/**
+ * Draws each member's share of the data and its positions on the ring. `picked` is the index of the
+ * highlighted member, or -1 for none.
+ */
+export function ringDrawing(
+  members: readonly RingPart[],
+  ring: readonly RingMember[],
+  vnodes: number,
+  picked: number,
+  middle: readonly [number: string, unit: string],
+  marks: readonly Mark[] = [],
+): JSX.Element {
+  const faded = (index: number): string => (picked >= 0 && picked !== index ? ' faded' : '');
+  let at = 0;
+  const shares = members.map(({ share, state, filling }, index) => {
+    const [from, to] = [at, at + share];
+    at = to;
+    const look = state === 'up' ? (filling ? 'filling' : '') : state;
+    const half = (from + to) / 2;
+    return h('g', { class: `${colourOf(index)} ${look}${faded(index)}` }, [
+      share > 0 && h('path', { d: arc(from + GAP / 2, Math.max(from + GAP, to - GAP / 2), ...OUTER) }),
+      share > 0.03 &&
+        h(
+          'text',
+          { x: x(half, (OUTER[0] + OUTER[1]) / 2), y: y(half, (OUTER[0] + OUTER[1]) / 2) },
+          index + 1,
+        ),
+    ]);
+  });
+  const label = members
+    .map(({ address, share, state }) => `${address} ${percent(share)} ${state}`)
+    .join(', ');
+  return h(
+    'svg',
+    { class: 'ring', viewBox: '0 0 320 320', role: 'img', 'aria-label': `The ring: ${label}` },
+    [
+      ...placesOf(members, ring, vnodes).map((d, index) =>
+        h('path', { class: `${colourOf(index)}${faded(index)}`, d }),
+      ),
+      ...shares,
+      ...marks.map(({ at, stands }) =>
+        h('circle', { class: stands, cx: x(at, MARKED), cy: y(at, MARKED), r: stands === 'out' ? 6 : 4 }),
+      ),
+      h('text', { class: 'count', x: CENTRE, y: CENTRE - 4 }, middle[0]),
+      h('text', { class: 'unit', x: CENTRE, y: CENTRE + 22 }, middle[1]),
+    ],
+  );
+}
+
+let drawnFor = '';
+let drawn: string[] = [];
+
+/**
+ * Returns an SVG path for each member, covering the ring positions where it is the first replica. It uses the
+ * cluster's own placement code, and caches the last result.
+ */
+function placesOf(members: readonly RingPart[], ring: readonly RingMember[], vnodes: number): string[] {
+  const key = JSON.stringify([members.map(({ bus }) => bus), ring, vnodes]);
+  if (key === drawnFor) return drawn;
+  const { preference } = buildRing(ring, vnodes);
+  const paths: string[][] = members.map(() => []);
+  const slots = slotsByPlace();
+  let begin = 0;
+  for (let i = 1; i <= slots.length; i++) {
+    const first = preference[slots[begin]][0];
+    if (i < slots.length && preference[slots[i]][0] === first) continue;
+    const end = i === slots.length ? 1 : slotPlace(slots[i]) / PLACES;
+    const member = members.findIndex(({ bus }) => bus === ring[first].name);
+    paths[member]?.push(arc(slotPlace(slots[begin]) / PLACES, end, ...INNER));
+    begin = i;
+  }
+  drawnFor = key;
+  drawn = paths.map((path) => path.join(''));
+  return drawn;
+}
+
+/**
+ * Returns the SVG path of a ring segment. `from` and `to` are fractions of the circle, clockwise from the
+ * top.
+ */
+function arc(from: number, to: number, outer: number, inner: number): string {
+  // An SVG arc needs two distinct ends, so stop just short of a full circle.
+  const end = Math.min(to, from + 0.9999);
+  const large = end - from > 0.5 ? 1 : 0;
+  const point = (at: number, radius: number): string => `${x(at, radius)} ${y(at, radius)}`;
+  return `M${point(from, outer)}A${outer} ${outer} 0 ${large} 1 ${point(end, outer)}L${point(end, inner)}A${inner} ${inner} 0 ${large} 0 ${point(from, inner)}Z`;
+}
+
+const x = (at: number, radius: number): string => (CENTRE + radius * Math.sin(2 * Math.PI * at)).toFixed(2);
+const y = (at: number, radius: number): string => (CENTRE - radius * Math.cos(2 * Math.PI * at)).toFixed(2);
