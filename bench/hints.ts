@@ -18,7 +18,7 @@ const THROTTLES = ['1mb', '10mb', '1gb'];
 const NO_REPAIR = { 'repair-interval': '0' };
 const MEGABYTE = 2 ** 20;
 const POLL_MS = 20;
-const PATIENCE_MS = 300_000;
+const HEALING_WAIT_MS = 300_000;
 const KEYS_PER_BATCH = 1000;
 
 const { values: options } = parseArgs({
@@ -88,7 +88,7 @@ async function secondsToDrain(holder: RespConnection, hints: number): Promise<nu
   while ((await count(holder)) === hints) await pause(POLL_MS);
   const began = performance.now();
   while ((await count(holder)) > 0) {
-    if (performance.now() - began > PATIENCE_MS) throw new Error('the hints were not drained');
+    if (performance.now() - began > HEALING_WAIT_MS) throw new Error('the hints were not drained');
     await pause(POLL_MS);
   }
   return (performance.now() - began) / 1000;
@@ -121,7 +121,7 @@ async function differing(nodes: readonly RingNode[], keys: number): Promise<numb
 }
 
 async function repaired(node: RingNode): Promise<number> {
-  const { sum } = await repairAll(node, PATIENCE_MS);
+  const { sum } = await repairAll(node, HEALING_WAIT_MS);
   return sum('keys-differing') + sum('keys-sent') + sum('keys-received');
 }
 

@@ -11,7 +11,7 @@ Then --many jobs go through queues on three nodes that are killed at random, hal
 
 const WARM_UP = 300;
 /** For the last jobs, ms. */
-const PATIENCE_MS = 10_000;
+const LAST_JOBS_WAIT_MS = 10_000;
 const QUEUE = '{jobs}';
 
 const { values: options } = parseArgs({
@@ -61,7 +61,7 @@ async function latencies(
       await pause(everyMs);
     }
     await Promise.all(pushes);
-    const deadline = performance.now() + PATIENCE_MS;
+    const deadline = performance.now() + LAST_JOBS_WAIT_MS;
     while (Object.keys(took).length < all && performance.now() < deadline) await pause(50);
   };
   await Promise.race([produce(), failed]);

@@ -20,7 +20,7 @@ const DOWN_MS = [200, 2000] as const;
 /** Of so many kills one ends all nodes at once. */
 const ALL_EVERY = 5;
 /** All nodes are up, and nobody has got a job for so long: the others are lost, ms. */
-const PATIENCE_MS = 30_000;
+const NEXT_JOB_WAIT_MS = 30_000;
 const AGAIN_MS = 50;
 
 /** Errors that say for certain that nothing was written. */
@@ -65,7 +65,7 @@ class Fight {
     await killing;
     let before = this.givenOut.size;
     for (let last = performance.now(); this.left.length > 0; await pause(AGAIN_MS)) {
-      if (this.givenOut.size === before && performance.now() - last > PATIENCE_MS) break;
+      if (this.givenOut.size === before && performance.now() - last > NEXT_JOB_WAIT_MS) break;
       if (this.givenOut.size > before) last = performance.now();
       before = this.givenOut.size;
     }

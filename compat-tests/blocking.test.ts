@@ -5,7 +5,7 @@ import { startAs } from './harness/layouts.js';
 import type { RingCluster } from './harness/servers.js';
 
 const QUEUES = Array.from({ length: 12 }, (_, i) => `queue:${i}`);
-const PATIENCE_MS = 20_000;
+const CONDITION_WAIT_MS = 20_000;
 
 /** A client that has sent a command and has yet to get its reply. */
 interface Waiting {
@@ -17,7 +17,7 @@ let cluster: RingCluster;
 let admins: readonly RespConnection[];
 
 async function until(holds: () => Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + PATIENCE_MS;
+  const deadline = performance.now() + CONDITION_WAIT_MS;
   while (!(await holds())) {
     if (performance.now() > deadline) throw new Error('it never came to that');
     await pause(10);

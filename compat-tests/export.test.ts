@@ -9,7 +9,7 @@ import { startAs } from './harness/layouts.js';
 import { MAIN, RedisServer, type RingCluster } from './harness/servers.js';
 
 const KEYS = 2500;
-const PATIENCE_MS = 60_000;
+const TRANSFER_WAIT_MS = 60_000;
 
 let cluster: RingCluster;
 let redis: RedisServer;
@@ -55,7 +55,7 @@ async function held(connection: RespConnection): Promise<string[]> {
   ]);
 }
 
-it('takes all keys of a cluster to a Redis, and back', { timeout: 2 * PATIENCE_MS }, async () => {
+it('takes all keys of a cluster to a Redis, and back', { timeout: 2 * TRANSFER_WAIT_MS }, async () => {
   const [ours, theirs] = await Promise.all([cluster.nodes[0].connect(), redis.connect()]);
   await fill(ours);
   const there = await copy(cluster.nodes[1].port, redis.port);
@@ -116,7 +116,9 @@ it('names what RingKV cannot take, and fails', async () => {
   expect(failure.stdout).not.toContain('far');
 });
 
-it('brings back collections that are too large for one RESTORE', { timeout: 2 * PATIENCE_MS }, async () => {
+it('brings back collections that are too large for one RESTORE', {
+  timeout: 2 * TRANSFER_WAIT_MS,
+}, async () => {
   const [ours, theirs] = await Promise.all([cluster.nodes[0].connect(), redis.connect()]);
   const names = Array.from({ length: 4500 }, (_, i) => `\xfe\0 element ${i}`);
   await ours.command('RPUSH', 'list', 'replaced');
@@ -142,7 +144,9 @@ it('brings back collections that are too large for one RESTORE', { timeout: 2 * 
   theirs.close();
 });
 
-it('brings back a long stream entry by entry, with its groups', { timeout: 2 * PATIENCE_MS }, async () => {
+it('brings back a long stream entry by entry, with its groups', {
+  timeout: 2 * TRANSFER_WAIT_MS,
+}, async () => {
   const [ours, theirs] = await Promise.all([cluster.nodes[0].connect(), redis.connect()]);
   await Promise.all([ours, theirs].map((one) => one.command('FLUSHALL')));
   await theirs.pipeline([
@@ -207,7 +211,7 @@ it.each([
     await to.command('FLUSHALL');
     await program(from, to);
     // DBSIZE asks one replica of each slot, and the program asks one node for its databases.
-    await expect.poll(() => to.pipeline(looks), { timeout: PATIENCE_MS }).toEqual(before);
+    await expect.poll(() => to.pipeline(looks), { timeout: TRANSFER_WAIT_MS }).toEqual(before);
   }
   ours.close();
   theirs.close();

@@ -5,7 +5,7 @@ import { available, OPERATIONS } from './workload/housekeeping/operations.js';
 import { summaryOf, trial } from './workload/housekeeping/trial.js';
 
 /** Only a test that fails waits so long; the machine may be busy. */
-const PATIENCE_MS = 150_000;
+const OPERATION_WAIT_MS = 150_000;
 /** Several operations take 1,000 jobs at a time, and should need a second turn. Sidekiq takes them singly. */
 const JOBS = { bullmq: 1200, bull: 1200, sidekiq: 100 };
 /** With so many jobs one script calls 40,000 commands or more, and runs long. */
@@ -31,7 +31,11 @@ async function problemsOf(
   let isReusable = false;
   try {
     const servers = { nodes, ports: nodes.map(({ port }) => port) };
-    const { problems } = await trial(operation, servers, { jobs, patienceMs: PATIENCE_MS, killAfterMs });
+    const { problems } = await trial(operation, servers, {
+      jobs,
+      patienceMs: OPERATION_WAIT_MS,
+      killAfterMs,
+    });
     if (problems.length === 0 && killAfterMs === undefined)
       isReusable = (await nodes[0].command('FLUSHALL')) === '+OK\r\n';
     return summaryOf(problems);
@@ -43,7 +47,7 @@ async function problemsOf(
   }
 }
 
-describe('on three default nodes', { timeout: 2 * PATIENCE_MS }, () => {
+describe('on three default nodes', { timeout: 2 * OPERATION_WAIT_MS }, () => {
   it.for(OPERATIONS.map(({ name }) => name))('workers go on through %s', async (name, context) => {
     const operation = named(name);
     expect(await problemsOf(context, operation, LONG[name] ?? JOBS[operation.library])).toEqual([]);

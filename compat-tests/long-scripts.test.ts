@@ -6,7 +6,7 @@ import type { RespConnection } from './harness/connection.js';
 import { LAYOUTS, startAs } from './harness/layouts.js';
 import { RedisServer, type RingCluster } from './harness/servers.js';
 
-const PATIENCE = { timeout: 20_000, interval: 10 };
+const REPLY_POLLING = { timeout: 20_000, interval: 10 };
 const THRESHOLD_MS = '20';
 const ENDLESS = 'local line\nwhile true do end';
 const LIBRARY = "#!lua name=long\nredis.register_function('spin', function() while true do end end)";
@@ -57,7 +57,7 @@ async function takeCalls({ nodes }: RingCluster): Promise<number> {
 const upTo = (most: number) => (calls: number) => calls > 0 && calls < most;
 
 function untilBusy(client: RespConnection): Promise<void> {
-  return expect.poll(() => client.command('PING'), PATIENCE).toMatch(/^-BUSY /);
+  return expect.poll(() => client.command('PING'), REPLY_POLLING).toMatch(/^-BUSY /);
 }
 
 /** All that is answered around an endless script, or function, which `killer` ends. */
@@ -104,7 +104,8 @@ describe.each(LAYOUTS)('long scripts on %s', (layout) => {
 
   const onAll = (...argv: string[]) => Promise.all(ring.nodes.map((node) => node.command(...argv)));
   /** Only a long script makes the wrong kill say BUSY. */
-  const untilLong = () => expect.poll(() => other.command('FUNCTION', 'KILL'), PATIENCE).toMatch(/^-BUSY /);
+  const untilLong = () =>
+    expect.poll(() => other.command('FUNCTION', 'KILL'), REPLY_POLLING).toMatch(/^-BUSY /);
 
   it.each(['SCRIPT', 'FUNCTION'] as const)('BUSY and %s KILL are as in Redis', async (kind) => {
     const theirs = await Promise.all([0, 1, 2].map(() => redis.connect()));
@@ -121,7 +122,9 @@ describe.each(LAYOUTS)('long scripts on %s', (layout) => {
       if (count > 1) expect(await far.command('GET', 'never')).toBe('$-1\r\n');
       expect(await far.command('SET', 'never', '2')).toMatch(/^-BUSY /);
       const sha = createHash('sha1').update(script).digest('hex');
-      await expect.poll(() => ring.nodes.map((node) => node.process.output).join(), PATIENCE).toContain(sha);
+      await expect
+        .poll(() => ring.nodes.map((node) => node.process.output).join(), REPLY_POLLING)
+        .toContain(sha);
       expect(await other.command('SCRIPT', 'KILL')).toBe('+OK\r\n');
       expect(await end).toMatch(/^-ERR Script killed/);
       expect(await other.command('GET', 'never')).toBe('$-1\r\n');
@@ -230,7 +233,7 @@ describe.each(LAYOUTS)('long scripts on %s', (layout) => {
       await subscriber.command('SUBSCRIBE', 'go');
       const replies = await end;
       subscriber.close();
-      await expect.poll(() => other.command('PUBSUB', 'NUMSUB', 'go'), PATIENCE).toMatch(/:0\r\n$/);
+      await expect.poll(() => other.command('PUBSUB', 'NUMSUB', 'go'), REPLY_POLLING).toMatch(/:0\r\n$/);
       return replies;
     };
   }
@@ -289,14 +292,14 @@ describe.each(LAYOUTS)('long scripts on %s', (layout) => {
     await onAll('CONFIG', 'SET', 'busy-reply-threshold', THRESHOLD_MS);
     const mover = await ring.nodes[count - 1].connect();
     const moved = mover.command('BLMOVE', '{q}source', '{q}target', 'LEFT', 'LEFT', '0');
-    await expect.poll(() => far.command('INFO', 'clients'), PATIENCE).toContain('blocked_clients:1');
+    await expect.poll(() => far.command('INFO', 'clients'), REPLY_POLLING).toContain('blocked_clients:1');
     const end = caller.command('EVAL', "redis.call('llen', KEYS[1]) while true do end", '1', '{q}target');
     await untilBusy(other);
     const pushed = await far.command('RPUSH', '{q}source', 'job');
     await wait(200);
     await far.command('SCRIPT', 'KILL');
     await end;
-    await expect.poll(() => far.command('PING'), PATIENCE).toBe('+PONG\r\n');
+    await expect.poll(() => far.command('PING'), REPLY_POLLING).toBe('+PONG\r\n');
     if (pushed.startsWith('-BUSY')) await far.command('RPUSH', '{q}source', 'job');
     expect(await moved).toBe('$3\r\njob\r\n');
     mover.close();

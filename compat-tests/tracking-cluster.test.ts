@@ -15,7 +15,7 @@ afterEach(async () => {
 });
 
 const KEYS = Array.from({ length: 24 }, (_, i) => `key:${i}`);
-const PATIENCE_MS = 15_000;
+const INVALIDATION_WAIT_MS = 15_000;
 
 async function caching(node: RingNode, ...options: string[]): Promise<CachingClient> {
   const client = await CachingClient.connect(node, ...options);
@@ -30,7 +30,7 @@ async function plain(node: RingNode): Promise<RespConnection> {
 }
 
 async function until(what: string, isSo: () => boolean | Promise<boolean>): Promise<void> {
-  const deadline = Date.now() + PATIENCE_MS;
+  const deadline = Date.now() + INVALIDATION_WAIT_MS;
   while (!(await isSo())) {
     if (Date.now() > deadline) throw new Error(`never: ${what}`);
     await pause(20);
@@ -56,7 +56,7 @@ async function expectFresh(client: CachingClient, through: RespConnection): Prom
     }
     return found;
   };
-  const deadline = Date.now() + PATIENCE_MS;
+  const deadline = Date.now() + INVALIDATION_WAIT_MS;
   let found = await stale();
   while (found.length > 0 && Date.now() < deadline) {
     await pause(100);

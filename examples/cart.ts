@@ -95,11 +95,11 @@ export async function story(say: (line: string) => void = () => {}): Promise<Tol
   }
 }
 
-const PATIENCE_MS = 30_000;
+const CONDITION_WAIT_MS = 30_000;
 
 /** Reads until it is as it should be. */
 export async function until<T>(read: () => Promise<T>, isWanted: (value: T) => boolean): Promise<T> {
-  const deadline = performance.now() + PATIENCE_MS;
+  const deadline = performance.now() + CONDITION_WAIT_MS;
   for (;;) {
     const value = await read();
     if (isWanted(value)) return value;

@@ -8,7 +8,7 @@ import { type RingView, ringView } from '../../server/tools/operator/ring-view.j
 
 const HOST = '127.0.0.1';
 const LOOK_EVERY_MS = 250;
-const PATIENCE_MS = 30 * 60_000;
+const RING_CHANGE_WAIT_MS = 30 * 60_000;
 const SETTINGS = { 'cluster-secret': 'of the bench', sharding: 'yes' };
 
 /** Node processes that come and go, on folders and ports that are known beforehand. */
@@ -94,7 +94,7 @@ export class ChangingRing {
 
   /** Resolves when the node takes commands about keys. */
   async serves(node: number): Promise<void> {
-    const deadline = performance.now() + PATIENCE_MS;
+    const deadline = performance.now() + RING_CHANGE_WAIT_MS;
     while ((await this.ask(node, 'EXISTS', 'is it ready').catch(() => null)) === null) {
       if (performance.now() > deadline) throw new Error(`node ${node + 1} never served`);
       await pause(LOOK_EVERY_MS);
@@ -118,7 +118,7 @@ export class ChangingRing {
         .map(({ bus }) => bus)
         .sort()
         .join() === wanted.join();
-    const deadline = performance.now() + PATIENCE_MS;
+    const deadline = performance.now() + RING_CHANGE_WAIT_MS;
     for (const node of nodes) {
       for (;;) {
         const view = await this.view(node).catch(() => undefined);

@@ -8,7 +8,7 @@ import type { Network } from './namespaces.js';
 const MAIN = resolve('dist/server/main.js');
 const PORT = 6379;
 const BUS_PORT = 16379;
-const PATIENCE_MS = 60_000;
+const CONDITION_WAIT_MS = 60_000;
 const ASK_EVERY_MS = 100;
 /** A stopped node takes a connection and never answers. */
 const ANSWER_PATIENCE_MS = 5000;
@@ -124,7 +124,7 @@ export class Ring {
   }
 
   private async until(what: string, holds: () => Promise<boolean>): Promise<void> {
-    const deadline = performance.now() + PATIENCE_MS;
+    const deadline = performance.now() + CONDITION_WAIT_MS;
     let why = '';
     while (performance.now() < deadline) {
       for (const node of this.nodes)
@@ -137,7 +137,7 @@ export class Ring {
       await pause(ASK_EVERY_MS);
     }
     const logs = this.nodes.map((node) => `node ${node.number + 1}:\n${node.tail()}`);
-    throw new Error(`not within ${PATIENCE_MS / 1000} s: ${what} ${why}\n${logs.join('\n')}`);
+    throw new Error(`not within ${CONDITION_WAIT_MS / 1000} s: ${what} ${why}\n${logs.join('\n')}`);
   }
 }
 

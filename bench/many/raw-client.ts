@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 
-const PATIENCE_MS = 600_000;
+const REPLY_WAIT_MS = 600_000;
 const SHOWN_BYTES = 200;
 
 /** Tells from what has come so far whether the reply is whole. Throws when it is wrong. */
@@ -24,7 +24,7 @@ export class RawClient {
     const { socket } = this;
     const began = performance.now();
     return new Promise((resolve, reject) => {
-      const patience = setTimeout(() => end(new Error('no whole reply in time')), PATIENCE_MS);
+      const patience = setTimeout(() => end(new Error('no whole reply in time')), REPLY_WAIT_MS);
       const end = (error: Error | null): void => {
         clearTimeout(patience);
         socket.removeAllListeners();

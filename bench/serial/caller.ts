@@ -6,7 +6,7 @@ const HOST = '127.0.0.1';
 /**
  * Above every timeout of the server; a stopped node may need longer, and then nobody knows what came of it.
  */
-const PATIENCE_MS = 4000;
+const REPLY_WAIT_MS = 4000;
 const AGAIN_MS = 20;
 /** So many requests at most on one connection: clients meet all nodes, also those that were just away. */
 const LONGEST_STAY = 20;
@@ -49,7 +49,7 @@ export class Caller {
   async send(...commands: readonly string[][]): Promise<readonly Reply[]> {
     const { client } = this;
     if (client === null) throw new ConnectionLost('there is no connection');
-    const timer = setTimeout(() => client.close(), PATIENCE_MS);
+    const timer = setTimeout(() => client.close(), REPLY_WAIT_MS);
     try {
       return await Promise.all(commands.map((argv) => client.command(...argv)));
     } finally {

@@ -2,7 +2,7 @@ import type { NodeContext, NodePart } from '../node-part.js';
 import type { Topology } from '../ring/index.js';
 import type { PeerId } from '../rpc/index.js';
 import { HANDOVER_QUERY, Handover, type HandoverNode } from './handover.js';
-import { Readiness, type ReadinessParts } from './readiness.js';
+import { LeaderCatchUp, type LeaderCatchUpParts } from './leader-catch-up.js';
 import { FOLLOWS, Succession, type SuccessionNode } from './succession.js';
 import { type Effect, NO_EFFECT, sumOf, type Traffic } from './traffic.js';
 
@@ -46,7 +46,7 @@ export interface FollowSettings {
   readonly requestTimeout: () => number;
 }
 
-interface FollowParts extends ReadinessParts {
+interface FollowParts extends LeaderCatchUpParts {
   readonly node: HandoverNode & SuccessionNode & { readonly traffic: Traffic };
 }
 
@@ -63,7 +63,7 @@ export class FollowTraffic implements NodePart {
   doClientsFollow = false;
   private readonly node: HandoverNode;
   private readonly traffic: Traffic;
-  private readonly readiness: Readiness;
+  private readonly leaderCatchUp: LeaderCatchUp;
   private periodSinceMs = 0;
   /** How many periods in a row have favoured a handover. */
   private streak = 0;
@@ -79,7 +79,7 @@ export class FollowTraffic implements NodePart {
     this.node = parts.node;
     this.traffic = parts.node.traffic;
     this.succession = new Succession(context, parts.node);
-    this.readiness = new Readiness(parts);
+    this.leaderCatchUp = new LeaderCatchUp(parts);
     this.handover = new Handover(context, parts.node, settings.requestTimeout);
   }
 
@@ -113,7 +113,7 @@ export class FollowTraffic implements NodePart {
     this.askForEffect(topology, own, ({ moved, saved }, roundTripMs) => {
       const share = isPreferred ? -KEEP_SHARE : TAKE_SHARE;
       this.streak = moved >= least && saved >= share * moved ? this.streak + 1 : 0;
-      if (!isPreferred && this.streak > 0 && !this.readiness.catchUp(this.context.topology())) return;
+      if (!isPreferred && this.streak > 0 && !this.leaderCatchUp.catchUp(this.context.topology())) return;
       const isDue = least === 0 || this.streak >= PERIODS;
       if (isDue && !this.handover.isBusy) this.handOver(!isPreferred, roundTripMs);
       else if (this.streak === 0) this.pause(AGAIN_MS + AGAIN_BY_PEER_MS * topology.peers.length);

@@ -17,7 +17,7 @@ const MAX_RETRY_MS = 5000;
  * Requests wait at most this long for a repair, in ms, and are then answered as if it had failed. Repairing a
  * huge collection takes minutes.
  */
-const PATIENCE_MS = 5000;
+const REPAIR_WAIT_MS = 5000;
 /** Minimum time between two log lines about damaged records. */
 const SAY_EVERY_MS = 10_000;
 /** Number of characters of a key that a log line shows. */
@@ -116,7 +116,7 @@ export class DamagedRecords {
     this.damage.say(elapsedMs);
     this.loss.say(elapsedMs);
     for (const { sinceMs, waiting } of this.mending.values())
-      if (elapsedMs - sinceMs > PATIENCE_MS) for (const done of waiting.splice(0)) done();
+      if (elapsedMs - sinceMs > REPAIR_WAIT_MS) for (const done of waiting.splice(0)) done();
     let looked = Math.min(this.listed.size, MAX_REPAIRS);
     for (const [name, damaged] of this.listed) {
       if (looked-- === 0) return;

@@ -34,7 +34,7 @@ const ANSWER_WITHIN_MS = 10_000;
  * applies only if a majority of a key's replicas cannot judge it, or if `gc-grace` is not `auto`. Otherwise
  * the node waits without a limit.
  */
-const PATIENCE_MS = 60_000;
+const ABSENT_REPLICAS_WAIT_MS = 60_000;
 
 export interface OldFolderWorld extends Omit<NodeContext, 'topology'> {
   readonly marks: FolderMarks;
@@ -242,7 +242,9 @@ export class OldFolder {
     if (heard === topology.replicas(slot).length) return Verdict.Keep;
     const { clock, settings } = this.world;
     const mayGiveUp = heard >= topology.majorityOf(slot) || settings.gcGrace() !== 'auto';
-    return mayGiveUp && clock.elapsed() - this.startedAt > PATIENCE_MS ? Verdict.Keep : Verdict.Later;
+    return mayGiveUp && clock.elapsed() - this.startedAt > ABSENT_REPLICAS_WAIT_MS
+      ? Verdict.Keep
+      : Verdict.Later;
   }
 
   private drop(going: readonly Suspect[], next: Buffer | null): void {

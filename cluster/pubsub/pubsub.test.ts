@@ -8,7 +8,7 @@ import { type ChannelKind, Kind } from './listeners.js';
 import { PubSub } from './pubsub.js';
 
 const TICK_MS = 50;
-const PATIENCE_MS = 2000;
+const PEER_WAIT_MS = 2000;
 const NAMES = ['news', 'sport', 'n*', 'x'];
 
 const matches = (pattern: string, channel: string): boolean => pattern === 'n*' && channel.startsWith('n');
@@ -43,7 +43,7 @@ class PubSubWorld {
         plan: () => {},
         elapsed: () => this.now,
         cutoff: () => this.now,
-        patience: () => PATIENCE_MS,
+        patience: () => PEER_WAIT_MS,
         isUsable: (peer) => this.wires[self][peer] !== undefined,
         matches,
         members: () => [...this.heard.keys()].filter((peer) => peer !== self),
@@ -208,8 +208,8 @@ describe('publish and subscribe between nodes', () => {
     world.nodes[0].whenHeard(() => {
       toldAt = world.now;
     });
-    world.pass(PATIENCE_MS + 500);
-    expect(toldAt).toBe(PATIENCE_MS);
+    world.pass(PEER_WAIT_MS + 500);
+    expect(toldAt).toBe(PEER_WAIT_MS);
     world.deaf.clear();
     world.pass(1500);
     expect(publish(world.nodes[1], Kind.Channel, 'x', 'hello')).toBe(1);

@@ -6,7 +6,7 @@ import type { RingControl } from './ring-control.js';
 /** How often a node repeats its request to join, in ms. */
 const ASK_MS = 1000;
 /** A joining node sends this many requests to one member before it asks the next. */
-const PATIENCE = 5;
+const REQUESTS_PER_MEMBER = 5;
 /** The maximum length of the text in a join request or its reply, in characters. */
 const MAX_TEXT = 1024;
 /** The maximum number of join requests that this node handles concurrently. */
@@ -67,7 +67,9 @@ export class RingJoining {
     const hosts = this.world.hosts();
     if (hosts.length === 0) return this.waits(this.world.discord());
     this.askedMs = elapsedMs;
-    const out = this.world.transport.writer(hosts[Math.floor(this.asked++ / PATIENCE) % hosts.length]);
+    const out = this.world.transport.writer(
+      hosts[Math.floor(this.asked++ / REQUESTS_PER_MEMBER) % hosts.length],
+    );
     if (out === undefined) return;
     out.begin();
     out.u8(Message.JoinAsk);

@@ -19,7 +19,7 @@ export type RingChanged = (failure: string | null) => void;
  * How long a ring change can be queued and retried before it times out, in ms. Busy members extend the wait
  * (see `voteCutoff`).
  */
-const PATIENCE_MS = 15_000;
+const DECISION_WAIT_MS = 15_000;
 /** If any voter has refused an attempt, the attempt is abandoned once it is this old, in ms. */
 const DUEL_MS = 300;
 /** The maximum number of queued ring changes. Further ones are refused. */
@@ -63,7 +63,7 @@ interface Wanted {
   proposed: RingState | null;
 }
 
-interface Attempt {
+interface ProposalRound {
   readonly id: number;
   readonly round: Round<string, AcceptedRing>;
   readonly startedMs: number;
@@ -78,7 +78,7 @@ interface Attempt {
  */
 export class RingProposals {
   private readonly waiting: Wanted[] = [];
-  private attempt: Attempt | undefined;
+  private attempt: ProposalRound | undefined;
   private backoff = new Backoff();
   private highest = 0;
 
@@ -90,7 +90,7 @@ export class RingProposals {
 
   change(change: RingChange, now: number, done: RingChanged): void {
     if (this.waiting.length >= MAX_WAITING) return done(RING_BUSY);
-    this.waiting.push({ change, done, deadline: now + PATIENCE_MS, proposed: null });
+    this.waiting.push({ change, done, deadline: now + DECISION_WAIT_MS, proposed: null });
     if (this.waiting.length === 1) this.begin(now);
   }
 
@@ -164,7 +164,7 @@ export class RingProposals {
     this.send(this.attempt, voters);
   }
 
-  private propose(attempt: Attempt, now: number): void {
+  private propose(attempt: ProposalRound, now: number): void {
     const { round } = attempt;
     if (round.adopted !== null) attempt.ring = round.adopted.ring;
     else if (this.isWaiting) this.waiting[0].proposed = attempt.ring;
@@ -172,7 +172,7 @@ export class RingProposals {
     this.send(attempt, round.voters);
   }
 
-  private send({ id, ring, round: { phase, ballot } }: Attempt, names: readonly string[]): void {
+  private send({ id, ring, round: { phase, ballot } }: ProposalRound, names: readonly string[]): void {
     for (const name of names) {
       if (phase === 'prepare') this.world.prepare(name, id, ring.epoch, ballot);
       else this.world.accept(name, id, ballot, ring);

@@ -5,7 +5,7 @@ import { BOTH_MODES, type Layout, startAs } from '../harness/layouts.js';
 import { RingCluster, type RingNode } from '../harness/servers.js';
 import { becomes, settles } from '../harness/waiting.js';
 
-const PATIENCE_MS = 60_000;
+const HINTS_WAIT_MS = 60_000;
 const VALUE = 'x'.repeat(200);
 /** Hints have to do it alone. */
 const NO_REPAIR = { 'repair-interval': '0' };
@@ -37,7 +37,7 @@ async function drained(nodes: readonly RingNode[]): Promise<void> {
   await settles(
     () => hintsOn(nodes),
     (left) => left === 0,
-    PATIENCE_MS,
+    HINTS_WAIT_MS,
   );
 }
 
@@ -156,7 +156,7 @@ describe('kill -9', { timeout: 180_000 }, () => {
       await settles(
         () => hintsOn(others),
         (left) => left < KEYS,
-        PATIENCE_MS,
+        HINTS_WAIT_MS,
       );
       for (const dies of [others[0], victim, others[1]]) {
         await pause(500);

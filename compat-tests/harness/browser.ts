@@ -4,7 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { temporaryFolder } from './servers.js';
 
 const PROGRAMS = ['chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable'];
-const PATIENCE_MS = 30_000;
+const PAGE_WAIT_MS = 30_000;
 const LOOK_EVERY_MS = 50;
 
 /** A Chromium on this machine; undefined: there is none. */
@@ -89,7 +89,7 @@ export class BrowserPage {
 
   /** Resolves once the page's text matches. */
   async says(pattern: RegExp): Promise<void> {
-    const deadline = Date.now() + PATIENCE_MS;
+    const deadline = Date.now() + PAGE_WAIT_MS;
     for (;;) {
       const text = await this.value<string>('document.body?.innerText ?? ""');
       if (pattern.test(text)) return;

@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { RespConnection } from './connection.js';
 
 const KEYS_PER_WRITER = 64;
-const PATIENCE_MS = 30_000;
+const PROGRESS_WAIT_MS = 30_000;
 
 /** What is known of one key's writes. */
 interface Written {
@@ -43,7 +43,7 @@ export class WriteLoad {
    * machine needs.
    */
   async reaches(acknowledged: number): Promise<void> {
-    const deadline = Date.now() + PATIENCE_MS;
+    const deadline = Date.now() + PROGRESS_WAIT_MS;
     while (this.acknowledged < acknowledged) {
       if (Date.now() > deadline)
         throw new Error(`only ${this.acknowledged} writes: ${this.errors.slice(0, 3)}`);

@@ -3,7 +3,7 @@ import { MAIN } from './servers.js';
 
 /** The importer has applied a full copy, or needs none. */
 export const FOLLOWING = /keys copied; following|resuming the import/;
-const PATIENCE_MS = 50_000;
+const FULL_COPY_WAIT_MS = 50_000;
 
 interface Server {
   readonly port: number;
@@ -34,7 +34,7 @@ export class Move {
   /** Resolves with the importer once it applies the stream. */
   async follow(...flags: string[]): Promise<TestProcess> {
     const importer = this.start('import', '--follow', ...flags);
-    await importer.says(FOLLOWING, PATIENCE_MS);
+    await importer.says(FOLLOWING, FULL_COPY_WAIT_MS);
     return importer;
   }
 

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 
 /** Only a test that fails waits so long; the machine may be busy. */
-const PATIENCE_MS = 40_000;
+const CONDITION_WAIT_MS = 40_000;
 const LOOK_EVERY_MS = 25;
 
 /**
@@ -11,7 +11,7 @@ const LOOK_EVERY_MS = 25;
 export async function settles<T>(
   ask: () => Promise<T> | T,
   isWanted: (answer: T) => boolean,
-  patienceMs = PATIENCE_MS,
+  patienceMs = CONDITION_WAIT_MS,
   what = String(ask),
 ): Promise<T> {
   const deadline = performance.now() + patienceMs;
@@ -38,7 +38,7 @@ export function becomes(
   return settles(
     () => server.command(...argv),
     (reply) => expected.test(reply),
-    PATIENCE_MS,
+    CONDITION_WAIT_MS,
     what,
   );
 }

@@ -16,7 +16,7 @@ import { QUICK_MOVES } from '../workload/workload.js';
 import { type Block, configFile, guide } from './guide.js';
 
 const PORT = 6379;
-const PATIENCE_MS = 180_000;
+const PROCESS_WAIT_MS = 180_000;
 const LOOK_EVERY_MS = 100;
 /** Machines of the guide, and the loopback addresses that stand for them here. */
 const THEIRS = /\b10\.0\.0\.(\d+)/g;
@@ -85,7 +85,7 @@ export class Machines implements Target {
       if (!this.config.includes(machine) || line.includes('--seeds')) await this.until(machine, isMember);
       return { command: line, text: server.output };
     }
-    const options = { env: { ...process.env, ...this.env }, timeout: PATIENCE_MS };
+    const options = { env: { ...process.env, ...this.env }, timeout: PROCESS_WAIT_MS };
     const { stdout, stderr } = await run('sh', ['-c', this.here(machine, line)], options).catch((error) => {
       throw new Error(`${line}: ${error.stdout}${error.stderr}`);
     });
@@ -106,7 +106,7 @@ export class Machines implements Target {
     // `exec`: signals are to meet the server.
     const server = new TestProcess('sh', ['-c', `exec ${this.here(machine, line)}`], this.env);
     this.servers.set(machine, server);
-    await server.says(/listening on/, PATIENCE_MS);
+    await server.says(/listening on/, PROCESS_WAIT_MS);
     return server;
   }
 
@@ -145,7 +145,7 @@ export class Machines implements Target {
     await settles(
       () => server.running,
       (running) => !running,
-      PATIENCE_MS,
+      PROCESS_WAIT_MS,
       `the server on ${machine} ends`,
     );
     return server.ended();
@@ -161,7 +161,7 @@ export class Machines implements Target {
 
   /** The ring, as soon as the node on a machine sees it so. */
   async until(machine: string, holds: (view: RingView) => boolean): Promise<RingView> {
-    const deadline = Date.now() + PATIENCE_MS;
+    const deadline = Date.now() + PROCESS_WAIT_MS;
     for (;;) {
       const reply = await this.command(machine, 'KV.RING', 'VOTES').then(parseReply, String);
       const view = Array.isArray(reply) ? ringView(reply) : undefined;

@@ -1,7 +1,7 @@
 import asyncio
 
 from channels_redis.core import RedisChannelLayer
-from program import PATIENCE_S, rounds, url
+from program import RESULT_WAIT_S, rounds, url
 
 
 async def talk(number):
@@ -24,4 +24,4 @@ async def talk(number):
         await layer.close_pools()
 
 
-rounds(lambda number: asyncio.run(asyncio.wait_for(talk(number), PATIENCE_S)))
+rounds(lambda number: asyncio.run(asyncio.wait_for(talk(number), RESULT_WAIT_S)))

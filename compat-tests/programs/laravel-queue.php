@@ -9,7 +9,7 @@ use Illuminate\Redis\RedisManager;
 const FEWEST_ROUNDS = 3;
 /** program.mjs says why some are no fault. */
 const MOST_CUTS = 20;
-const PATIENCE_S = 60;
+const EMPTY_QUEUE_WAIT_S = 60;
 
 class Note {
   public static array $done = [];
@@ -38,7 +38,7 @@ function one($redis, $queue, int $round): void {
   $queue->push('Note', ['name' => 'plain', 'fails' => false], $name);
   $queue->push('Note', ['name' => 'retried', 'fails' => true], $name);
   $queue->later(1, 'Note', ['name' => 'delayed', 'fails' => false], $name);
-  for ($deadline = time() + PATIENCE_S; $queue->size($name) > 0; usleep(5000)) {
+  for ($deadline = time() + EMPTY_QUEUE_WAIT_S; $queue->size($name) > 0; usleep(5000)) {
     if (time() > $deadline) throw new Exception("the jobs of $name were never done");
     $queue->pop($name)?->fire();
   }

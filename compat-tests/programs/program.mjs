@@ -7,7 +7,7 @@ import { Redis } from 'ioredis';
 const MOST_CUTS = 20;
 const FEWEST_ROUNDS = 3;
 /** Long, since the machine may be busy. */
-const PATIENCE_MS = 60_000;
+const RESULT_WAIT_MS = 60_000;
 const CUT = /socket closed|connection.*(closed|lost)|ECONNRESET|ECONNREFUSED|EPIPE/i;
 
 const [address, flag] = process.argv.slice(2);
@@ -45,7 +45,7 @@ export async function rounds(round) {
 
 /** Resolves once something is so. */
 export async function until(what, isSo) {
-  const deadline = Date.now() + PATIENCE_MS;
+  const deadline = Date.now() + RESULT_WAIT_MS;
   while (!(await isSo())) {
     if (Date.now() > deadline) throw new Error(`never came: ${what}`);
     await pause(5);

@@ -10,7 +10,7 @@ url, flag = sys.argv[1:3]
 look = redis.Redis.from_url(url)
 FEWEST_ROUNDS = 3
 MOST_CUTS = 20
-PATIENCE_S = 60
+RESULT_WAIT_S = 60
 
 
 def rounds(round_of, lost=(redis.ConnectionError,)):
@@ -30,7 +30,7 @@ def rounds(round_of, lost=(redis.ConnectionError,)):
 
 
 def until(what, is_so):
-    deadline = time.monotonic() + PATIENCE_S
+    deadline = time.monotonic() + RESULT_WAIT_S
     while not is_so():
         assert time.monotonic() < deadline, 'never came: ' + what
         time.sleep(0.005)

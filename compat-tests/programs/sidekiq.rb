@@ -4,12 +4,12 @@ url, flag = ARGV
 ENV['REDIS_URL'] = url
 require_relative 'sidekiq_jobs'
 
-PATIENCE = 60
+RESULT_WAIT_S = 60
 worker = spawn('sidekiq', '-r', "#{__dir__}/sidekiq_jobs.rb", '-c', '3', out: File::NULL)
 look = Redis.new(url: url)
 
 def wait_for(what)
-  deadline = Process.clock_gettime(Process::CLOCK_MONOTONIC) + PATIENCE
+  deadline = Process.clock_gettime(Process::CLOCK_MONOTONIC) + RESULT_WAIT_S
   until yield
     raise "never came: #{what}" if Process.clock_gettime(Process::CLOCK_MONOTONIC) > deadline
     sleep 0.01

@@ -9,7 +9,7 @@ import { FOLDER, type Program } from './list.js';
 /** How long programs work before and after the restart. */
 const WORK_MS = 1000;
 /** Whoever needs longer to begin or to end waits for ever; the machine may be busy. */
-const PATIENCE_MS = 90_000;
+const PROGRAM_WAIT_MS = 90_000;
 
 export interface Outcome {
   readonly name: string;
@@ -35,7 +35,7 @@ export async function trial(
   const url = `redis://127.0.0.1:${await balancer.listen()}`;
   const works = programs.map(({ command }) => start(command, url, flag));
   try {
-    await Promise.allSettled(works.map((work) => work.says(/works/, PATIENCE_MS)));
+    await Promise.allSettled(works.map((work) => work.says(/works/, PROGRAM_WAIT_MS)));
     await pause(WORK_MS);
     if (nodeCount > 1) {
       await cluster.nodes[0].process.stop('SIGTERM');
@@ -59,7 +59,7 @@ function start(command: string, url: string, flag: string): TestProcess {
 
 async function outcome(name: string, work: TestProcess): Promise<Outcome> {
   const late = new AbortController();
-  const tooLate = pause(PATIENCE_MS, 'it did not end', late).catch(() => '');
+  const tooLate = pause(PROGRAM_WAIT_MS, 'it did not end', late).catch(() => '');
   const code = await Promise.race([work.ended(), tooLate]);
   late.abort();
   return { name, passed: code === 0, output: `${work.output}${typeof code === 'string' ? code : ''}`.trim() };

@@ -5,7 +5,7 @@ import { encode } from '../harness/connection.js';
 
 /** Nothing more comes when nothing has come for so long, ms. */
 const QUIET_MS = 30;
-const PATIENCE_MS = 10_000;
+const REPLY_WAIT_MS = 10_000;
 
 /** One of the connections of a scene: everything it gets, replies and pushed messages alike. */
 class Actor {
@@ -78,7 +78,7 @@ export class Stage {
     actor.socket.write(commands.map(encode).join(''), 'latin1');
     // Nothing at all where replies are turned off. Else a slow server's silence would be taken for the end of
     // the line.
-    const deadline = Date.now() + (/CLIENT REPLY|PING$/.test(text) ? QUIET_MS : PATIENCE_MS);
+    const deadline = Date.now() + (/CLIENT REPLY|PING$/.test(text) ? QUIET_MS : REPLY_WAIT_MS);
     while (actor.received.length === before && Date.now() < deadline) await pause(1);
     actor.heardAt = Date.now();
   }
@@ -92,7 +92,7 @@ export class Stage {
 
   /** Until so much of it has come, on all connections together. */
   async hears(what: RegExp, times: number): Promise<void> {
-    const deadline = Date.now() + PATIENCE_MS;
+    const deadline = Date.now() + REPLY_WAIT_MS;
     while ([...`${this.heard()}`.matchAll(what)].length < times) {
       if (Date.now() > deadline) throw new Error(`never heard ${what} so often: ${this.heard()}`);
       await pause(10);

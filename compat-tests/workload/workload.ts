@@ -30,7 +30,7 @@ const REST_MS = 100;
  */
 const REST_FACTOR = IS_LONG ? 5 : 15;
 const LOOK_MS = 20;
-const PATIENCE_MS = 180_000;
+const PROGRESS_WAIT_MS = 180_000;
 
 /**
  * What may happen to a command. `calm`: nothing. `procedure`: its connection may end, and then it was not run
@@ -244,7 +244,7 @@ export class Workload implements Referee {
 
   private async waitFor(laggards: () => readonly string[], what: string): Promise<void> {
     const isOver = (left: readonly string[]): boolean => left.length === 0 || this.faults.length > 0;
-    await settles(laggards, isOver, PATIENCE_MS, `all ${what}`);
+    await settles(laggards, isOver, PROGRESS_WAIT_MS, `all ${what}`);
     this.throwFaults();
   }
 

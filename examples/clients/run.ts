@@ -19,7 +19,7 @@ const HOST = '127.0.0.1';
 /** How long programs work before and after the restart. */
 const WORK_MS = 2000;
 /** A command may take so long; whoever needs longer to end waits for ever. */
-const PATIENCE_MS = 10_000;
+const CLIENT_EXIT_WAIT_MS = 10_000;
 const MODES = ['plain', 'cluster'] as const;
 
 interface Library {
@@ -126,7 +126,7 @@ async function trial({ name, command }: Library, cluster: RingCluster, balanced:
   folder.remove();
   const late = setTimeout(() => {
     for (const { work } of works) work.signal('SIGKILL');
-  }, PATIENCE_MS);
+  }, CLIENT_EXIT_WAIT_MS);
   const codes = await Promise.all(works.map(({ work }) => work.ended()));
   clearTimeout(late);
   works.forEach(({ title, work }, i) => {

@@ -10,7 +10,7 @@ import {
   withImagePassword,
 } from '../tools/operator/index.js';
 
-const PATIENCE_MS = 2000;
+const REPLY_WAIT_MS = 2000;
 
 /**
  * Runs `ringkv health --ready`. Exits with 0 if the node can take clients and another node may be restarted,
@@ -18,7 +18,7 @@ const PATIENCE_MS = 2000;
  * `isFit`.
  */
 export async function checkReady(node: NodePort, password: string, user?: string): Promise<never> {
-  setTimeout(() => process.exit(1), PATIENCE_MS);
+  setTimeout(() => process.exit(1), REPLY_WAIT_MS);
   const isFine = await isReady(node, password, user).catch(({ message }: Error) => {
     const missing = missingCommand(message);
     if (missing !== undefined) process.stderr.write(`ringkv: ${missing}\n`);
@@ -56,7 +56,7 @@ export function checkHealth(node: NodePort): Promise<void> {
   return new Promise(() => {
     // The probe sends no secrets, so the node's certificate is not verified.
     const socket = call(node, false, () => socket.write('PING\r\n'));
-    socket.setTimeout(PATIENCE_MS, () => process.exit(1));
+    socket.setTimeout(REPLY_WAIT_MS, () => process.exit(1));
     socket.on('error', () => process.exit(1));
     socket.on('close', () => process.exit(1));
     socket.on('data', (reply) =>

@@ -20,7 +20,7 @@ const WORKER = join(
  */
 const ROOM_BYTES = 512 * 1024;
 /** The timeout of a blocking call, in ms. */
-const PATIENCE_MS = 30_000;
+const BLOCKING_CALL_WAIT_MS = 30_000;
 /**
  * A blocking call waits in intervals of this many ms, and counts them toward its timeout instead of reading a
  * clock. So a suspension of the process does not use up the timeout.
@@ -54,7 +54,7 @@ export class RocksThread {
 
   constructor(
     file: string | URL = WORKER,
-    private readonly patienceMs = PATIENCE_MS,
+    private readonly patienceMs = BLOCKING_CALL_WAIT_MS,
   ) {
     const workerData: Shared = { signals: this.signals, room: this.room, port: this.channel.port2 };
     this.worker = new Worker(file, {

@@ -20,7 +20,7 @@ const RETRY_MS = 60_000;
  * The longest time that a recount waits for the rows of a flushed database to be deleted, in ms. That can
  * take hours in a large database, and everything that needs the Merkle trees waits for the recount.
  */
-const PATIENCE_MS = 10_000;
+const FLUSH_SWEEP_WAIT_MS = 10_000;
 /** If more Merkle leaves than this wait to be recomputed, all records are recounted instead. */
 const MAX_DOUBTS = 1000;
 
@@ -115,7 +115,7 @@ export class Recounter {
   tick(now: number, isDeletionIdle: boolean): void {
     if (this.busy || now < this.retryAt) return;
     if (!this.known) {
-      this.patientUntil ??= now + PATIENCE_MS;
+      this.patientUntil ??= now + FLUSH_SWEEP_WAIT_MS;
       if (isDeletionIdle || now >= this.patientUntil) this.recount(now);
     } else if (this.doubts.size > 0) {
       this.sumNextDoubt(now);

@@ -25,7 +25,7 @@ import { isMajority } from './round-time.js';
 import { type Ask, endIfUnknowable, isUnsent, Round } from './rounds.js';
 import { SenderCheck } from './sender-check.js';
 import { SuspendedTask } from './suspended-task.js';
-import { Doubts, expireTasks, leaveToOthers, noteProgress, PATIENCE_MS, VoteShortage } from './waiting.js';
+import { Doubts, expireTasks, leaveToOthers, noteProgress, VOTERS_WAIT_MS, VoteShortage } from './waiting.js';
 
 export type LeaderHost = BatchWorld & LeaderCalls<Leader>;
 
@@ -173,7 +173,7 @@ export abstract class Leader {
     if (live < needed) return this.handOn(tooFewReachable(live, needed));
     // If this node may not vote and the other replicas suffice, let one of them lead, because a new disk may
     // take hours to fill. Only right after a start is it worth waiting.
-    const isNew = this.world.elapsedMs() - this.world.formedMs() < PATIENCE_MS;
+    const isNew = this.world.elapsedMs() - this.world.formedMs() < VOTERS_WAIT_MS;
     if (live > needed && !isNew && !this.world.acceptor.mayVote(this.slot)) return this.handOn(NOT_VOTING);
     if (this.world.leaseVersion() !== this.membershipVersion) {
       // Other nodes may have coordinated plain writes. A new lease number makes the leader read every key
@@ -217,7 +217,7 @@ export abstract class Leader {
 
   /**
    * Gives up the lease and pauses briefly, because too few replicas voted or had intact records. Waiting
-   * tasks fail with `reason` only after `PATIENCE_MS`, except those that can run without the register
+   * tasks fail with `reason` only after `VOTERS_WAIT_MS`, except those that can run without the register
    * (`canRunPlain`), which fail at once.
    */
   private backOff(reason: string): void {

@@ -7,7 +7,7 @@ import type { RetryQueue } from './retry-queue.js';
  * How many ticks the leader first holds all operations while it asks their senders whether they still wait.
  * The time doubles each time that the same operation is checked again, unless its sender is marked as slow.
  */
-const PATIENCE_TICKS = 6;
+const SENDERS_WAIT_TICKS = 6;
 
 /**
  * Before a leader runs a forwarded operation that has waited long, it asks whether the sender still waits for
@@ -72,10 +72,10 @@ export class SenderCheck {
       return false;
     }
     this.awaited ??= new Set();
-    this.ticksLeft = PATIENCE_TICKS;
+    this.ticksLeft = SENDERS_WAIT_TICKS;
     const { slow } = this.world.topology();
     for (const task of tasks.filter(isOld)) {
-      task.patienceTicks = 2 * (task.patienceTicks ?? PATIENCE_TICKS / 2);
+      task.patienceTicks = 2 * (task.patienceTicks ?? SENDERS_WAIT_TICKS / 2);
       if (slow[senderOf(task)] === 0) this.ticksLeft = Math.max(this.ticksLeft, task.patienceTicks);
     }
     for (const sender of new Set(this.queue.waiting.map(senderOf)))

@@ -7,7 +7,7 @@ import type { RetryQueue } from './retry-queue.js';
 import type { Round } from './rounds.js';
 
 /** How long operations wait for replicas that are up but do not vote yet, in ms. */
-export const PATIENCE_MS = 1500;
+export const VOTERS_WAIT_MS = 1500;
 /** An operation that has waited this long is part of a backlog, ms. */
 const BACKLOG_MS = 200;
 
@@ -101,13 +101,13 @@ export class VoteShortage {
 
   /**
    * Notes that there are still too few voters. Returns the tasks that should stop waiting: those that have
-   * waited `PATIENCE_MS` during the shortage, and those that can run without the register.
+   * waited `VOTERS_WAIT_MS` during the shortage, and those that can run without the register.
    */
   tasksToFail(tasks: readonly Task[], now: number): Task[] {
-    if (now - this.seenMs >= PATIENCE_MS) this.sinceMs = now;
+    if (now - this.seenMs >= VOTERS_WAIT_MS) this.sinceMs = now;
     this.seenMs = now;
     return tasks.filter(
-      (task) => now - Math.max(task.sinceMs, this.sinceMs) >= PATIENCE_MS || canRunPlain(task),
+      (task) => now - Math.max(task.sinceMs, this.sinceMs) >= VOTERS_WAIT_MS || canRunPlain(task),
     );
   }
 }

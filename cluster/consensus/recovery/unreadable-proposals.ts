@@ -16,7 +16,7 @@ const CHECK_MS = 500;
  * A proposal is given up after it has stayed unreadable for this long with all replicas up, in ms. This is
  * also the longest interval between two checks.
  */
-const PATIENCE_MS = 5000;
+const READABLE_WAIT_MS = 5000;
 
 interface Checked {
   readonly nextMs: number;
@@ -62,10 +62,10 @@ export class UnreadableProposals {
     // While a replica is away, neither the key nor the votes can be recovered, so that time does not count.
     const counts = isDamaged && topology.liveReplicas(slot) === topology.sizeOf(slot);
     const unreadableSinceMs = counts ? (this.checked.get(held)?.unreadableSinceMs ?? now) : undefined;
-    const pauseMs = isDamaged ? CHECK_MS : Math.min(PATIENCE_MS, now - held.sinceMs);
+    const pauseMs = isDamaged ? CHECK_MS : Math.min(READABLE_WAIT_MS, now - held.sinceMs);
     this.checked.set(held, { nextMs: now + pauseMs, unreadableSinceMs });
     if (!isDamaged) return;
-    if (now - (unreadableSinceMs ?? now) >= PATIENCE_MS) this.giveUp(slot);
+    if (now - (unreadableSinceMs ?? now) >= READABLE_WAIT_MS) this.giveUp(slot);
     else if (held.entries.every(({ record }) => record !== undefined)) this.rebuild(held);
   }
 

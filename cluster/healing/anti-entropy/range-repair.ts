@@ -2,7 +2,7 @@ import { type HashRange, LEAVES, listRange, type RangeList } from '../../../stor
 import { isLarge, loadAll, type RecordEntry } from '../../../storage/records/index.js';
 import { fnv1a, headOf, UNKNOWN } from '../../../storage/values/index.js';
 import { mayNeedSplit, splitSiblings } from '../../replication/index.js';
-import { EmptyLeaf } from './empty-leaf.js';
+import { EmptyRangeFill } from './empty-range-fill.js';
 import { type Found, type Hashes, walkHashes } from './hash-walk.js';
 import type { Taken } from './intake.js';
 import { type DifferingRange, leavesOf } from './leaf-compare.js';
@@ -46,14 +46,14 @@ export class RangeRepair {
    * moment.
    */
   private afterTaking: (() => void) | null = null;
-  private readonly emptyLeaf: EmptyLeaf | null;
+  private readonly fill: EmptyRangeFill | null;
 
   constructor(
     private readonly session: Session,
     private readonly range: DifferingRange,
     private readonly done: () => void,
   ) {
-    this.emptyLeaf = range.empty === 'ours' ? new EmptyLeaf(session.ground.summaries.trees, range) : null;
+    this.fill = range.empty === 'ours' ? new EmptyRangeFill(session.ground.summaries.trees, range) : null;
   }
 
   start(): void {
@@ -152,7 +152,7 @@ export class RangeRepair {
     const { db, slot, key } = sent;
     if (db !== this.range.db || slot !== this.range.slot) return false;
     const { intake, exact } = this.session.ground;
-    const isAbsent = this.emptyLeaf?.holdsOnlyStreamed(fnv1a(key)) === true && exact();
+    const isAbsent = this.fill?.holdsOnlyStreamed(fnv1a(key)) === true && exact();
     this.came++;
     this.taking++;
     const done = (taken: Taken): void => {
@@ -162,7 +162,7 @@ export class RangeRepair {
       this.goOnWhenTaken();
     };
     intake.take(this.session.peer, sent, done, isAbsent);
-    if (isAbsent) this.emptyLeaf!.came();
+    if (isAbsent) this.fill!.came();
     return true;
   }
 

@@ -10,7 +10,7 @@ const RETRY_MS = 100;
  * If a hash keeps its size for this many ms, the removal of its expired fields counts as stuck. Waiting
  * operations then run, and may get `TRYAGAIN`.
  */
-const PATIENCE_MS = 5000;
+const SWEEP_PROGRESS_WAIT_MS = 5000;
 
 /** The observed progress of removing one hash's expired fields. Times are by `Clock.elapsed`. */
 interface Sweep {
@@ -80,11 +80,12 @@ export class SweepWaits {
     const name = `${db} ${key}`;
     const now = clock.elapsed();
     const before = this.sweeps.get(name);
-    if (before?.size === size && now - before.seenMs < PATIENCE_MS) {
+    if (before?.size === size && now - before.seenMs < SWEEP_PROGRESS_WAIT_MS) {
       before.seenMs = now;
-      return now - before.sinceMs < PATIENCE_MS;
+      return now - before.sinceMs < SWEEP_PROGRESS_WAIT_MS;
     }
-    for (const [other, { seenMs }] of this.sweeps) if (now - seenMs >= PATIENCE_MS) this.sweeps.delete(other);
+    for (const [other, { seenMs }] of this.sweeps)
+      if (now - seenMs >= SWEEP_PROGRESS_WAIT_MS) this.sweeps.delete(other);
     if (this.sweeps.has(name)) progress.made();
     this.sweeps.set(name, { size, seenMs: now, sinceMs: now });
     return true;

@@ -8,7 +8,7 @@ import { CoreBench, type Sent, TestOperation } from '../coordinator.test-support
 import { LOOK_MS } from './quorum-reads.js';
 
 /** What a replica is given of which nothing is known yet. */
-const PATIENCE_MS = 50;
+const FIRST_ANSWER_WAIT_MS = 50;
 const TIMEOUT_MS = 1000;
 const ONE = 1;
 
@@ -53,7 +53,7 @@ describe('a replica that lets a read wait', () => {
       [replicas[1], 0],
     ]);
     bench.answer(asked, { [replicas[1]]: record });
-    pass(PATIENCE_MS);
+    pass(FIRST_ANSWER_WAIT_MS);
     expect(bench.sent()).toEqual([]);
     pass(LOOK_MS);
     const more = readsIn(bench.sent());
@@ -71,7 +71,7 @@ describe('a replica that lets a read wait', () => {
     bench.onDisk('k', bench.record('a', 1));
     const read = bench.begin('k', null);
     bench.answerReads({ 1: bench.record('a', 1), 2: bench.record('a', 1) });
-    pass(PATIENCE_MS + LOOK_MS);
+    pass(FIRST_ANSWER_WAIT_MS + LOOK_MS);
     bench.answerReads({ 1: bench.record('a', 1), 2: bench.record('a', 1) });
     expect(read.ends).toEqual([null]);
     bench.disk.settle();
@@ -83,7 +83,7 @@ describe('a replica that lets a read wait', () => {
     const record = bench.record('a', 1);
     bench.onDisk('k', record);
     const read = bench.begin('k', null, ONE);
-    pass(PATIENCE_MS);
+    pass(FIRST_ANSWER_WAIT_MS);
     expect([bench.sent(), read.ends]).toEqual([[], []]);
     pass(LOOK_MS);
     bench.answerReads({ 1: record, 2: record });
@@ -106,7 +106,7 @@ describe('a replica that lets a read wait', () => {
     bench.inCache('k', record);
     const read = bench.begin('k', null);
     const [asked] = readsIn(bench.sent());
-    pass(PATIENCE_MS + LOOK_MS);
+    pass(FIRST_ANSWER_WAIT_MS + LOOK_MS);
     const [spare] = readsIn(bench.sent());
     expect([asked.peer, spare.peer].sort()).toEqual([1, 2]);
     bench.answer([spare], { [spare.peer]: record });
@@ -121,7 +121,7 @@ describe('a replica that lets a read wait', () => {
     bench.inCache('k', bench.record('old', 1));
     const read = bench.begin('k', null);
     const [asked] = readsIn(bench.sent());
-    pass(PATIENCE_MS + LOOK_MS);
+    pass(FIRST_ANSWER_WAIT_MS + LOOK_MS);
     const [spare] = readsIn(bench.sent());
     bench.answer([spare], { [spare.peer]: bench.record('old', 1) });
     expect(read.found).toEqual(['old']);
@@ -210,7 +210,7 @@ describe('a replica that lets a read wait', () => {
     bench.inCache('k', bench.record('a', 1));
     const read = bench.begin('k', null);
     bench.sent();
-    pass(PATIENCE_MS + LOOK_MS);
+    pass(FIRST_ANSWER_WAIT_MS + LOOK_MS);
     bench.answerReads({ 1: bench.record('a', 1), 2: bench.record('a', 1) });
     expect(read.ends).toEqual([null]);
     expect(bench.coordinator.inFlight).toBe(1);
@@ -226,7 +226,7 @@ describe('a replica that lets a read wait', () => {
     const { replicas } = foreign();
     const [late, second, third] = replicas;
     const asked = readsIn(bench.sent());
-    pass(PATIENCE_MS + LOOK_MS);
+    pass(FIRST_ANSWER_WAIT_MS + LOOK_MS);
     bench.answerReads({ [third]: null });
     bench.answer(asked, { [second]: null });
     foreign();
@@ -277,7 +277,7 @@ describe('nobody is asked in addition', () => {
     bench.inCache('k', bench.record('a', 1));
     bench.begin('k', null, ALL);
     bench.sent();
-    pass(4 * PATIENCE_MS);
+    pass(4 * FIRST_ANSWER_WAIT_MS);
     expect(bench.sent()).toEqual([]);
   });
 
@@ -294,7 +294,7 @@ describe('nobody is asked in addition', () => {
     }
     const { read, replicas } = foreign(slot);
     expect(readsIn(bench.sent()).map(({ peer }) => peer)).toEqual(replicas.slice(0, 2));
-    pass(4 * PATIENCE_MS);
+    pass(4 * FIRST_ANSWER_WAIT_MS);
     expect(bench.sent()).toEqual([]);
     // Only where the replicas that are left are too few.
     bench.coordinator.peerDown(replicas[0]);
@@ -306,7 +306,7 @@ describe('nobody is asked in addition', () => {
     bench.inCache('k', bench.record('a', 1));
     bench.begin('k', null);
     bench.sent();
-    bench.now += 20 * PATIENCE_MS;
+    bench.now += 20 * FIRST_ANSWER_WAIT_MS;
     bench.coordinator.reads.checkLate();
     expect(bench.sent()).toEqual([]);
     pass(LOOK_MS);

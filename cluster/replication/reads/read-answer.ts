@@ -25,7 +25,7 @@ export const UNCONFIRMED =
  * How many times a replica is asked for its versions before its record is fetched. The versions that the
  * reader lacks are usually in transit.
  */
-const PATIENCE = 3;
+const ASKS_BEFORE_FETCH = 3;
 
 /** The state of one replica's answer to a read. */
 export class ReadAnswer {
@@ -39,7 +39,7 @@ export class ReadAnswer {
   wanted: RecordDots | undefined;
   /**
    * The number of times that the replica was asked for its versions after its first answer. It is set to
-   * `PATIENCE` if the replica sent them in place of the record.
+   * `ASKS_BEFORE_FETCH` if the replica sent them in place of the record.
    */
   asked = 0;
   /** True once a copy of the replica's large collection into the reader's local record has ended. */
@@ -69,7 +69,7 @@ export class ReadAnswer {
     if (this.full) {
       this.refused = this.want;
       this.want = Want.Dots;
-      this.asked = PATIENCE;
+      this.asked = ASKS_BEFORE_FETCH;
     }
     this.answered = true;
     this.wanted ??= dots;
@@ -89,7 +89,7 @@ export class ReadAnswer {
    * request with a digest, as builds without `Want.Dots` do.
    */
   get maySayMore(): boolean {
-    return this.want === Want.Digest || (this.dots !== undefined && this.asked < PATIENCE);
+    return this.want === Want.Digest || (this.dots !== undefined && this.asked < ASKS_BEFORE_FETCH);
   }
 
   /** Whether the replica's digest or versions show that it has nothing which `record` lacks. */

@@ -21,7 +21,7 @@ export interface WriteBackEffects {
  * How many times a replica is asked whether a missing change of a large collection has arrived, before the
  * record is sent to it.
  */
-const PATIENCE = 3;
+const ASKS_BEFORE_SEND = 3;
 
 /**
  * Makes sure that enough replicas have a read's result before the client sees it (the reader's write-back:
@@ -30,7 +30,7 @@ const PATIENCE = 3;
 export class WriteBack {
   /**
    * Maps each replica whose confirmation is awaited to the number of times that it was asked for its
-   * versions, or to `PATIENCE` once the record has been sent to it.
+   * versions, or to `ASKS_BEFORE_SEND` once the record has been sent to it.
    */
   private readonly waiting = new Map<number, number>();
 
@@ -59,7 +59,7 @@ export class WriteBack {
   heard(replica: number, dots: RecordDots): void {
     const asked = this.waiting.get(replica)!;
     if (hasAllOf(dots, this.record)) this.confirmed(replica, true);
-    else if (asked < PATIENCE) this.askSoon(replica, asked);
+    else if (asked < ASKS_BEFORE_SEND) this.askSoon(replica, asked);
     else if (!this.send(replica)) this.askMore();
   }
 
@@ -77,7 +77,7 @@ export class WriteBack {
   }
 
   private send(replica: number): boolean {
-    if (this.effects.confirm(replica)) this.waiting.set(replica, PATIENCE);
+    if (this.effects.confirm(replica)) this.waiting.set(replica, ASKS_BEFORE_SEND);
     else this.waiting.delete(replica);
     return this.waiting.has(replica);
   }

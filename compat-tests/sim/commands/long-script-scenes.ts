@@ -13,7 +13,7 @@ const CALLS = 100;
 /** A time in ms after which a long script has touched its first keys, and is far from its end. */
 const BEGUN_MS = 400;
 /** A time in ms that is enough for a few runs of a long script. */
-const PATIENCE_MS = 20_000;
+const SCRIPT_WAIT_MS = 20_000;
 /** The longest time in ms that a client may wait for a key that no script holds: a few rounds. */
 const PROMPT_MS = 30;
 
@@ -41,7 +41,7 @@ class Stage extends ThreeNodes {
       replies = all;
     });
     return () => {
-      for (let ms = 0; replies === undefined && ms < PATIENCE_MS; ms++) this.world.runFor(1);
+      for (let ms = 0; replies === undefined && ms < SCRIPT_WAIT_MS; ms++) this.world.runFor(1);
       return replies ?? [new Error('no answer')];
     };
   }
@@ -153,7 +153,7 @@ export const renewedUnderReaders: Scene = (seed) => {
   const life = ['PEXPIRE {t}lock MS', 'HPEXPIRE {t}hash MS FIELDS 1 f'];
   const lasting = (ms: number): string[] => life.map((line) => line.replace('MS', `${ms}`));
   stage.ask(last, 'SET {t}lock mine', 'HSET {t}hash f mine g 1', ...lasting(BEGUN_MS));
-  stage.begin(last, longScript([...times(3 * CALLS, 'EXISTS {t}lock {t}hash'), ...lasting(PATIENCE_MS)]));
+  stage.begin(last, longScript([...times(3 * CALLS, 'EXISTS {t}lock {t}hash'), ...lasting(SCRIPT_WAIT_MS)]));
   const reads: (() => string)[] = [];
   // The second reads come after the followers have swept the key.
   for (const ms of [2 * BEGUN_MS, NOTICED_MS]) {
@@ -162,7 +162,7 @@ export const renewedUnderReaders: Scene = (seed) => {
       reads.push(stage.send(node, 'GET {t}lock'), stage.send(node, 'HGET {t}hash f'));
   }
   for (const read of reads) stage.expect('a read during the script', read(), 'mine');
-  world.runFor(PATIENCE_MS);
+  world.runFor(SCRIPT_WAIT_MS);
   for (const node of world.nodes)
     stage.expect('a read after the expiry', stage.ask(node, 'GET {t}lock'), 'nil');
   return stage.violations;

@@ -1,4 +1,4 @@
-import { Readiness } from '../../../cluster/handover/readiness.js';
+import { LeaderCatchUp } from '../../../cluster/handover/leader-catch-up.js';
 import { Succession } from '../../../cluster/handover/succession.js';
 import { followerReturns, leaderReturns, writersReturn } from '../scenarios/ring/lead-scenes.js';
 import { inScene, type Mutant, replace } from './mutant.js';
@@ -12,6 +12,6 @@ export const leadMutants: readonly Mutant[] = [
     replace(Succession.prototype, 'answer', () => () => 'yes'),
   ),
   inScene('lead while behind', 'the writers bring the lead to a node that lacks keys', writersReturn, () =>
-    replace(Readiness.prototype, 'catchUp', () => () => true),
+    replace(LeaderCatchUp.prototype, 'catchUp', () => () => true),
   ),
 ];

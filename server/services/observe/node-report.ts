@@ -6,7 +6,7 @@ import { type LatencyHistogram, latencyHistogram } from '../table/index.js';
  * How long to wait for members' reports, in ms. Slower members are left out, so that they do not delay the
  * others' reports.
  */
-const PATIENCE_MS = 1500;
+const PEER_REPORTS_WAIT_MS = 1500;
 
 /**
  * The number of the query that asks a member for its report. It is part of the wire format, and must not
@@ -83,7 +83,7 @@ export function askReports(
     if (!isOver) done(reports);
     isOver = true;
   };
-  const timer = setTimeout(finish, PATIENCE_MS);
+  const timer = setTimeout(finish, PEER_REPORTS_WAIT_MS);
   if (left === 0) return finish();
   for (const peer of peers)
     node.query(peer, REPORT, '', (answer) => {

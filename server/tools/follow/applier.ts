@@ -2,7 +2,7 @@ import { isRefusal, reasonOf } from '../../protocol/resp/index.js';
 import { SMALL_STEP_KEYS } from '../../settings/config/index.js';
 import { type Argv, type Limits, passes } from '../import/index.js';
 import { Unreachable } from '../operator/index.js';
-import { MarkMoved, type Marks, type Position, slotMark } from './marks.js';
+import { type ImportProgress, MarkMoved, type Position, slotMark } from './import-progress.js';
 import { CannotApply, NewCopyNeeded } from './stops.js';
 import type { StreamWrite, Unit } from './stream-reader.js';
 
@@ -19,7 +19,7 @@ export interface ApplierWorld {
    * Returns access to the marks (the importer's progress keys in the target) over the connection with this
    * number.
    */
-  connection(number: number): Promise<Marks>;
+  connection(number: number): Promise<ImportProgress>;
   /** Name of the mark (a progress key in the target) that stores this shard's position. */
   readonly mark: string;
   /** Index of this shard in the source, and the number of the source's shards. */
@@ -45,7 +45,7 @@ export class Applier {
 
   constructor(
     private position: Position,
-    private readonly marks: Marks,
+    private readonly progress: ImportProgress,
     private readonly world: ApplierWorld,
   ) {
     this.id = position.id;
@@ -56,7 +56,7 @@ export class Applier {
    * is sharded or has been since the full copy, else the target's mode.
    */
   async prepare(): Promise<Limits['mode']> {
-    const { mode } = this.marks.target.limits;
+    const { mode } = this.progress.target.limits;
     if (mode === 'sharded' && !this.position.bySlot) await this.moveTo({ bySlot: true });
     return this.position.bySlot ? 'sharded' : mode;
   }
@@ -66,7 +66,7 @@ export class Applier {
    */
   async apply(units: readonly Unit[], id: string): Promise<void> {
     this.id = id;
-    const most = this.marks.target.limits.mode === 'single' ? Number.POSITIVE_INFINITY : MOST_KEYS;
+    const most = this.progress.target.limits.mode === 'single' ? Number.POSITIVE_INFINITY : MOST_KEYS;
     let [first, keys] = [0, 0];
     for (const [i, unit] of units.entries()) {
       const count = unit.writes.reduce((sum, write) => sum + write.keys, 0);
@@ -80,7 +80,7 @@ export class Applier {
     await this.guarded(units.slice(first));
     // Pub/sub messages are not tracked by a mark. A fault may lose one, as between Redis and its subscribers.
     const messages = units.flatMap((unit) => unit.messages);
-    if (messages.length > 0) await this.marks.target.send(0, messages);
+    if (messages.length > 0) await this.progress.target.send(0, messages);
   }
 
   /** Flags the stored position as in doubt, so that the importer's next start takes a new full copy. */
@@ -117,9 +117,9 @@ export class Applier {
     // lacks.
     if (isOneOfSeveral && name.startsWith('FLUSH'))
       throw new NewCopyNeeded('a master of the source was flushed');
-    if (name.startsWith('FLUSH') && !(await this.marks.target.has(name)))
+    if (name.startsWith('FLUSH') && !(await this.progress.target.has(name)))
       throw new NewCopyNeeded(`the source was flushed, and ${name} is disabled or renamed on the target`);
-    const [answer] = await this.marks.target.send(db, [isOneOfSeveral ? repeatable(argv) : argv]);
+    const [answer] = await this.progress.target.send(db, [isOneOfSeveral ? repeatable(argv) : argv]);
     if (!(answer instanceof Error) || (isOneOfSeveral && answer.message === 'ERR Library not found')) return;
     const failure = `${name}: ${answer.message}`;
     throw passes(answer) ? new NewCopyNeeded(failure) : new CannotApply(failure);
@@ -139,7 +139,7 @@ export class Applier {
 
   private async moveTo(change: Partial<Position>, writes: readonly StreamWrite[] = []): Promise<void> {
     const next = { ...this.position, ...change };
-    await this.marks.move(this.world.mark, JSON.stringify(this.position), JSON.stringify(next), writes);
+    await this.progress.move(this.world.mark, JSON.stringify(this.position), JSON.stringify(next), writes);
     this.position = next;
   }
 
@@ -149,13 +149,17 @@ export class Applier {
       if (bySlot.get(write.lane)?.push(write) === undefined) bySlot.set(write.lane, [write]);
     const waiting = bySlot.entries();
     const working = Array.from({ length: Math.min(CONNECTIONS, bySlot.size) }, async (_, number) => {
-      const marks = await this.world.connection(number);
-      for (const [slot, its] of waiting) await this.writeSlot(marks, slot, its);
+      const progress = await this.world.connection(number);
+      for (const [slot, its] of waiting) await this.writeSlot(progress, slot, its);
     });
     await Promise.all(working);
   }
 
-  private async writeSlot(marks: Marks, slot: number, all: readonly StreamWrite[]): Promise<void> {
+  private async writeSlot(
+    progress: ImportProgress,
+    slot: number,
+    all: readonly StreamWrite[],
+  ): Promise<void> {
     const name = slotMark(slot, this.position.copy, this.world.shard);
     for (;;) {
       const from = this.slotMarks.get(slot) ?? '';
@@ -166,7 +170,7 @@ export class Applier {
       if (writes.length === 0) return;
       const to = `${writes.at(-1)!.end} ${this.id}`;
       try {
-        await marks.move(name, from, to, writes);
+        await progress.move(name, from, to, writes);
         return void this.slotMarks.set(slot, to);
       } catch (error) {
         if (!(error instanceof MarkMoved)) throw error;

@@ -2,16 +2,16 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { size } from '../../protocol/formats/index.js';
 import { Evictions, empty, isEmpty, librariesIn, passes, Target } from '../import/index.js';
 import type { NodeAddress } from '../operator/index.js';
-import { Attempt } from './attempt.js';
+import { FollowSession } from './follow-session.js';
 import {
   COPY_MARK,
+  ImportProgress,
   type ImportStatus,
   importStatus,
   joinImport,
   MarkMoved,
-  Marks,
   type Position,
-} from './marks.js';
+} from './import-progress.js';
 import { type Shard, Source } from './source.js';
 import { type SourceAddress, titleOf } from './source-address.js';
 import { CannotApply, NewCopyNeeded } from './stops.js';
@@ -33,12 +33,13 @@ export interface FollowOptions {
  * until `ringkv switch` ends the import.
  *
  * Whichever process dies, the target applies each write of the source exactly once, or gets a new full copy.
- * All state is in the target (`marks.ts`), so any importer can take over. A new copy always covers all
- * shards, because `FLUSHALL` is the only sure way to delete the keys that the source has deleted meanwhile.
+ * All state is in the target (`import-progress.ts`), so any importer can take over. A new copy always covers
+ * all shards, because `FLUSHALL` is the only sure way to delete the keys that the source has deleted
+ * meanwhile.
  */
 export class Follow {
   private readonly source: Source;
-  private attempt: Attempt | undefined;
+  private session: FollowSession | undefined;
   /** The run number that KV.FOLLOW BEGIN last gave this importer, or 0 while it has no run. */
   private run = 0;
   private mustCopy = false;
@@ -54,7 +55,7 @@ export class Follow {
 
   /** One line for the progress display that describes what the importer is doing. */
   get state(): string {
-    const { phase = 'asking', replicas = [], loaded = [] } = this.attempt ?? {};
+    const { phase = 'asking', replicas = [], loaded = [] } = this.session ?? {};
     const sum = (numbers: readonly number[]): number => numbers.reduce((all, one) => all + one, 0);
     if (phase === 'asking') return 'waiting for the source';
     if (phase === 'receiving')
@@ -88,8 +89,8 @@ export class Follow {
         if (error.message.startsWith('ENDED ')) break;
         this.bear(error);
       } finally {
-        this.attempt?.close();
-        this.attempt = undefined;
+        this.session?.close();
+        this.session = undefined;
       }
     }
     const evicted = await this.evictions?.news();
@@ -97,7 +98,7 @@ export class Follow {
       throw new Error(`the import has ended, but ${evicted}, so it may lack keys of the source`);
   }
 
-  /** Reports an error that another attempt can fix, and throws any other. */
+  /** Reports an error that another session can fix, and throws any other. */
   private bear(error: Error): void {
     const { say } = this.options;
     if (error instanceof CannotApply)
@@ -117,42 +118,42 @@ export class Follow {
     const { options, source } = this;
     await this.mustBeCurrent();
     const shards = await source.shards();
-    const attempt = new Attempt(shards, { ...options, source, notice: options.say });
-    this.attempt = attempt;
-    return Promise.race([attempt.failed, this.carryOut(attempt, target)]);
+    const session = new FollowSession(shards, { ...options, source, notice: options.say });
+    this.session = session;
+    return Promise.race([session.failed, this.carryOut(session, target)]);
   }
 
-  private async carryOut(attempt: Attempt, target: Target): Promise<never> {
+  private async carryOut(session: FollowSession, target: Target): Promise<never> {
     const { say } = this.options;
     const status = await importStatus(target);
-    const saved = await this.savedPositions(status, attempt.shards);
+    const saved = await this.savedPositions(status, session.shards);
     if (saved !== undefined) {
-      const why = await attempt.resume(saved);
+      const why = await session.resume(saved);
       if (why === null) {
-        await attempt.join(await this.begin(target));
+        await session.join(await this.begin(target));
         this.evictions ??= await Evictions.fromNow(target);
         say('resuming the import where it stopped');
-        return attempt.follow(saved);
+        return session.follow(saved);
       }
       say(
         `${why}; a new full copy is needed, which the importer attempts by itself: it empties the target first`,
       );
     }
     await this.mayReplace(status, target);
-    await attempt.receiveCopies(target);
+    await session.receiveCopies(target);
     // Check again: receiving the copy may have taken long, and a client may have written to the target
     // meanwhile.
     const isReplacing = await this.mayReplace(await importStatus(target), target);
     if (isReplacing && !(await target.has('FLUSHALL'))) await this.emptyByWalk(target);
-    await attempt.join(await this.begin(target));
+    await session.join(await this.begin(target));
     this.evictions = await Evictions.fromNow(target);
-    const positions = await attempt.loadCopies(isReplacing);
+    const positions = await session.loadCopies(isReplacing);
     const evicted = await this.evictions.news();
     if (evicted !== undefined) say(evicted);
     this.mustCopy = false;
-    const keys = attempt.loaded.reduce((sum, loaded) => sum + loaded.keys, 0);
+    const keys = session.loaded.reduce((sum, loaded) => sum + loaded.keys, 0);
     say(`${keys} keys copied; following until \`ringkv switch\` ends the import`);
-    return attempt.follow(positions);
+    return session.follow(positions);
   }
 
   private async savedPositions(
@@ -161,7 +162,9 @@ export class Follow {
   ): Promise<readonly Position[] | undefined> {
     if (this.run === 0 && status.source === null) return undefined;
     const joined = await joinImport(this.options.target, this.run || status.run);
-    const positions = new Marks(joined, this.options.say).positions(shards).finally(() => joined.close());
+    const positions = new ImportProgress(joined, this.options.say)
+      .positions(shards)
+      .finally(() => joined.close());
     return positions.then((found) => (this.mustCopy ? undefined : found));
   }
 
@@ -193,7 +196,7 @@ export class Follow {
    */
   private async emptyByWalk(target: Target): Promise<void> {
     const joined = await joinImport(this.options.target, await this.begin(target));
-    await new Marks(joined, this.options.say)
+    await new ImportProgress(joined, this.options.say)
       .overwrite(COPY_MARK, String(this.run))
       .finally(() => joined.close());
     await target.ask(0, 'KV.FOLLOW', 'END');
@@ -203,7 +206,7 @@ export class Follow {
 
   /**
    * Begins a new run of the import and returns its number. The target then disconnects all earlier importers,
-   * and this importer's earlier attempts.
+   * and this importer's earlier sessions.
    */
   private async begin(target: Target): Promise<number> {
     await this.mustBeCurrent();

@@ -2,7 +2,7 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { Evictions, Target } from '../import/index.js';
 import type { NodeAddress } from '../operator/index.js';
 import { compare } from './compare.js';
-import { importStatus, joinImport, Marks } from './marks.js';
+import { ImportProgress, importStatus, joinImport } from './import-progress.js';
 import { type Shard, Source, WHOLE } from './source.js';
 import { nameOf, type SourceAddress } from './source-address.js';
 import { SourceLink } from './source-link.js';
@@ -46,7 +46,7 @@ export async function switchOver(options: SwitchOptions): Promise<void> {
     throw new Error(
       'no import with --follow is running on the target: start `ringkv import redis://host --follow` first',
     );
-  const marks = new Marks(await joinImport(options.target, status.run), () => {});
+  const progress = new ImportProgress(await joinImport(options.target, status.run), () => {});
   const source = new Source(options.source);
   const shards = await source.shards();
   const masters = await Promise.all(shards.map(({ address }) => SourceLink.open(address)));
@@ -54,13 +54,13 @@ export async function switchOver(options: SwitchOptions): Promise<void> {
     Promise.race([work, options.interrupted, late(timeoutMs)]);
   // Catch up before pausing, so that the source's writers are not paused if the importer is down or far
   // behind.
-  await inTime(caughtUp(shards, masters, marks));
+  await inTime(caughtUp(shards, masters, progress));
   const pause = await inTime(SourcePause.of(source, masters, shards[0].name !== WHOLE));
   try {
     const check = async (): Promise<void> => {
       await pause.hold(timeoutMs + SPARE_MS);
       say('writes are paused on the source; waiting for the last ones to reach the target');
-      await caughtUp(shards, masters, marks);
+      await caughtUp(shards, masters, progress);
       if (!(await source.isSettled(shards))) throw new Error('slots are moving in the source');
       if (options.sample === 0) return;
       const { keys, sampled } = await compare(masters, target, options.sample).catch((error: Error) =>
@@ -102,7 +102,7 @@ async function late(ms: number): Promise<never> {
 async function caughtUp(
   shards: readonly Shard[],
   masters: readonly SourceLink[],
-  marks: Marks,
+  progress: ImportProgress,
 ): Promise<void> {
   const ends = await Promise.all(
     masters.map(async (master) => {
@@ -115,7 +115,7 @@ async function caughtUp(
     }),
   );
   for (; ; await wait(LOOK_EVERY_MS)) {
-    const positions = await marks.positions(shards);
+    const positions = await progress.positions(shards);
     if (positions?.every(({ id, offset }, i) => id === ends[i].id && offset >= ends[i].offset)) return;
   }
 }

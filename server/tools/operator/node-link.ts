@@ -10,7 +10,7 @@ import { commandBytes, pipelineBytes } from './command-bytes.js';
  * How long to wait for a reply before treating the node as unreachable. It exceeds the 15 s that a node may
  * take to decide a ring change.
  */
-const PATIENCE_MS = 20_000;
+const REPLY_WAIT_MS = 20_000;
 const CONNECT_PATIENCE_MS = 3000;
 const CLOSED = 'the connection was closed';
 
@@ -169,7 +169,7 @@ function reach(address: NodeAddress): Promise<Socket> {
     const socket = call(address, true, () => {
       socket.off('error', failed);
       socket.off('timeout', late);
-      socket.setTimeout(PATIENCE_MS);
+      socket.setTimeout(REPLY_WAIT_MS);
       resolve(socket);
     });
     afterLookup(socket, address.host, () => socket.setTimeout(CONNECT_PATIENCE_MS));

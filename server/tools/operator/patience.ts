@@ -2,7 +2,7 @@ import { setTimeout as wait } from 'node:timers/promises';
 
 /** Matches the error replies of a server that is temporarily unable to answer. */
 const PASSES = /^(OVERLOADED|NOQUORUM|TRYAGAIN|CLUSTERDOWN|LOADING|BUSY) /;
-const PATIENCE_MS = 60_000;
+const RECOVERY_WAIT_MS = 60_000;
 const FIRST_PAUSE_MS = 20;
 const LONGEST_PAUSE_MS = 500;
 
@@ -20,7 +20,7 @@ export async function patiently<T>(work: () => Promise<T>, passes = isPassing): 
     try {
       return await work();
     } catch (error) {
-      deadline ??= performance.now() + PATIENCE_MS;
+      deadline ??= performance.now() + RECOVERY_WAIT_MS;
       if (performance.now() > deadline || !passes(error as Error)) throw error;
       await wait(pause);
     }

@@ -4,7 +4,7 @@ const ASK_EVERY_MS = 1000;
 /** The polling interval of a hidden tab. It still polls, because its title shows the cluster's state. */
 const HIDDEN_EVERY_MS = 10_000;
 /** The timeout of a poll. Without it, the page would keep showing "All is well" while the node hangs. */
-const PATIENCE_MS = 5000;
+const POLL_REPLY_WAIT_MS = 5000;
 /** The number of samples kept for the charts: two minutes at one sample per second. */
 const KEPT = 120;
 /** The number of recent samples from which the remaining time of a task is estimated. */
@@ -36,7 +36,7 @@ async function look({ view, looks }: Live): Promise<Live> {
   try {
     // The page's URL may contain a password, and browsers refuse to fetch such URLs. So build one without it.
     const url = new URL('cluster', location.origin + location.pathname);
-    const response = await fetch(url, { signal: AbortSignal.timeout(PATIENCE_MS) });
+    const response = await fetch(url, { signal: AbortSignal.timeout(POLL_REPLY_WAIT_MS) });
     const answer = await response.json();
     if (!response.ok) return { view, looks, failure: answer.message ?? `it answers ${response.status}` };
     const { time, read, write, hints, repair }: ClusterView = answer;

@@ -9,7 +9,7 @@ const LAST = 'last';
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f', 'g', LAST];
 const RUNS = 5;
 const SHORT_LOG = { longBytes: 600, turnEveryMs: 30 };
-const PATIENCE_MS = 60_000;
+const CONDITION_WAIT_MS = 60_000;
 
 /** How one run uses its disk. All figures but `batches` are chances. */
 export interface LogLoad {
@@ -192,7 +192,7 @@ class Runs {
 
   private until(holds: () => boolean): void {
     const { queue } = this;
-    for (const end = queue.now + PATIENCE_MS; !holds(); queue.runUntil(queue.now + 1))
+    for (const end = queue.now + CONDITION_WAIT_MS; !holds(); queue.runUntil(queue.now + 1))
       if (queue.now > end) throw new Error(`the log does not answer ${this.wrong}`);
   }
 }

@@ -18,7 +18,7 @@ const AT_ONCE = 20;
 /** Long enough for checkpoints, and for the deletion of the pages that they free. */
 const RESTED_MS = 16_000;
 /** Longer than the recovery of votes. */
-const PATIENCE_MS = 16_000;
+const RECOVERY_WAIT_MS = 16_000;
 
 /** Three nodes with a hash of many tiny pages. */
 class PagedHash extends ThreeNodes {
@@ -51,7 +51,7 @@ class PagedHash extends ThreeNodes {
   }
 
   until(what: string, isSo: () => boolean): boolean {
-    const hasCome = this.world.runUntil(isSo, PATIENCE_MS);
+    const hasCome = this.world.runUntil(isSo, RECOVERY_WAIT_MS);
     if (!hasCome) this.world.checker.violation(`${what} never came`);
     return hasCome;
   }

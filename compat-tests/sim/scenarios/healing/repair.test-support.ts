@@ -7,7 +7,7 @@ import { SimWorld } from '../../world/sim-world.js';
 /** Nothing is repaired before somebody says so. */
 export const MANUAL: Partial<SimSettings> = { repairIntervalSeconds: 0 };
 /** A round takes this long at most, however much chance is against it. */
-export const PATIENCE_MS = 300_000;
+export const REPAIR_ROUND_WAIT_MS = 300_000;
 
 export function formed(seed: number, nodes: number, settings: Partial<SimSettings> = MANUAL): SimWorld {
   const world = new SimWorld(seed, nodes, settings);
@@ -23,7 +23,7 @@ export function repair(world: SimWorld, node: SimNode): readonly string[] {
       ended = failures;
     }),
   ).toBe(true);
-  expect(world.runUntil(() => ended !== undefined, PATIENCE_MS)).toBe(true);
+  expect(world.runUntil(() => ended !== undefined, REPAIR_ROUND_WAIT_MS)).toBe(true);
   return ended!;
 }
 

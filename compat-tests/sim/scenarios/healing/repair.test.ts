@@ -19,7 +19,7 @@ import {
   figuresOf,
   formed,
   MANUAL,
-  PATIENCE_MS,
+  REPAIR_ROUND_WAIT_MS,
   repair,
 } from './repair.test-support.js';
 
@@ -101,7 +101,7 @@ it('trees that show nothing of what is there are put right by a repair', () => {
     wrong.instance!.assembly.records.recounter.summaries.trees.cleared(0);
     expect(differingSlots(world).length).toBeGreaterThan(0);
     expect(repair(world, asking)).toEqual([]);
-    world.runFor(PATIENCE_MS);
+    world.runFor(REPAIR_ROUND_WAIT_MS);
     expect(differingSlots(world)).toEqual([]);
   }
 });
@@ -130,7 +130,7 @@ describe('all nodes told to repair at once', () => {
     const ended: (readonly string[])[] = [];
     for (const { instance } of world.nodes)
       instance!.assembly.repair.repair(null, (failures) => ended.push(failures));
-    expect(world.runUntil(() => ended.length === 5, PATIENCE_MS)).toBe(true);
+    expect(world.runUntil(() => ended.length === 5, REPAIR_ROUND_WAIT_MS)).toBe(true);
     expect(ended.flat()).toEqual([]);
     expect(differingSlots(world)).toEqual([]);
   });
@@ -187,9 +187,9 @@ describe('a repair whose peer dies', () => {
     stale.instance!.assembly.repair.repair(null, (failures) => {
       ended = failures;
     });
-    world.runUntil(() => figuresOf(stale).received > 1000, PATIENCE_MS);
+    world.runUntil(() => figuresOf(stale).received > 1000, REPAIR_ROUND_WAIT_MS);
     whole.crash();
-    expect(world.runUntil(() => ended !== undefined, PATIENCE_MS)).toBe(true);
+    expect(world.runUntil(() => ended !== undefined, REPAIR_ROUND_WAIT_MS)).toBe(true);
     expect(ended).toEqual([expect.stringContaining('down')]);
     whole.start();
     world.runUntil(() => world.whole);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { SimWorld } from '../../world/sim-world.js';
 
-const PATIENCE_MS = 120_000;
+const RING_CHANGE_WAIT_MS = 120_000;
 
 describe('two machines of five that are lost for good', () => {
   it('are replaced one after the other', () => {
@@ -25,7 +25,7 @@ describe('two machines of five that are lost for good', () => {
       const ring = one.instance!.node.topology.ring;
       return ring.phase === 'stable' && ring.current.some(({ name }) => name.startsWith(second.address));
     };
-    expect(world.runUntil(isDone, PATIENCE_MS)).toBe(true);
+    expect(world.runUntil(isDone, RING_CHANGE_WAIT_MS)).toBe(true);
     expect(world.ask(one, { kind: 'step', keys: ['key'], step: { do: 'get' } }).failure).toBe(null);
   });
 });

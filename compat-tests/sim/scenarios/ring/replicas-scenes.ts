@@ -7,7 +7,7 @@ import type { SimNode } from '../../world/sim-node.js';
 import { SimWorld } from '../../world/sim-world.js';
 
 export const KEY = 'plate';
-const PATIENCE_MS = 60_000;
+const CONDITION_WAIT_MS = 60_000;
 /** Until all know who is up. */
 export const NOTICE_MS = 5000;
 /** Nothing but the change brings a replica what it has missed. */
@@ -79,7 +79,7 @@ export class Resizing {
   }
 
   private until(holds: () => boolean, what: string): void {
-    if (!this.world.runUntil(holds, PATIENCE_MS)) this.world.checker.violation(`${what} never came`);
+    if (!this.world.runUntil(holds, CONDITION_WAIT_MS)) this.world.checker.violation(`${what} never came`);
   }
 }
 

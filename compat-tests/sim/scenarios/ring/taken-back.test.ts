@@ -4,7 +4,7 @@ import { ClientLink } from '../../commands/client-link.js';
 import { SimWorld } from '../../world/sim-world.js';
 import { cluster } from '../modes.test-support.js';
 
-const PATIENCE_MS = 120_000;
+const RING_CHANGE_WAIT_MS = 120_000;
 
 it.each<Phase>(['joint', 'sealed'])(
   'a machine that dies in %s over taking the place of a dead one costs the two others their quorum only for a while',
@@ -23,7 +23,7 @@ it.each<Phase>(['joint', 'sealed'])(
     world.runFor(5000);
     const first = world.addNode({ replaces: dead.address });
     first.start();
-    expect(world.runUntil(() => ring().phase === phase, PATIENCE_MS)).toBe(true);
+    expect(world.runUntil(() => ring().phase === phase, RING_CHANGE_WAIT_MS)).toBe(true);
     first.crash(true);
     world.retire(first);
     world.runFor(5000);
@@ -35,7 +35,7 @@ it.each<Phase>(['joint', 'sealed'])(
     second.start();
     const isIn = (): boolean =>
       ring().phase === 'stable' && ring().current.some(({ name }) => name.startsWith(second.address));
-    expect(world.runUntil(isIn, PATIENCE_MS)).toBe(true);
+    expect(world.runUntil(isIn, RING_CHANGE_WAIT_MS)).toBe(true);
     expect(world.checker.violations).toEqual([]);
   },
 );
@@ -47,7 +47,7 @@ it('a replacement that was taken back begins again, though a client has left the
   world.retire(dead);
   const by = world.addNode({ replaces: dead.address });
   world.operator.wants({ what: 'replace', node: dead, by });
-  expect(world.runUntil(() => by.instance?.node.ready === true, PATIENCE_MS)).toBe(true);
+  expect(world.runUntil(() => by.instance?.node.ready === true, RING_CHANGE_WAIT_MS)).toBe(true);
   new ClientLink(by).close();
   one.instance!.changeRing({ what: 'roll back' });
   expect(world.runUntil(() => by.takenOut)).toBe(true);

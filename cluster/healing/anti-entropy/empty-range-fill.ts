@@ -7,7 +7,7 @@ import { type HashRange, leafOf, type SlotTrees } from '../../../storage/indexes
  *
  * Records arrive in hash order, so only one leaf is tracked at a time.
  */
-export class EmptyLeaf {
+export class EmptyRangeFill {
   private leaf = -1;
   private a = 0;
   private b = 0;

@@ -16,7 +16,7 @@ import {
 } from '../import/index.js';
 import { type NodeAddress, Unreachable } from '../operator/index.js';
 import { Applier } from './applier.js';
-import { COPY_MARK, joinImport, Marks, type Position, positionMark } from './marks.js';
+import { COPY_MARK, ImportProgress, joinImport, type Position, positionMark } from './import-progress.js';
 import { lacksStream, Replica, type ReplicaWorld } from './replica.js';
 import { type Shard, slotsOf, WHOLE } from './source.js';
 import { asking } from './source-link.js';
@@ -29,7 +29,7 @@ import { StreamReader } from './stream-reader.js';
  */
 const LOOK_EVERY_MS = 500;
 
-export interface AttemptWorld extends ReplicaWorld {
+export interface FollowSessionWorld extends ReplicaWorld {
   readonly target: NodeAddress;
 }
 
@@ -37,7 +37,7 @@ export interface AttemptWorld extends ReplicaWorld {
  * One attempt to follow all shards of the source, starting from their stored positions or from a full copy.
  * It ends at the first fault that reconnecting cannot fix.
  */
-export class Attempt {
+export class FollowSession {
   readonly replicas: readonly Replica[];
   phase: 'asking' | 'receiving' | 'loading' | 'following' = 'asking';
   /** Load counters of each shard's full copy. An entry is added when that copy starts loading. */
@@ -45,7 +45,7 @@ export class Attempt {
   /** Rejects with the first error that ends the background receiving of a shard's stream. */
   readonly failed: Promise<never>;
   private fail!: (error: unknown) => void;
-  private readonly connections: Promise<Marks>[] = [];
+  private readonly connections: Promise<ImportProgress>[] = [];
   private run = 0;
   /**
    * For each shard, what its full copy says about the stream that follows: the selected database and known
@@ -56,7 +56,7 @@ export class Attempt {
 
   constructor(
     readonly shards: readonly Shard[],
-    private readonly world: AttemptWorld,
+    private readonly world: FollowSessionWorld,
   ) {
     this.replicas = shards.map((shard) => new Replica(shard, world));
     this.contexts = shards.map(() => ({ db: 0, scripts: [] }));
@@ -110,10 +110,10 @@ export class Attempt {
   }
 
   /**
-   * Opens the first connection for writing. All connections of this attempt join the import under the run
+   * Opens the first connection for writing. All connections of this session join the import under the run
    * number `run`.
    */
-  join(run: number): Promise<Marks> {
+  join(run: number): Promise<ImportProgress> {
     this.run = run;
     return this.connection(0);
   }
@@ -124,14 +124,14 @@ export class Attempt {
    */
   async loadCopies(isReplacing: boolean): Promise<readonly Position[]> {
     const { run: copy, replicas, contexts } = this;
-    const marks = await this.connection(0);
+    const progress = await this.connection(0);
     this.phase = 'loading';
-    await marks.overwrite(COPY_MARK, String(copy));
-    const news = this.shards[0].name === WHOLE ? await answerAsStandalone(marks.target) : undefined;
+    await progress.overwrite(COPY_MARK, String(copy));
+    const news = this.shards[0].name === WHOLE ? await answerAsStandalone(progress.target) : undefined;
     if (news !== undefined) this.world.notice(news);
-    if (isReplacing) await empty(marks.target);
+    if (isReplacing) await empty(progress.target);
     for (const replica of replicas) {
-      const loader = loaderFor(new TargetWriter(marks.target));
+      const loader = loaderFor(new TargetWriter(progress.target));
       this.loaded.push(loader.loaded);
       for await (const items of readRdb(replica.copy.drain())) await loader.take(items);
       await loader.flush();
@@ -144,7 +144,7 @@ export class Attempt {
       db: contexts[i].db,
     }));
     for (const [i, shard] of this.shards.entries())
-      await marks.overwrite(positionMark(shard), JSON.stringify(positions[i]));
+      await progress.overwrite(positionMark(shard), JSON.stringify(positions[i]));
     return positions;
   }
 
@@ -162,19 +162,19 @@ export class Attempt {
 
   private async followShard(shard: number, position: Position): Promise<never> {
     const replica = this.replicas[shard];
-    const marks = await this.connection(0);
-    const applier = new Applier(position, marks, {
+    const progress = await this.connection(0);
+    const applier = new Applier(position, progress, {
       connection: (number) => this.connection(number),
       mark: positionMark(replica.shard),
       shard,
       shards: this.shards.length,
     });
-    const log = new LogWrites({ ...marks.target.limits, mode: await applier.prepare() });
+    const log = new LogWrites({ ...progress.target.limits, mode: await applier.prepare() });
     log.db = position.db;
     log.keepsProducers = true;
     for (const script of this.contexts[shard].scripts) log.learn(script);
     const reader = new StreamReader(log, slotsOf(replica.shard), (offset) => replica.arrivalOf(offset));
-    const renamed = new RenamedCommands(marks.target, async (argv) => {
+    const renamed = new RenamedCommands(progress.target, async (argv) => {
       const { address } = (await this.world.source.shards())[shard] ?? replica.shard;
       return asking(address, async ({ link }) => (await link.pipeline([argv]))[0]);
     });
@@ -221,10 +221,12 @@ export class Attempt {
     if (name === 'repl-stream-db') this.contexts[shard].db = Math.max(0, Number(value));
   }
 
-  private connection(number: number): Promise<Marks> {
-    if (this.isClosed) return Promise.reject(new Error('the attempt is closed'));
+  private connection(number: number): Promise<ImportProgress> {
+    if (this.isClosed) return Promise.reject(new Error('the session is closed'));
     const { target, notice } = this.world;
-    this.connections[number] ??= joinImport(target, this.run).then((joined) => new Marks(joined, notice));
+    this.connections[number] ??= joinImport(target, this.run).then(
+      (joined) => new ImportProgress(joined, notice),
+    );
     return this.connections[number];
   }
 }

@@ -67,7 +67,7 @@ export function joinImport(address: NodeAddress, run: number): Promise<Target> {
  * Reads and updates marks: internal keys of the target in which the importer stores its progress
  * (`commands/ringkv/follow.ts`). While the target is unavailable, calls retry without a time limit.
  */
-export class Marks {
+export class ImportProgress {
   /** `target` must have joined the import. `notice` is called with a message before each retry. */
   constructor(
     readonly target: Target,
