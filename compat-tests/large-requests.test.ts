@@ -13,7 +13,7 @@ describe.each([1, 3])('%i nodes with memory-limit 384mb', (count) => {
   let ring: RingCluster;
   let client: RespConnection;
   /** 32 of these values are more than a script may hold. */
-  const value = count === 1 ? MB : MB.slice(0, 5e5);
+  const value = MB;
   beforeAll(async () => {
     ring = await RingCluster.start(count, { 'memory-limit': '384mb', sharding: 'no' });
     client = await ring.nodes[count - 1].connect();
@@ -23,19 +23,19 @@ describe.each([1, 3])('%i nodes with memory-limit 384mb', (count) => {
   it('refuse a long command in its place in the pipeline, and name its size', SLOW, async () => {
     const replies = await client.pipeline([
       ['INCR', 'n'],
-      ['HSET', 'h', 'f', MB.repeat(10)],
+      ['HSET', 'h', 'f', MB.repeat(20)],
       ['INCR', 'n'],
       ['EXISTS', 'h'],
     ]);
-    expect(replies[1]).toMatch(/^-ERR this command of 10000006 bytes in 4 arguments .*; nothing was applied/);
+    expect(replies[1]).toMatch(/^-ERR this command of 20000006 bytes .*; nothing was applied/);
     expect(replies.with(1, '')).toEqual([':1\r\n', '', ':2\r\n', ':0\r\n']);
     expect(await client.raw(encode(['SADD', 's', ...names(300_000, '')]))).toContain(LIMIT);
-    expect(await client.command('SET', MB.repeat(10), 'a long key')).toContain(LIMIT);
+    expect(await client.command('SET', MB.repeat(20), 'a long key')).toContain(LIMIT);
   });
 
   it.each([
-    ['one long command', [['SET', 'b', MB.repeat(10)]]],
-    ['many short commands', names(200, 'b').map((key) => ['SET', key, MB.slice(0, 50_000)])],
+    ['one long command', [['SET', 'b', MB.repeat(20)]]],
+    ['many short commands', names(400, 'b').map((key) => ['SET', key, MB.slice(0, 50_000)])],
   ])('abort a transaction that is too large by %s', SLOW, async (_, commands) => {
     const replies = await client.pipeline([
       ['MULTI'],
@@ -106,10 +106,10 @@ describe.each([1, 3])('%i nodes with memory-limit 384mb', (count) => {
   });
 
   it('refuse to pass a long string to a script, but not a part of it', SLOW, async () => {
-    await client.command('SETRANGE', 'text', '12000000', 'end');
+    await client.command('SETRANGE', 'text', '30000000', 'end');
     const read = (words: string) =>
       client.command('EVAL', `redis.call('incr', 'half') return redis.pcall(${words})`, '1', 'text');
-    expect(await read("'get', KEYS[1]")).toMatch(/^-ERR .* 12000016 bytes, and memory-limit allows 7456540 /);
+    expect(await read("'get', KEYS[1]")).toContain(LIMIT);
     expect(await client.command('EXISTS', 'half')).toBe(':0\r\n');
     expect(await read("'getrange', KEYS[1], -3, -1")).toBe('$3\r\nend\r\n');
     await client.command('DEL', 'text', 'half');
@@ -119,7 +119,7 @@ describe.each([1, 3])('%i nodes with memory-limit 384mb', (count) => {
     'refuse an MGET that the leader cannot hold, but no pipelined GET',
     SLOW,
     async () => {
-      await client.command('SETRANGE', 'text', '16000000', 'end');
+      await client.command('SETRANGE', 'text', '30000000', 'end');
       expect(await client.command('MGET', 'text', 'none')).toContain(LIMIT);
       const replies = await client.pipeline([
         ['APPEND', 'text', '!'],
@@ -127,9 +127,9 @@ describe.each([1, 3])('%i nodes with memory-limit 384mb', (count) => {
         ['APPEND', 'text', '?'],
       ]);
       expect(replies.map((reply) => reply.slice(-11))).toEqual([
-        ':16000004\r\n',
+        ':30000004\r\n',
         '\0\0\0\0\0end!\r\n',
-        ':16000005\r\n',
+        ':30000005\r\n',
       ]);
       await client.command('DEL', 'text');
     },
@@ -138,7 +138,7 @@ describe.each([1, 3])('%i nodes with memory-limit 384mb', (count) => {
   it('count what the scripts of a transaction hold together', SLOW, async () => {
     const fill = (prefix: string): string[] => [
       'EVAL',
-      `local v = ('x'):rep(1e5) for i = 1, ${count === 1 ? 200 : 100} do redis.call('set', '${prefix}' .. i, v) end`,
+      `local v = ('x'):rep(1e5) for i = 1, 200 do redis.call('set', '${prefix}' .. i, v) end`,
       '0',
     ];
     const exec = async (...commands: string[][]) =>

@@ -14,14 +14,13 @@ import { Monitor, SentinelPort, SingleMaster } from './connections/sentinel/inde
 import { answered, Question, type SavedRows } from './execution/node/index.js';
 import { Frontend } from './frontend.js';
 import {
-  BufferGarbage,
   type Bus,
   busyMeter,
   clusterSettings,
   compactorOf,
   dumpStamp,
   EXIT_REMOVED,
-  memoryInUse,
+  Garbage,
   type OpenDatabase,
   Rest,
   shrinkHeap,
@@ -38,8 +37,6 @@ import type { HttpPort } from './tools/http/index.js';
 const TAKEN_OUT = 'this node was removed from its cluster; to join again, start it with an empty data folder';
 const SYNC_EVERY_MS = 1000;
 const SAMPLE_EVERY_MS = 100;
-
-const collectGarbage = (): void => void shrinkHeap().catch(() => {});
 
 /**
  * The resources and saved state that `startServer` opens, reads and checks before it builds the server's
@@ -276,7 +273,6 @@ export class ServerAssembly {
           sinceMs: Math.round(systemClock.now() - (systemClock.elapsed() - since)),
         })),
       shutdown: () => exit(0, 'SHUTDOWN'),
-      collectGarbage,
       firstClientId: bus.alone ? 1 : firstClientId(database.folder.nodeId),
     });
   }
@@ -349,9 +345,10 @@ export class ServerAssembly {
       opened.policyWatch.warnOfMismatch(gossip.views());
       if (node.ready) ringMeter.sample(systemClock.elapsed(), node.topology, gossip.views());
     };
-    const buffers = new BufferGarbage(memoryLimitOf(settings.values), collectGarbage);
+    const garbage = new Garbage(memoryLimitOf(settings.values));
+    node.coordinator.ledger.onGarbage = garbage.check;
     this.timers.push(
-      setInterval(() => buffers.check(memoryInUse()), SAMPLE_EVERY_MS),
+      setInterval(garbage.check, SAMPLE_EVERY_MS),
       setInterval(everySecond, SYNC_EVERY_MS),
       setInterval(() => this.frontend.sample(), SAMPLE_EVERY_MS),
       setInterval(() => opened.tls?.reloadIfChanged(), LOOK_EVERY_MS),

@@ -49,7 +49,7 @@ const LATER_MS = 50;
  */
 export interface FrontendHost
   extends Pick<ServerContext, 'settings' | 'runId' | 'infoSections' | 'links' | 'shutdown'>,
-    Pick<ListenerHost, 'firstClientId' | 'collectGarbage'> {
+    Pick<ListenerHost, 'firstClientId'> {
   readonly cluster: Assembly;
   readonly blocking: Blocking;
   readonly transport: Transport;
@@ -353,7 +353,6 @@ export class Frontend {
       executor: this.executor,
       turn,
       firstClientId,
-      collectGarbage: this.host.collectGarbage,
       holdUp: (isWrite) =>
         node.settling ||
         cluster.users.isAwaited ||

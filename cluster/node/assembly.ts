@@ -322,10 +322,8 @@ export class Assembly {
       reads: () => this.node.coordinator.reads,
       diskLags: () => this.slowMembers.diskLags(),
       currentHold: () => this.node.coordinator.holds.current,
-      hasRoomToReply: ({ incoming }, builtBytes) => {
-        const queuedBytes = incoming === undefined ? 0 : this.context.transport.queuedBytes(incoming.from);
-        return this.node.coordinator.replyRoom.hasRoomBeside(builtBytes + queuedBytes);
-      },
+      hasRoomToReply: (request, unanswered) =>
+        this.node.coordinator.replyRoom.hasRoomFor(request, unanswered),
       ping: (peer, done) => this.node.calls.ping(peer, done),
       leaseVersion: () => this.node.absences.leaseVersion,
       pause: this.node.coordinator.pause,

@@ -1,5 +1,6 @@
 import type { RecordEntry } from '../../storage/records/index.js';
 import type { KeyRecord } from '../../storage/values/index.js';
+import { MemoryLedger } from '../memory-ledger.js';
 import { DEFAULT, ONLY_GROUP, type Topology } from '../ring/index.js';
 import type { HybridClock, OwnWriters } from '../versions/index.js';
 import { CommitWaiters } from './commit-waiters.js';
@@ -62,6 +63,7 @@ export class Coordinator extends Versioning {
   readonly flow: WriteFlow;
   readonly holds: Holds;
   readonly pause: WritePause;
+  readonly ledger: MemoryLedger;
   readonly replyRoom: ReplyRoom;
   private readonly freshnessGates: FreshnessGates;
   private readonly sequencer: Sequencer;
@@ -108,7 +110,8 @@ export class Coordinator extends Versioning {
     this.sequencer = new Sequencer(clock, progress, (operation) => this.fetched(operation));
     this.coldPages = new ColdPages(store, clock);
     this.sweepWaits = new SweepWaits(context);
-    this.replyRoom = new ReplyRoom(store, clock, options, (operation) => this.fetched(operation));
+    this.ledger = new MemoryLedger(clock);
+    this.replyRoom = new ReplyRoom(context, this.ledger, options, (operation) => this.fetched(operation));
     this.pause = new WritePause(clock, progress);
     this.freshnessGates = new FreshnessGates(
       store,
@@ -373,7 +376,7 @@ export class Coordinator extends Versioning {
     this.counters.timeouts += this.commitWaiters.expire(cutoff) + this.flow.waiters.expire(cutoff);
     this.flow.checkRoom();
     this.flow.waiters.wake();
-    this.replyRoom.letIn();
+    this.replyRoom.tick();
   }
 
   /** Called when group commit `seq` has been logged (`error` is null) or has failed. */

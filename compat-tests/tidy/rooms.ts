@@ -30,7 +30,7 @@ export const ROOMS: readonly string[] = [
   ),
   ...under(
     'cluster',
-    `environment.ts long-work.ts ring/ rpc/ settings.ts node-part.ts
+    `environment.ts long-work.ts memory-ledger.ts ring/ rpc/ settings.ts node-part.ts
      membership/ versions/ replication/ healing/ paxos/ consensus/ facts/ keyspace/ change-feed/ pubsub/
      rebalance/ handover/ eviction/ snapshot/ turn.ts blocking/ node/ transport/`,
   ),

@@ -1,5 +1,6 @@
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 
 /**
  * The size at which V8's young generation (both semi-spaces) stops growing. It equals the limit of Node.js
@@ -35,39 +36,56 @@ export async function shrinkHeap(): Promise<void> {
   setImmediate(() => session.disconnect());
 }
 
-/** Buffers are collected by force only while the process uses more than this share of its memory limit. */
-const TIGHT_SHARE = 0.6;
-/** They must also have grown by this share of the limit since the last collection. */
+/** Garbage is collected by force only while the process uses more than this share of its memory limit. */
+const TIGHT_SHARE = 0.5;
+/** The heap and the buffers must also have grown by this share of the limit since the last collection. */
 const GROWN_SHARE = 0.1;
 
+type Usage = Pick<NodeJS.MemoryUsage, 'rss' | 'external' | 'heapUsed'>;
+
 /**
- * Forces a garbage collection when memory is tight and buffers have piled up. Long values leave buffers
- * outside the heap on every replica, and V8 lets hundreds of megabytes of them wait while the heap itself is
- * small.
+ * The rule for forced garbage collections: collect when memory is tight, and much was allocated since the
+ * last one. V8 alone lets hundreds of megabytes of long values wait while the heap itself is small.
  */
-export class BufferGarbage {
-  /** The least memory outside the heap since the last forced collection, in bytes. */
+export class Garbage {
+  /** The least memory of the heap and the buffers since the last forced collection, in bytes. */
   private leastBytes = Number.POSITIVE_INFINITY;
 
   constructor(
     private readonly limitBytes: number,
-    private readonly collect: () => void,
+    private readonly collect: () => void = collectNow,
+    private readonly measure: () => Usage | undefined = memoryInUse,
   ) {}
 
-  /** Call this several times a second with the result of `memoryInUse`. */
-  check(usage: Pick<NodeJS.MemoryUsage, 'rss' | 'external'> | undefined): void {
+  /**
+   * Call this when the ledger has released a large request, whose `releasedBytes` may all be garbage, and
+   * several times a second for the requests of other nodes.
+   */
+  readonly check = (releasedBytes = 0): void => {
+    const usage = this.measure();
     if (usage === undefined) return;
-    const { rss, external } = usage;
     const { limitBytes } = this;
-    this.leastBytes = Math.min(this.leastBytes, external);
-    if (rss < TIGHT_SHARE * limitBytes || external - this.leastBytes < GROWN_SHARE * limitBytes) return;
-    this.leastBytes = external;
+    const bytes = usage.external + usage.heapUsed;
+    this.leastBytes = Math.min(this.leastBytes, bytes);
+    // A reservation is a worst case. Long values lie outside the heap, which bounds what it really took.
+    const garbage = Math.max(bytes - this.leastBytes, Math.min(releasedBytes, usage.external / 2));
+    if (usage.rss < TIGHT_SHARE * limitBytes || garbage < GROWN_SHARE * limitBytes) return;
     this.collect();
-  }
+    const after = this.measure() ?? usage;
+    this.leastBytes = after.external + after.heapUsed;
+  };
+}
+
+let gc: (() => void) | undefined;
+
+function collectNow(): void {
+  if (gc === undefined) setFlagsFromString('--expose-gc');
+  gc ??= runInNewContext('gc') as () => void;
+  gc();
 }
 
 /** Returns the memory of this process, or undefined if no file descriptor is left to read it with. */
-export function memoryInUse(): NodeJS.MemoryUsage | undefined {
+function memoryInUse(): NodeJS.MemoryUsage | undefined {
   try {
     return process.memoryUsage();
   } catch {

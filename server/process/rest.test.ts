@@ -2,7 +2,7 @@ import { getHeapStatistics } from 'node:v8';
 import { expect, it } from 'vitest';
 import { ReplicaStoreBench } from '../../cluster/versions/replica-store.test-support.js';
 import { SingleRecord, STRING } from '../../storage/values/index.js';
-import { BufferGarbage, shrinkHeap } from './heap.js';
+import { Garbage, shrinkHeap } from './heap.js';
 import { Rest } from './rest.js';
 
 const KEYS = 12_000;
@@ -71,21 +71,21 @@ it('a heap shrinks though some objects on each of its pages are left', async () 
   expect(kept).toHaveLength(100_000);
 });
 
-it('collects buffers that have piled up, but only while memory is tight, and not those in use', () => {
+it('collects what has piled up or was released, but only while memory is tight', () => {
   const collectedAt: number[] = [];
-  let step = 0;
-  const buffers = new BufferGarbage(1000, () => collectedAt.push(step));
   const usages = [
-    [300, 50],
-    [500, 250],
-    [700, 300],
-    [700, 300],
-    [700, 100],
-    [800, 210],
+    [300, 50, 0],
+    [450, 250, 0],
+    [700, 300, 0],
+    [700, 300, 0],
+    [700, 100, 0],
+    [800, 210, 0],
+    [800, 210, 150],
+    [800, 20, 150],
   ];
-  for (const [rss, external] of usages) {
-    buffers.check({ rss, external });
-    step++;
-  }
-  expect(collectedAt).toEqual([2, 5]);
+  let step = 0;
+  const measure = () => ({ rss: usages[step][0], external: usages[step][1], heapUsed: 0 });
+  const garbage = new Garbage(1000, () => collectedAt.push(step), measure);
+  for (; step < usages.length; step++) garbage.check(usages[step][2]);
+  expect(collectedAt).toEqual([2, 5, 6]);
 });

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { LargeVersion } from '../../../storage/values/index.js';
+import { MemoryLedger } from '../../memory-ledger.js';
 import type { Operation } from '../operation.js';
 import { ReplyRoom } from './reply-room.js';
 
@@ -15,8 +16,9 @@ it('builds the next long reply only when the last has been handed over, and skip
   };
   const store = { bodies: { hold: () => () => {} } } as never;
   const clock = { defer: (later: () => void) => void deferred.push(later), now: () => 0, elapsed: () => 0 };
-  const room = new ReplyRoom(store, clock, { requestTimeout: () => 1000 }, run);
-  room.budget = { mostBytes: () => 40 * MB, isFull: () => false };
+  const ledger = new MemoryLedger(clock);
+  const room = new ReplyRoom({ store, clock } as never, ledger, { requestTimeout: () => 1000 }, run);
+  ledger.replies.share = 40 * MB;
   const record = { siblings: [Object.create(LargeVersion.prototype)] };
   const operations = [false, true, false, false].map((isAheadOfClient) => {
     const request = { mayBuildLongReply: true, builtBytes: 50 * MB, isAheadOfClient };
@@ -24,9 +26,38 @@ it('builds the next long reply only when the last has been handed over, and skip
   });
   operations.forEach(run);
   room.ended(operations[0]);
-  room.letIn();
+  ledger.letIn();
   expect(ran).toEqual([0]);
   for (const later of deferred) later();
   expect(ran).toEqual([0, 2]);
-  expect(room.endedBytes).toBe(50 * MB);
+  expect(ledger.replies.bytes).toBe(50 * MB);
 });
+
+it.each([
+  [20, undefined],
+  [5, expect.stringMatching(/^NOQUORUM .* not applied/)],
+])(
+  'holds a forwarded write while its link is full, and runs it only before its deadline (%i)',
+  (deadline, failure) => {
+    let queued = 50 * MB;
+    const resumed: unknown[] = [];
+    const context = {
+      store: { bodies: { hold: () => () => {} } },
+      transport: { queuedBytes: () => queued },
+      progress: { cutoff: () => 10, made: () => {} },
+    } as never;
+    const ledger = new MemoryLedger({ defer: () => {} });
+    ledger.replies.share = 40 * MB;
+    const room = new ReplyRoom(context, ledger, { requestTimeout: () => 1000 }, (one) =>
+      resumed.push(one.failure),
+    );
+    const request = { mayBuildLongReply: true, isWrite: true, incoming: { from: 1 } };
+    const places = [{ record: { siblings: [Object.create(LargeVersion.prototype)] } }];
+    room.delays({ request, places, deadline } as never);
+    ledger.letIn();
+    expect(resumed).toEqual([]);
+    queued = 0;
+    ledger.letIn();
+    expect(resumed).toEqual([failure]);
+  },
+);

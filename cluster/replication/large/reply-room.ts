@@ -1,18 +1,12 @@
-import type { RecordStore } from '../../../storage/records/index.js';
 import { type KeyRecord, LargeVersion, SingleRecord } from '../../../storage/values/index.js';
-import type { Clock } from '../../environment.js';
+import type { MemoryLedger, Waiter } from '../../memory-ledger.js';
+import { Effect, Failure } from '../../rpc/index.js';
+import type { CoordinatorContext } from '../coordinator-options.js';
 import type { Operation, Request } from '../operation.js';
 
 /** A request that has read no more than this many bytes of large values is not counted. */
 const FEW_BYTES = 1 << 20;
-
-/** What the server knows about the memory for replies. */
-export interface ReplyBudget {
-  /** The memory that the replies of unfinished requests may take. The last request may exceed it. */
-  mostBytes(): number;
-  /** Whether finished replies that clients have not read yet leave no room for another long one. */
-  isFull(): boolean;
-}
+const TIMED_OUT = 'NOQUORUM the command timed out behind long replies to another node: try again';
 
 export function hasLargeValue(record: KeyRecord | null | undefined): boolean {
   if (record == null || record instanceof SingleRecord) return false;
@@ -22,25 +16,23 @@ export function hasLargeValue(record: KeyRecord | null | undefined): boolean {
 const isLarge = ({ record }: Operation['places'][number]): boolean => hasLargeValue(record);
 
 /**
- * Holds back plain operations that may build a whole reply from a large value, while earlier such replies
- * fill the memory. Admission cannot do that, because a request does not show how long its values are.
+ * Keeps the ledger's account of replies that are built whole from large values. Admission cannot do that,
+ * because a request does not show how long its values are.
  *
- * A reply counts here until it has been handed to its connection, and from then on as unread output. Neither
- * depends on a waiting operation, so the wait ends.
+ * A reply counts here until its connection has it, and from then on as that client's backlog. Neither depends
+ * on a waiting operation, so the wait ends.
  */
 export class ReplyRoom {
-  budget: ReplyBudget = { mostBytes: () => Number.POSITIVE_INFINITY, isFull: () => false };
-  /** The memory that ended requests have left as garbage. Whoever collects the garbage resets it. */
-  endedBytes = 0;
-  private bytes = 0;
   private readonly built = new Map<Operation, number>();
-  /** The function that resumes each waiting operation, oldest first. */
-  private readonly waiting = new Map<Operation, () => void>();
+  /**
+   * The waiters whose own clients have much left to read. They stay out of the line, and ask on each tick.
+   */
+  private readonly behind: Waiter[] = [];
   private current: Operation | null = null;
 
   constructor(
-    private readonly store: Pick<RecordStore, 'bodies'>,
-    private readonly clock: Pick<Clock, 'defer' | 'now' | 'elapsed'>,
+    private readonly context: Pick<CoordinatorContext, 'store' | 'clock' | 'transport' | 'progress'>,
+    private readonly ledger: MemoryLedger,
     private readonly options: { requestTimeout(): number },
     private readonly resume: (operation: Operation) => void,
   ) {}
@@ -48,78 +40,79 @@ export class ReplyRoom {
   /** Called before a plain operation runs. Returns true if it must wait; it is then resumed later. */
   delays(operation: Operation): boolean {
     const { request, places } = operation;
-    if (operation === this.current || !places.some(isLarge)) return false;
-    if (this.waiting.size === 0 && this.hasRoomFor(request)) return false;
-    // The sender of a forwarded request would time out, and a long command's locks would keep others waiting.
-    if (request.incoming !== undefined || operation.hold !== undefined) return false;
+    // A long command's locks would keep others waiting.
+    if (operation === this.current || !places.some(isLarge) || operation.hold !== undefined) return false;
+    if (this.ledger.replies.line.size === 0 && this.hasRoomFor(request) && !this.isBehind(request))
+      return false;
     if (request.mayBuildLongReply !== true) return false;
-    const releases = places.filter(isLarge).map(({ record }) => this.store.bodies.hold(record));
+    const releases = places.filter(isLarge).map(({ record }) => this.context.store.bodies.hold(record));
+    const waiter: Waiter = {
+      retry: () => {
+        if (this.isBehind(request)) return void this.behind.push(waiter);
+        if (!this.ledger.admits(waiter, this.ledger.replies, this.hasRoomFor(request))) return;
+        this.resumeLate(operation);
+        for (const release of releases) release();
+      },
+    };
     operation.pending = 1;
-    this.waiting.set(operation, () => {
-      this.renew(operation);
-      this.resume(operation);
-      for (const release of releases) release();
-    });
-    if (this.hasRoomFor(request)) this.clock.defer(this.letIn);
+    waiter.retry();
     return true;
   }
 
   /** Counts what the operation has built. Call this after it has run, and before it ends. */
   ran(operation: Operation): void {
-    const bytes = operation.request.builtBytes ?? 0;
+    const bytes = Math.ceil(operation.request.builtBytes ?? 0);
     if (bytes <= FEW_BYTES) return;
     this.built.set(operation, bytes);
-    this.bytes += bytes;
+    this.ledger.replies.bytes += bytes;
   }
 
   ended(operation: Operation): void {
-    if (operation.request.serial) this.countGarbage(operation.request.builtBytes ?? 0);
-    const bytes = this.bytes === 0 ? undefined : this.built.get(operation);
+    // Until here, the leader of a register has counted the reply itself.
+    if (operation.mayWait) this.ran(operation);
+    const bytes = this.built.size === 0 ? undefined : this.built.get(operation);
     if (bytes === undefined) return;
     this.built.delete(operation);
-    const free = (): void => {
-      this.bytes -= bytes;
-      this.endedBytes += bytes;
-      this.letIn();
-    };
-    // The reply is written at the end of a turn, which may itself be deferred after this call.
-    this.clock.defer(() => this.clock.defer(free));
+    this.ledger.releaseLater(this.ledger.replies, bytes);
   }
 
-  /** Resumes the waiting operations for which there is room. Call this on every tick. */
-  readonly letIn = (): void => {
-    for (const [operation, resume] of this.waiting) {
-      if (!this.hasRoomFor(operation.request)) continue;
-      this.waiting.delete(operation);
-      this.current = operation;
-      resume();
-      this.current = null;
-    }
-  };
+  tick(): void {
+    for (const waiter of this.behind.splice(0)) waiter.retry();
+  }
 
   /**
-   * Whether the leader of a register may build another long reply, while `bytes` of replies wait for their
-   * round or for the network. Unread replies do not count here, because steps would time out behind them.
+   * Whether another long reply may be built for the request, while `unanswered` bytes of replies wait for a
+   * register's round. Slow clients do not count here, because other nodes' requests would time out behind
+   * them.
    */
-  hasRoomBeside(bytes: number): boolean {
-    return bytes <= FEW_BYTES || bytes < this.budget.mostBytes() / 2;
+  hasRoomFor({ incoming }: Request, unanswered = 0): boolean {
+    const { replies } = this.ledger;
+    const queued = incoming === undefined ? 0 : this.context.transport.queuedBytes(incoming.from);
+    return replies.bytes + unanswered + queued <= Math.max(FEW_BYTES, replies.share);
   }
 
-  /** Counts the reply that a register's operation has built, which `ran` does not see. */
-  private countGarbage(bytes: number): void {
-    if (bytes > FEW_BYTES) this.endedBytes += bytes;
+  private isBehind({ incoming, isAheadOfClient }: Request): boolean {
+    return incoming === undefined && (isAheadOfClient === true || this.ledger.isBackedUp);
   }
 
-  /** Gives an operation that has waited a fresh time and deadline. */
-  private renew(operation: Operation): void {
-    const { clock, options } = this;
+  /** Resumes an operation that has waited, with a fresh time and deadline. */
+  private resumeLate(operation: Operation): void {
+    const { clock, progress } = this.context;
+    const { request } = operation;
     // A record from a quorum is as old as the request. By a later time, it could wrongly seem expired.
-    if (operation.places.every(({ entry }) => entry !== undefined)) operation.request.now = clock.now();
-    if (operation.deadline !== 0) operation.deadline = Math.floor(clock.elapsed()) + options.requestTimeout();
-  }
-
-  private hasRoomFor({ isAheadOfClient }: Request): boolean {
-    const { bytes, budget } = this;
-    return (bytes === 0 || bytes < budget.mostBytes()) && !isAheadOfClient && !budget.isFull();
+    if (operation.places.every(({ entry }) => entry !== undefined)) request.now = clock.now();
+    const isTimed = operation.deadline !== 0;
+    // The deadline of a forwarded request is its sender's, which only progress extends.
+    if (request.incoming === undefined) {
+      if (isTimed) operation.deadline = Math.floor(clock.elapsed()) + this.options.requestTimeout();
+    } else if (isTimed && operation.deadline <= progress.cutoff())
+      operation.failure ??= Failure.of(
+        TIMED_OUT,
+        request.isWrite ? Effect.NotApplied : Effect.NothingRead,
+      ).line;
+    else progress.made();
+    this.current = operation;
+    this.resume(operation);
+    this.current = null;
   }
 }

@@ -261,13 +261,13 @@ export function repliesWithoutRoom(seed: number): readonly string[] {
     const [node] = scene.world.replicasOf('k');
     const { coordinator } = node.instance!.node;
     scene.ask(node, `SET k ${TEXT}`, 'SET small 1');
-    let isFull = true;
-    coordinator.replyRoom.budget = { mostBytes: () => 0, isFull: () => isFull };
+    const { backlog } = coordinator.ledger;
+    backlog.bytes += backlog.share;
     const write = scene.send(node, 'GETEX k', 'APPEND k !');
     const read = scene.send(node, 'MGET k small');
     scene.world.runFor(RECLAIMED_MS);
     scene.expect('other commands', scene.ask(node, 'GET k', 'STRLEN k', 'INCR small'), `${TEXT} 2000 2`);
-    isFull = false;
+    backlog.bytes -= backlog.share;
     scene.expect('the write', write(), `${TEXT} 2001`);
     scene.expect('the read', read(), `[${TEXT} 1]`);
   });
@@ -279,6 +279,7 @@ export function wholeStringsInSteps(seed: number): readonly string[] {
   const { first, world } = scene;
   const { coordinator } = first.instance!.node;
   scene.ask(first, 'SETRANGE k 1100000 x');
+  coordinator.ledger.large.share = 4 << 20;
   const replies = ['MGET k none', 'GETEX k', 'MGET none k'].map((line) => scene.send(first, line));
   let most = 0;
   world.runUntil(() => {
@@ -298,8 +299,7 @@ export function longRepliesOfLeader(seed: number): readonly string[] {
   const scene = new Scene(seed);
   const { first, world } = scene;
   scene.ask(first, 'SETRANGE k 4200000 x');
-  for (const node of world.nodes)
-    node.instance!.node.coordinator.replyRoom.budget = { mostBytes: () => 0, isFull: () => false };
+  for (const node of world.nodes) node.instance!.node.coordinator.ledger.replies.share = 0;
   const script = "EVAL return(redis.call('get',KEYS[1])) 1 k";
   const keysRun = (): number =>
     world.nodes.reduce((n, node) => n + node.instance!.assembly.registers.keysRun, 0);

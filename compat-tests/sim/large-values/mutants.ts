@@ -3,7 +3,7 @@ import { BorrowedRecords, type Borrower } from '../../../cluster/replication/lar
 import { MissingBases } from '../../../cluster/replication/large/missing-bases.js';
 import { ReplyRoom } from '../../../cluster/replication/large/reply-room.js';
 import { NO_DOTS } from '../../../cluster/versions/index.js';
-import { Weights } from '../../../server/connections/net/weights.js';
+import { Weight } from '../../../server/connections/net/weights.js';
 import { CommandCall } from '../../../server/execution/exec/command-call.js';
 import { CommandFrame } from '../../../server/execution/exec/command-frame.js';
 import { ForwardedRead } from '../../../server/execution/exec/forwarded-read.js';
@@ -126,9 +126,9 @@ export const valueMutants: readonly Mutant[] = [
     replace(ReplyRoom.prototype, 'delays', () => () => false),
   ),
   inScene('leader without room', 'a leader builds all long replies at once', longRepliesOfLeader, () =>
-    replace(ReplyRoom.prototype, 'hasRoomBeside', () => () => true),
+    replace(ReplyRoom.prototype, 'hasRoomFor', () => () => true),
   ),
   inScene('long steps together', 'steps that return long strings run together', wholeStringsInSteps, () =>
-    replace(Weights.prototype, 'noticeLongStrings', () => () => {}),
+    replace(Weight.prototype, 'take', () => () => null),
   ),
 ];

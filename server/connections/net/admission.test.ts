@@ -1,34 +1,46 @@
-import { beforeEach, expect, it, vi } from 'vitest';
+import { beforeEach, expect, it } from 'vitest';
+import { MemoryLedger } from '../../../cluster/memory-ledger.js';
 import { Admission, type Applicant } from './admission.js';
+import type { Weight } from './weights.js';
 
 const MB = 1 << 20;
 let admission: Admission;
+let ledger: MemoryLedger;
 let forwarded: number;
 beforeEach(() => {
   forwarded = 0;
   const limits = { maxRequests: 1000, maxLag: 1000, maxPendingWriteBytes: 4 * MB, memoryLimit: 512 * MB };
-  admission = new Admission(limits, () => forwarded, { held: 0, heldByLag: 0 });
+  ledger = new MemoryLedger({ defer: (run) => run() });
+  admission = new Admission(ledger, limits, () => forwarded, { held: 0, heldByLag: 0 });
 });
+
+const weight = (bytes: number, readKeys: number, isLarge = false) => ({ bytes, readKeys, isLarge }) as Weight;
 
 /** A session with an endless pipeline of commands of one size. */
 class Pipeline implements Applicant {
   admittedBytes = 0;
+  admittedReads = 0;
+  buffers = undefined;
   started = 0;
 
-  constructor(private readonly bytes = 100) {
-    this.pump();
+  constructor(
+    private readonly bytes = 100,
+    private readonly keys = 0,
+  ) {
+    this.retry();
   }
 
-  pump(): void {
-    for (; admission.admits(this, this.bytes); this.started++) admission.began(this, this.bytes);
+  retry(): void {
+    for (; admission.admits(this, weight(this.bytes, this.keys)); this.started++)
+      admission.book(this, this.bytes, this.keys);
   }
 
   wake(): void {}
 
   finish(count: number): void {
-    for (let i = 0; i < count; i++) admission.ended(this, this.bytes);
-    this.pump();
-    admission.letIn();
+    for (let i = 0; i < count; i++) admission.book(this, -this.bytes, 0);
+    this.retry();
+    ledger.letIn();
   }
 }
 
@@ -74,7 +86,7 @@ it('rations commands while tick after tick is late', () => {
   const session = new Pipeline();
   expect(session.started).toBe(256);
   admission.tick(6050);
-  admission.letIn();
+  ledger.letIn();
   expect(session.started).toBe(1000);
 });
 
@@ -83,72 +95,73 @@ it('does not take a pause for lag', () => {
   expect(new Pipeline().started).toBe(1000);
 });
 
-it('lets only so many sessions run KEYS, in the order in which they came', () => {
-  const [first, second, third] = [1, 2, 3].map(() => ({ admittedBytes: 0, pump: () => {}, wake: vi.fn() }));
-  expect([first, second, third].map((one) => admission.admitsListing(one, 1))).toEqual([true, false, false]);
-  admission.listingEnded(first);
-  expect(second.wake).toHaveBeenCalled();
-  expect([first, third, second].map((one) => admission.admitsListing(one, 1))).toEqual([false, false, true]);
-});
-
-/** A client that sends one read of so many keys. */
-class Read implements Applicant {
+/** A client that sends one command. */
+class Client implements Applicant {
   admittedBytes = 0;
+  admittedReads = 0;
+  buffers = undefined;
   isRunning = false;
 
-  constructor(private readonly keys: number) {
-    this.pump();
+  constructor(
+    private readonly keys: number,
+    private readonly largeMB = 0,
+  ) {
+    this.retry();
   }
 
-  pump(): void {
-    this.isRunning = admission.admits(this, 100, this.keys);
-    if (this.isRunning) admission.began(this, 100, this.keys);
+  retry(): void {
+    const { keys, largeMB } = this;
+    this.isRunning = admission.admits(this, weight(largeMB * MB || 100, keys, largeMB > 0));
+    if (!this.isRunning) return;
+    if (largeMB > 0) ledger.large.bytes += largeMB * MB;
+    else admission.book(this, 100, keys);
   }
-
-  wake(): void {}
 
   finish(): void {
     this.isRunning = false;
-    admission.ended(this, 100, this.keys);
+    if (this.largeMB > 0) ledger.releaseLater(ledger.large, this.largeMB * MB);
+    else admission.book(this, -100, -this.keys);
   }
 }
 
-const running = (reads: Read[]): number[] => reads.flatMap((read, i) => (read.isRunning ? [i] : []));
+const running = (clients: Client[]) => clients.flatMap((one, i) => (one.isRunning ? [i] : []));
 
 it('runs only as many short reads as fit if every value is long, in the order in which they came', () => {
-  const reads = Array.from({ length: 12 }, () => new Read(16));
+  const reads = Array.from({ length: 12 }, () => new Client(16));
   expect(running(reads)).toEqual([0, 1, 2, 3, 4, 5, 6, 7]);
-  expect(new Read(0).isRunning).toBe(true);
+  expect(new Client(0).isRunning).toBe(true);
   reads[0].finish();
-  expect(new Read(1).isRunning).toBe(false);
-  admission.forget(reads[8]);
-  admission.letIn();
+  expect(new Client(1).isRunning).toBe(false);
+  ledger.forget(reads[8]);
+  ledger.letIn();
   expect(running(reads)).toEqual([1, 2, 3, 4, 5, 6, 7, 9]);
 });
 
 it('leaves half of the places of short reads to clients that have no read under way', () => {
-  const pipeline = { admittedBytes: 0, pump: () => {}, wake: () => {} };
-  let started = 0;
-  for (; started < 120 && admission.admits(pipeline, 100, 1); started++) admission.began(pipeline, 100, 1);
-  expect(started).toBe(57);
-  expect(running(Array.from({ length: 60 }, () => new Read(1)))).toHaveLength(56);
+  expect(new Pipeline(100, 1).started).toBe(58);
+  expect(running(Array.from({ length: 60 }, () => new Client(1)))).toHaveLength(56);
 });
 
-it('runs reads of very many keys one at a time, and lets short reads pass', () => {
-  const reads = [3000, 200, 3000, 1].map((keys) => new Read(keys));
-  expect(running(reads)).toEqual([0, 3]);
-  reads[0].finish();
-  admission.letIn();
-  expect(running(reads)).toEqual([1, 3]);
+it('runs large requests in order, as many as fit together, and lets short ones pass', () => {
+  const clients = [...[100, 170, 60, 60].map((size) => new Client(0, size)), new Client(1)];
+  expect(running(clients)).toEqual([0, 4]);
+  clients[0].finish();
+  expect(running(clients)).toEqual([1, 4]);
+  clients[1].finish();
+  expect(running(clients)).toEqual([2, 3, 4]);
 });
 
-it('starts no read of several keys while unread replies fill their budget', () => {
-  const readers = { areFull: true };
-  const limits = { maxRequests: 1000, maxLag: 1000, maxPendingWriteBytes: 4 * MB, memoryLimit: 512 * MB };
-  admission = new Admission(limits, () => 0, { held: 0, heldByLag: 0 }, readers);
-  const reads = [3000, 16, 1].map((keys) => new Read(keys));
+it('narrows the other accounts while the ledger is full', () => {
+  new Client(0, 170);
+  ledger.backlog.bytes = 42 * MB;
+  expect(running(Array.from({ length: 60 }, () => new Client(1)))).toHaveLength(15);
+});
+
+it('starts no read of several keys while unread replies fill their share', () => {
+  ledger.backlog.bytes = ledger.backlog.share;
+  const reads = [new Client(0, 50), new Client(16), new Client(1)];
   expect(running(reads)).toEqual([2]);
-  readers.areFull = false;
-  admission.letIn();
+  ledger.backlog.bytes = 0;
+  ledger.letIn();
   expect(running(reads)).toEqual([0, 1, 2]);
 });

@@ -1,8 +1,10 @@
+import type { MemoryLedger, Waiter } from '../../../cluster/memory-ledger.js';
 import { TICK_MS } from '../../../cluster/node-part.js';
 import type { Stats } from '../../services/observe/index.js';
-import { type SettingValues, unmeasuredKeys } from '../../settings/config/index.js';
+import { ledgerShares, READ_KEY_BYTES, type SettingValues } from '../../settings/config/index.js';
 import { ByteWindow } from './byte-window.js';
-import { ReadTurns, type Starter } from './read-turns.js';
+import type { ClientBuffer, Direction } from './client-buffers.js';
+import type { Weight } from './weights.js';
 
 /**
  * The node counts as lagging once this many ticks in a row were more than `max-lag` late. A single late tick
@@ -11,8 +13,6 @@ import { ReadTurns, type Starter } from './read-turns.js';
 const LATE_TICKS = 3;
 /** The most commands that a lagging node starts between two ticks. */
 const LAGGING_COMMANDS = 256;
-/** The most commands that a waiting session may start before the next session has its turn. */
-const COMMANDS_PER_TURN = 16;
 /**
  * Each session may have this many bytes of commands in progress, even if other sessions have used up the
  * node's byte limit.
@@ -23,57 +23,34 @@ const SMALL_BYTES = 8 * 1024;
  * forward.
  */
 const OWN_SHARE = 1 / 4;
-/**
- * The node assumes that a long command is running once the commands in progress use this many times
- * `max-pending-write-bytes`.
- */
-const OVERDRAWN = 2;
-/** A read of at most this many keys is short. A longer one is charged for its values by `Weights`. */
-export const SHORT_READ_KEYS = 16;
 
 /** The part of a session that admission control uses. */
-export interface Applicant extends Starter {
-  /** The estimated memory of the session's commands in progress. `Admission` keeps it up to date. */
+export interface Applicant extends Waiter {
+  /** The memory of the session's ordinary commands in progress, and the keys of its short reads. */
   admittedBytes: number;
+  admittedReads: number;
+  /** The bytes that its connection holds. */
+  readonly buffers: Readonly<Record<Direction, ClientBuffer>> | undefined;
 }
 
 /**
- * Limits the number and the bytes of the commands that this node's clients have in progress. At a limit,
- * sessions wait and take turns. A waiting session's socket is not read, which slows its client down.
+ * Limits the number and the memory of the commands that this node's clients have in progress. At a limit,
+ * sessions wait in the ledger's line. A waiting session's socket is not read, which slows its client down.
  *
  * Only the client's own node holds a command back, and only before the command starts. An admitted command
  * never needs admission again, so nodes cannot deadlock on each other.
  */
 export class Admission {
   readonly window = new ByteWindow();
-  /**
-   * The total bytes of the long commands that have ended. The listener resets it when it triggers a garbage
-   * collection.
-   */
-  endedLongBytes = 0;
   private commands = 0;
-  /**
-   * The bytes of all commands in progress. Each session's first `SMALL_BYTES` are left out, so that many
-   * small commands cannot keep a large one out.
-   */
-  private bytes = 0;
-  /** The sessions that wait for admission, in the order of their turns. */
-  private readonly held = new Set<Applicant>();
-  /** The sessions that are running KEYS. Those in `waitingToList` wait to run it. */
-  private readonly listing = new Set<Applicant>();
-  private readonly waitingToList = new Set<Applicant>();
-  /** Short reads share as many keys as fit into memory even if every value is long. */
-  private readonly shortReads: ReadTurns;
-  /** A read of more keys than that may take all the memory of one request, so such reads run one by one. */
-  private readonly longReads = new ReadTurns((keys) => keys === 0 && !this.readers.areFull);
-  private readonly mostReadKeys: number;
-  private current: Applicant | null = null;
-  private leftInTurn = 0;
+  /** The number of sessions that have short reads in progress. */
+  private readers = 0;
   private leftUntilTick = 0;
   private lastTickMs = Number.POSITIVE_INFINITY;
   private lateTicks = 0;
 
   constructor(
+    readonly ledger: MemoryLedger,
     private readonly limits: Pick<
       SettingValues,
       'maxRequests' | 'maxLag' | 'maxPendingWriteBytes' | 'memoryLimit'
@@ -84,108 +61,59 @@ export class Admission {
      */
     private readonly requests: () => number,
     private readonly stats: Pick<Stats, 'held' | 'heldByLag'>,
-    /**
-     * `areFull` is true while clients' unread replies have used up their memory budget. A command then starts
-     * only if its session stays within `SMALL_BYTES`.
-     */
-    private readonly readers: { readonly areFull: boolean } = { areFull: false },
   ) {
-    this.mostReadKeys = unmeasuredKeys(limits);
-    this.shortReads = new ReadTurns((keys) => keys < this.mostReadKeys, this.mostReadKeys >> 1);
+    const { capacity, ...shares } = ledgerShares(limits);
+    ledger.capacity = capacity;
+    for (const name of ['large', 'reads', 'replies', 'backlog'] as const) ledger[name].share = shares[name];
+    this.followWindow();
   }
 
-  get isHolding(): boolean {
-    return this.held.size > 0 || this.shortReads.isHolding || this.longReads.isHolding;
-  }
-
-  get runsLongCommand(): boolean {
-    return this.bytes >= OVERDRAWN * this.limits.maxPendingWriteBytes;
-  }
-
-  /**
-   * Whether the session may start a command of this size, which reads `readKeys` keys. If not, the session is
-   * queued, and its `pump` is called when its turn comes.
-   */
-  admits(session: Applicant, bytes: number, readKeys = 0): boolean {
-    if (this.turnsOf(readKeys)?.admits(session, session === this.current) === false) return false;
-    const hasTurn = this.held.size === 0 || (session === this.current && this.leftInTurn-- > 0);
-    const mayStart = this.hasBytesLeft ? hasTurn : this.isSmall(session.admittedBytes + bytes, readKeys);
-    if (mayStart && this.hasCommandsLeft) {
+  /** Whether the session may start a command of this weight. If not, it is retried when its turn comes. */
+  admits(session: Applicant, { bytes, readKeys, isLarge }: Weight): boolean {
+    const { ledger, hasCommandsLeft } = this;
+    if (readKeys > 0 && !this.admitsRead(session)) return false;
+    const account = isLarge ? ledger.large : ledger.commands;
+    const { buffers } = session;
+    const held = buffers?.input.account === account ? buffers.input.bytes : 0;
+    const { isBackedUp } = ledger;
+    const hasRoom =
+      !isBackedUp &&
+      (isLarge ? ledger.fits(bytes, held, buffers?.output.bytes ?? 0) : ledger.hasRoom(account));
+    // A read of several keys could add many unread bytes.
+    const passes = !hasRoom && session.admittedBytes + bytes <= SMALL_BYTES && !(readKeys > 2 && isBackedUp);
+    const waiting = account.line.size;
+    if (
+      (passes && hasCommandsLeft) ||
+      ledger.admits(session, account, hasRoom && hasCommandsLeft, held > 0)
+    ) {
       if (this.lags) this.leftUntilTick--;
       return true;
     }
-    if (this.held.has(session)) return false;
-    this.held.add(session);
-    this.stats.held++;
-    if (this.lags) this.stats.heldByLag++;
+    this.stats.held += account.line.size - waiting;
+    if (this.lags) this.stats.heldByLag += account.line.size - waiting;
     return false;
   }
 
-  /**
-   * Whether the session may start KEYS, whose reply is gathered in memory. At most `most` sessions run KEYS
-   * at once. If this returns false, the session is queued, and is woken later to ask again.
-   */
-  admitsListing(session: Applicant, most: number): boolean {
-    const [first = session] = this.waitingToList;
-    if (first !== session || this.listing.size >= most || this.readers.areFull) {
-      this.waitingToList.add(session);
+  /** Pipelines take only half of the room for reads, so that a client with no read under way rarely waits. */
+  private admitsRead(session: Applicant): boolean {
+    const { reads } = this.ledger;
+    // Such a session needs no place in the line, because it asks again when one of its reads ends.
+    if (session.admittedReads > 0 && reads.bytes - this.readers * READ_KEY_BYTES >= reads.share / 2)
       return false;
-    }
-    this.waitingToList.delete(session);
-    this.listing.add(session);
-    return true;
+    return this.ledger.admits(session, reads);
   }
 
-  listingEnded(session: Applicant): void {
-    this.listing.delete(session);
-    this.waitingToList.delete(session);
-    this.wakeListing();
-  }
-
-  private wakeListing(): void {
-    const [first] = this.waitingToList;
-    first?.wake();
-  }
-
-  began(session: Applicant, bytes: number, readKeys = 0): void {
-    this.turnsOf(readKeys)?.began(session, readKeys);
-    this.commands++;
-    this.weigh(session, session.admittedBytes + bytes);
-  }
-
-  ended(session: Applicant, bytes: number, readKeys = 0): void {
-    this.turnsOf(readKeys)?.ended(session, readKeys);
-    this.commands--;
-    if (bytes >= OVERDRAWN * this.limits.maxPendingWriteBytes) this.endedLongBytes += bytes;
-    this.weigh(session, session.admittedBytes - bytes);
-  }
-
-  /** Removes a closed session from the queues. */
-  forget(session: Applicant): void {
-    this.held.delete(session);
-    this.waitingToList.delete(session);
-    this.shortReads.forget(session);
-    this.longReads.forget(session);
-  }
-
-  /**
-   * Lets the waiting sessions start commands in turn while there is room. Call this in each turn of the event
-   * loop.
-   */
-  letIn(): void {
-    this.shortReads.letIn();
-    this.longReads.letIn();
-    if (this.held.size === 0) return;
-    // A session that has to wait again is added to the end of the set, so this loop reaches it again.
-    for (const session of this.held) {
-      if (!this.hasBytesLeft || !this.hasCommandsLeft) break;
-      this.held.delete(session);
-      this.current = session;
-      this.leftInTurn = COMMANDS_PER_TURN;
-      session.pump();
-      session.wake();
-    }
-    this.current = null;
+  /** Books an ordinary command that has begun, or with negative numbers one that has ended. */
+  book(session: Applicant, bytes: number, readKeys: number): void {
+    const { admittedBytes, admittedReads } = session;
+    session.admittedBytes += bytes;
+    session.admittedReads += readKeys;
+    this.commands += Math.sign(bytes);
+    this.readers += Math.sign(session.admittedReads) - Math.sign(admittedReads);
+    this.ledger.reads.bytes += readKeys * READ_KEY_BYTES;
+    // Each session's first bytes are left out, so that many small commands cannot keep a longer one out.
+    this.ledger.commands.bytes +=
+      Math.max(session.admittedBytes, SMALL_BYTES) - Math.max(admittedBytes, SMALL_BYTES);
   }
 
   /** Detects lag and adjusts the byte window. Call this every `TICK_MS`. */
@@ -194,37 +122,17 @@ export class Admission {
     this.lateTicks = isLate ? this.lateTicks + 1 : 0;
     this.lastTickMs = elapsedMs;
     this.leftUntilTick = LAGGING_COMMANDS;
-    this.window.tick(elapsedMs, this.bytes);
-    this.wakeListing();
+    this.window.tick(elapsedMs, this.ledger.commands.bytes);
+    this.followWindow();
   }
 
-  private turnsOf(readKeys: number): ReadTurns | undefined {
-    if (readKeys > this.mostReadKeys) return this.longReads;
-    return readKeys > 0 && readKeys <= SHORT_READ_KEYS ? this.shortReads : undefined;
-  }
-
-  /** Whether a command may pass the byte limit. A read of several keys could add many unread bytes. */
-  private isSmall(sessionBytes: number, readKeys: number): boolean {
-    return sessionBytes <= SMALL_BYTES && !(readKeys > 2 && this.readers.areFull);
-  }
-
-  private weigh(session: Applicant, bytes: number): void {
-    this.bytes += Math.max(bytes, SMALL_BYTES) - Math.max(session.admittedBytes, SMALL_BYTES);
-    session.admittedBytes = bytes;
+  private followWindow(): void {
+    this.ledger.input.share = this.limits.maxPendingWriteBytes;
+    this.ledger.commands.share = Math.min(this.limits.maxPendingWriteBytes, this.window.bytes);
   }
 
   private get lags(): boolean {
     return this.lateTicks >= LATE_TICKS;
-  }
-
-  /**
-   * Whether the commands in progress are below the byte limit, and unread replies are within their budget.
-   * The last command may exceed the byte limit, so a command of any size can start eventually.
-   */
-  private get hasBytesLeft(): boolean {
-    return (
-      this.bytes < Math.min(this.limits.maxPendingWriteBytes, this.window.bytes) && !this.readers.areFull
-    );
   }
 
   private get hasCommandsLeft(): boolean {

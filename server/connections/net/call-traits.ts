@@ -1,7 +1,6 @@
 import { slotOf } from '../../../cluster/ring/index.js';
-import type { CommandCall, Executor } from '../../execution/exec/index.js';
+import { argumentBytes, type CommandCall, type Executor } from '../../execution/exec/index.js';
 import { countedKeys } from '../../services/table/index.js';
-import type { Admission, Applicant } from './admission.js';
 import { SUBSCRIBING } from './command-checks.js';
 import type { Hold } from './pending-slots.js';
 
@@ -20,24 +19,14 @@ export function usesKeys({ row }: CommandCall): boolean {
 }
 
 /**
- * Whether `Admission` counts the command while it runs. It counts those that use keys, except blocking
- * commands, which could keep out the write that they wait for.
+ * Whether `Admission` counts the command while it runs. It counts KEYS and those that use keys, except
+ * blocking commands, which could keep out the write that they wait for.
  */
 export function countsForAdmission(call: CommandCall): boolean {
   const { row, argv, server } = call;
-  if (row.fetchesKeys) return true;
+  if (row.fetchesKeys || isListing(call)) return true;
   const inner = row.spec.name === 'kv.at' ? server.table.find(argv.slice(2)) : row;
   return usesKeys(call) && inner?.spec.flags.includes('blocking') !== true;
-}
-
-/** Tells `Admission` that a counted command has ended. */
-export function releaseAdmission(call: CommandCall, session: Applicant, admission: Admission): void {
-  admission.ended(session, call.admittedBytes, call.admittedReads);
-  call.admittedBytes = 0;
-  const { server } = call;
-  // Only a cluster adjusts the byte window. A single node commits all waiting writes at once, so its window
-  // stays open.
-  if (server.topology()?.alone === false) admission.window.ended(server.preciseNow() - call.startedAt);
 }
 
 export function holdOf(call: CommandCall): Hold {
@@ -105,14 +94,10 @@ const GROUPS: ReadonlyMap<string, WaitGroup> = new Map<string, WaitGroup>([
 
 /** A longer command waits by itself, so that a pipeline's arguments are not all in memory at once. */
 const MOST_SHARING_BYTES = 32 * 1024;
-/** The approximate memory of one argument, in addition to its bytes. */
-const ARGUMENT_BYTES = 32;
 
 export function waitGroupOf({ row, argv }: CommandCall): WaitGroup | undefined {
   const group = row.alone ? GROUPS.get(row.spec.name) : undefined;
-  if (group === undefined) return undefined;
-  const bytes = argv.reduce((sum, { length }) => sum + length + ARGUMENT_BYTES, 0);
-  return bytes <= MOST_SHARING_BYTES ? group : undefined;
+  return group !== undefined && argumentBytes(argv) <= MOST_SHARING_BYTES ? group : undefined;
 }
 
 /** Whether the call may start while commands of the group are in progress. PING and the like always may. */

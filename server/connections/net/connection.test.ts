@@ -1,10 +1,9 @@
 import type { Socket } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Stats } from '../../services/observe/stats.js';
+import { ClientBuffers } from './client-buffers.js';
 import { Connection } from './connection.js';
 import { SessionBench } from './session.test-support.js';
-import { SlowReaders } from './slow-readers.js';
-import { Uploads } from './uploads.js';
 
 let bench: SessionBench;
 let ended: boolean;
@@ -49,8 +48,7 @@ beforeEach(() => {
   connection = new Connection(socket, client, decoder, session, stats, {
     output: () => ({ normal: limit, slave: NO_LIMIT, pubsub: NO_LIMIT }),
     elapsedMs: () => 0,
-    uploads: new Uploads({ sharedBytes: () => 1 << 20, stalledBytes: () => 1 << 20, isTaken: () => false }),
-    readers: new SlowReaders(() => 1 << 20),
+    buffers: new ClientBuffers(bench.admission.ledger),
     defer: setImmediate,
   });
 });
@@ -161,7 +159,7 @@ describe('a long reply that waits for its client', () => {
     unread = MB;
     handle.writeQueueSize = MB;
     Object.assign(bench.executor, {
-      coordinator: { hold: () => () => {} },
+      coordinator: { ledger: bench.admission.ledger, hold: () => () => {} },
       work: { soon: (run: () => void) => run() },
     });
     bench.session.sendsPartsBy(

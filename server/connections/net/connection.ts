@@ -3,17 +3,17 @@ import type { ReplyBytes, RequestDecoder } from '../../protocol/resp/index.js';
 import type { ClientState } from '../../services/client/index.js';
 import type { Stats } from '../../services/observe/index.js';
 import type { OutputLimit, OutputLimits } from '../../settings/config/index.js';
+import {
+  BEHIND_BYTES,
+  type Buffered,
+  ClientBuffer,
+  type ClientBuffers,
+  COUNTED_INPUT_BYTES,
+  type Direction,
+} from './client-buffers.js';
 import { Outbox } from './outbox.js';
 import type { Session } from './session.js';
-import { BEHIND_BYTES, type Reader, type SlowReaders } from './slow-readers.js';
 import { isOwedTooMuch, UnreadOutput } from './unread-output.js';
-import type { Uploader, Uploads } from './uploads.js';
-
-/**
- * While a session cannot start its next command, its socket is paused once more than this many unparsed bytes
- * are buffered.
- */
-const PAUSE_BYTES = 64 * 1024;
 
 /** The most bytes that Node.js reads from a socket at once. */
 const WHOLE_CHUNK_BYTES = 64 * 1024;
@@ -36,8 +36,7 @@ export interface ConnectionLimits {
   /** Returns the limits on unread output, beyond which a client is disconnected. */
   readonly output: () => OutputLimits;
   readonly elapsedMs: () => number;
-  readonly uploads: Uploads;
-  readonly readers: SlowReaders;
+  readonly buffers: ClientBuffers;
   /** Runs a function in the next turn of the event loop. */
   readonly defer: (run: () => void) => void;
 }
@@ -54,7 +53,7 @@ export interface ConnectionWatcher {
  * One client's socket. It passes incoming bytes to the session, and writes the replies once per turn of the
  * event loop.
  */
-export class Connection implements Uploader, Reader {
+export class Connection implements Buffered {
   private paused = false;
   /** True once this node has begun to close the connection. */
   ended = false;
@@ -63,7 +62,9 @@ export class Connection implements Uploader, Reader {
   private wholeChunks = 0;
   /** False once the connection accepts no further commands from the socket. */
   private takesMore = true;
-  private readonly output = new UnreadOutput();
+  readonly input = new ClientBuffer(this, 'input');
+  readonly output = new ClientBuffer(this, 'output');
+  private readonly outputLimit = new UnreadOutput();
   private readonly outbox: Outbox;
   /** True once the client has closed its sending side. It may still read replies. */
   private inputOver = false;
@@ -79,6 +80,7 @@ export class Connection implements Uploader, Reader {
     private readonly limits: ConnectionLimits,
   ) {
     this.outbox = new Outbox(socket, limits.defer);
+    session.buffers = this;
   }
 
   /** Handles a chunk of bytes from the socket. */
@@ -94,11 +96,30 @@ export class Connection implements Uploader, Reader {
     this.session.tidy();
     if (chunk.length >= WHOLE_CHUNK_BYTES && ++this.wholeChunks % CHUNKS_IN_A_TURN === 0) this.giveWay();
     const { buffered } = this.decoder;
-    const { uploads } = this.limits;
-    uploads.note(this, this.session.unstartedBytes);
-    if (buffered === 0 && !this.session.blocked) return;
-    this.session.noteUnreadTime();
-    if ((this.session.blocked && buffered > PAUSE_BYTES) || !uploads.mayRead(this)) this.pause();
+    const { blocked } = this.session;
+    this.noteInput();
+    if (buffered > 0 || blocked) this.session.noteUnreadTime();
+    if (blocked ? buffered > this.aheadBytes : !this.mayRead()) this.pause();
+  }
+
+  /** How far the socket is read while the next command cannot start. */
+  private get aheadBytes(): number {
+    return this.limits.buffers.ledger.input.overdraft > 0 ? COUNTED_INPUT_BYTES : WHOLE_CHUNK_BYTES;
+  }
+
+  private noteInput(): void {
+    this.limits.buffers.noteInput(this.input, this.ended ? 0 : this.session.unstartedBytes);
+  }
+
+  private mayRead(): boolean {
+    return this.limits.buffers.mayRead(this.input, this.output.bytes);
+  }
+
+  /** Resumes reading if the next command needs more input, and there is room for it. */
+  retry(): void {
+    if (!this.paused || this.session.blocked || !this.mayRead()) return;
+    this.paused = false;
+    this.socket.resume();
   }
 
   get waitsForNode(): boolean {
@@ -109,13 +130,8 @@ export class Connection implements Uploader, Reader {
     this.session.wake();
   }
 
-  closeStalled(): void {
-    this.stats.inputLimitCloses++;
-    this.destroy();
-  }
-
-  closeUnread(): void {
-    this.stats.outputLimitCloses++;
+  closeAtLimit(direction: Direction): void {
+    if (!this.socket.destroyed) this.stats[`${direction}LimitCloses`]++;
     this.destroy();
   }
 
@@ -126,9 +142,9 @@ export class Connection implements Uploader, Reader {
   }
 
   private noteUnread(hasRead: boolean): void {
-    const { readers } = this.limits;
-    readers.note(this, this.unread, hasRead);
-    this.session.isAheadOfClient = readers.holds(this);
+    const { buffers } = this.limits;
+    buffers.noteOutput(this.output, this.socket.destroyed ? 0 : this.unread, hasRead);
+    this.session.isAheadOfClient = buffers.isBehind(this.output);
   }
 
   private pause(): void {
@@ -195,16 +211,13 @@ export class Connection implements Uploader, Reader {
       if (session.hasReplies) session.wake();
     }
     session.tidy();
-    this.limits.uploads.update(this, session.unstartedBytes);
+    this.noteInput();
     if (this.goOn !== null && this.hasRoomForPart) this.goOn();
     if ((this.client.closeAfterReply || (isLast && !session.isAheadOfClient)) && session.idle) this.end();
     // Drop a paused or blocked command whose client has closed its side, as Redis does. The client may have
     // retried it elsewhere.
     else if (inputOver && (session.heldByPause || this.client.blocked?.isBlocked)) this.end();
-    else if (this.paused && !session.blocked && this.limits.uploads.mayRead(this)) {
-      this.paused = false;
-      this.socket.resume();
-    }
+    else this.retry();
     if (hasReplies && !this.ended) this.watcher?.answered();
   }
 
@@ -245,7 +258,7 @@ export class Connection implements Uploader, Reader {
       silentSeconds = mark === this.readingMark ? silentSeconds + 1 : 0;
       mark = this.readingMark;
       const owed = this.unread + this.session.owedBytes;
-      if (isOwedTooMuch(this.limits.output().normal, owed, silentSeconds)) this.closeUnread();
+      if (isOwedTooMuch(this.limits.output().normal, owed, silentSeconds)) this.closeAtLimit('output');
       else if (++waitedSeconds >= STALL_SECONDS) this.destroy();
     };
     return setInterval(check, 1000).unref();
@@ -324,9 +337,7 @@ export class Connection implements Uploader, Reader {
     const { output, elapsedMs } = this.limits;
     const own = client.subscribed ? output().pubsub : output().normal;
     const limit = client.authenticated ? own : UNAUTHENTICATED_LIMIT;
-    if (!this.output.exceeds(limit, unread, written, elapsedMs())) return;
-    if (!socket.destroyed) this.stats.outputLimitCloses++;
-    this.destroy();
+    if (this.outputLimit.exceeds(limit, unread, written, elapsedMs())) this.closeAtLimit('output');
   }
 }
 

@@ -1,12 +1,12 @@
 import type { Socket } from 'node:net';
 import type { Turn } from '../../../cluster/turn.js';
-import { type Executor, Transaction, takesAnySize } from '../../execution/exec/index.js';
+import { type Executor, mostArgumentBytes, Transaction } from '../../execution/exec/index.js';
 import { RequestDecoder } from '../../protocol/resp/index.js';
 import type { ServerContext } from '../../services/call/index.js';
 import { ClientState } from '../../services/client/index.js';
-import { requestBytes } from '../../settings/config/index.js';
 import { Admission } from './admission.js';
 import { follow, isKeptOut, PROTECTED } from './changed-users.js';
+import { ClientBuffers } from './client-buffers.js';
 import { tellToMove } from './client-migration.js';
 import type { ClientPorts } from './client-ports.js';
 import { Connection, endSoon } from './connection.js';
@@ -14,8 +14,6 @@ import { Draining, type DrainingHost } from './draining.js';
 import { clientsThatFit } from './file-limit.js';
 import { hasToMove } from './outage.js';
 import { Session, type SessionHost } from './session.js';
-import { SlowReaders } from './slow-readers.js';
-import { Uploads } from './uploads.js';
 
 export interface ListenerHost {
   readonly server: ServerContext;
@@ -31,21 +29,7 @@ export interface ListenerHost {
   holdsKeys(): boolean;
   /** Whether CLIENT PAUSE currently holds back writes (if `isWrite`), or commands that do not write. */
   paused(isWrite: boolean): boolean;
-  readonly collectGarbage?: (() => void) | undefined;
 }
-
-/**
- * The memory budget for unread replies, as a share of one request's memory limit. Long commands whose clients
- * have stopped sending half-way have a separate budget of equal size.
- */
-const WAITING_SHARE = 1 / 4;
-
-/**
- * A garbage collection is forced once finished long commands have used this share of one request's memory
- * limit, unless that limit is above `AMPLE_BYTES`.
- */
-const GARBAGE_SHARE = 1 / 2;
-const AMPLE_BYTES = 1 << 30;
 
 /**
  * A dismissed connection that still has commands in progress after this many ms is closed without replies.
@@ -57,8 +41,7 @@ export class Listener implements SessionHost {
   readonly clients = new Map<number, ClientState>();
   readonly executor: Executor;
   readonly admission: Admission;
-  private readonly uploads: Uploads;
-  private readonly readers: SlowReaders;
+  private readonly buffers: ClientBuffers;
   private readonly connections = new Map<Session, Connection>();
   /**
    * The sessions that may have commands to start at the end of this turn. Those in `toAnswer` may have
@@ -72,23 +55,10 @@ export class Listener implements SessionHost {
     this.executor = host.executor;
     const { node } = host.executor;
     const { settings, stats } = host.server;
-    const waitingBytes = (): number => requestBytes(settings.values) * WAITING_SHARE;
-    this.readers = new SlowReaders(waitingBytes);
-    node.coordinator.replyRoom.budget = {
-      mostBytes: waitingBytes,
-      isFull: () => this.readers.areBusy || this.hasReplyGarbage,
-    };
-    this.admission = new Admission(
-      settings.values,
-      () => node.coordinator.underWay + node.forwardsUnderWay,
-      stats,
-      this.readers,
-    );
-    this.uploads = new Uploads({
-      sharedBytes: () => settings.values.maxPendingWriteBytes,
-      stalledBytes: waitingBytes,
-      isTaken: () => this.admission.runsLongCommand,
-    });
+    const { ledger } = node.coordinator;
+    const requests = (): number => node.coordinator.underWay + node.forwardsUnderWay;
+    this.admission = new Admission(ledger, settings.values, requests, stats);
+    this.buffers = new ClientBuffers(ledger);
     node.addPart({ beforeRing: true, tick: (_, elapsedMs) => this.tick(elapsedMs) });
     this.nextId = host.firstClientId;
     host.turn.addStage('commands', () => this.startCommands());
@@ -213,7 +183,7 @@ export class Listener implements SessionHost {
     for (const [session, connection] of this.connections) {
       const { client } = connection;
       const listens = client.subscribed || server.stats.monitors.has(client);
-      const isIdle = session.idle && !this.uploads.has(connection);
+      const isIdle = session.idle && !this.buffers.isUnderWay(connection.input);
       if (client.lastCommandMs < limit && !listens && isIdle) connection.end();
     }
   }
@@ -233,12 +203,9 @@ export class Listener implements SessionHost {
 
   private tick(elapsedMs: number): void {
     this.admission.tick(elapsedMs);
-    this.collectAfterLongCommands();
-    this.collectAfterLongReplies();
-    this.uploads.tick();
-    this.readers.tick();
+    this.buffers.tick();
     this.closeStranded();
-    if (this.admission.isHolding) this.host.turn.plan();
+    if (this.admission.ledger.waiting > 0) this.host.turn.plan();
     if (this.executor.node.calls.unread.ofClient(elapsedMs) === 0) return;
     // The process was suspended. Add that time to the age of the waiting commands. Ordinary waiting for
     // admission does not count.
@@ -247,40 +214,11 @@ export class Listener implements SessionHost {
   }
 
   /**
-   * Forces a garbage collection after long commands. V8 would otherwise free their arguments only after the
-   * next long command has been read.
-   */
-  private collectAfterLongCommands(): void {
-    const most = requestBytes(this.host.server.settings.values);
-    if (most > AMPLE_BYTES || this.admission.endedLongBytes < most * GARBAGE_SHARE) return;
-    this.admission.endedLongBytes = 0;
-    this.host.collectGarbage?.();
-  }
-
-  /** Whether replies that were built whole have left so much garbage that the next one has to wait. */
-  private get hasReplyGarbage(): boolean {
-    const { endedBytes } = this.executor.coordinator.replyRoom;
-    if (endedBytes === 0) return false;
-    const most = requestBytes(this.host.server.settings.values);
-    return most <= AMPLE_BYTES && endedBytes >= most * GARBAGE_SHARE;
-  }
-
-  /** Forces a garbage collection once those replies have been read, so that it frees them too. */
-  private collectAfterLongReplies(): void {
-    if (!this.hasReplyGarbage || this.readers.areBusy) return;
-    this.host.collectGarbage?.();
-    // The collection begins only after this tick, and the next reply must not be built before it.
-    this.executor.defer(() => {
-      this.executor.coordinator.replyRoom.endedBytes = 0;
-    });
-  }
-
-  /**
    * Starts the commands that were waiting. This runs before the turn's batches go to the disk and the peers,
    * so that these commands join them.
    */
   private startCommands(): void {
-    this.admission.letIn();
+    this.admission.ledger.letIn();
     // Sessions that a later stage of this turn wakes will start their commands in the next turn.
     if (this.toStart.size === 0) return;
     const sessions = this.toStart;
@@ -342,10 +280,7 @@ export class Listener implements SessionHost {
       maxMultibulk: MAX_MULTIBULK,
       authenticated: () => client.authenticated,
       maxQueryBuffer: () => values.clientQueryBufferLimit,
-      maxCommandBytes: (name, count) =>
-        takesAnySize(client)
-          ? Number.POSITIVE_INFINITY
-          : client.transaction.memory.bytesLeft(server.table.names.find([name]), count),
+      maxCommandBytes: (name, count) => mostArgumentBytes(server, client, name, count),
     });
     client.via = viaOf(socket, path, values.tlsPort);
     client.become(server.users.default);
@@ -354,8 +289,7 @@ export class Listener implements SessionHost {
     connection = new Connection(socket, client, decoder, session, server.stats, {
       output: () => values.clientOutputBufferLimit,
       elapsedMs: server.preciseNow,
-      uploads: this.uploads,
-      readers: this.readers,
+      buffers: this.buffers,
       defer: this.executor.defer,
     });
     client.push = (bytes, slots = null) => session.push(bytes, slots);
@@ -389,8 +323,8 @@ export class Listener implements SessionHost {
   private forget(connection: Connection): void {
     const { server } = this.host;
     const { client, session } = connection;
-    this.uploads.end(connection);
-    this.readers.end(connection);
+    this.buffers.end(connection.input);
+    this.buffers.end(connection.output);
     this.connections.delete(session);
     this.clients.delete(client.id);
     server.census.remove(client);

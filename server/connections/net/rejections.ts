@@ -1,5 +1,11 @@
 import { refuseByRights } from '../../commands/index.js';
-import type { CallOwner, CommandCall, Executor } from '../../execution/exec/index.js';
+import {
+  type CallOwner,
+  type CommandCall,
+  type Executor,
+  tooLargeLine,
+  unreadMemory,
+} from '../../execution/exec/index.js';
 import { isRefusal, type SkippedCommand } from '../../protocol/resp/index.js';
 import type { ClientState } from '../../services/client/index.js';
 
@@ -35,10 +41,11 @@ export function enqueue(call: CommandCall): void {
  */
 export function skippedLine(
   { name, count, bytes }: SkippedCommand,
-  { transaction }: ClientState,
+  client: ClientState,
   { server }: Executor,
 ): string {
-  return transaction.refuse(transaction.memory.with(server.table.names.find([name]), count, bytes).refusal);
+  const memory = unreadMemory(server, client, name, count, bytes);
+  return client.transaction.refuse(tooLargeLine(server, client, memory));
 }
 
 /**

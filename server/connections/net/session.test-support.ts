@@ -1,4 +1,5 @@
 import type { Clock } from '../../../cluster/environment.js';
+import { MemoryLedger } from '../../../cluster/memory-ledger.js';
 import type { Coordinator } from '../../../cluster/replication/coordinator.js';
 import { UnreadTime } from '../../../cluster/rpc/unread-time.js';
 import { getCommands } from '../../commands/strings/get.js';
@@ -73,6 +74,7 @@ export class SessionBench {
     memory: { uses: { isOn: false } },
   } as unknown as ServerContext;
   readonly admission = new Admission(
+    new MemoryLedger({ defer: (run) => run() }),
     { maxRequests: 1000, maxLag: 1000, maxPendingWriteBytes: 1 << 20, memoryLimit: 512 << 20 },
     () => 0,
     this.server.stats,
@@ -90,7 +92,7 @@ export class SessionBench {
         calls: { unread: this.unread },
         forwarder: this.forwarder,
       },
-      coordinator: { store: { peek: () => undefined } },
+      coordinator: { ledger: this.admission.ledger, store: { peek: () => undefined } },
       isStep: () => false,
       redirects: { objection: () => null },
       newCall: () => new CommandCall(server, {} as Coordinator),

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { SessionBench } from './session.test-support.js';
 
-it('a command waits for those before it once somebody has come or gone: it may go to who does not know yet what they write', () => {
+it('after a change of members, a command waits for the earlier ones, which it could overtake', () => {
   const bench = new SessionBench();
   const { decoder, session, started, topology } = bench;
   decoder.push(Buffer.from('SET k a\r\nSET k b\r\n'));
@@ -50,10 +50,10 @@ it('a pipeline has only half as many reads under way as fit into memory-limit if
   bench.maxPipeline = 1000;
   decoder.push(Buffer.from('GET k\r\n'.repeat(200)));
   session.pump();
-  expect(started).toHaveLength(57);
+  expect(started).toHaveLength(58);
   const { woken } = bench;
   for (const call of started.slice(0, 10)) call.finish(null);
   expect(bench.woken).toBeGreaterThan(woken);
   session.pump();
-  expect(started).toHaveLength(67);
+  expect(started).toHaveLength(68);
 });

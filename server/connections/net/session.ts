@@ -28,7 +28,6 @@ import {
   mayJoin,
   mayReadSlots,
   mayWrite,
-  releaseAdmission,
   usesKeys,
   type WaitGroup,
   waitGroupOf,
@@ -39,7 +38,7 @@ import { explainOutage } from './outage.js';
 import { PendingSlots } from './pending-slots.js';
 import { RefusalPace } from './refusal-pace.js';
 import { endStream, enqueue, redirect, reject, skippedLine } from './rejections.js';
-import { isLongGet, mostListings, Weights } from './weights.js';
+import { isLongGet, Weight } from './weights.js';
 import { isOutOfMemory, mayReplicate } from './write-checks.js';
 
 /** What a session needs of its server. */
@@ -76,6 +75,8 @@ const KEPT_CALLS = 32;
  */
 export class Session implements CallOwner, Applicant {
   admittedBytes = 0;
+  admittedReads = 0;
+  buffers: Applicant['buffers'];
   /** True while no command may start, because the client has too many unread replies. */
   isAheadOfClient = false;
   private queue: CommandCall[] = [];
@@ -84,7 +85,7 @@ export class Session implements CallOwner, Applicant {
   private waiting: CommandCall | null = null;
   /** The ACL user that the waiting command was last checked against. */
   private checkedAs: User | null = null;
-  private readonly weights = new Weights();
+  private readonly weight = new Weight();
   /**
    * How long the client's first `unreadUpTo` bytes may have lain unread while the process was suspended, in
    * ms.
@@ -204,7 +205,7 @@ export class Session implements CallOwner, Applicant {
 
   /** The bytes held for commands that have not started yet, including those queued in an open transaction. */
   get unstartedBytes(): number {
-    const waitingBytes = this.waiting === null ? 0 : this.weights.heldBytes;
+    const waitingBytes = this.waiting === null ? 0 : this.weight.heldBytes;
     return this.decoder.buffered + waitingBytes + this.client.transaction.bytes;
   }
 
@@ -276,7 +277,7 @@ export class Session implements CallOwner, Applicant {
     this.closed = true;
     this.client.hasLeft = true;
     this.waiting = null;
-    this.host.admission.forget(this);
+    this.host.admission.ledger.forget(this);
     this.afterwards = [];
     this.long?.close();
     this.client.transaction.discard();
@@ -294,6 +295,10 @@ export class Session implements CallOwner, Applicant {
     this.pumping = false;
   }
 
+  retry(): void {
+    this.pump();
+  }
+
   ran(call: CommandCall): void {
     if (!this.slots.remove(call)) return;
     if (call === this.alone && call.row.reaches) this.alone = null;
@@ -301,9 +306,8 @@ export class Session implements CallOwner, Applicant {
   }
 
   finished(call: CommandCall): void {
-    if (call.admittedBytes > 0) releaseAdmission(call, this, this.host.admission);
-    if (isListing(call)) this.host.admission.listingEnded(this);
-    this.weights.answered(call.reply.length);
+    if (call.admittedBytes > 0) this.release(call);
+    this.weight.replyBytes = call.reply.length;
     // Compare the call itself, not its command: a second exclusive command can be rejected while the first is
     // still running.
     const wasAlone = call === this.alone;
@@ -316,6 +320,26 @@ export class Session implements CallOwner, Applicant {
     if (this.closed) call.restOfReply = null;
     this.long?.finished(call);
     this.emitDone();
+  }
+
+  private book(call: CommandCall): void {
+    const { bytes, readKeys, isLarge } = this.weight;
+    call.admittedBytes = bytes;
+    call.admittedReads = readKeys;
+    call.isLarge = isLarge;
+    if (isLarge) this.host.admission.ledger.large.bytes += bytes;
+    else this.host.admission.book(this, bytes, readKeys);
+    if (call.done) this.release(call);
+  }
+
+  private release(call: CommandCall): void {
+    const { admission } = this.host;
+    const { server, admittedBytes } = call;
+    call.admittedBytes = 0;
+    if (call.isLarge) return admission.ledger.releaseLater(admission.ledger.large, admittedBytes);
+    admission.book(this, -admittedBytes, 0 - call.admittedReads);
+    // Only a cluster adjusts the byte window. A single node commits all waiting writes at once.
+    if (server.topology()?.alone === false) admission.window.ended(server.preciseNow() - call.startedAt);
   }
 
   private emitDone(): void {
@@ -408,7 +432,7 @@ export class Session implements CallOwner, Applicant {
     call.init(argv, row, client, this, now);
     call.startedAt = server.preciseNow();
     this.queue.push(call);
-    const tooLarge = this.weights.take(call);
+    const tooLarge = this.weight.take(call, host.executor);
     if (tooLarge !== null) call.row = server.table.none;
     const objection =
       typeof found === 'string' ? found : (tooLarge ?? objectionTo(row, argv, client, server));
@@ -447,11 +471,8 @@ export class Session implements CallOwner, Applicant {
 
   private mayStart(call: CommandCall): boolean {
     if (!this.hasItsTurn(call)) return false;
-    if (isListing(call) && call.refusal === null)
-      return this.host.admission.admitsListing(this, mostListings(call.server));
-    if (!usesKeys(call)) return true;
-    this.weights.noticeLongStrings(call, this.host.executor);
-    return this.host.admission.admits(this, this.weights.of(call), this.weights.readKeys);
+    if (call.refusal !== null || !(usesKeys(call) || isListing(call))) return true;
+    return this.host.admission.admits(this, this.weight);
   }
 
   private hasItsTurn(call: CommandCall): boolean {
@@ -496,11 +517,7 @@ export class Session implements CallOwner, Applicant {
     if (asStep) this.slots.add(call, 'step');
     if (this.unreadMs === 0) executor.start(call);
     else executor.node.calls.unread.begin(this.unreadMs, () => executor.start(call));
-    if (!call.done && countsForAdmission(call)) {
-      call.admittedBytes = this.weights.of(call);
-      call.admittedReads = this.weights.readKeys;
-      this.host.admission.began(this, call.admittedBytes, call.admittedReads);
-    }
+    if ((!call.done || this.weight.isLarge) && countsForAdmission(call)) this.book(call);
     if (call.hasRun || asStep) return;
     if (call.row.reaches && mayTouchAnything(call)) this.alone = call;
     this.slots.add(call, holdOf(call));

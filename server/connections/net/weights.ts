@@ -1,93 +1,80 @@
 import { largeOf } from '../../../storage/records/index.js';
 import {
+  argumentBytes,
+  argumentsRefusal,
   type CommandCall,
+  commandMemory,
   type Executor,
   mayReplyAtLength,
-  RequestMemory,
-  takesAnySize,
 } from '../../execution/exec/index.js';
-import type { ServerContext } from '../../services/call/index.js';
-import { requestBytes, unmeasuredKeys } from '../../settings/config/index.js';
-import { SHORT_READ_KEYS } from './admission.js';
+import { COPIES, requestBytes, unmeasuredKeys } from '../../settings/config/index.js';
+import { isListing } from './call-traits.js';
 
-/**
- * Approximate memory that a running command allocates. `ARGUMENT_BYTES` is added for each argument, which may
- * be a key or an element.
- */
+/** The memory that a running command allocates, and the extra for each argument. */
 const COMMAND_BYTES = 2048;
-const ARGUMENT_BYTES = 256;
-/** Memory overhead of one argument while its command waits to start. */
-const STRING_BYTES = 32;
-/**
- * Outside transactions, a command whose rough estimate exceeds this many bytes gets a full estimate, which
- * includes all copies of its data.
- */
+const ARGUMENT_BYTES = 232;
+/** The copies of a command's arguments, or of the strings that it returns, count only beyond this size. */
 const HEAVY_BYTES = 1024 * 1024;
+/** A read of at most this many keys is short. */
+const SHORT_READ_KEYS = 16;
 /** The assumed size of a KEYS reply if no output limit is set. */
 const UNLIMITED_LISTING_BYTES = 256 << 20;
-/** The commands that can reply with the whole of a string. */
-const WHOLE_STRINGS = new Set(['get', 'mget', 'getdel', 'getex', 'getset', 'set']);
 
-/** Estimates the memory of a session's commands, for `Admission`. */
-export class Weights {
-  /** The memory of the most recently read command while it waits to start. */
+type Command = Pick<CommandCall, 'row' | 'argv' | 'db'>;
+
+/** The memory that a session's next command reserves in the ledger. */
+export class Weight {
+  /** The memory of its arguments while it waits to start. */
   heldBytes = 0;
-  /** The number of keys that the most recently read command reads. */
+  /** Its memory while it runs, with its reply. For EXEC that is the whole transaction's. */
+  bytes = 0;
+  /** The number of its keys, if it is a short read. */
   readKeys = 0;
-  /**
-   * The memory of the most recently read command while it runs. For EXEC it includes the whole transaction.
-   */
-  private runningBytes = 0;
-  /** The length of the last reply, which is the estimate for the next one. */
-  private replyBytes = 0;
+  isLarge = false;
+  /** The length of the session's last reply, which is the estimate for the next one. */
+  replyBytes = 0;
 
   /**
-   * Estimates the memory of a newly read command. Returns an error line if a command above `HEAVY_BYTES`,
-   * outside a transaction, needs more memory than one request may use. Otherwise returns null, as it always
-   * does for a client that `takesAnySize` exempts.
+   * Weighs a newly read command. Returns an error line if its arguments are too large, and otherwise null.
    */
-  take(call: CommandCall): string | null {
+  take(call: CommandCall, executor: Executor): string | null {
     const { row, argv, client, server } = call;
-    this.heldBytes = 0;
-    for (let i = 0; i < argv.length; i++) this.heldBytes += argv[i].length;
-    this.runningBytes = COMMAND_BYTES + argv.length * ARGUMENT_BYTES + this.heldBytes;
-    this.heldBytes += argv.length * STRING_BYTES;
-    this.readKeys = keysReadBy(call);
-    if (row.alone && row.spec.name === 'exec') {
-      this.runningBytes += client.transaction.memory.needed;
-      for (const queued of client.transaction.commands) this.readKeys += keysReadBy(queued);
-    } else if (this.runningBytes > HEAVY_BYTES && !client.transaction.active) {
-      const memory = new RequestMemory(server, false).add(row, argv);
-      if (!memory.fits && !takesAnySize(client)) return memory.refusal;
-      this.runningBytes = Math.max(this.runningBytes, memory.needed);
+    const { transaction } = client;
+    const { values } = server.settings;
+    this.heldBytes = argumentBytes(argv);
+    let bytes = COMMAND_BYTES + argv.length * ARGUMENT_BYTES + this.heldBytes;
+    let keys = 0;
+    let readKeys = 0;
+    if (bytes > HEAVY_BYTES && !transaction.active) {
+      const memory = commandMemory(server, row, argv, false);
+      const refusal = argumentsRefusal(server, client, memory);
+      if (refusal !== null) return refusal;
+      bytes = Math.max(bytes, memory.needed);
     }
+    const queued = row.alone && row.spec.name === 'exec' ? transaction.commands : null;
+    if (queued !== null) bytes += transaction.memory.needed;
+    for (let i = 0; i < (queued?.length ?? 1); i++) {
+      const command = queued?.[i] ?? call;
+      const count = keyCount(command);
+      keys += count;
+      if (command.row.isRead) readKeys += count;
+      // A lone plain read of one key is sent in slices.
+      if (queued !== null || !row.oneKey || row.isWrite || call.serial)
+        bytes += COPIES.value * longStringBytes(command, call.physical, executor);
+    }
+    if (isListing(call)) bytes += 2 * (values.clientOutputBufferLimit.normal.hard || UNLIMITED_LISTING_BYTES);
+    if (keys > SHORT_READ_KEYS) {
+      // The lengths of the values are unknown. So many keys take a whole share that it suffices if all are
+      // long.
+      const most = unmeasuredKeys(values);
+      bytes += keys > most ? requestBytes(values) : (values.maxPendingWriteBytes * readKeys) / most;
+    }
+    this.isLarge =
+      bytes > Math.min(2 * values.maxPendingWriteBytes, executor.coordinator.ledger.large.share / 4);
+    this.bytes = Math.ceil(this.isLarge ? Math.min(bytes, requestBytes(values)) : bytes);
+    this.readKeys = keys > SHORT_READ_KEYS || this.isLarge ? 0 : readKeys;
+    if (!this.isLarge) this.bytes += Math.min(this.replyBytes, values.maxPendingWriteBytes);
     return null;
-  }
-
-  /**
-   * Makes the most recently read command count as a read of very many keys, which run one at a time, if a
-   * register or another node may have to build its reply whole from a long string. `ReplyRoom` cannot make
-   * those wait. Only strings whose records this node has cached are noticed.
-   */
-  noticeLongStrings(call: CommandCall, executor: Executor): void {
-    const { row, client, server } = call;
-    const { node } = executor;
-    if (!node.ready || node.topology.alone) return;
-    const isLong =
-      row.alone && row.spec.name === 'exec'
-        ? client.transaction.commands.some((queued) => returnsLongString(queued, call.physical, executor))
-        : (!row.oneKey || row.isWrite || call.serial) && returnsLongString(call, call.physical, executor);
-    if (isLong) this.readKeys = Math.max(this.readKeys, unmeasuredKeys(server.settings.values) + 1);
-  }
-
-  answered(replyBytes: number): void {
-    this.replyBytes = replyBytes;
-  }
-
-  /** Returns the estimated memory of the most recently read command, including its reply. */
-  of({ server }: CommandCall): number {
-    const unknown = this.readKeys > SHORT_READ_KEYS ? unknownReplyBytes(server, this.readKeys) : 0;
-    return this.runningBytes + Math.max(this.replyBytes, unknown);
   }
 }
 
@@ -98,38 +85,29 @@ export class Weights {
 export function isLongGet(call: CommandCall, executor: Executor): boolean {
   const { node } = executor;
   if (call.row.spec.name !== 'get' || !node.ready || !node.topology.hasSteps) return false;
-  return returnsLongString(call, call.physical, executor);
+  return longStringBytes(call, call.physical, executor) > 0;
 }
 
-function returnsLongString(
-  { row, argv, db }: Pick<CommandCall, 'row' | 'argv' | 'db'>,
+/**
+ * The length of the long strings that the command returns whole, as far as this node has cached their
+ * records. Another node may build that reply, and cannot see whether this one has room for it.
+ */
+function longStringBytes(
+  { row, argv, db }: Command,
   physical: readonly number[],
   executor: Executor,
-): boolean {
-  if (!WHOLE_STRINGS.has(row.spec.name) || !mayReplyAtLength(row, argv)) return false;
+): number {
+  if (row.spec.group !== 'string' || row.spec.hasShortReply || !mayReplyAtLength(row, argv)) return 0;
   const { store } = executor.coordinator;
   let bytes = 0;
   for (let i = row.oneKey ? 1 : argv.length - 1; i > 0; i--)
     bytes += largeOf(store.peek(physical[db], argv[i])?.record ?? null)?.chunks?.length ?? 0;
-  return bytes > HEAVY_BYTES;
+  return bytes > HEAVY_BYTES ? bytes : 0;
 }
 
-function keysReadBy({ row, argv }: Pick<CommandCall, 'row' | 'argv'>): number {
-  if (!row.isRead) return 0;
-  return row.spec.keys.last < 0 ? argv.length - 1 : 1;
-}
-
-/**
- * The memory to charge for a read whose values are of unknown length, so that all admitted reads fit even if
- * every value is long. Reads of very many keys take turns and are measured instead.
- */
-function unknownReplyBytes({ settings: { values } }: ServerContext, keys: number): number {
-  const most = unmeasuredKeys(values);
-  return keys > most ? 0 : Math.floor((values.maxPendingWriteBytes * keys) / most);
-}
-
-/** How many KEYS may run at once. Each reply may grow to `client-output-buffer-limit`. */
-export function mostListings({ settings: { values } }: ServerContext): number {
-  const longest = values.clientOutputBufferLimit.normal.hard || UNLIMITED_LISTING_BYTES;
-  return Math.max(1, Math.floor(requestBytes(values) / (2 * longest)));
+function keyCount({ row, argv, db }: Command): number {
+  if (!row.hasKeys) return 0;
+  const { last, step } = row.spec.keys;
+  if (last < 0) return Math.ceil((argv.length - 1) / step);
+  return row.oneKey || argv.length <= 2 * SHORT_READ_KEYS ? 1 : row.keysOf(argv, db).length;
 }

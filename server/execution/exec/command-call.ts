@@ -97,6 +97,8 @@ export class CommandCall extends CommandFrame implements Routable {
   admittedBytes = 0;
   /** The keys that admission counts as being read, while `admittedBytes` is above 0. */
   admittedReads = 0;
+  /** True if the `admittedBytes` are in the ledger's account of large requests. */
+  isLarge = false;
   /** True if an earlier attempt on another node may have been applied. */
   doubtful = false;
   /**

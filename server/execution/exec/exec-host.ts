@@ -6,7 +6,6 @@ import type { ServerContext } from '../../services/call/index.js';
 import type { CommandRow } from '../../services/table/index.js';
 import type { CommandCall } from './command-call.js';
 import type { CommandFrame } from './command-frame.js';
-import type { LargeSteps } from './large-steps.js';
 
 /** The part of the `Executor` that running commands use. */
 export interface ExecHost {
@@ -15,7 +14,6 @@ export interface ExecHost {
   readonly coordinator: Coordinator;
   readonly work: LongWork;
   readonly writeWork: Pick<LongWork, 'soon'>;
-  readonly largeSteps: LargeSteps;
   /** A pool of unused frames, which transactions and scripts reuse. */
   readonly frames: CommandFrame[];
   /** Makes this node the leader of an unsharded cluster. */

@@ -15,7 +15,7 @@ import type { ExecHost } from './exec-host.js';
 import { ForwardedRead } from './forwarded-read.js';
 import { isJoint } from './joint.js';
 import { haveDatabases } from './key-access.js';
-import { LargeSteps } from './large-steps.js';
+import { measure, needsMeasuring } from './large-steps.js';
 import { Fanout } from './pieces/fanout.js';
 import { canBeCut, isLong, LongCommand } from './pieces/long-command.js';
 import { isLongSet, LongSet } from './pieces/long-set.js';
@@ -38,7 +38,6 @@ const MESSAGE_KEY_BYTES = 200;
  */
 export class Executor implements ExecHost {
   readonly redirects: Redirects;
-  readonly largeSteps: LargeSteps;
   readonly work: LongWork;
   readonly frames: CommandFrame[] = [];
   /**
@@ -58,7 +57,6 @@ export class Executor implements ExecHost {
   ) {
     this.redirects = new Redirects(server);
     this.work = new LongWork({ elapsed: () => server.preciseNow(), defer });
-    this.largeSteps = new LargeSteps(server, () => this.coordinator.store, this.work);
     this.writeWork = { soon: (piece) => disk.pace(() => this.work.soon(piece)) };
   }
 
@@ -182,7 +180,7 @@ export class Executor implements ExecHost {
     const isCut = !topology.alone && row.isWrite && !call.serial && row.spec.fanout !== undefined;
     if (isCut && call.keys.count > 1) this.split(call);
     else if (this.mustForwardRead(call)) this.node.forwarder.start(new ForwardedRead(this, call));
-    else if (this.largeSteps.takes(call)) this.startLarge(call);
+    else if (needsMeasuring(this, call)) this.startLarge(call);
     else route(this, call, this.lanesOf(call));
   }
 
@@ -191,26 +189,17 @@ export class Executor implements ExecHost {
    * large for one step runs in pieces, unless its level is SERIAL.
    */
   private startLarge(call: CommandCall): void {
-    const { keys, owner } = call;
     const mayCut = (call.isPromoted || !call.serial) && canBeCut(call);
     // This node can measure only its own copies. A read in pieces measures the values as they arrive.
     if (mayCut && !call.serial && !this.isReplicaOfAll(call)) return this.split(call);
-    const cut = (): void => {
+    measure(this, call, [call], (failure, textBytes) => {
+      const isTooLong = textBytes + call.keys.count * MESSAGE_KEY_BYTES > MOST_MESSAGE_BYTES;
+      if (failure === null && !(mayCut && isTooLong)) return route(this, call);
+      if (!mayCut) return call.finish(failure);
       call.serial = false;
       call.isPromoted = false;
       this.split(call);
-    };
-    call.owner = {
-      ran: () => owner.ran(call),
-      finished: () => {
-        this.largeSteps.end(call);
-        call.owner = owner;
-        owner.finished(call);
-      },
-    };
-    const start = (textBytes: number): void =>
-      mayCut && textBytes + keys.count * MESSAGE_KEY_BYTES > MOST_MESSAGE_BYTES ? cut() : route(this, call);
-    this.largeSteps.add(call, [call], start, mayCut ? cut : undefined);
+    });
   }
 
   private isReplicaOfAll({ keys }: CommandCall): boolean {

@@ -7,6 +7,13 @@ export { mayReplyAtLength } from './command-frame.js';
 export { Executor } from './executor.js';
 export { runsAlone } from './pieces/long-command.js';
 export { RemoteCommands } from './remote-commands.js';
-export { RequestMemory, takesAnySize } from './request-memory.js';
+export {
+  argumentBytes,
+  argumentsRefusal,
+  commandMemory,
+  mostArgumentBytes,
+  tooLargeLine,
+  unreadMemory,
+} from './request-memory.js';
 export { mayTouchAnything, slotForSteps } from './scripts/script-request.js';
 export { Transaction } from './transactions/transaction.js';

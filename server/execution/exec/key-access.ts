@@ -54,6 +54,7 @@ import {
   type Value,
 } from '../../services/table/index.js';
 import type { DraftReads } from '../../services/tracking/index.js';
+import { COPIES } from '../../settings/config/index.js';
 import type { Staging } from './staging.js';
 import { WorkingSet } from './working-set.js';
 
@@ -62,10 +63,6 @@ import { WorkingSet } from './working-set.js';
  * against `max-command-memory`, because it needs so little.
  */
 export const FEW_EDITS = 64;
-/**
- * Reading a whole long string puts this many copies in memory: the bytes, the text, and the command's result.
- */
-const WHOLE_COPIES = 3;
 
 /**
  * The atomic unit that a command runs in: its transaction or script (an `AtomicRun`), or else the command
@@ -204,7 +201,7 @@ export abstract class KeyAccess implements Whole {
   wholeText(key: string, version: Version): string | null {
     const chunks = chunksOf(version);
     if (chunks === undefined) return textOf(version);
-    this.whole.workingSet.meterOf(key).take(WHOLE_COPIES * chunks.length);
+    this.whole.workingSet.meterOf(key).take(COPIES.value * chunks.length);
     this.countInRegister(chunks.length);
     return textOf(version);
   }

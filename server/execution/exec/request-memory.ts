@@ -1,153 +1,129 @@
-// Estimates the memory that a request needs for its arguments. The figures are measured peaks on the node
-// that needs the most.
+// Decides whether the arguments of a command or transaction are too large.
 
 import { Refusal } from '../../protocol/resp/index.js';
 import { hasPeers, type ServerContext } from '../../services/call/index.js';
 import type { ClientState, RequestSize } from '../../services/client/index.js';
 import type { CommandRow } from '../../services/table/index.js';
-import { heapRoomBytes, memoryLimitOf, requestBytes } from '../../settings/config/index.js';
+import { COPIES, heapRoomBytes, memoryLimitOf, requestBytes } from '../../settings/config/index.js';
 
-/**
- * Bytes of memory per key, per element or score, and per byte sent. They cover the copies in the record, the
- * log, RocksDB and messages. In a cluster they also cover the requests that other nodes send meanwhile.
- */
-const ON_ONE_NODE = { key: 650, element: 300, byte: 6 };
-const IN_A_CLUSTER = { key: 1500, element: 500, byte: 13 };
-
-/**
- * Bytes of memory per argument that is only held or passed on. `KEYLESS_BYTE` is the memory per byte of a
- * command without keys.
- */
+/** The heap bytes for a key, and for an element or score. A cluster also encodes, sends and decodes each. */
+const ON_ONE_NODE = { key: 650, element: 300 };
+const IN_A_CLUSTER = { key: 1500, element: 500 };
+/** The heap bytes for an argument that is only held or passed on. */
 const HELD_ARGUMENT = 100;
-const KEYLESS_BYTE = 3;
-
-/**
- * The first `bytes` of a request cost `copies` extra copies, which are no longer used but not yet freed.
- * Beyond that size the garbage collector frees such copies.
- */
-const GARBAGE = { bytes: 16 << 20, copies: 4 };
-
-/**
- * Memory per byte of a string that is stored in chunks. Such a string is briefly in memory twice, and may use
- * all of `memory-limit` above 256 MB.
- */
-const CHUNKED_BYTE = 4 / 3;
-/**
- * For each command that can store its value in chunks, the index of the value argument. This does not apply
- * inside transactions.
- */
-const CHUNKED_AT = new Map(Object.entries({ set: 2, setnx: 2, setex: 3, psetex: 3 }));
-
-/**
- * This many arguments of each command (typically its name, one key and one value) are charged only for their
- * bytes, with no overhead per argument.
- */
+/** A command's name, one key and one value are charged only for their bytes. */
 const FREE_ARGUMENTS = 3;
+/** A loaded file or a followed Redis cannot send less at once, so it may use the node's reserves. */
+const IMPORT_FACTOR = 2;
 
-/** The size of a command, or of the commands of a transaction, and the memory that they need. */
-export class RequestMemory implements RequestSize {
-  private count = 0;
-  private bytes = 0;
-  private chunkedBytes = 0;
-  /**
-   * Bytes of memory for objects, which are in the Node.js heap. `copies` is for copies of the data, which
-   * mostly are not.
-   */
-  private objects = 0;
-  private copies = 0;
+export const NO_SIZE: RequestSize = { bytes: 0, objects: 0, needed: 0 };
 
-  /** `isQueued` is true to measure a transaction, and false to measure a single command. */
-  constructor(
-    private readonly server: ServerContext,
-    private readonly isQueued: boolean,
-  ) {}
-
-  get needed(): number {
-    return Math.ceil(this.objects + this.copies + this.garbageBytes * GARBAGE.copies);
-  }
-
-  get fits(): boolean {
-    const { values } = this.server.settings;
-    return this.needed <= requestBytes(values) && this.objects <= heapRoomBytes(values);
-  }
-
-  get refusal(): string {
-    const { server, needed } = this;
-    const { values } = server.settings;
-    const what = this.isQueued ? 'transaction' : 'command';
-    const bound =
-      needed > requestBytes(values)
-        ? limitText(server)
-        : `the heap of Node.js (--max-old-space-size) has only ${heapRoomBytes(values)} bytes for it`;
-    return new Refusal(
-      `ERR this ${what} of ${this.bytes} bytes in ${this.count} arguments needs about ${needed} bytes of memory, and ${bound}: send less at once`,
-    ).message;
-  }
-
-  add(row: CommandRow, argv: readonly string[]): this {
-    let bytes = 0;
-    for (const { length } of argv) bytes += length;
-    const at = this.chunkedAt(row);
-    this.addSizes(row, argv.length, bytes, at === undefined ? 0 : (argv[at]?.length ?? 0));
-    // Charge for the keys of a multi-key command. If its key range is counted from the end of the arguments,
-    // as in MGET, `argumentPrice` has already done so.
-    if (row.hasKeys && !row.oneKey && row.spec.keys.last >= 0)
-      this.objects += row.keysOf(argv, 0).length * this.prices.key;
-    return this;
-  }
-
-  /**
-   * Returns a copy of this estimate with one more command, of which only the size is known. All bytes of a
-   * SET count as its value.
-   */
-  with(row: CommandRow | undefined, count: number, bytes: number): RequestMemory {
-    const sum = Object.assign(new RequestMemory(this.server, this.isQueued), this);
-    sum.addSizes(row, count, bytes, this.chunkedAt(row) === undefined ? 0 : bytes);
-    return sum;
-  }
-
-  bytesLeft(row: CommandRow | undefined, count: number): number {
-    const empty = this.with(row, count, 0);
-    if (!empty.fits) return -1;
-    const left = requestBytes(this.server.settings.values) - empty.needed;
-    if (this.chunkedAt(row) !== undefined) return left / CHUNKED_BYTE;
-    const price = this.bytePrice(row);
-    const allGarbage = (GARBAGE.bytes - this.garbageBytes) * GARBAGE.copies;
-    return Math.max(left / (price + GARBAGE.copies), (left - allGarbage) / price);
-  }
-
-  private addSizes(row: CommandRow | undefined, count: number, bytes: number, chunked: number): void {
-    this.count += count;
-    this.bytes += bytes;
-    this.chunkedBytes += chunked;
-    if (this.isQueued) this.objects += this.prices.key;
-    this.objects += Math.max(0, count - FREE_ARGUMENTS) * this.argumentPrice(row);
-    this.copies += (bytes - chunked) * this.bytePrice(row) + chunked * CHUNKED_BYTE;
-  }
-
-  private get garbageBytes(): number {
-    return Math.min(this.bytes - this.chunkedBytes, GARBAGE.bytes);
-  }
-
-  private get prices(): typeof ON_ONE_NODE {
-    return hasPeers(this.server) ? IN_A_CLUSTER : ON_ONE_NODE;
-  }
-
-  private argumentPrice(row: CommandRow | undefined): number {
-    if (row === undefined || !carriesKeys(row)) return HELD_ARGUMENT;
-    if (!this.isQueued && hasPeers(this.server) && isCutAsNeeded(row)) return HELD_ARGUMENT;
-    const { last, step } = row.spec.keys;
-    return last < 0 ? this.prices.key / step : this.prices.element;
-  }
-
-  private bytePrice(row: CommandRow | undefined): number {
-    return row !== undefined && carriesKeys(row) ? this.prices.byte : KEYLESS_BYTE;
-  }
-
-  private chunkedAt(row: CommandRow | undefined): number | undefined {
-    return this.isQueued || row === undefined ? undefined : CHUNKED_AT.get(row.spec.name);
-  }
+/** The memory of arguments that are only held: their bytes, a string's header and a pointer for each. */
+export function argumentBytes(argv: readonly string[], overhead = 24): number {
+  let bytes = 0;
+  for (let i = 0; i < argv.length; i++) bytes += argv[i].length + overhead;
+  return bytes;
 }
+
+/** Returns the size of a command, added to that of the commands `before` it in its transaction. */
+export function commandMemory(
+  server: ServerContext,
+  row: CommandRow,
+  argv: readonly string[],
+  isQueued: boolean,
+  before = NO_SIZE,
+): RequestSize {
+  const bytes = argumentBytes(argv, 0);
+  const staged = isQueued || row.spec.valueAt === undefined ? 0 : argv[row.spec.valueAt].length;
+  // If the keys go up to the last arguments, as in MGET, `objectsOf` has charged for them.
+  const keys = row.hasKeys && !row.oneKey && row.spec.keys.last >= 0 ? row.keysOf(argv, 0).length : 0;
+  const objects = objectsOf(server, row, argv.length, isQueued, keys);
+  return sum(before, bytes, objects, (bytes - staged) * copiesOf(row) + staged * COPIES.staged);
+}
+
+/** Like `commandMemory`, for a command of which only the name and the sizes are known. */
+export function unreadMemory(
+  server: ServerContext,
+  { transaction }: ClientState,
+  name: string,
+  count: number,
+  bytes: number,
+): RequestSize {
+  const row = server.table.names.find([name]) ?? server.table.none;
+  const copies = transaction.active || row.spec.valueAt === undefined ? copiesOf(row) : COPIES.staged;
+  return sum(transaction.memory, bytes, objectsOf(server, row, count, transaction.active), bytes * copies);
+}
+
+/** Returns the most bytes that the client's next command may have, or -1 if it has too many arguments. */
+export function mostArgumentBytes(
+  server: ServerContext,
+  client: ClientState,
+  name: string,
+  count: number,
+): number {
+  const [empty, one] = [0, 1].map((bytes) => unreadMemory(server, client, name, count, bytes));
+  if (argumentsRefusal(server, client, empty) !== null) return -1;
+  return Math.round((mostBytes(server, client) - empty.needed) / (one.needed - empty.needed));
+}
+
+/** Returns the error line if arguments of this size do not fit into memory, and otherwise null. */
+export function argumentsRefusal(
+  server: ServerContext,
+  client: ClientState,
+  size: RequestSize,
+): string | null {
+  const heap = heapRoomBytes(server.settings.values) * factorOf(client);
+  return size.needed <= mostBytes(server, client) && size.objects <= heap
+    ? null
+    : tooLargeLine(server, client, size);
+}
+
+export function tooLargeLine(
+  server: ServerContext,
+  client: ClientState,
+  { bytes, needed }: RequestSize,
+): string {
+  const most = mostBytes(server, client);
+  const heap = `the heap of Node.js (--max-old-space-size) has only ${heapRoomBytes(server.settings.values)} bytes for it`;
+  return new Refusal(
+    `ERR this ${client.transaction.active ? 'transaction' : 'command'} of ${bytes} bytes needs about ${Math.ceil(needed)} bytes of memory, and ${needed > most ? limitText(server, most) : heap}: send less at once`,
+  ).message;
+}
+
+/** The part of an error message that says how much memory `memory-limit` leaves for one request. */
+export function limitText({ settings: { values } }: ServerContext, most = requestBytes(values)): string {
+  return `memory-limit ${memoryLimitOf(values)} leaves ${most} for one request`;
+}
+
+const factorOf = ({ isLoader, followRun }: ClientState): number =>
+  isLoader || followRun !== 0 ? IMPORT_FACTOR : 1;
+
+const mostBytes = ({ settings }: ServerContext, client: ClientState): number =>
+  requestBytes(settings.values) * factorOf(client);
+
+function sum(before: RequestSize, bytes: number, objects: number, copies: number): RequestSize {
+  return {
+    bytes: before.bytes + bytes,
+    objects: before.objects + objects,
+    needed: before.needed + objects + copies,
+  };
+}
+
+function objectsOf(
+  server: ServerContext,
+  row: CommandRow,
+  count: number,
+  isQueued: boolean,
+  keys = 0,
+): number {
+  const { key, element } = hasPeers(server) ? IN_A_CLUSTER : ON_ONE_NODE;
+  const { last, step } = row.spec.keys;
+  const isOnlyHeld = !carriesKeys(row) || (!isQueued && hasPeers(server) && isCutAsNeeded(row));
+  const each = isOnlyHeld ? HELD_ARGUMENT : last < 0 ? key / step : element;
+  return (keys + Number(isQueued)) * key + Math.max(0, count - FREE_ARGUMENTS) * each;
+}
+
+const copiesOf = (row: CommandRow): number => (carriesKeys(row) ? COPIES.argument : COPIES.value);
 
 /** Whether the command may have keys, either itself or through a subcommand or the command inside KV.AT. */
 function carriesKeys({ hasKeys, subcommands, spec }: CommandRow): boolean {
@@ -157,17 +133,4 @@ function carriesKeys({ hasKeys, subcommands, spec }: CommandRow): boolean {
 /** In a cluster these commands run in pieces if they do not fit into one step. */
 function isCutAsNeeded({ spec }: CommandRow): boolean {
   return spec.fanout !== undefined || ['mget', 'exists', 'touch'].includes(spec.name);
-}
-
-/**
- * Whether the client's requests are accepted however much memory `RequestMemory` estimates for them. Commands
- * that come from a loaded file or from `ringkv import --follow` cannot be sent in smaller parts.
- */
-export function takesAnySize({ isLoader, followRun }: ClientState): boolean {
-  return isLoader || followRun !== 0;
-}
-
-/** The part of an error message that says how much memory `memory-limit` leaves for one request. */
-export function limitText({ settings: { values } }: ServerContext): string {
-  return `memory-limit ${memoryLimitOf(values)} leaves ${requestBytes(values)} for one request`;
 }

@@ -5,7 +5,7 @@ import type { Levels } from '../../services/table/index.js';
 import { SCRIPT_TOO_LONG } from './call-codec.js';
 import type { ExecHost } from './exec-host.js';
 import { demoteToPlainWrite } from './joint.js';
-import type { Commands } from './large-steps.js';
+import { type Commands, measure, needsMeasuring } from './large-steps.js';
 import type { Routable } from './routable.js';
 
 /**
@@ -23,12 +23,14 @@ export function route(host: ExecHost, request: Routable, lanes?: Lanes): void {
 }
 
 /**
- * Like `route`, but first measures the memory of a request with many keys. The request must call
- * `largeSteps.end` when it finishes.
+ * Like `route`, but first measures the memory of a request with many keys.
  */
 export function routeAnySize(host: ExecHost, request: Routable, commands: Commands, lanes?: Lanes): void {
-  if (!host.largeSteps.takes(request, lanes !== undefined)) route(host, request, lanes);
-  else host.largeSteps.add(request, commands, () => route(host, request, lanes));
+  if (!needsMeasuring(host, request, lanes !== undefined)) route(host, request, lanes);
+  else
+    measure(host, request, commands, (failure) =>
+      failure ? request.finish(failure) : route(host, request, lanes),
+    );
 }
 
 /**

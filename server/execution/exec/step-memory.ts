@@ -4,7 +4,7 @@ import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { type KeyRecord, LargeVersion, SingleRecord } from '../../../storage/values/index.js';
 import { Refusal } from '../../protocol/resp/index.js';
 import { hasPeers, type ServerContext } from '../../services/call/index.js';
-import { commandBytes, requestBytes, SMALL_STEP_KEYS } from '../../settings/config/index.js';
+import { COPIES, commandBytes, requestBytes, SMALL_STEP_KEYS } from '../../settings/config/index.js';
 import { limitText } from './request-memory.js';
 
 /**
@@ -15,26 +15,10 @@ const KEY_BYTES = 1500;
 /** The same for a key that is not proposed: its cache entry, and its place in the run. */
 const READ_KEY_BYTES = 500;
 /**
- * Each name or value is in memory three times: in the request or reply, in the message that carries it, and
- * in the record.
- */
-const TEXT_COPIES = 3;
-/**
- * Copies of a value that is sent between nodes. It is also joined with the other values, and copied into a
- * frame for each peer.
- */
-const SENT_VALUE_COPIES = 6;
-/** Memory overhead of one argument, for the header of its string. */
-const ARGUMENT_BYTES = 16;
-/**
  * A large collection or a string stored in chunks counts as a value of this many bytes. `WorkingSet` counts
  * its contents when they are used.
  */
 const LARGE_COLLECTION_BYTES = 1024;
-
-export function argumentBytes(argv: readonly string[]): number {
-  return argv.reduce((sum, { length }) => sum + length + ARGUMENT_BYTES, 0);
-}
 
 /** The bytes of values that a loaded record keeps in memory. */
 export function loadedBytes(record: KeyRecord | null | undefined): number {
@@ -56,11 +40,6 @@ export class LoadedValues {
   }
 }
 
-/** The memory needed for stored values or replies of this length, including their copies. */
-export function valueMemory(server: ServerContext, valueBytes: number): number {
-  return valueBytes * (hasPeers(server) ? SENT_VALUE_COPIES : TEXT_COPIES);
-}
-
 /**
  * Returns a refusal if values or replies of this length exceed the memory limit of one request, and otherwise
  * null.
@@ -68,7 +47,7 @@ export function valueMemory(server: ServerContext, valueBytes: number): number {
 export function valuesRefusal(
   server: ServerContext,
   valueBytes: number,
-  needed = valueMemory(server, valueBytes),
+  needed = valueBytes * COPIES.value,
 ): Refusal | null {
   if (needed <= requestBytes(server.settings.values)) return null;
   return new Refusal(
@@ -83,7 +62,7 @@ export function valuesRefusal(
  */
 export function stepBytes(keys: number, textBytes: number, proposed = keys): number {
   if (keys <= SMALL_STEP_KEYS) return 0;
-  return Math.ceil(proposed * KEY_BYTES + (keys - proposed) * READ_KEY_BYTES + textBytes * TEXT_COPIES);
+  return Math.ceil(proposed * KEY_BYTES + (keys - proposed) * READ_KEY_BYTES + textBytes * COPIES.value);
 }
 
 /**

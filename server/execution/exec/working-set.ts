@@ -7,7 +7,7 @@ import {
 import { Refusal } from '../../protocol/resp/index.js';
 import { hasPeers, quoted, type ServerContext } from '../../services/call/index.js';
 import { ahead, type Edit, type Meter, memoryOfAll } from '../../services/table/index.js';
-import { commandBytes } from '../../settings/config/index.js';
+import { COPIES, commandBytes } from '../../settings/config/index.js';
 import { ScriptValues } from './scripts/script-values.js';
 import { hasOlderPeers, valuesRefusal } from './step-memory.js';
 
@@ -19,8 +19,6 @@ const ALWAYS_STORED = 400_000;
  * Extra memory per element of a new collection in a cluster, where the element is encoded, sent and decoded.
  */
 const PROPOSED_ELEMENT_BYTES = 300;
-/** A reply that is built whole from a large value is in memory this many times. */
-const BUILT_COPIES = 3;
 /** The start of the refusal at `max-command-memory`. Nodes recognise it in their peers' replies. */
 export const NEEDS_MEMORY = 'ERR this needs at least';
 
@@ -84,7 +82,7 @@ export class WorkingSet {
    * command that reads much and replies with little keeps nothing.
    */
   builtFor(replyBytes = this.replyBytes): number {
-    return Math.min(this.everRead, BUILT_COPIES * replyBytes);
+    return Math.min(this.everRead, COPIES.value * replyBytes);
   }
 
   /** The count of the values that scripts have written, or undefined if the limits are off. */
@@ -93,7 +91,8 @@ export class WorkingSet {
     return this.ofScripts;
   }
 
-  private expectValues(bytes: number): void {
+  /** Throws a `Refusal` if values of this length exceed what `memory-limit` allows. */
+  expectValues(bytes: number): void {
     if (bytes <= ALWAYS_BYTES || !this.refuses) return;
     const refusal = valuesRefusal(this.server, bytes);
     if (refusal !== null) throw refusal;

@@ -37,21 +37,13 @@ export interface ScriptReport {
   readonly denials: readonly Denial[];
 }
 
-/** The memory that a command or transaction needs. A `row` is undefined for an unknown command. */
+/** The size of the arguments of a command or transaction. */
 export interface RequestSize {
+  readonly bytes: number;
+  /** The memory for its keys and elements, which are in the heap of Node.js. */
+  readonly objects: number;
+  /** All memory that it needs, including the copies of its bytes. */
   readonly needed: number;
-  /** The error line to reply with if the request does not fit into memory. */
-  readonly refusal: string;
-  /**
-   * Returns the size of the request with one more command, which has `count` arguments of `bytes` bytes in
-   * total.
-   */
-  with(row: CommandRow | undefined, count: number, bytes: number): RequestSize;
-  /**
-   * Returns the most argument bytes that one more command of `count` arguments may have. It is negative if
-   * even empty arguments would not fit.
-   */
-  bytesLeft(row: CommandRow | undefined, count: number): number;
 }
 
 /**

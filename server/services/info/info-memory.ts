@@ -1,5 +1,6 @@
 import { totalmem } from 'node:os';
 import type { Sweeper } from '../../../cluster/healing/index.js';
+import type { MemoryLedger } from '../../../cluster/memory-ledger.js';
 import { KEY_OVERHEAD } from '../../../storage/indexes/index.js';
 import type { RecordStore } from '../../../storage/records/index.js';
 import { cacheBytes, memoryLimitOf, rowCacheBytes } from '../../settings/config/index.js';
@@ -12,7 +13,12 @@ const MACHINE_BYTES = totalmem();
  * Returns the memory section of INFO. Alerts divide `used_memory` by `maxmemory`, so with a bound it is the
  * size of the live data, which that bound limits. Without one it is the heap.
  */
-export function memory(server: ServerContext, store: RecordStore, sweeper: Sweeper): InfoFields {
+export function memory(
+  server: ServerContext,
+  store: RecordStore,
+  sweeper: Sweeper,
+  ledger: MemoryLedger,
+): InfoFields {
   const { stats } = server;
   const { maxmemory, maxmemoryPolicy } = server.settings.values;
   const isBounded = maxmemory > 0;
@@ -53,6 +59,7 @@ export function memory(server: ServerContext, store: RecordStore, sweeper: Sweep
     lazyfree_pending_objects: sweeper.flushedLeft,
     lazyfreed_objects: sweeper.counters.flushed,
     memory_limit_bytes: memoryLimitOf(server.settings.values),
+    ...ledgerFields(ledger),
     record_cache_bytes: store.cachedBytes,
     page_cache_bytes: store.bodies.cache.bytes,
     page_reads: store.bodies.cache.counters.reads,
@@ -99,4 +106,18 @@ function human(bytes: number): string {
     unit++;
   }
   return unit === 0 ? `${bytes}B` : `${bytes.toFixed(2)}${units[unit]}`;
+}
+
+function ledgerFields(ledger: MemoryLedger): InfoFields {
+  return {
+    ledger_bytes: ledger.bytes,
+    ledger_max_bytes: ledger.capacity,
+    ledger_input_bytes: ledger.input.bytes,
+    ledger_commands_bytes: ledger.commands.bytes,
+    ledger_reads_bytes: ledger.reads.bytes,
+    ledger_large_bytes: ledger.large.bytes,
+    ledger_replies_bytes: ledger.replies.bytes,
+    ledger_backlog_bytes: ledger.backlog.bytes,
+    ledger_waiting: ledger.waiting,
+  };
 }

@@ -61,7 +61,7 @@ export function infoSections(sources: InfoSources): InfoSections {
   return workedOutWhenRead({
     Server: () => serverSection(sources),
     Clients: () => clients(sources),
-    Memory: () => memory(sources.server, sources.store, sources.sweeper),
+    Memory: () => memory(sources.server, sources.store, sources.sweeper, sources.node.coordinator.ledger),
     Persistence: () => persistence(sources.server, sources.engine, sources.store),
     Stats: () => stats(sources),
     Replication: () => replication(sources.server),

@@ -8,16 +8,19 @@ export { type EventClass, parseClasses } from './event-classes.js';
 export { IDLE_SETTINGS, ONLY_IN_FILES } from './idle-settings.js';
 export { YES_NO } from './kinds.js';
 export {
+  COPIES,
   cacheBytes,
   commandBytes,
   heapGrowthWithin,
   heapRoomBytes,
+  ledgerShares,
   loadedStringBytes,
   luaBytes,
   luaLimits,
   MOST_LUA_BYTES,
   memoryLimitOf,
   overBudget,
+  READ_KEY_BYTES,
   requestBytes,
   rowCacheBytes,
   SMALL_STEP_KEYS,

@@ -34,11 +34,20 @@ const BASE_HEAP_BYTES = 64 * MB;
  */
 export const SMALL_STEP_KEYS = 20_000;
 
-/**
- * The worst-case memory for a key whose value is not stored in parts: 256 KB, of which a cluster makes six
- * copies.
- */
-const LONG_RECORD_BYTES = 6 * 256 * 1024;
+/** The longest value that is not stored in parts, and so is loaded with its key. */
+const LONG_RECORD_BYTES = 256 * 1024;
+/** The room that a short read reserves for each key. Values fill the heap's pages only to two thirds. */
+export const READ_KEY_BYTES = LONG_RECORD_BYTES * 1.5;
+
+/** The memory that each byte counts as, against `requestBytes`. */
+export const COPIES = {
+  /** An argument of a command with keys. It is also in a message, the commit log and RocksDB. */
+  argument: 5,
+  /** A value that a request loads, writes or returns, or an argument of a command without keys. */
+  value: 3,
+  /** The value of a lone `SET`, which is written in pieces. */
+  staged: 4 / 3,
+} as const;
 
 /** The upper bound for one Lua interpreter's memory, however high `memory-limit` is. */
 export const MOST_LUA_BYTES = 256 * MB;
@@ -90,6 +99,21 @@ export function requestBytes(values: Limit): number {
   return Math.floor(((Math.max(LEAST_MEMORY_BYTES, memoryLimitOf(values)) - BASE_BYTES) * 2) / 3);
 }
 
+/** Returns the memory of all requests together, and the fixed shares of the ledger's accounts. */
+export function ledgerShares(
+  values: Limit,
+): Record<'capacity' | 'large' | 'reads' | 'replies' | 'backlog', number> {
+  const large = requestBytes(values);
+  const quarter = Math.floor(large / 4);
+  return {
+    capacity: large + quarter,
+    large,
+    reads: quarter,
+    replies: Math.floor(quarter / 2),
+    backlog: quarter,
+  };
+}
+
 /**
  * Returns the memory limit of one Lua interpreter, at most half of a request's limit. A second interpreter
  * runs beside a long script, and their values need room too.
@@ -103,7 +127,7 @@ export function luaBytes(values: Limit): number {
  * three times.
  */
 export function luaLimits(values: Limit): { bytes: number; copiedBytes: number } {
-  return { bytes: luaBytes(values), copiedBytes: Math.floor(requestBytes(values) / 3) };
+  return { bytes: luaBytes(values), copiedBytes: Math.floor(requestBytes(values) / COPIES.value) };
 }
 
 /**
@@ -124,7 +148,7 @@ export function heapRoomBytes(values: Pick<SettingValues, 'cacheSize'>): number 
  * values.
  */
 export function unmeasuredKeys(values: Limit): number {
-  return Math.min(SMALL_STEP_KEYS, Math.floor(requestBytes(values) / LONG_RECORD_BYTES));
+  return Math.min(SMALL_STEP_KEYS, Math.floor(requestBytes(values) / 4 / READ_KEY_BYTES));
 }
 
 /**

@@ -17,7 +17,7 @@ import {
   withOwnWrites,
 } from '../../../services/scripts/index.js';
 import { type CommandRow, countedKeys } from '../../../services/table/index.js';
-import { luaBytes, MOST_LUA_BYTES, memoryLimitOf, requestBytes } from '../../../settings/config/index.js';
+import { luaBytes, MOST_LUA_BYTES, memoryLimitOf } from '../../../settings/config/index.js';
 import { type AtomicRun, NOT_LOCAL } from '../atomic-run.js';
 import { replyingTo } from '../command-call.js';
 import type { CommandFrame } from '../command-frame.js';
@@ -39,12 +39,6 @@ const CATCHABLE = new RegExp(
  * the reply is too long.
  */
 const KEYSPACE_REFUSED = /^-(?!ERR )|^-ERR so many keys/;
-/** A reply of this length fits into a script under every `memory-limit`. */
-const SHORT_REPLY_BYTES = 1 << 20;
-/**
- * The copies of a command's reply that count against the request's memory, on its way into and out of Lua.
- */
-const REPLY_COPIES = 12;
 const NOTICE = 2;
 const PUBLISHES: ReadonlySet<string> = new Set(['publish', 'spublish']);
 
@@ -65,15 +59,6 @@ function withLuaLimit(errorReply: string, { settings: { values } }: ServerContex
   if (bytes === MOST_LUA_BYTES) return errorReply;
   const why = `memory-limit ${memoryLimitOf(values)} leaves ${bytes} bytes for Lua`;
   return errorReply.replace(/not enough memory(?=\r\n$)/, `$&: ${why}`);
-}
-
-/** Throws a `Refusal` if a command's reply is too long to be passed to a script. */
-function expectRoomInLua(bytes: number, { settings: { values } }: ServerContext): void {
-  const most = Math.floor(requestBytes(values) / REPLY_COPIES);
-  if (bytes <= most) return;
-  throw new Refusal(
-    `ERR a command in the script replies with ${bytes} bytes, and memory-limit allows ${most} bytes for that: read the value in parts or outside the script`,
-  );
 }
 
 function refusalOf(errorReply: string): Refusal {
@@ -258,7 +243,7 @@ export class ScriptRun implements ScriptCalls {
     // The only denial left here is for a SORT pattern. As in Redis, it counts as an error of a command that
     // has run.
     const reply = denial === null ? this.run(argv, row!) : `-${denialLine(denial, '')}\r\n`;
-    if (reply.length > SHORT_REPLY_BYTES) expectRoomInLua(reply.length, this.whole.server);
+    this.atomic.workingSet.expectValues(reply.length);
     if (row!.isWrite) {
       this.lacksMemory = false;
       this.atomic.scriptWrote(argv);

@@ -1,7 +1,8 @@
 import type { Operation } from '../../../../cluster/replication/index.js';
 import { type KeyRecord, type LargeElements, LargeVersion } from '../../../../storage/values/index.js';
 import type { ServerContext } from '../../../services/call/index.js';
-import { valueMemory, valuesRefusal } from '../step-memory.js';
+import { COPIES } from '../../../settings/config/index.js';
+import { valuesRefusal } from '../step-memory.js';
 
 /**
  * The records are measured again only after this many more bytes were written, or this share of what they
@@ -82,7 +83,7 @@ export class ScriptValues {
   private refusal(): Error | null {
     const { server, published } = this;
     const written = this.measured + this.unmeasured;
-    return valuesRefusal(server, written + published, valueMemory(server, written) + published);
+    return valuesRefusal(server, written + published, written * COPIES.value + published);
   }
 }
 

@@ -115,7 +115,6 @@ export class ExecRun extends AtomicRun implements Routable, PacedRun {
   }
 
   answered(answer: string): void {
-    this.executor.largeSteps.end(this);
     const { outcome, reports } = decodeAnswer(answer);
     this.isJoint = false;
     if (outcome instanceof Failure) this.finish(outcome);
@@ -246,7 +245,6 @@ export class ExecRun extends AtomicRun implements Routable, PacedRun {
   }
 
   finish(failure: Failure | null): void {
-    this.executor.largeSteps.end(this);
     if (failure !== null && retryAsPlainRead(this.executor.coordinator, this, failure)) return;
     if (failure !== null) return this.done(this.doubtful ? failure.doubted() : failure);
     const { outcome } = this;

@@ -13,7 +13,7 @@ import type { RunInput } from '../atomic-run.js';
 import type { Stage } from '../call-codec.js';
 import type { CommandCall } from '../command-call.js';
 import type { Executor } from '../executor.js';
-import { RequestMemory, takesAnySize } from '../request-memory.js';
+import { argumentBytes, argumentsRefusal, commandMemory, NO_SIZE } from '../request-memory.js';
 import { becomesStep, inOneGroup, routeAnySize } from '../router.js';
 import { callerOf, keysOf, withScriptReports } from '../scripts/script-caller.js';
 import { CrossSlotExec, type CrossSlotHost, Parts, trySlots } from './cross-slot-exec.js';
@@ -58,8 +58,8 @@ const FLUSH_WITH_KEYS =
 export class Transaction implements ClientTransaction {
   private queued: QueuedCommand[] | null = null;
   private queuedBytes = 0;
-  /** The memory estimate of the queued commands, or null outside MULTI. */
-  private queuedMemory: RequestMemory | null = null;
+  /** The size of the queued commands. */
+  memory = NO_SIZE;
   /**
    * The error for a transaction that has grown too large, or null. Once it is set, commands are dropped
    * instead of queued.
@@ -98,10 +98,6 @@ export class Transaction implements ClientTransaction {
     return this.queued === null ? 0 : this.queuedBytes;
   }
 
-  get memory(): RequestMemory {
-    return this.queuedMemory ?? new RequestMemory(this.executor.server, false);
-  }
-
   get watched(): readonly KeyRef[] {
     return this.watches;
   }
@@ -129,9 +125,10 @@ export class Transaction implements ClientTransaction {
 
   queue(argv: readonly string[], row: CommandRow): string | null {
     if (this.queued === null || this.refusal !== null) return null;
-    const memory = this.memory.add(row, argv);
-    if (!memory.fits && !takesAnySize(this.client)) return this.refuse(memory.refusal);
-    for (const { length } of argv) this.queuedBytes += length + ARGUMENT_BYTES;
+    this.memory = commandMemory(this.executor.server, row, argv, true, this.memory);
+    const refusal = argumentsRefusal(this.executor.server, this.client, this.memory);
+    if (refusal !== null) return this.refuse(refusal);
+    this.queuedBytes += argumentBytes(argv, ARGUMENT_BYTES);
     const { clientQueryBufferLimit } = this.executor.server.settings.values;
     // Queued commands count against `client-query-buffer-limit`, as in Redis.
     if (this.queuedBytes > clientQueryBufferLimit) {
@@ -150,7 +147,7 @@ export class Transaction implements ClientTransaction {
     this.refusal ??= reason;
     this.queued = [];
     this.queuedBytes = 0;
-    this.queuedMemory = new RequestMemory(this.executor.server, true);
+    this.memory = NO_SIZE;
     return reason;
   }
 
@@ -159,7 +156,6 @@ export class Transaction implements ClientTransaction {
     if (this.queued !== null) return false;
     this.queued = [];
     this.queuedBytes = 0;
-    this.queuedMemory = new RequestMemory(this.executor.server, true);
     this.db = this.client.db;
     this.client.queued = 0;
     return true;
@@ -168,7 +164,7 @@ export class Transaction implements ClientTransaction {
   /** Forgets queued commands and watched keys. */
   discard(): void {
     this.queued = null;
-    this.queuedMemory = null;
+    this.memory = NO_SIZE;
     this.refusal = null;
     this.spoiled = false;
     this.client.queued = -1;
@@ -282,11 +278,7 @@ export class Transaction implements ClientTransaction {
     const objection = this.executor.objection(call);
     if (objection !== null) return done(Failure.parse(objection));
     const refs = keys.map((key) => ({ db: call.db, key }));
-    const read: WatchRead = new WatchRead(executor, call.settings, refs, call.now, (outcome) => {
-      executor.largeSteps.end(read);
-      done(outcome);
-    });
-    routeAnySize(executor, read, [call]);
+    routeAnySize(executor, new WatchRead(executor, call.settings, refs, call.now, done), [call]);
   }
 
   /** Whether CLIENT TRACKING applies to any of the commands. */

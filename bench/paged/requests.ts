@@ -1,0 +1,135 @@
+// `npm run bench -- requests`: clients of all nodes send the largest request of every kind at once, to nodes
+// with `memory-limit 512mb`. It fails if a request is not served, or a node exceeds its limit.
+import { connect } from 'node:net';
+import { Command } from 'commander';
+import { commandBytes } from '../../server/tools/operator/index.js';
+import { residentMB } from '../measure.js';
+import { ringkv } from '../systems.js';
+import { capNodes } from './cap.js';
+
+const MB = 2 ** 20;
+const LIMIT_MB = 512;
+/** Slightly less than the limits in `docs/deploying.md`, in MB. */
+const SENT_MB = 33;
+const VALUES_MB = 56;
+const SET_MB = 127;
+const END = '$7\r\nthe end\r\n';
+
+type Words = readonly (string | Buffer)[];
+
+const options = new Command('npm run bench -- requests')
+  .option('--nodes <n>', 'the number of nodes; more than three are sharded', Number, 3)
+  .option('--clients <n>', 'the number of clients', Number, 20)
+  .option('--only <list>', 'only these kinds')
+  .option('--each', 'try each kind by itself, on new nodes')
+  .option('--cgroup <folder>', 'a memory control group, below which the kernel caps each node')
+  .parse()
+  .opts<{ nodes: number; clients: number; only?: string; each?: true; cgroup?: string }>();
+
+const text = (megabytes: number): Buffer => Buffer.alloc(Math.floor(megabytes * MB), 'abcdefg');
+const names = (count: number, prefix: string): string[] =>
+  Array.from({ length: count }, (_, i) => prefix + i);
+const PART = text(0.1);
+const STORED = names(VALUES_MB * 10, '{a}stored');
+const isAlone = options.nodes === 1;
+const multi = (keys: string[], value: Buffer | string): Words[] => [
+  ['MULTI'],
+  ...keys.map((key) => ['SET', key, value]),
+  ['EXEC'],
+];
+
+const KINDS: Readonly<Record<string, () => Words[]>> = {
+  set: () => [['SET', 'set', text(SET_MB)]],
+  hset: () => [['HSET', 'hash', 'field', text(SENT_MB)]],
+  rpush: () => [
+    ['RPUSH', 'list', ...Array<Buffer>(SENT_MB * 10).fill(PART)],
+    ['DEL', 'list'],
+  ],
+  multi: () => multi(names(SENT_MB * 10, '{a}multi'), PART),
+  eval: () => [['EVAL', "return redis.call('set', KEYS[1], ARGV[1])", '1', 'eval', text(SENT_MB)]],
+  members: () => [
+    ['SADD', 'members', ...names(isAlone ? 480_000 : 300_000, '')],
+    ['DEL', 'members'],
+  ],
+  commands: () => multi(names(isAlone ? 210_000 : 80_000, '{a}'), 'v'),
+  mget: () => [['MGET', ...STORED]],
+  get: () => [
+    ['GET', 'long'],
+    ['STRLEN', 'long'],
+  ],
+  getex: () => [['GETEX', 'long']],
+  'script-reads': () => [['EVAL', "return redis.call('get', KEYS[1])", '1', 'long']],
+  'script-writes': () => [
+    [
+      'EVAL',
+      `for i = 1, ${VALUES_MB * 10} do redis.call('set', KEYS[1] .. i, ARGV[1]) end`,
+      '1',
+      '{a}w',
+      PART,
+    ],
+  ],
+};
+
+const pipelineOf = (commands: Words[]): Buffer =>
+  Buffer.concat([...commands, ['ECHO', 'the end']].map(commandBytes));
+
+/** Sends the pipeline on a new connection, and returns its first error, if any. No value here has a `-`. */
+function send(port: number, pipeline: Buffer): Promise<string | undefined> {
+  return new Promise((resolve) => {
+    const socket = connect(port, '127.0.0.1');
+    let tail = '';
+    socket.on('data', (chunk) => {
+      const [error] = (chunk.includes('-') && /-[A-Z].*/.exec(chunk.toString('latin1'))) || [];
+      tail = (tail + chunk.subarray(-END.length).toString('latin1')).slice(-END.length);
+      if (error === undefined && tail !== END) return;
+      resolve(error);
+      socket.destroy();
+    });
+    socket.on('error', () => {}).on('close', () => resolve('the connection was closed'));
+    socket.write(pipeline);
+  });
+}
+
+function peakOf(pid: number): number {
+  try {
+    return Math.round(residentMB(pid, 'VmHWM'));
+  } catch {
+    return Number.NaN;
+  }
+}
+
+async function trial(kinds: readonly string[]): Promise<void> {
+  const sharding = options.nodes > 3 ? 'yes' : 'no';
+  const { ports, pids, stop } = await ringkv(options.nodes, { 'memory-limit': `${LIMIT_MB}mb`, sharding });
+  const errors = new Set<string>();
+  const run = async (name: string, port: number, pipeline: Buffer): Promise<void> => {
+    const error = await send(port, pipeline);
+    if (error !== undefined) errors.add(`${name}: ${error}`);
+  };
+  await run(
+    'filling',
+    ports[0],
+    pipelineOf([['SET', 'long', text(VALUES_MB)], ...STORED.map((key) => ['SET', key, PART])]),
+  );
+  const pipelines = kinds.map((kind) => pipelineOf(KINDS[kind]()));
+  const begunMs = performance.now();
+  // Each client begins with another kind.
+  const client = async (_: unknown, first: number): Promise<void> => {
+    for (let i = first; i < first + kinds.length; i++)
+      await run(kinds[i % kinds.length], ports[first % ports.length], pipelines[i % kinds.length]);
+  };
+  await Promise.all(Array.from({ length: options.clients }, client));
+  const peaks = pids.map(peakOf);
+  const shown = peaks.map((peak) => peak || 'dead').join(', ');
+  console.log(`${kinds}: ${Math.round((performance.now() - begunMs) / 1000)} s; peaks in MB: ${shown}`);
+  for (const error of errors) console.log(`  ${error}`);
+  if (errors.size > 0 || !peaks.every((peak) => peak <= LIMIT_MB)) process.exitCode = 1;
+  await stop();
+}
+
+// The image and the systemd unit set these too.
+Object.assign(process.env, { MALLOC_MMAP_THRESHOLD_: '262144', MALLOC_TRIM_THRESHOLD_: '4194304' });
+const removeCap = options.cgroup === undefined ? undefined : capNodes(options.cgroup, LIMIT_MB * MB);
+const chosen = options.only?.split(',') ?? Object.keys(KINDS);
+for (const kinds of options.each ? chosen.map((kind) => [kind]) : [chosen]) await trial(kinds);
+removeCap?.();

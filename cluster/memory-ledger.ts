@@ -1,0 +1,152 @@
+import type { Clock } from './environment.js';
+
+/** The most requests that a waiter may start before the next one has its turn. */
+const REQUESTS_PER_TURN = 16;
+/** While the ledger is full, each account keeps this part of its share, so that short commands go on. */
+const KEPT_WHEN_FULL = 1 / 8;
+
+/** A connection or an operation that waits for memory. */
+export interface Waiter {
+  /** Asks again for the memory that the waiter needs, and goes on if it is granted. */
+  retry(): void;
+  /** Called after a `retry` that did not leave the waiter in its place. */
+  wake?(): void;
+}
+
+/** The memory of one kind, and the waiters that want more of it, in the order of their turns. */
+export class Account {
+  bytes = 0;
+  share = Number.POSITIVE_INFINITY;
+  line = new Set<Waiter>();
+
+  get overdraft(): number {
+    return Math.max(0, this.bytes - this.share);
+  }
+
+  get first(): Waiter | undefined {
+    return this.line.values().next().value;
+  }
+}
+
+/**
+ * Counts the memory of one node's requests, from their first byte until their replies have been read.
+ *
+ * The ledger refuses nothing: a request that does not fit waits for its turn. It waits only behind requests
+ * for the same account, so a short command passes a large one. An empty account admits a request of any size.
+ */
+export class MemoryLedger {
+  /** Commands and transactions that have not started. */
+  readonly input = new Account();
+  /** Ordinary commands in progress. */
+  readonly commands = new Account();
+  /** Room for the values of short reads in progress, whose lengths are not known yet. */
+  readonly reads = new Account();
+  /** Requests that exceed the shares above. Its own share is what one request may take. */
+  readonly large = new Account();
+  /** Replies that were built whole from large values, until their connections have them. */
+  readonly replies = new Account();
+  /** Bytes that wait for clients: unread replies, and commands whose rest does not come. */
+  readonly backlog = new Account();
+  /** The memory for all accounts together. */
+  capacity = Number.POSITIVE_INFINITY;
+  /** The part of `backlog` that belongs to the client which is furthest behind. */
+  longestBacklog = 0;
+  /** Called when a large request has left its garbage, before its memory goes to the next one. */
+  onGarbage: (bytes: number) => void = () => {};
+  private readonly withLines = [this.replies, this.large, this.reads, this.commands, this.input];
+  /**
+   * The waiter that `letIn` is retrying, the account whose line it leads, and what that account has answered.
+   */
+  private current: Waiter | null = null;
+  private currentAccount: Account | null = null;
+  private answer: 'none' | 'wait' | 'go' = 'none';
+  private leftInTurn = 0;
+
+  constructor(private readonly clock: Pick<Clock, 'defer'>) {}
+
+  get bytes(): number {
+    const { input, commands, reads, large, replies, backlog } = this;
+    return input.bytes + commands.bytes + reads.bytes + large.bytes + replies.bytes + backlog.bytes;
+  }
+
+  get waiting(): number {
+    return this.withLines.reduce((count, { line }) => count + line.size, 0);
+  }
+
+  /** Whether slow clients have used up their share. One slow client alone never does. */
+  get isBackedUp(): boolean {
+    return this.backlog.bytes - this.longestBacklog >= this.backlog.share;
+  }
+
+  /** Whether the account takes another request. The last one may exceed the share. */
+  hasRoom({ bytes, share }: Account): boolean {
+    return bytes <= share * KEPT_WHEN_FULL || (bytes < share && this.bytes < this.capacity);
+  }
+
+  /**
+   * Whether a large request fits beside the others, and beside the replies that exceed their shares. Its own
+   * connection has `held` bytes of it in `large` already, and `unread` bytes in `backlog`.
+   */
+  fits(bytes: number, held: number, unread: number): boolean {
+    const { large, replies, backlog } = this;
+    const others = large.bytes - held + replies.overdraft + Math.max(0, backlog.overdraft - unread);
+    return others <= 0 || others + bytes <= large.share;
+  }
+
+  /**
+   * Whether it is the waiter's turn, and there is room. Otherwise the waiter joins the account's line. One
+   * that `holds` memory of the account goes to the front, because the others may be waiting for that memory.
+   */
+  admits(waiter: Waiter, account: Account, hasRoom = this.hasRoom(account), holds = false): boolean {
+    const { line } = account;
+    if (hasRoom && line.size === 0) return true;
+    const isCurrent = waiter === this.current;
+    const isAdmitted = hasRoom && (holds || (isCurrent && this.leftInTurn > 0));
+    if (isCurrent && account === this.currentAccount) {
+      this.leftInTurn--;
+      if (this.answer !== 'go') this.answer = isAdmitted ? 'go' : 'wait';
+    }
+    if (isAdmitted) line.delete(waiter);
+    else if (holds && account.first !== waiter) account.line = new Set([waiter, ...line]);
+    else line.add(waiter);
+    return isAdmitted;
+  }
+
+  forget(waiter: Waiter): void {
+    for (const { line } of this.withLines) line.delete(waiter);
+  }
+
+  /** Releases the memory of a request that has ended, once its reply counts as its client's backlog. */
+  releaseLater(account: Account, bytes: number): void {
+    const release = (): void => {
+      account.bytes -= bytes;
+      this.onGarbage(bytes);
+      this.letIn();
+    };
+    // The reply is written at the end of a turn, which may itself be deferred after this call.
+    this.clock.defer(() => this.clock.defer(release));
+  }
+
+  /** Gives the waiters their turns while there is room. Call this in each turn of the event loop. */
+  letIn(): void {
+    for (const account of this.withLines)
+      while (account.line.size > 0) {
+        const waiter = account.first!;
+        const answer = this.retry(waiter, account);
+        if (answer === 'wait') break;
+        // A waiter that has not asked again waits for something else by now.
+        if (answer === 'none') account.line.delete(waiter);
+        waiter.wake?.();
+      }
+  }
+
+  private retry(waiter: Waiter, account: Account): MemoryLedger['answer'] {
+    this.current = waiter;
+    this.currentAccount = account;
+    this.answer = 'none';
+    this.leftInTurn = REQUESTS_PER_TURN;
+    waiter.retry();
+    this.current = null;
+    return this.answer;
+  }
+}

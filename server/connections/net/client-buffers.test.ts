@@ -1,0 +1,146 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { MemoryLedger } from '../../../cluster/memory-ledger.js';
+import { ClientBuffer, ClientBuffers } from './client-buffers.js';
+
+const MB = 1 << 20;
+let ledger: MemoryLedger;
+let buffers: ClientBuffers;
+beforeEach(() => {
+  ledger = new MemoryLedger({ defer: (run) => run() });
+  [ledger.input.share, ledger.backlog.share, ledger.large.share, ledger.capacity] = [4, 40, 160, 200].map(
+    (n) => n * MB,
+  );
+  buffers = new ClientBuffers(ledger);
+});
+
+class Client {
+  readonly input = new ClientBuffer(this, 'input');
+  readonly output = new ClientBuffer(this, 'output');
+  waitsForNode = false;
+  state = 'read';
+
+  sends(megabytes: number): this {
+    buffers.noteInput(this.input, megabytes * MB);
+    if (this.state !== 'closed') this.retry();
+    return this;
+  }
+
+  isOwed(megabytes: number, hasRead = false): this {
+    buffers.noteOutput(this.output, megabytes * MB, hasRead);
+    return this;
+  }
+
+  retry(): void {
+    this.state = buffers.mayRead(this.input, 0) ? 'read' : 'paused';
+  }
+
+  wake(): void {}
+
+  closeAtLimit(): void {
+    this.state = 'closed';
+  }
+}
+
+function tick(times: number, each = (_: number): unknown => 0): void {
+  for (let i = 0; i < times; i++) {
+    each(i);
+    buffers.tick();
+    ledger.letIn();
+  }
+}
+
+const sending = (...sizes: number[]) => sizes.map((size) => new Client().sends(size));
+const states = (clients: Client[]) => clients.map(({ state }) => state).join(' ');
+
+describe('input', () => {
+  it('is read beyond its share for one long command at a time, and for short commands', () => {
+    const clients = sending(30, 5, 5, 1 / 64);
+    expect(states(clients)).toBe('read paused paused read');
+    clients[0].sends(0);
+    tick(1);
+    expect(states(clients)).toBe('read read paused read');
+    for (const client of clients) client.sends(0);
+    expect([ledger.bytes, ledger.waiting]).toEqual([0, 0]);
+  });
+
+  it.each([
+    ['keeps its turn while it grows', 1 / 16, false, 'paused'],
+    ['keeps its turn while it waits for the node', 0, true, 'paused'],
+    ['makes way if it only trickles', 1 / MB, false, 'read'],
+  ])('%s', (_, growth, waitsForNode, next) => {
+    const clients = sending(30, 5);
+    clients[0].waitsForNode = waitsForNode;
+    tick(25, (i) => clients[0].sends(30 + i * growth));
+    expect(clients[1].state).toBe(next);
+  });
+
+  it('waits while a large request runs', () => {
+    ledger.large.bytes = 160 * MB;
+    const clients = sending(5);
+    tick(1000);
+    expect(states(clients)).toBe('paused');
+    ledger.releaseLater(ledger.large, 160 * MB);
+    expect(states(clients)).toBe('read');
+  });
+
+  it('grows ahead of a large request that waits for its memory', () => {
+    const [client] = sending(30);
+    expect(ledger.admits({ retry: () => {} }, ledger.large, ledger.fits(160 * MB, 0, 0))).toBe(false);
+    expect(client.sends(60).state).toBe('read');
+  });
+
+  it('that has stalled and is too long to set aside costs the connection, but only if others wait', () => {
+    const clients = sending(50);
+    tick(1000);
+    clients.push(...sending(5));
+    expect(states(clients)).toBe('read paused');
+    tick(1);
+    expect(states(clients)).toBe('closed read');
+  });
+
+  it('of thousands of clients stays within the ledger', () => {
+    const clients = sending(...Array(5000).fill(1 / 16));
+    expect(ledger.bytes).toBeLessThan(105 * MB);
+    expect(clients.findIndex(({ state }) => state === 'closed')).toBeGreaterThan(1600);
+  });
+});
+
+describe('unread replies', () => {
+  it('hold back the commands of a client that reads', () => {
+    const client = new Client();
+    tick(100, () => client.isOwed(5, true));
+    expect(buffers.isBehind(client.output)).toBe(true);
+    expect(buffers.isBehind(client.isOwed(0.1, true).output)).toBe(false);
+  });
+
+  it('of one client that does not read hold back no ordinary command', () => {
+    const { output } = new Client().isOwed(80);
+    tick(1000);
+    expect([buffers.isBehind(output), ledger.isBackedUp, output.bytes]).toEqual([false, false, 80 * MB]);
+  });
+
+  it('beyond their share hold back all, until the client that does not read is closed', () => {
+    const clients = [new Client().isOwed(45), new Client()];
+    tick(100, () => clients[1].isOwed(50, true));
+    expect([buffers.isBehind(clients[0].output), ledger.isBackedUp, states(clients)]).toEqual([
+      true,
+      true,
+      'read read',
+    ]);
+    tick(300, () => clients[1].isOwed(50, true));
+    expect([ledger.isBackedUp, states(clients)]).toEqual([false, 'closed read']);
+  });
+
+  it("take room from other clients' large requests", () => {
+    new Client().isOwed(80);
+    expect([
+      ledger.fits(120 * MB, 0, 0),
+      ledger.fits(121 * MB, 0, 0),
+      ledger.fits(160 * MB, 0, 80 * MB),
+    ]).toEqual([true, false, true]);
+  });
+
+  it('that other nodes keep sending stay within the ledger', () => {
+    expect(states([1, 2, 3, 4].map(() => new Client().isOwed(50)))).toBe('read read read closed');
+  });
+});

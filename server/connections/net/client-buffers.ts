@@ -1,0 +1,166 @@
+import type { Account, MemoryLedger, Waiter } from '../../../cluster/memory-ledger.js';
+
+/** A connection's commands that have not started count once they take this many bytes. */
+export const COUNTED_INPUT_BYTES = 8 * 1024;
+/** Beyond this many such bytes, a connection is read only when the ledger has room. */
+const UPLOAD_BYTES = 48 * 1024;
+/** A client counts as behind once it has this many bytes of unread replies. */
+export const BEHIND_BYTES = 1024 * 1024;
+/** A client has stalled if it reads nothing, or sends less than `PROGRESS_BYTES`, for so many ticks. */
+const STALL_TICKS = 20;
+const PROGRESS_BYTES = 256 * 1024;
+/** A client that has stalled for this many ticks is disconnected if others wait for its memory. */
+const LAST_TICKS = 400;
+
+/** The part of a connection that `ClientBuffers` uses. */
+export interface Buffered extends Waiter {
+  /** True while the next command waits for this node, and not for the client or for a blocking command. */
+  readonly waitsForNode: boolean;
+  wake(): void;
+  closeAtLimit(direction: Direction): void;
+}
+
+export type Direction = 'input' | 'output';
+
+/** The bytes that one connection holds in one direction. */
+export class ClientBuffer {
+  bytes = 0;
+  /** The account that has the bytes, or null if they are too few to count. */
+  account: Account | null = null;
+  /** The value of `bytes` when the client last made progress, and the ticks since then. */
+  checkedBytes = 0;
+  ticks = 0;
+
+  constructor(
+    readonly connection: Buffered,
+    readonly direction: Direction,
+  ) {}
+}
+
+/**
+ * Keeps the ledger's accounts of commands that are being received, and of replies that are not read yet.
+ *
+ * When `input` is full, one connection at a time goes on as a large request, so that half-received commands
+ * cannot wait for each other. A client that stalls makes way, or is disconnected.
+ */
+export class ClientBuffers {
+  private readonly counted = new Set<ClientBuffer>();
+  /** The input that may become a large request, or is one. */
+  private chosen: ClientBuffer | null = null;
+
+  constructor(readonly ledger: MemoryLedger) {}
+
+  /** Records the bytes of commands that have not started. Only new input ends a stall. */
+  noteInput(input: ClientBuffer, bytes: number): void {
+    const { ledger } = this;
+    if (bytes < COUNTED_INPUT_BYTES) return this.end(input);
+    // Fewer bytes mean that a command has started, and the next one needs a turn of its own.
+    if (bytes < input.bytes || (bytes > input.bytes && input.account === ledger.backlog)) this.end(input);
+    this.book(input, input.account ?? ledger.input, bytes);
+  }
+
+  /** Records the bytes of unread replies. `hasRead` means that the client has just read some. */
+  noteOutput(output: ClientBuffer, bytes: number, hasRead: boolean): void {
+    const { ledger } = this;
+    if (bytes < BEHIND_BYTES) return this.end(output);
+    if (hasRead || bytes < output.bytes) output.ticks = 0;
+    if (output.bytes === ledger.longestBacklog || bytes > ledger.longestBacklog)
+      ledger.longestBacklog = bytes;
+    this.book(output, ledger.backlog, bytes);
+  }
+
+  /** Whether more of an unfinished command may be read. If not, the connection waits for its turn. */
+  mayRead(input: ClientBuffer, unread: number): boolean {
+    const { ledger } = this;
+    const { connection, bytes, account } = input;
+    if (bytes < UPLOAD_BYTES || account === ledger.backlog) return true;
+    const isLarge = account === ledger.large;
+    if (!isLarge && ledger.admits(connection, ledger.input)) return true;
+    if (ledger.input.first === connection && !ledger.hasRoom(ledger.input)) this.chosen ??= input;
+    if (this.chosen !== input) return false;
+    const fits = ledger.fits(bytes, isLarge ? bytes : 0, unread);
+    if (!ledger.admits(connection, ledger.large, fits, isLarge)) return false;
+    ledger.input.line.delete(connection);
+    this.book(input, ledger.large, bytes);
+    return true;
+  }
+
+  /**
+   * Whether the client's next command waits until it has read more. A client that has stalled is served while
+   * there is room, because it may be writing its whole pipeline before it reads.
+   */
+  isBehind({ account, ticks }: ClientBuffer): boolean {
+    return account !== null && (ticks < STALL_TICKS || this.ledger.isBackedUp);
+  }
+
+  /** Whether a long command is being received from a client that has not stalled. */
+  isUnderWay({ account }: ClientBuffer): boolean {
+    return account !== null && account !== this.ledger.backlog;
+  }
+
+  end(buffer: ClientBuffer): void {
+    if (buffer.account === null) return;
+    if (buffer.direction === 'input') this.ledger.forget(buffer.connection);
+    else if (buffer.bytes === this.ledger.longestBacklog) this.ledger.longestBacklog = 0;
+    if (this.chosen === buffer) this.chosen = null;
+    buffer.account.bytes -= buffer.bytes;
+    this.counted.delete(buffer);
+    buffer.account = null;
+    buffer.bytes = buffer.checkedBytes = buffer.ticks = 0;
+  }
+
+  /** Finds the clients that have stalled. It counts ticks, because a busy node reads nothing between two. */
+  tick(): void {
+    const { ledger } = this;
+    for (const { bytes, direction } of this.counted)
+      if (direction === 'output') ledger.longestBacklog = Math.max(ledger.longestBacklog, bytes);
+    for (const buffer of this.counted) {
+      if (buffer.direction === 'input' && this.isUploading(buffer)) {
+        buffer.checkedBytes = buffer.bytes;
+        buffer.ticks = 0;
+      } else if (++buffer.ticks >= STALL_TICKS) this.stalled(buffer);
+    }
+  }
+
+  private isUploading({ connection, bytes, checkedBytes }: ClientBuffer): boolean {
+    const { input, large } = this.ledger;
+    const isHeld = connection.waitsForNode || input.line.has(connection) || large.line.has(connection);
+    return isHeld || bytes - checkedBytes >= PROGRESS_BYTES;
+  }
+
+  private stalled(buffer: ClientBuffer): void {
+    const { input, large, backlog, isBackedUp } = this.ledger;
+    const { account, bytes } = buffer;
+    const isWanted =
+      account === backlog
+        ? isBackedUp || (backlog.overdraft > 0 && large.line.size > 0)
+        : input.line.size + large.line.size > 0;
+    if (isWanted && buffer.ticks >= LAST_TICKS) this.close(buffer);
+    else if (buffer.direction === 'output') buffer.connection.wake();
+    else if (bytes < BEHIND_BYTES || input.overdraft + backlog.bytes + bytes < backlog.share) {
+      if (this.chosen === buffer) this.chosen = null;
+      this.book(buffer, backlog, bytes);
+    }
+  }
+
+  private book(buffer: ClientBuffer, account: Account, bytes: number): void {
+    const { input, backlog, longestBacklog, capacity } = this.ledger;
+    const hasGrown = bytes > buffer.bytes;
+    if (buffer.account === null) this.counted.add(buffer);
+    else buffer.account.bytes -= buffer.bytes;
+    account.bytes += bytes;
+    buffer.account = account;
+    buffer.bytes = bytes;
+    // A socket's first bytes, and replies from other nodes, arrive without asking. Like Redis at
+    // `maxmemory-clients`, the node then rather loses a client than its memory. A paused socket holds as
+    // much again inside Node.js.
+    const unasked =
+      account === input ? input.overdraft : account === backlog ? backlog.bytes - longestBacklog : 0;
+    if (hasGrown && unasked > capacity / 2) this.close(buffer);
+  }
+
+  private close(buffer: ClientBuffer): void {
+    this.end(buffer);
+    buffer.connection.closeAtLimit(buffer.direction);
+  }
+}
