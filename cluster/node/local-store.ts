@@ -107,6 +107,7 @@ export class LocalStore {
   tick(elapsedMs: number, isCalm: boolean, isMended: boolean): void {
     this.recounter.tick(elapsedMs, isCalm);
     this.store.upkeep.tick();
+    this.store.cache.tick();
     this.scrub.tick(isMended);
     this.store.bodies.reclaimer.tick();
     this.forkRows.tick();

@@ -1,8 +1,9 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
+import { UNKNOWN } from '../values/record.js';
 import { packStrings, unpackStrings } from '../values/string-list.js';
-import { RecordCache, type RecordEntry } from './record-cache.js';
+import { RecordCache, type RecordEntry, SWEEP_PAUSE_TICKS } from './record-cache.js';
 import { RowCache } from './row-cache.js';
 import { Uncached } from './uncached.js';
 
@@ -29,6 +30,22 @@ function kept(cache: RecordCache): string {
 }
 
 describe('the record cache', () => {
+  it('drops the entries of absent keys although it has room, unless they are pinned or still read', () => {
+    const cache = cacheOf(100);
+    const [live, pinned, ...others] = make(cache, 'lprg', 3);
+    cache.replace(live, UNKNOWN);
+    for (const entry of [pinned, ...others]) cache.replace(entry, null);
+    pinned.pins++;
+    for (let i = 0; i < 3 * SWEEP_PAUSE_TICKS; i++) {
+      cache.tick();
+      expect(cache.getOrMake(3, 0, 'r')).toBe(others[0]);
+    }
+    expect(kept(cache)).toBe('lpr');
+    pinned.pins--;
+    for (let i = 0; i < 3 * SWEEP_PAUSE_TICKS; i++) cache.tick();
+    expect(kept(cache)).toBe('l');
+  });
+
   it('keeps what was read since the hand last came by', () => {
     const cache = cacheOf(4);
     for (const entry of make(cache, 'abcde')) entry.hot = false;

@@ -201,6 +201,11 @@ const CONTEXT_BYTES = 8;
 /** `trim` gives up after meeting this many entries that it cannot evict. */
 const MOST_SKIPPED = 32;
 
+/** The pause between two sweeps for entries of absent keys, in ticks of the node: ten seconds. */
+export const SWEEP_PAUSE_TICKS = 200;
+/** A sweep visits this many entries in one tick, and continues in the next. */
+const SWEPT_PER_TICK = 1000;
+
 /**
  * A cache of records by key, bounded in bytes. It evicts with the CLOCK algorithm, in the Maps' insertion
  * order. A hit sets a bit, the hand clears the bit when it passes, and an entry without the bit is evicted.
@@ -223,6 +228,11 @@ export class RecordCache {
   private hand: Iterator<RecordEntry> = [].values();
   /** The database whose entries the clock hand is passing over. */
   private handDb = -1;
+  /**
+   * False if no entry says that its key has no record, other than those that the running sweep will visit.
+   */
+  private mayHaveAbsent = false;
+  private readonly sweeps = this.sweepAbsent();
   /**
    * The page cache. It shares the cache's size limit with the records: it gets half, plus whatever the
    * records leave unused. Unsaved tree nodes can reduce its share to a quarter.
@@ -264,6 +274,7 @@ export class RecordCache {
       map.set(entry.key, entry);
       if (this.uncached.lacks(entry.hash)) entry.record = null;
       else this.fetch(entry);
+      this.mayHaveAbsent = true;
     }
     entry.hot = true;
     entry.passing = false;
@@ -280,6 +291,7 @@ export class RecordCache {
 
   replace(entry: RecordEntry, record: KeyRecord | null): void {
     entry.record = record;
+    if (record === null) this.mayHaveAbsent = true;
     entry.inBatch = false;
     entry.inRows = false;
     this.resize(entry);
@@ -359,6 +371,36 @@ export class RecordCache {
       const entry = this.next();
       if (entry.pins === 0 && (entry.record === null || isShort(entry))) this.remove(entry);
     }
+  }
+
+  tick(): void {
+    this.sweeps.next();
+  }
+
+  /**
+   * Evicts the entries of keys that have no record and were not used between two sweeps. Otherwise a job
+   * queue, whose keys never come back, would fill the cache with them. Yields at the end of each tick's work.
+   */
+  private *sweepAbsent(): Generator<void, never> {
+    for (let visited = 0; ; ) {
+      for (let ticks = 0; ticks < SWEEP_PAUSE_TICKS || !this.mayHaveAbsent; ticks++) yield;
+      this.mayHaveAbsent = false;
+      for (const map of this.dbs) {
+        // Leave new entries to the next sweep, or this one might never end.
+        let left = map?.size ?? 0;
+        for (const entry of map?.values() ?? []) {
+          if (entry.record === null) this.ageAbsent(entry);
+          if (++visited % SWEPT_PER_TICK === 0) yield;
+          if (--left === 0) break;
+        }
+      }
+    }
+  }
+
+  private ageAbsent(entry: RecordEntry): void {
+    if (entry.pins === 0 && !entry.hot) return this.remove(entry);
+    entry.hot = false;
+    this.mayHaveAbsent = true;
   }
 
   /** Evicts an entry, which must not be pinned. */
