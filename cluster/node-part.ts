@@ -35,6 +35,8 @@ export interface NodePart {
   readonly hearsLeavers?: boolean;
   /** Handles a message. Returns false if the message is malformed, which closes the connection. */
   onMessage?(type: number, peer: PeerId, body: FrameReader): boolean;
+  /** Whether a long message of this type has to wait in its connection, until memory is free. */
+  delaysLong?(type: number): boolean;
   /**
    * Called when the cluster has formed or its ring was loaded from disk. After this call there is a topology,
    * and messages arrive.

@@ -2,6 +2,7 @@ import type { RecordEntry, RecordStore } from '../../storage/records/index.js';
 import {
   CORRUPT,
   decodeRecord,
+  dropBuffer,
   encodedBytes,
   encodeRecord,
   fnv1a,
@@ -177,6 +178,7 @@ function encodeKeys(
         at += out.latin1Write(source.key, at);
       }
       at += change.copy(out, at);
+      dropBuffer(change);
       return;
     }
     const length = encodedBytes(record);

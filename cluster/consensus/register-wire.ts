@@ -223,7 +223,7 @@ export class RegisterWire {
     out.u32(epoch);
     out.u16(slot);
     writeBallot(out, ballot);
-    out.bytes(bytes, 0, bytes.length);
+    out.sharedBytes(bytes);
     return out.end();
   }
 

@@ -1,5 +1,5 @@
 import { loadAll, type RecordEntry } from '../../storage/records/index.js';
-import { CORRUPT, countWork, type KeyRecord } from '../../storage/values/index.js';
+import { CORRUPT, countWork, dropBuffer, type KeyRecord } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
 import {
   ifReadable,
@@ -173,6 +173,21 @@ export class Registers implements SerialOperations {
   onMessage(type: number, peer: number, body: FrameReader): boolean {
     if (type === Message.Promise) return this.onPromise(peer, body);
     return type === Message.Accepted ? this.onAccepted(peer, body) : this.voter.onMessage(type, peer, body);
+  }
+
+  delaysLong(type: number): boolean {
+    return type === Message.Accept && this.waitsForLongProposal();
+  }
+
+  /**
+   * Whether a long proposal of this slot, or of any slot if none is given, is being stored. That counts as
+   * progress, so that no request times out for the wait. A leader asks again at its next tick.
+   */
+  private waitsForLongProposal(slot?: number): boolean {
+    const { busySlot } = this.held.pace;
+    if (busySlot === undefined || busySlot !== (slot ?? busySlot)) return false;
+    this.options.progress.made();
+    return true;
   }
 
   formed(): void {
@@ -395,7 +410,8 @@ export class Registers implements SerialOperations {
       over: (id) => this.askers.delete(id),
       takeLease: () => this.nextLease++,
       plan: (leader) => this.plan(leader),
-      isPaused: (leader) => options.pause.delays(leader, () => this.plan(leader)),
+      isPaused: (leader) =>
+        this.waitsForLongProposal(leader.slot) || options.pause.delays(leader, () => this.plan(leader)),
       encode: (proposal) => ifReadable(() => encodeProposal(proposal, store.writers, true)),
       sendPrepare: (peer, question) => {
         this.counters.asks++;
@@ -413,6 +429,7 @@ export class Registers implements SerialOperations {
         if (!peers.some((peer) => this.hasRoom(peer, proposal.slot))) return;
         const bytes = this.world.encode(proposal);
         for (const peer of peers) this.world.sendAccept(peer, id, proposal, bytes);
+        if (bytes !== undefined) dropBuffer(bytes);
       },
       isHeldUp: (peer) => options.transport.isHeldUp(peer),
       sendOwnVote: (peer, proposal) => wire.sendSettled(peer, proposal, options.topology().epoch),

@@ -177,6 +177,7 @@ export class Node {
       ...this.members.handlers,
       onMessage: (peer, buffer, start, end) => this.onMessage(peer, buffer, start, end),
       onPulse: (peer, isWorking) => this.ready && this.isUp(peer) && this.progress.heard(peer, isWorking),
+      delaysLong: (type) => this.partOf[type]?.delaysLong?.(type) === true,
       onGathered: () => this.turn.plan(),
     });
     this.members.start(this.context.clock.elapsed());

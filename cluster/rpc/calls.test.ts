@@ -2,7 +2,7 @@ import { beforeEach, expect, it } from 'vitest';
 import type { Clock } from '../environment.js';
 import { bodyOf, NEVER_STOPPED, readerOf, testProgress } from '../kit.test-support.js';
 import { Calls, TOO_LONG } from './calls.js';
-import { FrameWriter, LENGTH_BYTES } from './frame-writer.js';
+import { FrameWriter, LENGTH_BYTES, slicesOf } from './frame-writer.js';
 import { Message } from './messages.js';
 import { RequestNumbers } from './request-numbers.js';
 import type { Transport } from './transport.js';
@@ -51,7 +51,8 @@ function told(answer: string, commands = 1): string | undefined {
 }
 
 function heard(): string | undefined {
-  const frame = out.take();
+  const inserts = out.takeInserts();
+  const frame = Buffer.concat(Array.from(slicesOf(out.take(), inserts), (slice) => Buffer.from(slice)));
   if (frame.length === 0) return undefined;
   const body = readerOf(frame, LENGTH_BYTES);
   expect([body.u8(), body.u32()]).toEqual([Message.ForwardReply, 7]);

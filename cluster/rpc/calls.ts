@@ -1,3 +1,4 @@
+import type { TextParts } from '../../storage/values/index.js';
 import type { Clock, Vitals } from '../environment.js';
 import { ClusterLevel } from '../ring/index.js';
 import type { FrameReader } from './frame-reader.js';
@@ -133,7 +134,7 @@ export class Calls {
   readonly forward = (
     peer: PeerId,
     budgetMs: number,
-    payload: string,
+    payload: TextParts,
     done: CallDone,
     isRead: boolean,
     step?: StepId,
@@ -147,7 +148,8 @@ export class Calls {
     out.u32(call);
     out.u32(Math.floor(this.clock.elapsed()) >>> 0);
     out.u32(Math.ceil(budgetMs));
-    out.latin1(payload);
+    if (typeof payload === 'string') out.latin1(payload);
+    else out.latin1Parts(payload);
     if (step !== undefined) {
       out.f64(step.replyLog);
       out.u32(step.number);

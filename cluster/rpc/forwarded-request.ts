@@ -1,3 +1,4 @@
+import type { TextParts } from '../../storage/values/index.js';
 import type { Topology } from '../ring/index.js';
 import type { Failure } from './failure.js';
 import type { LaneEntry } from './lanes.js';
@@ -111,7 +112,7 @@ export abstract class ForwardedRequest {
   }
 
   /** Encodes the request for the coordinator. Returns undefined if it is too long to send. */
-  abstract payload(): string | undefined;
+  abstract payload(): TextParts | undefined;
   /**
    * Runs the request on this node, which is the slot's coordinator. `moved` and `step` are passed on to the
    * operation (see `Route`).

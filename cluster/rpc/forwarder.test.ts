@@ -81,7 +81,7 @@ beforeEach(() => {
     () => topology as unknown as Topology,
     (peer, budgetMs, payload, done) => {
       if (cut.has(peer)) done(null, 'not-sent');
-      else sent.push({ peer, budgetMs, payload, done });
+      else sent.push({ peer, budgetMs, payload: payload as string, done });
     },
     () => now,
     () => TIMEOUT_MS,

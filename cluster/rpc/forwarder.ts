@@ -1,3 +1,4 @@
+import { lengthOfParts, type TextParts } from '../../storage/values/index.js';
 import { NOBODY, type Topology } from '../ring/index.js';
 import { Effect, Failure, tooFewReachable } from './failure.js';
 import {
@@ -107,7 +108,7 @@ export class Forwarder {
     private readonly send: (
       peer: PeerId,
       budgetMs: number,
-      payload: string,
+      payload: TextParts,
       done: CallDone,
       isRead: boolean,
       step?: StepId,
@@ -341,7 +342,7 @@ export class Forwarder {
     const { laneEntry } = request;
     const payload = owner === SELF ? '' : request.payload();
     if (payload === undefined) return this.fail(request, CALL_FAILURES['too-long']);
-    const isLarge = payload.length > LARGE_STEP;
+    const isLarge = lengthOfParts(payload) > LARGE_STEP;
     this.underWay++;
     laneEntry?.lane.sent(owner, id?.replyLog);
     const done: CallDone = (given, failure) => {

@@ -1,4 +1,10 @@
-import { giveBuffer, takeBuffer } from '../../storage/values/spare-buffers.js';
+import {
+  dropBuffer,
+  giveBuffer,
+  keepBuffer,
+  LONG_BYTES,
+  takeBuffer,
+} from '../../storage/values/spare-buffers.js';
 
 /** Every message starts with its length, a u32. */
 export const LENGTH_BYTES = 4;
@@ -14,6 +20,16 @@ const FIRST_CAPACITY = 16 * 1024;
  * ever.
  */
 const KEPT_CAPACITY = 1024 * 1024;
+/** An insert is sent in slices of this many bytes, because sockets copy strings and TLS copies everything. */
+const SLICE_BYTES = 1024 * 1024;
+
+/** Long content that belongs at offset `at` of the writer's buffer, but is not copied into it. */
+export interface Insert {
+  readonly at: number;
+  readonly content: Buffer | string;
+}
+
+const NO_INSERTS: readonly Insert[] = [];
 
 /**
  * Encodes messages one after another into an outgoing buffer, each as a u32 length and its content. Numbers
@@ -28,6 +44,10 @@ export class FrameWriter {
   private at = 0;
   private start = -1;
   private overflowed = false;
+  private inserts = NO_INSERTS;
+  /** The length of the inserts of the finished messages, and of those of the open message. */
+  private insertedBytes = 0;
+  private openInsertedBytes = 0;
   /** The buffer that `take` handed out last, until `giveBack` returns it. */
   private lent: Memory | undefined;
   /** A buffer that was given back. The writer switches to it at the next `take`. */
@@ -41,7 +61,7 @@ export class FrameWriter {
 
   /** The total size in bytes of the finished messages that wait for `take`. */
   get length(): number {
-    return this.start >= 0 ? this.start : this.at;
+    return (this.start >= 0 ? this.start : this.at) + this.insertedBytes;
   }
 
   begin(): void {
@@ -56,18 +76,22 @@ export class FrameWriter {
   end(): boolean {
     const { start } = this;
     if (start < 0) throw new Error('no message is open');
-    this.start = -1;
-    if (this.overflowed) {
-      this.at = start;
+    if (!this.reserve(0)) {
+      this.cancel();
       return false;
     }
-    this.view.setUint32(start, this.at - start - LENGTH_BYTES);
+    this.view.setUint32(start, this.at - start - LENGTH_BYTES + this.openInsertedBytes);
+    this.insertedBytes += this.openInsertedBytes;
+    this.openInsertedBytes = 0;
+    this.start = -1;
     return true;
   }
 
   /** Discards the message that is being written. */
   cancel(): void {
     if (this.start < 0) return;
+    if (this.openInsertedBytes > 0) this.inserts = this.inserts.filter(({ at }) => at <= this.start);
+    this.openInsertedBytes = 0;
     this.at = this.start;
     this.start = -1;
   }
@@ -97,12 +121,34 @@ export class FrameWriter {
   /** Writes a u32 length, then one byte per char. */
   latin1(text: string): void {
     const { length } = text;
+    if (length > LONG_BYTES) return this.latin1Parts([text]);
     if (!this.reserve(4 + length)) return;
     this.view.setUint32(this.at, length);
     this.at += 4;
     if (length > SHORT_STRING) this.buffer.latin1Write(text, this.at, length);
     else for (let i = 0; i < length; i++) this.buffer[this.at + i] = text.charCodeAt(i);
     this.at += length;
+  }
+
+  /** Like `latin1`, for a text in consecutive parts. */
+  latin1Parts(parts: readonly string[]): void {
+    this.u32(parts.reduce((sum, { length }) => sum + length, 0));
+    if (!this.reserve(parts.reduce((sum, { length }) => sum + (length > LONG_BYTES ? 0 : length), 0))) return;
+    for (const part of parts) {
+      if (part.length > LONG_BYTES) this.insert(part);
+      else if (part !== '') this.at += this.buffer.latin1Write(part, this.at);
+    }
+  }
+
+  /** Like `bytes`, for a buffer that nobody changes. A long one is shared (`keepBuffer`), not copied. */
+  sharedBytes(from: Buffer): void {
+    if (from.length > LONG_BYTES) this.insert(keepBuffer(from));
+    else this.bytes(from);
+  }
+
+  private insert(content: Buffer | string): void {
+    this.inserts = [...this.inserts, { at: this.at, content }];
+    this.openInsertedBytes += content.length;
   }
 
   /** Writes raw bytes, without a length prefix. */
@@ -119,11 +165,22 @@ export class FrameWriter {
   }
 
   /**
-   * Returns all finished messages for sending. The writer continues in another buffer, and leaves this one
-   * untouched until `giveBack`.
+   * Returns the inserts of the finished messages. Call it just before `take`, and pass both to `slicesOf`.
+   */
+  takeInserts(): readonly Insert[] {
+    const { inserts } = this;
+    this.inserts = NO_INSERTS;
+    this.insertedBytes = 0;
+    return inserts;
+  }
+
+  /**
+   * Returns all finished messages for sending, without their inserts. The writer continues in another buffer,
+   * and leaves this one untouched until `giveBack`.
    */
   take(): Buffer {
     if (this.start >= 0) throw new Error('a message is still open');
+    if (this.insertedBytes > 0) throw new Error('the inserts have not been taken');
     const full = this.buffer.subarray(0, this.at);
     this.lent = { buffer: this.buffer, view: this.view };
     this.use(this.spare ?? newMemory(FIRST_CAPACITY));
@@ -149,18 +206,37 @@ export class FrameWriter {
   /** Makes space for `count` more bytes. Returns false if the message would exceed its size limit. */
   private reserve(count: number): boolean {
     const needed = this.at + count;
-    if (needed - this.start > this.maxMessageBytes + LENGTH_BYTES) this.overflowed = true;
+    if (needed - this.start + this.openInsertedBytes > this.maxMessageBytes + LENGTH_BYTES)
+      this.overflowed = true;
     if (this.overflowed) return false;
     if (needed > this.buffer.length) this.grow(needed);
     return true;
   }
 
   private grow(needed: number): void {
-    const larger = newMemory(Math.max(needed, this.buffer.length * 2));
+    // Leave room for the fields that follow a long value, so that they do not cause another copy.
+    const larger = newMemory(Math.max(needed + FIRST_CAPACITY, this.buffer.length * 2));
     this.buffer.copy(larger.buffer, 0, 0, this.at);
     giveBuffer(this.buffer);
     this.use(larger);
   }
+}
+
+/**
+ * Yields the bytes of a frame and its inserts in order; strings are latin1. Each slice is valid until the
+ * next one is requested.
+ */
+export function* slicesOf(frame: Buffer, inserts: readonly Insert[]): Generator<Buffer | string, void> {
+  let from = 0;
+  for (const { at, content } of inserts) {
+    if (at > from) yield frame.subarray(from, at);
+    from = at;
+    const isText = typeof content === 'string';
+    for (let i = 0; i < content.length; i += SLICE_BYTES)
+      yield isText ? content.slice(i, i + SLICE_BYTES) : content.subarray(i, i + SLICE_BYTES);
+    if (!isText) dropBuffer(content);
+  }
+  if (from < frame.length) yield frame.subarray(from);
 }
 
 interface Memory {

@@ -45,7 +45,8 @@ export class IncomingCall {
     readonly from: PeerId,
     /** The id that the sender gave the call. */
     readonly id: number,
-    readonly payload: string,
+    /** The encoded request. Its handler empties it once it is decoded, to free a long one. */
+    public payload: string,
     /**
      * When the call times out (see `Progress.cutoff`). All times in this class are on the `Clock.elapsed`
      * clock.

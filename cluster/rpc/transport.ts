@@ -63,6 +63,11 @@ export interface TransportHandlers {
    * the processor, and false if it is blocked.
    */
   onPulse?(peer: PeerId, isWorking: boolean): void;
+  /**
+   * Asked while a long message (`LONG_BYTES`) arrives, whose first byte is `type`. As long as the answer is
+   * true, the connection is not read.
+   */
+  delaysLong?(type: number): boolean;
   onDial(address: string, outcome: DialOutcome): void;
   /**
    * Called when the first message since the last `flush` is queued. The node must call `flush` at the end of

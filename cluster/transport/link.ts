@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { FrameWriter } from '../rpc/frame-writer.js';
+import { FrameWriter, slicesOf } from '../rpc/frame-writer.js';
 import type { NodeIdHex, PeerId } from '../rpc/index.js';
 import { parseAddress } from './address.js';
 import type { Counters } from './counters.js';
@@ -12,6 +12,8 @@ import { bindingOf } from './socket-listener.js';
 
 /** How long a closing connection may take to deliver its remaining data before it is destroyed, in ms. */
 const LINGER_MS = 1000;
+/** A link whose long message is delayed asks again after this many ms. */
+const ROOM_POLL_MS = 10;
 
 /** The settings and callbacks that a `Link` needs from its owner. No callback runs from inside `flush`. */
 export interface LinkOwner {
@@ -23,6 +25,8 @@ export interface LinkOwner {
   onProven(link: Link, remote: Opening, version: number): boolean;
   onControl(link: Link, type: number, payload: Buffer): void;
   onMessage(link: Link, buffer: Buffer, start: number, end: number): boolean;
+  /** See `TransportHandlers.delaysLong`. */
+  delaysLong?(type: number): boolean;
   /** Called exactly once when the link closes, for any reason. */
   onClosed(link: Link, wasUp: boolean, reason: string): void;
 }
@@ -63,8 +67,8 @@ export class Link implements HandshakeHost {
   private readonly handshake: Handshake;
   private readonly splitter: MessageSplitter;
   private cancelDeadline: () => void = () => {};
-  /** The frame that the socket is still writing, if any. */
-  private inFlight: Buffer | undefined;
+  /** The length of the frame that the socket is still writing, or 0. */
+  private inFlightBytes = 0;
   private sentSinceTick = false;
   private silentTicks = 0;
   private paused = false;
@@ -117,12 +121,12 @@ export class Link implements HandshakeHost {
   }
 
   get queuedBytes(): number {
-    return this.out.length + (this.inFlight?.length ?? 0);
+    return this.out.length + this.inFlightBytes;
   }
 
   /** True while a frame is only partly sent or partly received, which delays new messages. */
   get isHeldUp(): boolean {
-    return this.inFlight !== undefined || this.splitter.isWithin;
+    return this.inFlightBytes > 0 || this.splitter.isWithin;
   }
 
   /** Marks the handshake as complete, so that messages can be sent and received. */
@@ -138,17 +142,38 @@ export class Link implements HandshakeHost {
    */
   flush(): void {
     this.dirty = false;
-    if (this.phase !== 'up' || this.inFlight !== undefined || this.out.length === 0) return;
+    if (this.phase === 'up' && this.inFlightBytes === 0 && this.out.length > 0) this.writeFrame();
+  }
+
+  private writeFrame(): void {
+    this.inFlightBytes = this.out.length;
+    const inserts = this.out.takeInserts();
     const frame = this.out.take();
-    this.inFlight = frame;
     this.sentSinceTick = true;
     this.owner.counters.writes++;
-    this.owner.counters.bytesOut += frame.length;
-    this.socket.write(frame, () => {
-      this.inFlight = undefined;
+    this.owner.counters.bytesOut += this.inFlightBytes;
+    const written = (): void => {
+      this.inFlightBytes = 0;
       this.out.giveBack(frame);
-      this.flush();
-    });
+      if (this.phase === 'closed') this.writeRest();
+      else this.flush();
+    };
+    if (inserts.length === 0) this.socket.write(frame, written);
+    else this.writeSlices(slicesOf(frame, inserts), written);
+  }
+
+  private writeSlices(slices: Iterator<Buffer | string>, written: () => void): void {
+    if (!this.socket.writable) return;
+    const { done, value } = slices.next();
+    if (done) written();
+    else this.socket.write(value, 'latin1', () => this.writeSlices(slices, written));
+  }
+
+  /** Sends the messages that a closed link still has, and then ends its socket. */
+  private writeRest(): void {
+    if (this.inFlightBytes > 0 || !this.socket.writable) return;
+    if (this.out.length > 0) this.writeFrame();
+    else this.socket.end();
   }
 
   /**
@@ -164,7 +189,7 @@ export class Link implements HandshakeHost {
       this.close(`nothing heard for ${heartbeatTimeoutMs} ms`);
       return;
     }
-    if (!this.sentSinceTick && this.inFlight === undefined) {
+    if (!this.sentSinceTick && this.inFlightBytes === 0) {
       this.out.empty();
       this.flush();
     }
@@ -260,9 +285,7 @@ export class Link implements HandshakeHost {
     const cancel = this.owner.after(LINGER_MS, () => this.socket.destroy());
     this.socket.once('close', cancel);
     this.socket.resume();
-    // Also send the messages that were queued behind the frame that is being written.
-    if (this.out.length > 0) this.socket.write(this.out.take());
-    this.socket.end();
+    this.writeRest();
   }
 
   private receive(chunk: Buffer): void {
@@ -276,6 +299,18 @@ export class Link implements HandshakeHost {
     this.owner.counters.bytesIn += rest.length;
     const wrong = this.splitter.feed(rest);
     if (wrong !== undefined) this.close(wrong);
+    else if (!this.paused) this.waitForRoom();
+  }
+
+  /** Stops reading for as long as the owner delays the long message that has begun to arrive. */
+  private waitForRoom(): void {
+    const type = this.splitter.longType;
+    if (type === undefined || !this.isUp || !this.owner.delaysLong?.(type)) return;
+    this.pause();
+    this.owner.after(ROOM_POLL_MS, () => {
+      this.resume();
+      this.waitForRoom();
+    });
   }
 
   private deliver(buffer: Buffer, start: number, end: number): boolean {

@@ -1,4 +1,4 @@
-import { giveBuffer, takeBuffer } from '../../storage/values/spare-buffers.js';
+import { giveBuffer, LONG_BYTES, takeBuffer } from '../../storage/values/spare-buffers.js';
 import { LENGTH_BYTES } from '../rpc/frame-writer.js';
 
 /** Receives one complete message. Returns false to stop further deliveries. */
@@ -6,8 +6,8 @@ type Deliver = (buffer: Buffer, start: number, end: number) => boolean;
 
 const NOTHING = Buffer.alloc(0);
 /**
- * The most bytes allocated up front for an incomplete message. Beyond that, the buffer doubles only when the
- * bytes that arrive have filled it.
+ * The most bytes allocated up front for an incomplete message. Once they have arrived, the buffer gets the
+ * whole length. The operating system provides its pages only as they are filled.
  */
 const FIRST_RESERVE = 1024 * 1024;
 /** The smallest allocation, so that small messages do not grow the buffer a few bytes at a time. */
@@ -17,8 +17,7 @@ const KEPT_RESERVE = 64 * 1024;
 
 /**
  * Splits a stream of chunks into messages. A message within one chunk is delivered without copying. A message
- * that spans chunks is copied into a buffer that grows by doubling, so the cost is linear in its length. No
- * chunk is retained.
+ * that spans chunks is copied into a buffer of its own. No chunk is retained.
  */
 export class MessageSplitter {
   private held: Buffer = NOTHING;
@@ -33,6 +32,12 @@ export class MessageSplitter {
   /** True if a message has been received only in part. */
   get isWithin(): boolean {
     return this.have > 0;
+  }
+
+  /** The first byte of the partly received message if that message is long, and otherwise undefined. */
+  get longType(): number | undefined {
+    const { have, held } = this;
+    return have > LENGTH_BYTES && held.readUInt32BE(0) > LONG_BYTES ? held[LENGTH_BYTES] : undefined;
   }
 
   /**
@@ -81,7 +86,7 @@ export class MessageSplitter {
   private hold(chunk: Buffer, from: number, to: number, target: number): number {
     const needed = this.have + to - from;
     if (needed > this.held.length) {
-      const room = Math.min(target, Math.max(FIRST_RESERVE, this.held.length * 2));
+      const room = needed > FIRST_RESERVE ? target : Math.min(target, FIRST_RESERVE);
       const capacity = Math.max(needed, room, LEAST_RESERVE);
       const larger = takeBuffer(capacity);
       this.held.copy(larger, 0, 0, this.have);

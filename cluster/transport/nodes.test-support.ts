@@ -29,6 +29,7 @@ export class TestNode {
   readonly logged: string[] = [];
   readonly messages: string[] = [];
   port = 0;
+  delaysLong: (type: number) => boolean = () => false;
   /** By node id; grows as nodes introduce themselves. */
   readonly peers = new Map<string, number>();
   readonly hellos: string[] = [];
@@ -95,6 +96,7 @@ export class TestNode {
         this.messages.push(buffer.latin1Slice(start, end));
         return true;
       },
+      delaysLong: (type) => this.delaysLong(type),
       onGathered: () => {},
       onDial: (_address, outcome) => void this.events.push(`dial ${describe(outcome)}`),
     };

@@ -297,6 +297,10 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
     return this.handlers.onMessage(link.peer, buffer, start, end);
   }
 
+  delaysLong(type: number): boolean {
+    return this.handlers.delaysLong?.(type) === true;
+  }
+
   onClosed(link: Link, wasUp: boolean, reason: string): void {
     this.links.delete(link);
     this.ownNonces.delete(link.opening.nonce);

@@ -56,6 +56,8 @@ const PAST_THE_FACE: readonly (readonly [from: RegExp, to: RegExp])[] = [
   // The pulse thread loads only what a connection needs.
   [/^cluster\/transport\//, /^cluster\/rpc\/frame-writer\.ts$/],
   [/^cluster\/(transport\/|rpc\/frame-writer)/, /^storage\/values\/spare-buffers\.ts$/],
+  // So does RocksDB's thread.
+  [/^storage\/engine\/rocks-database\.ts$/, /^storage\/values\/free-memory\.ts$/],
   // Load the code for RocksDB and files only where the disk is opened.
   [/^(server\/process|storage\/folder)\//, /^storage\/engine\//],
 ];

@@ -48,6 +48,8 @@ const PROTOCOL =
  * The first matching entry applies.
  */
 const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
+  // A closed port is the only way to free a buffer in Node.js 20.
+  [/^storage\/values\/free-memory\.ts$/, /^node:worker_threads$/],
   // Code for values must not depend on the disk.
   [/^storage\/values\//, /^(storage\/values\/|murmurhash$|node:(zlib|buffer)$)/],
   [

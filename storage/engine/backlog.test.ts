@@ -1,5 +1,6 @@
-import { beforeEach, expect, it } from 'vitest';
-import { Backlog } from './backlog.js';
+import { beforeEach, expect, it, vi } from 'vitest';
+import { Backlog, LOGGED_ROW } from './backlog.js';
+import type { Done } from './engine.js';
 import { getMany } from './engine.test-support.js';
 import { MemoryEngine } from './engine-memory.js';
 import { SYSTEM_CLOCK } from './log-clock.js';
@@ -12,7 +13,7 @@ let seq: number;
 beforeEach(async () => {
   database = new MemoryEngine((run) => process.nextTick(run));
   await database.open();
-  [backlog, slabs, seq] = [new Backlog(database, SYSTEM_CLOCK, 0), new Slabs(), 0];
+  [backlog, slabs, seq] = [new Backlog(database, SYSTEM_CLOCK, 0, (done) => done(null)), new Slabs(), 0];
   return () => backlog.stop();
 });
 
@@ -84,3 +85,43 @@ it.each([
     expect(await getMany(database, 'u1')).toEqual([stored]);
   },
 );
+
+it.each([
+  ['in parts once the log is synced', null, 5],
+  ['whole if the log cannot be synced', new Error('IO error'), 1],
+])('writes a long batch %s, and marks it as applied only at its end', async (_, error, parts) => {
+  const syncs: Done[] = [];
+  backlog = new Backlog(database, SYSTEM_CLOCK, 0, (done) => void syncs.push(done));
+  const marks: unknown[] = [];
+  const batch = database.batch.bind(database);
+  database.batch = () => {
+    marks.push(database.getManyNow([LOGGED_ROW])[0]);
+    return batch();
+  };
+  const keys = Array.from({ length: 900 }, (_, i) => `${i}`);
+  const memory = log(...keys);
+  expect(marks).toEqual([]);
+  syncs[0](error);
+  await vi.waitUntil(() => backlog.isEmpty, 30_000);
+  expect(marks).toEqual(Array(parts).fill(undefined));
+  expect(memory.length).toBe(0);
+  const values = await getMany(database, ...keys);
+  expect(keys.filter((key, i) => values[i] !== valueFor(key))).toEqual([]);
+});
+
+it('writes a long short-lived row after all if its deletion does not come in time', async () => {
+  const timers: (() => void)[] = [];
+  const clock = {
+    ...SYSTEM_CLOCK,
+    setTimer: (_: number, run: () => void) => timers.push(run),
+    clearTimer: () => {},
+  };
+  backlog = new Backlog(database, clock, 0, (done) => done(null));
+  const frame = new LogFrame(slabs);
+  frame.add(Buffer.from('u'), Buffer.alloc(9_000_000));
+  backlog.add(frame, 1);
+  expect(backlog.hasLongRowUpTo(1)).toBe(true);
+  timers[0]();
+  await vi.waitUntil(() => backlog.isEmpty, 30_000);
+  expect(database.getManyNow([Buffer.from('u')])[0]?.length).toBe(9_000_000);
+});

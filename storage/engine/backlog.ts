@@ -1,4 +1,4 @@
-import { countWork } from '../values/index.js';
+import { countWork, LONG_BYTES } from '../values/index.js';
 import type { Done, Range, StorageEngine, WriteBatch } from './engine.js';
 import { SHORT_LIVED } from './engine.js';
 import type { LogClock } from './log-clock.js';
@@ -19,6 +19,13 @@ const GATHER_BYTES = 1 << 20;
  */
 const SHORT_LIFE_FRAMES = 2;
 /**
+ * A long `SHORT_LIVED` row waits up to this many ms for its deletion, because the database would make three
+ * copies of it. After that it is written.
+ */
+const LONG_ROW_WAIT_MS = 10_000;
+/** A long batch goes to the database in parts of about this many bytes, so that it is never copied whole. */
+const PART_BYTES = 2 << 20;
+/**
  * A batch with more rows than this gets a sorted index, because many scans may start before it is written.
  * Such a batch takes no further rows, so the index stays valid.
  */
@@ -27,7 +34,7 @@ const INDEXED_ROWS = 8 * GATHER_ROWS;
 const AGAIN_MS = 500;
 /**
  * While more bytes than this wait for the database, writes are not acknowledged. This does not apply while
- * the database refuses writes.
+ * the database refuses writes, or a long row waits for its deletion (`awaitsDeletion`).
  */
 const BEHIND_BYTES = 32 << 20;
 
@@ -55,6 +62,8 @@ interface PendingBatch {
    * is written. It is 0 if the batch has stored no such row.
    */
   dueSeq: number;
+  /** A long `SHORT_LIVED` row whose deletion the batch waits for. */
+  longRow: LoggedRow | undefined;
   index?: RowIndex;
 }
 
@@ -82,6 +91,8 @@ export class Backlog {
     private readonly database: StorageEngine,
     private readonly clock: LogClock,
     private seq: number,
+    /** Makes all frames that were added so far survive a power loss. */
+    private readonly syncLog: (done: Done) => void,
     /** Called after each write to the database, whether it succeeded or failed. */
     private readonly handedOver: () => void = () => {},
   ) {}
@@ -103,20 +114,36 @@ export class Backlog {
   }
 
   get isBehind(): boolean {
-    return this.bytes > BEHIND_BYTES && this.refusal === null;
+    return this.bytes > BEHIND_BYTES && this.refusal === null && !this.awaitsDeletion;
+  }
+
+  /**
+   * Whether the oldest batch is held back for the deletion of its long row. That row is deleted after its
+   * content is logged again as data rows, so there is room for those, and for half of `BEHIND_BYTES`.
+   */
+  private get awaitsDeletion(): boolean {
+    const row = this.batches.at(0)?.longRow;
+    return row !== undefined && this.bytes <= 2 * row.bytes + BEHIND_BYTES / 2;
+  }
+
+  /** Whether a long row in the frames up to `seq` still waits for its deletion. `settle` would write it. */
+  hasLongRowUpTo(seq: number): boolean {
+    return this.batches.some((pending) => pending.longRow !== undefined && pending.seq <= seq);
   }
 
   add(frame: LogFrame, seq: number, isSynced = false): void {
     let pending = this.batches.at(-1);
     if (pending === undefined || isFull(pending) || (this.writing && this.batches.length === 1)) {
-      pending = { rows: new Map(), frames: [], bytes: 0, seq, dueSeq: 0 };
+      pending = { rows: new Map(), frames: [], bytes: 0, seq, dueSeq: 0, longRow: undefined };
       this.batches.push(pending);
     }
     for (const row of frame.rows) {
       countWork();
       if (row.name.charCodeAt(0) === SHORT_LIVED) {
-        if (!row.isDeleted) pending.dueSeq = seq + SHORT_LIFE_FRAMES;
-        else if (isSynced) this.cancel(row);
+        if (row.isDeleted) this.endWaitFor(row);
+        else pending.dueSeq = seq + SHORT_LIFE_FRAMES;
+        if (row.isDeleted && isSynced) this.cancel(row);
+        if (row.bytes > LONG_BYTES) this.waitFor(row, pending);
       }
       pending.rows.set(row.name, row);
     }
@@ -126,6 +153,15 @@ export class Backlog {
     pending.seq = seq;
     this.seq = seq;
     this.plan();
+  }
+
+  private waitFor(row: LoggedRow, pending: PendingBatch): void {
+    pending.longRow = row;
+    if (pending === this.batches[0]) this.clearTimer();
+  }
+
+  private endWaitFor({ name }: LoggedRow): void {
+    for (const pending of this.batches) if (pending.longRow?.name === name) pending.longRow = undefined;
   }
 
   /**
@@ -188,31 +224,31 @@ export class Backlog {
   /** Stops scheduling writes, because the database is about to close. */
   stop(): void {
     this.isOver = true;
+    this.clearTimer();
+  }
+
+  private clearTimer(): void {
     if (this.timer !== null) this.clock.clearTimer(this.timer);
+    this.timer = null;
   }
 
   private plan(): void {
     if (this.isOver || this.writing || this.batches.length === 0) return;
     const isDue =
       isFull(this.batches[0]) && (this.seq >= this.batches[0].dueSeq || this.bytes > BEHIND_BYTES / 4);
-    if (this.refusal === null && isDue) return this.handOver(false, () => {});
-    const wait = this.refusal === null ? GATHER_MS : AGAIN_MS;
+    const { awaitsDeletion } = this;
+    if (this.refusal === null && isDue && !awaitsDeletion) return this.handOver(false, () => {});
+    const wait = this.refusal !== null ? AGAIN_MS : awaitsDeletion ? LONG_ROW_WAIT_MS : GATHER_MS;
     this.timer ??= this.clock.setTimer(wait, () => this.handOver(false, () => {}));
   }
 
   private handOver(sync: boolean, done: Done): void {
-    if (this.timer !== null) this.clock.clearTimer(this.timer);
-    this.timer = null;
+    this.clearTimer();
     this.writing = true;
-    const batch = this.database.batch();
     const pending = this.batches.at(0);
-    for (const row of pending?.rows.values() ?? []) {
-      countWork();
-      row.addTo(batch);
-    }
+    if (pending !== undefined) pending.longRow = undefined;
     const seq = pending?.seq ?? this.seq;
-    putLogged(batch, seq);
-    batch.write(sync, (error) => {
+    this.write(pending, seq, sync, (error) => {
       this.writing = false;
       this.refusal = error;
       if (error === null && sync) this.syncedSeq = seq;
@@ -229,6 +265,36 @@ export class Backlog {
       this.plan();
     });
   }
+
+  /**
+   * Writes a batch to the database, a long one in parts. Only the last part moves `LOGGED_ROW`, so a replay
+   * completes a batch that a crash has cut short. The log must be synced for that; if it cannot be, the batch
+   * is written whole. Readers see no half of a batch, because they look here first.
+   */
+  private write(pending: PendingBatch | undefined, seq: number, sync: boolean, done: Done): void {
+    const rows = pending?.rows.values() ?? [].values();
+    const writePart = (mostBytes: number): void => {
+      const batch = this.database.batch();
+      if (fill(batch, rows, mostBytes))
+        return batch.write(false, (error) => (error === null ? writePart(mostBytes) : done(error)));
+      putLogged(batch, seq);
+      batch.write(sync, done);
+    };
+    if (pending === undefined || pending.bytes <= LONG_BYTES) writePart(Number.POSITIVE_INFINITY);
+    else this.syncLog((error) => writePart(error === null ? PART_BYTES : Number.POSITIVE_INFINITY));
+  }
+}
+
+/** Adds rows to the batch until they reach `mostBytes`. Returns false if the rows have run out before. */
+function fill(batch: WriteBatch, rows: Iterator<LoggedRow>, mostBytes: number): boolean {
+  for (let bytes = 0; bytes < mostBytes; ) {
+    const { done, value: row } = rows.next();
+    if (done) return false;
+    countWork();
+    row.addTo(batch);
+    bytes += row.bytes;
+  }
+  return true;
 }
 
 function isFull({ rows, bytes }: PendingBatch): boolean {

@@ -64,6 +64,8 @@ export class LoggedEngine implements StorageEngine {
   private whenIdle: (() => void) | null = null;
   /** True if the log's inactive file waits to be emptied, which requires a sync of the database. */
   private hasFullFile = false;
+  /** The number of the last frame in that file. */
+  private fullFileSeq = 0;
   private releasing = false;
 
   constructor(
@@ -71,7 +73,12 @@ export class LoggedEngine implements StorageEngine {
     private readonly openLog: () => CommitLog,
     private readonly clock = SYSTEM_CLOCK,
   ) {
-    this.backlog = new Backlog(database, clock, 0);
+    this.backlog = this.newBacklog();
+  }
+
+  private newBacklog(): Backlog {
+    const syncLog = (done: Done): void => (this.log.isSynced ? done(null) : this.log.sync(done));
+    return new Backlog(this.database, this.clock, this.seq, syncLog, () => this.onHandedOver());
   }
 
   /** True if the database takes rows more slowly than they arrive, so writes will soon have to wait. */
@@ -116,7 +123,7 @@ export class LoggedEngine implements StorageEngine {
       if (error !== null) return end(error);
       this.replay(this.framesToReplay(rows), (failure) => {
         if (failure !== null) return end(failure);
-        this.backlog = new Backlog(this.database, this.clock, this.seq, () => this.onHandedOver());
+        this.backlog = this.newBacklog();
         this.renew(end);
       });
     });
@@ -261,8 +268,9 @@ export class LoggedEngine implements StorageEngine {
   private taken(frame: LogFrame, isSynced: boolean, done: Done): void {
     this.backlog.add(frame, ++this.seq, isSynced);
     if (isSynced) this.syncedSeq = this.seq;
+    if (!this.hasFullFile) this.fullFileSeq = this.seq;
     this.hasFullFile ||= this.log.turn();
-    if (this.hasFullFile && !this.releasing) this.release();
+    if (this.hasFullFile && !this.releasing && !this.backlog.hasLongRowUpTo(this.fullFileSeq)) this.release();
     if (this.backlog.isBehind) this.backlog.whenCaughtUp(() => done(null));
     else this.tell(done, null);
   }

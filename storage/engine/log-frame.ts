@@ -43,6 +43,11 @@ export class LoggedRow {
     return this.end < 0;
   }
 
+  /** The length of the key and the value. */
+  get bytes(): number {
+    return Math.max(this.valueAt, this.end) - this.keyAt;
+  }
+
   get key(): Buffer {
     const { buffer, begin } = this.frame;
     return buffer.subarray(begin + this.keyAt, begin + this.valueAt);
@@ -202,7 +207,7 @@ export class LogFrame {
     // Leave extra space after a long value, so that the index rows that follow do not cause another copy.
     this.slab = this.slabs.take(
       FRAME_HEADER_BYTES + length + bytes > SLAB_BYTES
-        ? roomy + WORTH_USING_BYTES
+        ? roomy + Math.max(WORTH_USING_BYTES, bytes >> 4)
         : Math.min(roomy, SLAB_BYTES),
     );
     this.begin = this.slab.used + FRAME_HEADER_BYTES;

@@ -1,4 +1,4 @@
-import { MessageChannel } from 'node:worker_threads';
+import { freeMemory } from '../values/free-memory.js';
 import { bufferOf, memoryOf, type Packed, unpack } from './packed-buffers.js';
 import { type Call, CLOSED, type Way } from './rocks-calls.js';
 import type { RocksBinding } from './rocksdb-binding.js';
@@ -47,8 +47,6 @@ const ROWS_AT_ONCE = 200;
 /** A native batch of up to this size is reused and keeps its memory. */
 const KEPT_BATCH_BYTES = 4 << 20;
 
-const nowhere = new MessageChannel().port1;
-nowhere.close();
 let rocks: RocksBinding;
 
 /**
@@ -158,7 +156,7 @@ export class RocksDatabase {
     this.fill(batch, parts, 0, (isFilled) => {
       if (!isFilled) return tell({ error: CLOSED });
       // Free the packed rows before RocksDB makes another copy of the batch.
-      free(memory);
+      freeMemory(memory);
       rocks.batch_write(batch, { sync }, (error) => {
         rocks.batch_clear(batch);
         if (bytes <= KEPT_BATCH_BYTES) this.spareBatch = batch;
@@ -271,11 +269,6 @@ function bindingIn(binary: string): RocksBinding {
   const module = { exports: {} };
   process.dlopen(module, binary);
   return module.exports as RocksBinding;
-}
-
-/** Frees the buffers at once, without the garbage collector, by transferring them to a closed port. */
-function free(memory: ArrayBuffer[]): void {
-  if (memory.length > 0) nowhere.postMessage(null, memory);
 }
 
 /**

@@ -365,3 +365,13 @@ it('the pages of scattered differences, and those at scattered indexes, are read
   };
   expect(readsOf(look)).toBeLessThan(10);
 });
+
+it('megabytes of new elements go straight into pages, not into one journal row', () => {
+  const bench = new Bench();
+  bench.cacheBytes = 1 << 28;
+  const value = 'x'.repeat(100_000);
+  const changes = Object.fromEntries(Array.from({ length: 90 }, (_, i) => [`new ${i}`, value]));
+  bench.write('set', bench.changed(bench.many('set'), changes));
+  expect(bench.pages.checkpoints).toBe(2);
+  expect(elementsOf(bench.stored('set'))!.get('new 7')?.payload === value).toBe(true);
+});

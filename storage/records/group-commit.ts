@@ -1,6 +1,7 @@
 import type { Done, StorageEngine, WriteBatch } from '../engine/index.js';
 import {
   bytesOf,
+  dropBuffer,
   expiriesOf,
   firstFieldExpiry,
   firstVersion,
@@ -41,6 +42,8 @@ interface Commit {
 interface Row {
   readonly key: Buffer;
   readonly value: Buffer | null;
+  /** Whether the commit owns the value, and drops it once it is in the batch. */
+  readonly isGiven: boolean;
 }
 
 /**
@@ -237,9 +240,9 @@ export class GroupCommit {
    * Adds a row to a commit, or deletes the row if `value` is null. Returns the commit's number. See
    * `RecordStore.putRow`.
    */
-  putRow(key: Buffer, value: Buffer | null, synced = false): number {
+  putRow(key: Buffer, value: Buffer | null, synced = false, isGiven = false): number {
     const isFilling = this.filling !== null && this.rowsSeq === this.filling.seq;
-    (isFilling ? this.filling!.rows : this.gatheringRows).push({ key, value });
+    (isFilling ? this.filling!.rows : this.gatheringRows).push({ key, value, isGiven });
     if (synced && isFilling) this.filling!.synced = true;
     else if (synced) this.gatheringSynced = true;
     this.added();
@@ -364,7 +367,9 @@ export class GroupCommit {
     }
     const bytes = this.putRecord(commit.batch, entry, record, record);
     this.host.listener.commitRecord(entry, bytes, null);
-    return bytes.length;
+    const { length } = bytes;
+    dropBuffer(bytes);
+    return length;
   }
 
   private remove({ batch }: Commit, entry: RecordEntry): void {
@@ -441,6 +446,7 @@ export class GroupCommit {
     for (const row of rows) {
       if (row.value === null) batch.del(row.key);
       else batch.put(row.key, row.value);
+      if (row.isGiven) dropBuffer(row.value!);
     }
     const sync = synced || this.options.syncMode() === 'always';
     const { firstExpiry } = this;

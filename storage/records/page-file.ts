@@ -199,7 +199,9 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
       const row = file.put(sink, next + done++, () => writePage(node, this, pageOf));
       if (PackedBranch.suits(node.height, row.length, this))
         packed.set(node, readPage(PageReader.ofSound(row, file.disk.writers), this).parts);
-      return row.length;
+      const { length } = row;
+      this.out.release();
+      return length;
     };
     let rebased: (readonly [Node<K, E>, Patch<K, E>])[] = [];
     const keep = (kept: Node<K, E>): void => {

@@ -24,6 +24,7 @@ import {
 } from '../values/index.js';
 import { commitChanges } from './journal/commit-changes.js';
 import {
+  bypassesJournal,
   isJournalLong,
   isShort,
   JOURNAL,
@@ -302,6 +303,7 @@ export class PagedBody implements Home {
     const { pagesRead } = counters;
     ranks?.follow(elements, changes.replaced, differences);
     try {
+      if (!isScored && bypassesJournal(differences, unsaved)) return this.checkpoint(sink, elements, false);
       // Do not adopt a command's tree by score during a checkpoint: the tree must descend from the one being
       // written.
       if (!this.isCheckpointing && elements.isBeingRanked) ranks?.adopt(elements, elements.scores);
@@ -475,9 +477,10 @@ export class PagedBody implements Home {
    * Writes one journal row and returns its bytes. Writes nothing and returns 0 if there are no differences.
    */
   private putJournal(sink: RowSink, row: number, differences: readonly Difference[]): number {
-    return differences.length === 0
-      ? 0
-      : this.file.put(sink, row, (out) => writeJournal(differences, out)).length;
+    if (differences.length === 0) return 0;
+    const { length } = this.file.put(sink, row, (out) => writeJournal(differences, out));
+    this.file.disk.out.release();
+    return length;
   }
 
   private append(

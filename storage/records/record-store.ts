@@ -305,10 +305,15 @@ export class RecordStore implements CommitHost {
 
   /**
    * Like `putRow`, for a row that must survive a power loss. Its commit syncs the log, including all earlier
-   * commits.
+   * commits. With `isGiven`, the store calls `dropBuffer` on the value once it has copied it.
    */
-  putSynced(key: Buffer, value: Buffer): number {
-    return this.commits.putRow(key, value, true);
+  putSynced(key: Buffer, value: Buffer, isGiven = false): number {
+    return this.commits.putRow(key, value, true, isGiven);
+  }
+
+  /** Deletes a non-record row in a commit that syncs the log. Returns the commit's number. */
+  deleteSynced(key: Buffer): number {
+    return this.commits.putRow(key, null, true);
   }
 
   /**

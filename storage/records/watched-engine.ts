@@ -17,6 +17,10 @@ export class WatchedEngine implements StorageEngine {
     return this.reads.length === 0 ? 0 : this.ticks - this.reads[0];
   }
 
+  get beginsToLag(): boolean {
+    return this.engine.beginsToLag === true;
+  }
+
   open(): Promise<void> {
     return this.engine.open();
   }

@@ -1,6 +1,7 @@
 import type { Difference } from './collections/element.js';
 import { elementOf, LargeElements } from './collections/large-elements.js';
 import type { Dot } from './context.js';
+import { dropBuffer } from './spare-buffers.js';
 import { STRING } from './version-type.js';
 
 /**
@@ -25,6 +26,8 @@ const CHUNK = 1;
 /** A read keeps at most this many chunks in memory at a time. */
 const CHUNKS_AT_ONCE = 256;
 const ZEROS = Buffer.alloc(CHUNKS.bytes);
+/** A reused buffer in which a chunk is patched. */
+const SCRATCH = Buffer.alloc(CHUNKS.bytes);
 
 /**
  * A long string, as a tree of chunks in the order of their offsets. It shares pages, journals and transfers
@@ -60,7 +63,9 @@ export class ChunkedString {
         const offset = numberIn(name) * CHUNKS.bytes - start;
         out.latin1Write(offset < 0 ? payload.slice(-offset) : payload, Math.max(0, offset));
       }
-    return out.latin1Slice();
+    const text = out.latin1Slice();
+    dropBuffer(out);
+    return text;
   }
 
   /**
@@ -116,7 +121,7 @@ export function patchedText(text: string, patches: readonly RangeWrite[], least:
  * copy, so it does not keep a long argument in memory.
  */
 function patchedChunk(before: string, within: number, part: string): string {
-  const out = Buffer.allocUnsafe(Math.max(before.length, within + part.length));
+  const out = SCRATCH.subarray(0, Math.max(before.length, within + part.length));
   out.fill(0, out.latin1Write(before));
   out.latin1Write(part, within);
   return ZEROS.compare(out, 0, out.length, 0, out.length) === 0 ? '' : out.latin1Slice();

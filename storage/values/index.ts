@@ -194,7 +194,7 @@ export { firstVersion, hasOneWriter, SingleRecord, seenOf } from './single-recor
 export { DamagedSketch, isSketch, REGISTERS, Sketch } from './sketch.js';
 export { checksum, Slices } from './slices.js';
 export { SLOTS } from './slots.js';
-export { giveBuffer, takeBuffer } from './spare-buffers.js';
+export { dropBuffer, giveBuffer, keepBuffer, LONG_BYTES, takeBuffer } from './spare-buffers.js';
 export {
   flagged,
   readStamps,
@@ -205,7 +205,16 @@ export {
   withStamps,
   writeStamps,
 } from './stamps.js';
-export { copyOf, packStrings, partOf, unpackStrings } from './string-list.js';
+export {
+  copyOf,
+  joinLazily,
+  lengthOfParts,
+  packInParts,
+  packStrings,
+  partOf,
+  type TextParts,
+  unpackStrings,
+} from './string-list.js';
 export {
   COUNTER,
   type CollectionType,

@@ -172,14 +172,15 @@ function writeContextEntry(
 
 function writeVersion(version: Version, place: number, out: Buffer, start: number): number {
   const isLarge = version instanceof LargeVersion;
-  const payload = isLarge ? version.encoded : version.payload;
   const form = version.type !== STRING ? 0 : isLarge ? CHUNKED : version.isStringHead ? STRING_HEAD : 0;
   let at = out.writeUInt16BE(place, start);
   out[at++] = flagged(version.type | form, version);
   at = out.writeDoubleBE(version.hlc, at);
   at = out.writeDoubleBE(version.expireAt, at);
-  at = out.writeUInt32BE(payload.length, at);
-  return writeStamps(version, out, at + out.latin1Write(payload, at));
+  const from = at + 4;
+  const end = isLarge ? version.encodeInto(out, from) : from + out.latin1Write(version.payload, from);
+  out.writeUInt32BE(end - from, at);
+  return writeStamps(version, out, end);
 }
 
 /**

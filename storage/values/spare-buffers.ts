@@ -1,6 +1,12 @@
-/** Buffers from `LEAST_BYTES` to `MOST_BYTES` are pooled. Their sizes are powers of two. */
+import { freeMemory } from './free-memory.js';
+
+/**
+ * A buffer, message or row of more bytes than this is *long*. A long buffer is shared instead of copied, is
+ * never reused, and is freed as soon as its last user has dropped it.
+ */
+export const LONG_BYTES = 8 << 20;
+/** Buffers from `LEAST_BYTES` to `LONG_BYTES` are pooled. Their sizes are powers of two. */
 const LEAST_BYTES = 256 * 1024;
-const MOST_BYTES = 8 << 20;
 const MOST_OF_A_SIZE = 8;
 
 /**
@@ -11,16 +17,41 @@ const spare = new Map<number, WeakRef<Buffer>[]>();
 
 /** Returns an uninitialised buffer of at least this length. It shares its memory with no other buffer. */
 export function takeBuffer(bytes: number): Buffer {
-  if (bytes < LEAST_BYTES || bytes > MOST_BYTES) return Buffer.allocUnsafeSlow(bytes);
+  if (bytes < LEAST_BYTES || bytes > LONG_BYTES) return Buffer.allocUnsafeSlow(bytes);
   const size = 1 << (32 - Math.clz32(bytes - 1));
   return spare.get(size)?.pop()?.deref() ?? Buffer.allocUnsafeSlow(size);
 }
 
-/** Returns a buffer from `takeBuffer` to the pool. The caller must not use it afterwards. */
+/** Returns a buffer from `takeBuffer` to the pool, or drops a long one. Do not use it afterwards. */
 export function giveBuffer(buffer: Buffer): void {
   const { length } = buffer;
-  if (length < LEAST_BYTES || length > MOST_BYTES) return;
+  if (length < LEAST_BYTES) return;
+  if (length > LONG_BYTES) return dropBuffer(buffer);
   const list = spare.get(length) ?? [];
   if (list.push(new WeakRef(buffer)) > MOST_OF_A_SIZE) list.shift();
   spare.set(length, list);
+}
+
+/** The number of users of a long buffer's memory, besides the first. */
+const sharers = new WeakMap<ArrayBufferLike, number>();
+
+/**
+ * Returns the same bytes in a buffer that stays valid until it is passed to `dropBuffer`. A long buffer is
+ * shared, so nobody may change it. A shorter one is copied.
+ */
+export function keepBuffer(bytes: Buffer): Buffer {
+  if (bytes.length <= LONG_BYTES) return Buffer.from(bytes);
+  sharers.set(bytes.buffer, (sharers.get(bytes.buffer) ?? 0) + 1);
+  return bytes;
+}
+
+/**
+ * Ends the use of a buffer that the caller has allocated, or has got from `keepBuffer`. Call it at most once.
+ * Buffers that are not long, or are never dropped, are left to the garbage collector.
+ */
+export function dropBuffer(bytes: Buffer): void {
+  if (bytes.length <= LONG_BYTES) return;
+  const others = sharers.get(bytes.buffer) ?? 0;
+  if (others > 0) sharers.set(bytes.buffer, others - 1);
+  else freeMemory([bytes.buffer as ArrayBuffer]);
 }

@@ -1,4 +1,5 @@
 import { constants } from 'node:buffer';
+import { giveBuffer, LONG_BYTES, takeBuffer } from './spare-buffers.js';
 
 /** `partOf` copies its result only if the whole string has at least this length. */
 const LONG = 1024;
@@ -9,10 +10,29 @@ const MANY_STRINGS = 8;
  * would exceed the maximum string length.
  */
 export function packStrings(strings: readonly string[]): string | undefined {
+  const packed = packInParts(strings);
+  return typeof packed === 'object' ? joinLazily(packed) : packed;
+}
+
+/** A byte string, or the consecutive parts of one that is too long to be worth joining. */
+export type TextParts = string | readonly string[];
+
+export function lengthOfParts(text: TextParts): number {
+  return typeof text === 'string' ? text.length : text.reduce((sum, { length }) => sum + length, 0);
+}
+
+/** Joins long strings. Unlike with `join`, V8 copies their bytes only when the result is first read. */
+export function joinLazily(parts: readonly string[]): string {
+  return parts.reduce((all, part) => all + part, '');
+}
+
+/** Like `packStrings`, but leaves a long result of long strings in its parts, which saves a copy. */
+export function packInParts(strings: readonly string[]): TextParts | undefined {
   const lengths = lengthsOf(strings);
   let sum = 0;
   for (const { length } of strings) sum += length;
   if (lengths.length + 1 + sum > constants.MAX_STRING_LENGTH) return undefined;
+  if (sum > LONG_BYTES && sum > strings.length * LONG) return [`${lengths}\n`].concat(strings);
   // Use `join`, because it produces one flat string in memory.
   if (strings.length === 2) return [lengths, '\n', strings[0], strings[1]].join('');
   return [lengths, '\n'].concat(strings).join('');
@@ -40,17 +60,18 @@ export function partOf(whole: string, from: number, to: number): string {
 /** V8 itself copies substrings that are shorter than this. */
 const SHORTEST_PART = 13;
 
-/** A reused buffer for `copyOf`. Most keys fit into it, and it is twice as fast as a new buffer for each. */
-const scratch = Buffer.allocUnsafeSlow(256);
+/** A reused buffer for `copyOf`. It is twice as fast as a new buffer for each, and leaves no garbage. */
+const scratch = Buffer.allocUnsafeSlow(256 * 1024);
 
 /**
  * Copies a string, so that it does not keep a larger string that it was sliced from in memory. Takes 0.15 µs.
  */
 export function copyOf(text: string): string {
   if (text.length < SHORTEST_PART) return text;
-  if (text.length > scratch.length) return Buffer.from(text, 'latin1').latin1Slice();
-  scratch.latin1Write(text, 0);
-  return scratch.latin1Slice(0, text.length);
+  const room = text.length > scratch.length ? takeBuffer(text.length) : scratch;
+  const copy = room.latin1Slice(0, room.latin1Write(text, 0));
+  if (room !== scratch) giveBuffer(room);
+  return copy;
 }
 
 /** Reverses `packStrings`. Returns undefined if the input is malformed. */

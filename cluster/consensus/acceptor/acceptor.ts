@@ -15,6 +15,13 @@ import {
 
 /** The most pending proposals in one slot. At this limit the node accepts no new ones for the slot. */
 const MAX_PROPOSALS = 64;
+/**
+ * While the chosen proposals that wait for this node's disk have more bytes than this, the node abstains on
+ * proposals of more than `SMALL_PROPOSAL_BYTES`, and gets their records later. The newest one does not count,
+ * so a node whose votes the leader waits for never gets there.
+ */
+const MAX_UNSTORED_BYTES = 24 << 20;
+const SMALL_PROPOSAL_BYTES = 256 * 1024;
 
 /**
  * An acceptor's reply:
@@ -149,7 +156,7 @@ export class Acceptor {
       return this.acceptAgain(promised, promised.checking(done));
     const refused = refusal(ballot, promised.ballot);
     if (refused !== undefined) return done(refused);
-    if (this.held.of(slot).length >= MAX_PROPOSALS && !this.held.knows(proposal)) return done(NO_VOTE);
+    if (this.isFull(slot, encoded.length) && !this.held.knows(proposal)) return done(NO_VOTE);
     const hasChanges = changedKeys(encoded).length > 0;
     const isSafe = !hasChanges || this.bases.areSafe(proposal);
     const row = isSafe ? { proposal, bytes: encoded } : ifReadable(() => rebased(proposal, this.store));
@@ -163,7 +170,7 @@ export class Acceptor {
     const isFirstVote = !this.held.mayHaveVoted(proposal);
     // Write the row first, because `hold` may decide the proposal and delete its row before it returns.
     const value = checked(row.bytes);
-    this.store.putSynced(proposalRow(proposal), value);
+    this.store.putSynced(proposalRow(proposal), value, true);
     const held = this.held.hold(row.proposal, isSafe ? hasChanges : changedKeys(row.bytes).length > 0, value);
     this.persist(slot, promised, (kept) =>
       this.held.whenChecked(held, () => {
@@ -178,6 +185,14 @@ export class Acceptor {
         for (const run of waiting) run(vote);
       }),
     );
+  }
+
+  /** Whether the slot has no room for a new proposal of this length. */
+  private isFull(slot: number, bytes: number): boolean {
+    const held = this.held.of(slot);
+    if (held.length >= MAX_PROPOSALS) return true;
+    if (bytes <= SMALL_PROPOSAL_BYTES) return false;
+    return held.slice(0, -1).reduce((sum, one) => sum + (one.open ? 0 : one.bytes), 0) > MAX_UNSTORED_BYTES;
   }
 
   /**

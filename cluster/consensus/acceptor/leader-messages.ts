@@ -6,9 +6,16 @@ import { SLOTS } from '../../../storage/values/index.js';
  * on requests and ignores notices.
  */
 const MAX_WAITING = 192;
+/** Once the queued proposals have more bytes than this, this node abstains on further ones. */
+const MAX_WAITING_BYTES = 24 << 20;
 
 /** Handles a message and calls `done`, possibly synchronously, when the next message may be handled. */
 type Handle = (done: () => void) => void;
+
+interface Queued {
+  readonly handle: Handle;
+  readonly bytes: number;
+}
 
 /**
  * Handles each leader's messages in order. A proposal that contains changes may have to wait for its base
@@ -19,7 +26,7 @@ type Handle = (done: () => void) => void;
  * that works off a backlog would stop responding.
  */
 export class LeaderMessages {
-  private readonly waiting = new Map<number, Handle[]>();
+  private readonly waiting = new Map<number, Queued[]>();
 
   constructor(
     private readonly pages: { readonly pagesRead: number },
@@ -31,24 +38,29 @@ export class LeaderMessages {
     return this.waiting.has(peer * SLOTS + slot);
   }
 
-  /** Queues a message. Returns false, and drops the message, if the queue is full. */
-  add(peer: number, slot: number, handle: Handle): boolean {
+  /** Queues a message, which holds a proposal of `bytes`. Returns false instead if the queue is full. */
+  add(peer: number, slot: number, handle: Handle, bytes = 0): boolean {
     const id = peer * SLOTS + slot;
     const waiting = this.waiting.get(id);
     if (waiting === undefined) {
-      const first = [handle];
+      const first = [{ handle, bytes }];
       this.waiting.set(id, first);
       this.work(id, first);
-    } else if (waiting.length < MAX_WAITING) waiting.push(handle);
+    } else if (hasRoom(waiting, bytes)) waiting.push({ handle, bytes });
     else return false;
     return true;
   }
 
-  private work(id: number, waiting: Handle[]): void {
-    const handle = waiting.shift();
+  private work(id: number, waiting: Queued[]): void {
+    const handle = waiting.shift()?.handle;
     if (handle === undefined) return void this.waiting.delete(id);
     const before = this.pages.pagesRead;
     const goOn = (): void => this.work(id, waiting);
     handle(() => (this.pages.pagesRead - before > PIECES.ranges ? this.defer(goOn) : goOn()));
   }
+}
+
+function hasRoom(waiting: readonly Queued[], bytes: number): boolean {
+  if (waiting.length >= MAX_WAITING) return false;
+  return bytes === 0 || waiting.reduce((sum, one) => sum + one.bytes, 0) <= MAX_WAITING_BYTES;
 }

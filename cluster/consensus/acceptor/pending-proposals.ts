@@ -8,7 +8,13 @@ import {
   type RecordStore,
   whenLogged,
 } from '../../../storage/records/index.js';
-import { hasOneWriter, type KeyRecord, SingleRecord, seenOf } from '../../../storage/values/index.js';
+import {
+  hasOneWriter,
+  type KeyRecord,
+  LONG_BYTES,
+  SingleRecord,
+  seenOf,
+} from '../../../storage/values/index.js';
 import { compareBallots } from '../../paxos/index.js';
 import { applyRecord, ifReadable } from '../../replication/index.js';
 import { slotOf } from '../../ring/index.js';
@@ -22,6 +28,7 @@ import {
   sameProposal,
 } from '../proposal.js';
 import { knowsMoreSerial } from '../serial-names.js';
+import { LongProposalPace } from './long-proposal-pace.js';
 import { FEW_KEYS, isOpen, keyOf, NONE, Pending, proposalsOf } from './pending.js';
 import { proposalRow } from './register-rows.js';
 import { WaitingReaders } from './waiting-readers.js';
@@ -43,6 +50,7 @@ export class PendingProposals {
   taken = 0;
   private readonly bySlot = new Map<number, readonly Pending[]>();
   readonly readers: WaitingReaders;
+  readonly pace: LongProposalPace;
   /**
    * Entries whose readers must wait, because saved proposals that touch them are still being restored after a
    * start.
@@ -64,6 +72,7 @@ export class PendingProposals {
     const known = (entry: RecordEntry): readonly Pending[] | undefined =>
       this.heldBack.has(entry) ? undefined : proposalsOf(entry);
     this.readers = new WaitingReaders(store, elapsedMs, known, isHopeless);
+    this.pace = new LongProposalPace(store.engine, elapsedMs);
   }
 
   /** Returns the slot's proposals, including decided ones whose records are not yet safe on disk. */
@@ -145,6 +154,7 @@ export class PendingProposals {
     const entries = proposal.keys.map(this.pin);
     const kept = row !== undefined && row.length <= KEPT_ROW_BYTES ? row : undefined;
     const held = new Pending(proposal, isChange, kept, entries, this.elapsedMs(), this.holdPages(proposal));
+    held.bytes = row?.length ?? 0;
     this.taken++;
     const alone = [held];
     this.bySlot.set(proposal.slot, plus(this.of(proposal.slot), alone));
@@ -339,8 +349,9 @@ export class PendingProposals {
   private settle(held: Pending): void {
     held.open = false;
     // The data rows need no prompt commit, because the proposal's own row stays on disk until they are
-    // written. Only records that must be sent to other replicas are committed promptly.
-    if (held.spreads) this.keep(held);
+    // written. Only records that must be sent to other replicas, or hold much memory, are
+    // committed promptly.
+    if (held.spreads || held.bytes > LONG_BYTES) this.keep(held);
     else this.store.quietly(() => this.keep(held));
     this.release(held, true);
   }
@@ -355,7 +366,9 @@ export class PendingProposals {
     else eachEncoded(row, CRC_BYTES, apply);
     let lastSeq = 0;
     for (const { dirtySeq } of entries) lastSeq = Math.max(lastSeq, dirtySeq);
+    const ended = held.bytes > LONG_BYTES ? this.pace.chosen(proposal.slot) : undefined;
     this.whenKept(entries, (error) => {
+      ended?.();
       assert(lastSeq <= this.store.committedSeq, 'a chosen proposal is kept until its data rows are logged');
       if (error === null) this.remove(held);
       else this.reopen(held);
@@ -393,11 +406,13 @@ export class PendingProposals {
 
   private deleteRow(proposal: Proposal, held: Pending): void {
     const { store } = this;
-    store.quietly(() =>
-      store.whenOver(store.putRow(proposalRow(proposal), null), (error) => {
-        if (error !== null) this.undeleted.push({ proposal, held });
-      }),
-    );
+    const row = proposalRow(proposal);
+    const done: Done = (error) => {
+      if (error !== null) this.undeleted.push({ proposal, held });
+    };
+    // A long row waits in memory for a synced deletion, which keeps it out of the database (`SHORT_LIVED`).
+    if (held.bytes + row.length > LONG_BYTES) store.whenOver(store.deleteSynced(row), done);
+    else store.quietly(() => store.whenOver(store.putRow(row, null), done));
   }
 
   /** Makes the proposal pending again, because the disk refused its records and still holds the old state. */
@@ -428,8 +443,8 @@ export class PendingProposals {
   }
 }
 
-/** The largest encoded proposal that is kept in memory beside its decoded records, in bytes. */
-const KEPT_ROW_BYTES = 4 << 20;
+/** The largest encoded proposal that is kept beside its decoded records. The store frees a long one. */
+const KEPT_ROW_BYTES = LONG_BYTES / 2;
 const NO_CONTEXT: readonly number[] = [];
 
 /** Limits repeated checks of a large proposal to this many keys per millisecond on average. */

@@ -30,6 +30,8 @@ export class Pending {
   lacking = 0;
   /** The time (`Clock.elapsed`) at which the proposal's outcome was last checked. */
   checkedMs = 0;
+  /** The length of the proposal's row as it was first accepted, or 0 if the proposal was restored. */
+  bytes = 0;
   /** Maps each entry to its index in `entries`. Built on first use. */
   places: Map<RecordEntry, number> | undefined;
   /**

@@ -1,5 +1,5 @@
 import { loadAll, type RecordEntry, whenLogged } from '../../../storage/records/index.js';
-import { SLOTS } from '../../../storage/values/index.js';
+import { dropBuffer, keepBuffer, SLOTS } from '../../../storage/values/index.js';
 import type { NodeContext } from '../../node-part.js';
 import { NO_BALLOT, NO_VOTE } from '../../paxos/index.js';
 import { LONG_COPY_MS } from '../../replication/index.js';
@@ -108,8 +108,13 @@ export class Voter {
     const { slot, proposal } = proposed;
     if (proposal !== undefined && !this.inOrder.isBusy(peer, slot)) this.accept(peer, proposed, proposal);
     else {
-      const kept = { ...proposed, bytes: Buffer.from(proposed.bytes) };
-      if (!this.inOrder.add(peer, slot, (done) => this.complete(peer, kept, MAX_FETCHES, done)))
+      const kept = { ...proposed, bytes: keepBuffer(proposed.bytes) };
+      const handle = (done: () => void): void =>
+        this.complete(peer, kept, MAX_FETCHES, () => {
+          dropBuffer(kept.bytes);
+          done();
+        });
+      if (!this.inOrder.add(peer, slot, handle, kept.bytes.length))
         this.wire.sendVote(peer, proposed.request, NO_VOTE);
     }
     return true;

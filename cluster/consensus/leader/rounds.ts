@@ -1,5 +1,5 @@
 import { isLarge, type RecordEntry } from '../../../storage/records/index.js';
-import { CORRUPT, type KeyRecord } from '../../../storage/values/index.js';
+import { CORRUPT, dropBuffer, type KeyRecord } from '../../../storage/values/index.js';
 import type { Ballot } from '../../paxos/index.js';
 import { applyRecord, isHuge } from '../../replication/index.js';
 import type { Topology } from '../../ring/index.js';
@@ -104,8 +104,8 @@ export class Round {
   }
 
   /**
-   * Sends the encoded proposal to the other replicas. With `withOwnVote`, the leader's vote follows it (see
-   * `votesFirst`).
+   * Sends the encoded proposal to the other replicas, and drops its buffer. With `withOwnVote`, the leader's
+   * vote follows it (see `votesFirst`).
    */
   send(bytes: Buffer, withOwnVote: boolean): void {
     const { world, id, proposal } = this;
@@ -113,6 +113,7 @@ export class Round {
       if (!world.sendAccept(peer, id, proposal, bytes)) this.failed.add(peer);
       else if (withOwnVote) world.sendOwnVote(peer, proposal);
     }
+    dropBuffer(bytes);
   }
 
   /** Sends the proposal again to the replicas that may have missed it. */

@@ -1,4 +1,4 @@
-import { FrameWriter, LENGTH_BYTES } from '../../../cluster/rpc/frame-writer.js';
+import { FrameWriter, LENGTH_BYTES, slicesOf } from '../../../cluster/rpc/frame-writer.js';
 import type {
   DialOutcome,
   NodeIdHex,
@@ -90,8 +90,15 @@ export class SimTransport implements Transport, Endpoint {
     for (const link of due) {
       link.dirty = false;
       if (link.end.closed || link.out.length === 0) continue;
+      const inserts = link.out.takeInserts();
       const taken = link.out.take();
-      this.network.send(link.connection, link.end, { kind: 'frame', bytes: Buffer.from(taken) });
+      const slices = Array.from(slicesOf(taken, inserts), (one) =>
+        typeof one === 'string' ? Buffer.from(one, 'latin1') : Buffer.from(one),
+      );
+      this.network.send(link.connection, link.end, {
+        kind: 'frame',
+        bytes: slices.length === 1 ? slices[0] : Buffer.concat(slices),
+      });
       link.out.giveBack(taken);
     }
   }

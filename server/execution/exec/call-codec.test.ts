@@ -39,10 +39,17 @@ const argv = fc.oneof(
 );
 
 describe('a command', () => {
+  it('is left in parts if it is long, so that its arguments are not copied', () => {
+    const value = 'x'.repeat(9_000_000);
+    const parts = encodeCommand(settings, ['set', 'k', value]) as string[];
+    expect(parts.at(-1) === value).toBe(true);
+    expect(decodeRequest(parts.join(''), table)).toMatchObject({ argv: ['set', 'k', value] });
+  });
+
   it('arrives as it was sent, with what its client had set', () => {
     fc.assert(
       fc.property(anySettings, argv, (sent, args) => {
-        expect(decodeRequest(encodeCommand(sent, args)!, table)).toEqual({
+        expect(decodeRequest(encodeCommand(sent, args) as string, table)).toEqual({
           kind: 'command',
           settings: sent,
           argv: args,
@@ -56,7 +63,7 @@ describe('an EXEC', () => {
   it('arrives with as many arguments as a client may send', () => {
     const argv = ['MGET', ...Array.from({ length: 300_000 }, (_, i) => String(i))];
     const queued = [{ db: 0, argv, row: table.lookup('mget')! }];
-    const request = decodeRequest(encodeExec(settings, [], queued)!, table);
+    const request = decodeRequest(encodeExec(settings, [], queued) as string, table);
     if (request?.kind !== 'exec') throw new Error('not an exec');
     expect(request.queued[0].argv).toEqual(argv);
   });
@@ -67,7 +74,7 @@ describe('an EXEC', () => {
     fc.assert(
       fc.property(anySettings, fc.array(watch, { maxLength: 3 }), queue, (sent, watches, commands) => {
         const queued = commands.map(({ db, argv }) => ({ db, argv, row: table.lookup(argv[0])! }));
-        const request = decodeRequest(encodeExec(sent, watches, queued)!, table);
+        const request = decodeRequest(encodeExec(sent, watches, queued) as string, table);
         expect(request).toMatchObject({ kind: 'exec', settings: sent, watches });
         if (request?.kind !== 'exec') throw new Error('not an exec');
         expect(request.queued.map(({ db, argv }) => ({ db, argv }))).toEqual(commands);
@@ -91,7 +98,7 @@ describe('an EXEC', () => {
       isMonitored: true,
       reads: 'reported',
     };
-    const payload = encodeExec(settings, [], queued, caller)!;
+    const payload = encodeExec(settings, [], queued, caller) as string;
     expect(decodeRequest(payload, table)).toEqual({ kind: 'exec', settings, watches: [], queued, caller });
     expect(decodeRequest(payload.replace('+@all', '!@all'), table)).toBeUndefined();
   });
@@ -99,7 +106,9 @@ describe('an EXEC', () => {
   it('with a command this node does not have, or cannot call so, is refused', () => {
     const row = table.lookup('get')!;
     for (const argv of [['nosuch', 'k'], ['get'], ['get', 'a', 'b']])
-      expect(decodeRequest(encodeExec(settings, [], [{ db: 0, argv, row }])!, table)).toBeUndefined();
+      expect(
+        decodeRequest(encodeExec(settings, [], [{ db: 0, argv, row }]) as string, table),
+      ).toBeUndefined();
   });
 });
 
@@ -140,7 +149,10 @@ describe('a garbled request', () => {
     const row = table.lookup('mget')!;
     const queued = [{ db: 1, argv: ['mget', 'a', 'b'], row }];
     const watches = [{ db: 0, key: 'w', state: 's' }];
-    for (const payload of [encodeCommand(settings, ['get', 'k'])!, encodeExec(settings, watches, queued)!]) {
+    for (const payload of [
+      encodeCommand(settings, ['get', 'k']) as string,
+      encodeExec(settings, watches, queued) as string,
+    ]) {
       for (let at = 0; at < payload.length; at++) {
         decodeRequest(payload.slice(0, at) + payload.slice(at + 1), table);
         for (const other of ['0', '9', ' ', '\n', '-', '\xff'])

@@ -1,7 +1,14 @@
 import { constants } from 'node:buffer';
 import type { Visit } from '../../../cluster/blocking/index.js';
 import { Failure, NO_ROOM, TOO_LONG } from '../../../cluster/rpc/index.js';
-import { packStrings, unpackStrings } from '../../../storage/values/index.js';
+import {
+  joinLazily,
+  lengthOfParts,
+  packInParts,
+  packStrings,
+  type TextParts,
+  unpackStrings,
+} from '../../../storage/values/index.js';
 import type { ReplyBytes, RespVersion } from '../../protocol/resp/index.js';
 import { ALL_RIGHTS, type Denial, type Rights, rightsFrom } from '../../services/acl/index.js';
 import type { ExecOutcome, QueuedCommand, ScriptReport, WatchedKey } from '../../services/client/index.js';
@@ -80,8 +87,8 @@ export function encodeCommand(
   settings: RemoteSettings,
   argv: readonly string[],
   visit?: Visit,
-): string | undefined {
-  if (visit === undefined) return packStrings([COMMAND, encodeSettings(settings), ...argv]);
+): TextParts | undefined {
+  if (visit === undefined) return packInParts([COMMAND, encodeSettings(settings), ...argv]);
   const { id, ticket, takes, slot } = visit;
   return packStrings([VISIT, encodeSettings(settings), `${id} ${ticket} ${takes ? 1 : 0} ${slot}`, ...argv]);
 }
@@ -95,7 +102,7 @@ export function encodeExec(
   watches: readonly WatchedKey[],
   queued: readonly QueuedCommand[],
   caller?: ScriptCaller,
-): string | undefined {
+): TextParts | undefined {
   const parts = [caller === undefined ? EXEC : CALLED_EXEC, encodeSettings(settings), String(watches.length)];
   for (const { db, key, state } of watches) parts.push(String(db), key, state);
   for (const { db, argv } of queued) {
@@ -104,7 +111,7 @@ export function encodeExec(
     for (const argument of argv) parts.push(argument);
   }
   if (caller !== undefined) parts.push(encodeCaller(caller));
-  return packStrings(parts);
+  return packInParts(parts);
 }
 
 /**
@@ -177,7 +184,7 @@ export function encodeOutcome(outcome: ExecOutcome, reports?: readonly ScriptRep
 }
 
 function repliesOf(outcome: readonly ReplyBytes[], reports?: readonly ScriptReport[]): string[] | undefined {
-  const length = outcome.reduce((sum, reply) => sum + lengthOf(reply), 0);
+  const length = outcome.reduce((sum, reply) => sum + lengthOfParts(reply), 0);
   if (length > constants.MAX_STRING_LENGTH) return undefined;
   if (reports === undefined) return ['ok', ...outcome.map(encodeReply)];
   const lists = reports
@@ -210,11 +217,7 @@ function decodeDenial(text: string): Denial {
  */
 export function encodeReply(reply: ReplyBytes): string {
   if (typeof reply === 'string') return reply;
-  return lengthOf(reply) > constants.MAX_STRING_LENGTH ? TOO_LONG : reply.join('');
-}
-
-function lengthOf(reply: ReplyBytes): number {
-  return typeof reply === 'string' ? reply.length : reply.reduce((sum, part) => sum + part.length, 0);
+  return lengthOfParts(reply) > constants.MAX_STRING_LENGTH ? TOO_LONG : joinLazily(reply);
 }
 
 export function decodeAnswer(answer: string): { outcome: ExecOutcome; reports?: readonly ScriptReport[] } {

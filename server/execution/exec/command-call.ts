@@ -7,7 +7,7 @@ import {
 import { DEFAULT, type Level, ONE, SERIAL } from '../../../cluster/ring/index.js';
 import { Failure, TOO_LONG } from '../../../cluster/rpc/index.js';
 import { largeOf } from '../../../storage/records/index.js';
-import type { KeyRecord } from '../../../storage/values/index.js';
+import type { KeyRecord, TextParts } from '../../../storage/values/index.js';
 import type { ReplyBytes } from '../../protocol/resp/index.js';
 import { hasPeers, type LateReply, MARKS_DB, withInternal } from '../../services/call/index.js';
 import type { ClientState } from '../../services/client/index.js';
@@ -359,7 +359,7 @@ export class CommandCall extends CommandFrame implements Routable {
     return this.overwrites && this.row.answersAlike ? 'yes' : 'no';
   }
 
-  encode(): string | undefined {
+  encode(): TextParts | undefined {
     return encodeCommand(this.settings, this.argv);
   }
 

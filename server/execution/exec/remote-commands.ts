@@ -33,6 +33,7 @@ export class RemoteCommands implements CallOwner {
     const { server, node, coordinator } = this.executor;
     const { reply } = incoming;
     const request = decodeRequest(incoming.payload, server.table);
+    incoming.payload = '';
     if (request === undefined) return reply('-ERR received a malformed command from another node\r\n');
     const { settings } = request;
     if (request.kind === 'command') {

@@ -1,5 +1,6 @@
 import type { Request } from '../../../cluster/replication/index.js';
 import type { ForwardedRequest } from '../../../cluster/rpc/index.js';
+import type { TextParts } from '../../../storage/values/index.js';
 
 /** A request that may have to be forwarded to another node. */
 export interface Routable extends Request {
@@ -17,7 +18,7 @@ export interface Routable extends Request {
   /** Called before the forwarder takes the request. */
   readonly onForward?: ((forwarded: ForwardedRequest) => void) | undefined;
   /** Encodes the request for `RemoteCommands` on another node. Returns undefined if it is too long. */
-  encode(): string | undefined;
+  encode(): TextParts | undefined;
   /** Receives the answer if the request ran on another node. It is called instead of `run` and `finish`. */
   answered(answer: string): void;
 }

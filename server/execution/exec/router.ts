@@ -1,5 +1,6 @@
 import { ONLY_GROUP, type Topology } from '../../../cluster/ring/index.js';
 import { type Bounce, Failure, ForwardedRequest, type Lanes, type Step } from '../../../cluster/rpc/index.js';
+import type { TextParts } from '../../../storage/values/index.js';
 import { Errors } from '../../protocol/resp/index.js';
 import type { Levels } from '../../services/table/index.js';
 import { SCRIPT_TOO_LONG } from './call-codec.js';
@@ -68,7 +69,7 @@ export class Forwarded extends ForwardedRequest {
     request.onForward?.(this);
   }
 
-  payload(): string | undefined {
+  payload(): TextParts | undefined {
     return this.request.encode();
   }
 

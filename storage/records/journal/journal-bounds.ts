@@ -1,4 +1,4 @@
-import { NOTHING_UNSAVED, type Unsaved } from '../../values/index.js';
+import { type Difference, LONG_BYTES, NOTHING_UNSAVED, type Unsaved } from '../../values/index.js';
 
 /** Limits on a large value's journal. Tests lower them, so that checkpoints are frequent. */
 export const JOURNAL = {
@@ -77,4 +77,14 @@ export function isJournalLong(
   if (rows >= Math.max(JOURNAL.mostRows, memory / JOURNAL.bytesPerRow)) return true;
   // Also checkpoint if the journal has many bytes, as when long values are overwritten repeatedly.
   return bytes > 2 * Math.min(elements.bytes, Math.max(unsaved.memory, unsaved.pageBytes));
+}
+
+/**
+ * Whether a commit writes a checkpoint at once, because its differences would make a long journal row and are
+ * most of what is unsaved. RocksDB holds several copies of a row, and the bytes would be written twice.
+ */
+export function bypassesJournal(differences: readonly Difference[], { pageBytes }: Unsaved): boolean {
+  if (pageBytes <= LONG_BYTES) return false;
+  const bytes = differences.reduce((sum, { element }) => sum + (element?.payload.length ?? 0), 0);
+  return bytes > Math.max(LONG_BYTES, pageBytes / 2);
 }

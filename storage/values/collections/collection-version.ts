@@ -19,7 +19,9 @@ import {
   firstExpiry,
   headerBytes,
   oldestElement,
+  outlineOf,
   visitElements,
+  writeCollection,
 } from './collection.js';
 import { ELEMENT_OVERHEAD, type Element } from './element.js';
 import { naming } from './inherited.js';
@@ -86,6 +88,13 @@ export class LargeVersion implements Version {
   get encoded(): string {
     const { type } = this;
     return encodeCollection(this.collection, this.writers, type === STRING ? undefined : type);
+  }
+
+  /** Writes `encoded` into `out` at `start` without building it as a string, and returns its end. */
+  encodeInto(out: Buffer, start: number): number {
+    const { type, collection, writers } = this;
+    const outline = outlineOf(collection, type === STRING ? undefined : type);
+    return writeCollection(collection, outline, writers, out, start);
   }
 
   /** The length of `encoded`. */

@@ -1,6 +1,7 @@
 import { type Context, placeIn } from '../context.js';
 import { ageOfBase } from '../counter.js';
 import type { Version } from '../key-record.js';
+import { dropBuffer, LONG_BYTES } from '../spare-buffers.js';
 import { flagged, readStamps, STAMPED, STAMPS_BYTES, stampsBytes, writeStamps } from '../stamps.js';
 import { COUNTER, type CollectionType, isNewerStream, STRING } from '../version-type.js';
 import { WRITER_BYTES, type WriterTable } from '../writers.js';
@@ -101,7 +102,25 @@ export function encodeCollection(
   writers: WriterTable,
   ofType?: CollectionType,
 ): string {
-  const { context, elements } = collection;
+  const outline = outlineOf(collection, ofType);
+  const out = outline.mostBytes <= SCRATCH.length ? SCRATCH : Buffer.allocUnsafe(outline.mostBytes);
+  const encoded = out.latin1Slice(0, writeCollection(collection, outline, writers, out, 0));
+  dropBuffer(out);
+  // Do not cache a tree, because its pages may be freed.
+  if (encoded.length <= REMEMBERED_BYTES && collection.elements instanceof Map)
+    remember({ encoded, writers, collection });
+  return encoded;
+}
+
+/** The header fields of an encoded collection that depend on all elements, and a bound on its length. */
+interface Outline {
+  readonly layout: number;
+  readonly oldest: number;
+  readonly firstExpiry: number;
+  readonly mostBytes: number;
+}
+
+export function outlineOf({ context, elements }: Collection, ofType: CollectionType | undefined): Outline {
   let bytes = HEADER_BYTES + (context.length >> 1) * CONTEXT_ENTRY_BYTES;
   let oldest = 0;
   let firstExpiry = 0;
@@ -114,10 +133,21 @@ export function encodeCollection(
     const { expireAt } = element;
     if (expireAt !== 0 && (firstExpiry === 0 || expireAt < firstExpiry)) firstExpiry = expireAt;
   });
-  const out = bytes <= SCRATCH.length ? SCRATCH : Buffer.allocUnsafe(bytes);
-  const view = out === SCRATCH ? SCRATCH_VIEW : new DataView(out.buffer, out.byteOffset, bytes);
-  out[0] = firstExpiry !== 0 ? EXPIRING : isNewerStream(ofType, last) ? NEWER_STREAM : LAYOUT;
-  let at = out.writeDoubleBE(oldest, OLDEST_AT);
+  const layout = firstExpiry !== 0 ? EXPIRING : isNewerStream(ofType, last) ? NEWER_STREAM : LAYOUT;
+  return { layout, oldest, firstExpiry, mostBytes: bytes };
+}
+
+/** Writes the bytes of `encodeCollection` into `out` at `start`, and returns their end. */
+export function writeCollection(
+  { context, elements }: Collection,
+  { layout, oldest, firstExpiry }: Outline,
+  writers: WriterTable,
+  out: Buffer,
+  start: number,
+): number {
+  const view = out === SCRATCH ? SCRATCH_VIEW : new DataView(out.buffer, out.byteOffset, out.length);
+  out[start] = layout;
+  let at = out.writeDoubleBE(oldest, start + OLDEST_AT);
   if (firstExpiry !== 0) at = out.writeDoubleBE(firstExpiry, at);
   at = out.writeUInt16BE(context.length >> 1, at);
   for (let i = 0; i < context.length; i += 2) {
@@ -136,10 +166,7 @@ export function encodeCollection(
     if (expireAt !== 0) at = out.writeDoubleBE(expireAt, at);
     at = writeStamps(element, out, writeText(payload, out, at));
   });
-  const encoded = out.latin1Slice(0, at);
-  // Do not cache a tree, because its pages may be freed.
-  if (at <= REMEMBERED_BYTES && elements instanceof Map) remember({ encoded, writers, collection });
-  return encoded;
+  return at;
 }
 
 /** Visits each element without allocating a pair for it, as iterating over a `Map` would. */
@@ -161,6 +188,7 @@ interface Decoded {
 const recent: Decoded[] = [];
 
 function remember(one: Decoded): Collection {
+  if (one.encoded.length > LONG_BYTES) return one.collection;
   if (recent.length > 1 && recent[1].encoded.length > SCRATCH.length) recent.length = 1;
   if (recent.unshift(one) > RECENT_COLLECTIONS) recent.pop();
   return one.collection;
@@ -245,6 +273,7 @@ export function visitElements(
       at += STAMPS_BYTES;
     }
   }
+  dropBuffer(bytes);
   return context;
 }
 

@@ -1,4 +1,5 @@
 import zlib from 'node:zlib';
+import { giveBuffer, takeBuffer } from '../spare-buffers.js';
 import { WRITER_BYTES, type WriterTable } from '../writers.js';
 
 const CRC_BYTES = 4;
@@ -23,7 +24,8 @@ const NOBODY: readonly number[] = [];
  * A count is a varint: 7 bits per byte, lowest first. A text is its length as a count, then its bytes.
  */
 export class PageWriter {
-  private bytes = Buffer.allocUnsafeSlow(USUAL_BYTES);
+  private readonly usual: Buffer = Buffer.allocUnsafeSlow(USUAL_BYTES);
+  private bytes = this.usual;
   private view = new DataView(this.bytes.buffer);
   at = CRC_BYTES;
   /**
@@ -36,7 +38,7 @@ export class PageWriter {
 
   /** Starts a new row, and returns the offset at which its content begins. */
   begin(): number {
-    if (this.bytes.length > USUAL_BYTES) this.use(Buffer.allocUnsafeSlow(USUAL_BYTES));
+    this.release();
     this.at = CRC_BYTES;
     this.named = NOBODY;
     return this.at;
@@ -63,7 +65,7 @@ export class PageWriter {
 
   /**
    * Finishes the row with its writers and checksum, and returns it. The buffer is valid until the next
-   * `begin`.
+   * `begin` or `release`.
    */
   end(seed: number): Buffer {
     this.need(this.named.length * WRITER_BYTES + 2);
@@ -71,6 +73,11 @@ export class PageWriter {
     const end = this.bytes.writeUInt16BE(this.named.length, this.at);
     this.view.setUint32(0, zlib.crc32(this.bytes.subarray(CRC_BYTES, end), seed));
     return this.bytes.subarray(0, end);
+  }
+
+  /** Gives up the memory of a row that has outgrown the usual buffer. */
+  release(): void {
+    if (this.bytes !== this.usual) this.use(this.usual);
   }
 
   /** Writes an integer from 0 to 2^53 as a varint. */
@@ -111,12 +118,13 @@ export class PageWriter {
 
   private need(more: number): void {
     if (this.at + more <= this.bytes.length) return;
-    const old = this.bytes;
-    this.use(Buffer.allocUnsafeSlow(Math.ceil(1.25 * (this.at + more))));
-    old.copy(this.bytes, 0, 0, this.at);
+    const larger = takeBuffer(2 * this.at + more + USUAL_BYTES);
+    this.bytes.copy(larger, 0, 0, this.at);
+    this.use(larger);
   }
 
-  private use(bytes: Buffer<ArrayBuffer>): void {
+  private use(bytes: Buffer): void {
+    if (this.bytes !== this.usual) giveBuffer(this.bytes);
     this.bytes = bytes;
     this.view = new DataView(bytes.buffer);
   }

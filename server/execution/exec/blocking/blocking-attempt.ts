@@ -7,6 +7,7 @@ import {
   isForGroup,
   rowOf,
   STREAM,
+  type TextParts,
   TOMBSTONE,
   UnreadablePage,
 } from '../../../../storage/values/index.js';
@@ -90,7 +91,7 @@ export class BlockingAttempt extends CommandCall {
     this.reply.raw(`${WAITS}${ticket}`);
   }
 
-  override encode(): string | undefined {
+  override encode(): TextParts | undefined {
     return encodeCommand(this.settings, this.argv, this.visit);
   }
 

@@ -2,6 +2,7 @@ import { askAgain, NotAtHand, Operation } from '../../../../cluster/replication/
 import { ONLY_GROUP, slotOf } from '../../../../cluster/ring/index.js';
 import { Failure, type Lanes } from '../../../../cluster/rpc/index.js';
 import { largeSiblings } from '../../../../storage/records/index.js';
+import type { TextParts } from '../../../../storage/values/index.js';
 import type { ReplyBytes } from '../../../protocol/resp/index.js';
 import { hasPeers, withInternal } from '../../../services/call/index.js';
 import type { ExecDone, ExecOutcome, ScriptReport } from '../../../services/client/index.js';
@@ -105,7 +106,7 @@ export class ExecRun extends AtomicRun implements Routable, PacedRun {
   }
 
   /** Encodes only the commands with keys for forwarding. Those without keys run on the client's node. */
-  encode(): string | undefined {
+  encode(): TextParts | undefined {
     const { settings, watches } = this.input;
     for (const { row, argv } of this.withKeys)
       if (row.isScript) this.executor.server.scripts.keepForwarded(row.spec.name, argv[1], this.rights);

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ReplyWriter } from '../../../protocol/resp/reply.js';
 import { readScript, type Script } from '../script-text.js';
 import { patched } from './build-binary.js';
@@ -31,6 +31,19 @@ function engineOf(limits = LIMITS): (body: string, calls?: ScriptCalls, args?: r
 }
 
 describe('scripts in Lua', () => {
+  it('hand back a long argument without a copy, and tell it from another of the same length', () => {
+    const args = ['a', 'b'].map((last) => last.padStart(9_000_000, 'x'));
+    const given: string[] = [];
+    const calls = { ...NO_CALLS, command: (argv: string[]) => `:${given.push(...argv)}\r\n` };
+    const run = engineOf();
+    run('return 1');
+    const slice = vi.spyOn(Buffer.prototype as Buffer, 'latin1Slice');
+    onTestFinished(() => slice.mockRestore());
+    run('redis.call(ARGV[1], ARGV[2])', calls, args);
+    expect(given.map((text) => args.indexOf(text))).toEqual([0, 1]);
+    expect(slice.mock.results.filter(({ value }) => value.length === 9_000_000).length).toBe(1);
+  });
+
   it('keep every byte', () => {
     const bytes = String.fromCharCode(...Array.from({ length: 256 }, (_, i) => i));
     const run = engineOf();

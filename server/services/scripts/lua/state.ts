@@ -1,4 +1,4 @@
-import { countWork } from '../../../../storage/values/index.js';
+import { countWork, LONG_BYTES } from '../../../../storage/values/index.js';
 import { CallStack, type StackApi } from './call-stack.js';
 import { asWasm, importsOf } from './imports.js';
 import { CALL_OF_THREAD, luaModule, RESULTS_OF_CALL } from './lua-module.js';
@@ -166,6 +166,8 @@ export class LuaState {
   /** C strings that live as long as the instance. */
   private readonly names = new Map<string, Pointer>();
   private readonly seen: string[] = Array(SEEN_TEXTS).fill('');
+  /** The last long string that the running script was given. It is not copied if the script hands it back. */
+  private longText = '';
   private steps = 0;
   private copiedBytes = 0;
   readonly maxBytes: number;
@@ -209,6 +211,7 @@ export class LuaState {
   /** Makes a Lua thread, and its coroutines, look at the time regularly. Pass 0 when no thread is running. */
   watch(L: Pointer): void {
     this.running = L;
+    this.longText = '';
     if (L !== 0) this.api.lua_sethook(L, this.hook, MASK_COUNT, LOOK_EVERY);
   }
 
@@ -266,6 +269,7 @@ export class LuaState {
       this.write(this.scratch, text);
       return this.api.lua_pushlstring(L, this.scratch, length);
     }
+    if (length > LONG_BYTES) this.longText = text;
     this.pushWritten(L, length, (at) => this.write(at, text));
   }
 
@@ -455,13 +459,25 @@ export class LuaState {
     const heap = this.fresh();
     const length = heap.readUInt32LE(this.length);
     this.countCopy(length);
-    if (length > SHORT_BYTES) return heap.latin1Slice(at, at + length);
+    if (length > SHORT_BYTES)
+      return this.isLongText(at, length) ? this.longText : heap.latin1Slice(at, at + length);
     const place = (at >>> 3) % SEEN_TEXTS;
     const known = this.seen[place];
     let same = 0;
     if (known.length === length) while (same < length && known.charCodeAt(same) === heap[at + same]) same++;
     if (same < length || known.length !== length) this.seen[place] = heap.latin1Slice(at, at + length);
     return this.seen[place];
+  }
+
+  /** Whether these bytes of Lua's memory equal `longText`. */
+  private isLongText(at: Pointer, length: number): boolean {
+    const { heap, scratch, longText } = this;
+    if (length !== longText.length) return false;
+    for (let from = 0; from < length; from += SCRATCH_BYTES) {
+      const bytes = heap.latin1Write(longText.slice(from, from + SCRATCH_BYTES), scratch);
+      if (heap.compare(heap, scratch, scratch + bytes, at + from, at + from + bytes) !== 0) return false;
+    }
+    return true;
   }
 
   /**
