@@ -56,6 +56,7 @@ export const LONG_FILES: readonly string[] = [
   'compat-tests/follow-commands',
   'compat-tests/follow-faults',
   'compat-tests/follow-replicated',
+  'compat-tests/large-imports',
   'compat-tests/large-requests',
   'compat-tests/long-stores',
   'compat-tests/many-keys',

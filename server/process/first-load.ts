@@ -16,6 +16,7 @@ import {
   Evictions,
   isEmpty,
   loadSaved,
+  memoryShortage,
   passes,
   roomsOf,
   type SavedOptions,
@@ -73,7 +74,7 @@ export class FirstLoad {
           this.host.folder.load === 'mixed'
             ? `To keep what the node holds, move Redis's files out of ${folder}. To load them again instead, start the node on a new data folder that holds only those files`
             : `The next start loads the files again from the beginning. To start empty, move Redis's files out of ${folder}`;
-        log.error({}, `${error.message}. ${wayOut}`);
+        log.error({}, `${memoryShortage(error) ?? error.message}. ${wayOut}`);
         exit(passes(error) ? EXIT_FAILED : EXIT_SETTINGS, `the files in ${folder} could not be loaded`);
       }
       return new Promise(() => {});

@@ -1,18 +1,14 @@
 import { isRefusal, reasonOf } from '../../protocol/resp/index.js';
-import { SMALL_STEP_KEYS } from '../../settings/config/index.js';
-import { type Argv, type Limits, passes } from '../import/index.js';
+import { type Argv, type Limits, memoryShortage, passes, weightOf } from '../import/index.js';
 import { Unreachable } from '../operator/index.js';
+import { batchesOf, isSmall, MOST_KEYS, sizeOf } from './batches.js';
 import { type ImportProgress, MarkMoved, type Position, slotMark } from './import-progress.js';
 import { CannotApply, NewCopyNeeded } from './stops.js';
 import type { StreamWrite, Unit } from './stream-reader.js';
 
-/**
- * Most keys that one transaction writes to a cluster. One more key is needed for the mark that stores the
- * position.
- */
-const MOST_KEYS = SMALL_STEP_KEYS - 1;
 /** Most connections that write to a sharded target in parallel. Each runs one transaction at a time. */
 const CONNECTIONS = 32;
+const MAY_BE_LOST = 'the target has writes that a failover of the source may have lost';
 
 export interface ApplierWorld {
   /**
@@ -35,8 +31,10 @@ export interface ApplierWorld {
  * - In a sharded cluster, each slot's part of a batch advances a mark in that slot, and the position advances
  *   when all parts are done. After a restart, a slot's mark shows which writes after the position the slot
  *   already has. A transaction of the source stays atomic within each slot.
+ * - A large command outside a transaction goes in parts, each of which records how much of it is applied.
  * - Commands without keys, and in a cluster transactions with more than `MOST_KEYS` keys, run while the
  *   position is flagged as in doubt.
+ * - If the target has too little memory for a command or transaction, the position stays before it.
  */
 export class Applier {
   /** Last known value of each slot's progress mark in the target, as `<offset> <replication id>`. */
@@ -55,7 +53,8 @@ export class Applier {
    * Must be called first. Resolves with the mode that decides how writes are split: `sharded` if the target
    * is sharded or has been since the full copy, else the target's mode.
    */
-  async prepare(): Promise<Limits['mode']> {
+  async prepare(id: string): Promise<Limits['mode']> {
+    this.continueWith(id);
     const { mode } = this.progress.target.limits;
     if (mode === 'sharded' && !this.position.bySlot) await this.moveTo({ bySlot: true });
     return this.position.bySlot ? 'sharded' : mode;
@@ -65,19 +64,19 @@ export class Applier {
    * Applies the units in order, then publishes their messages. `id` is the source's current replication id.
    */
   async apply(units: readonly Unit[], id: string): Promise<void> {
-    this.id = id;
+    this.continueWith(id);
     const most = this.progress.target.limits.mode === 'single' ? Number.POSITIVE_INFINITY : MOST_KEYS;
-    let [first, keys] = [0, 0];
+    let first = 0;
     for (const [i, unit] of units.entries()) {
-      const count = unit.writes.reduce((sum, write) => sum + write.keys, 0);
-      const isGuarded = count <= most && unit.writes.every((write) => write.keys > 0);
-      keys += count;
-      if (isGuarded && keys <= most) continue;
-      await this.guarded(units.slice(first, i));
-      if (!isGuarded) await this.inDoubt(unit);
-      [first, keys] = isGuarded ? [i, count] : [i + 1, 0];
+      const size = sizeOf(unit.writes);
+      const hasKeys = unit.writes.every((write) => write.keys > 0);
+      const isWhole = unit.isTransaction ? size.keys <= most : isSmall(size);
+      if (hasKeys && isWhole && this.position.partial === undefined) continue;
+      await this.inBatches(units.slice(first, i));
+      await (hasKeys && !unit.isTransaction ? this.inParts(unit) : this.inDoubt(unit));
+      first = i + 1;
     }
-    await this.guarded(units.slice(first));
+    await this.inBatches(units.slice(first));
     // Pub/sub messages are not tracked by a mark. A fault may lose one, as between Redis and its subscribers.
     const messages = units.flatMap((unit) => unit.messages);
     if (messages.length > 0) await this.progress.target.send(0, messages);
@@ -85,29 +84,61 @@ export class Applier {
 
   /** Flags the stored position as in doubt, so that the importer's next start takes a new full copy. */
   async giveUp(): Promise<void> {
-    await this.moveTo({ doubt: 0 });
+    await this.moveTo({ doubt: 0, partial: undefined });
   }
 
-  private async guarded(units: readonly Unit[]): Promise<void> {
-    const last = units.at(-1);
-    if (last === undefined) return;
+  private continueWith(id: string): void {
+    if (this.position.partial !== undefined && id !== this.position.id) throw new NewCopyNeeded(MAY_BE_LOST);
+    this.id = id;
+  }
+
+  private async inBatches(units: readonly Unit[]): Promise<void> {
+    for (const batch of batchesOf(units, ({ writes }) => writes)) await this.together(batch);
+  }
+
+  private async together(units: readonly Unit[]): Promise<void> {
+    const { end, db } = units.at(-1)!;
     const writes = units.flatMap((unit) => unit.writes);
-    await this.write(writes, { id: this.id, offset: last.end, db: last.db });
+    try {
+      await this.write(writes, { id: this.id, offset: end, db });
+    } catch (error) {
+      // Short commands can need much memory together, for the values that they load.
+      if (units.length === 1 || memoryShortage(error as Error) === undefined) throw error;
+      await this.together(units.slice(0, units.length >> 1));
+      await this.together(units.slice(units.length >> 1));
+    }
+  }
+
+  private async inParts({ writes, end, db }: Unit): Promise<void> {
+    const { id, position } = this;
+    const applied = position.partial ?? 0;
+    let [partial, next] = [0, 0];
+    while (partial < applied && next < writes.length) partial += weightOf(writes[next++].argv);
+    if (partial !== applied)
+      throw new NewCopyNeeded('the target has changed its mode within a large command');
+    const batches = batchesOf(writes.slice(next), (write) => [write]);
+    const last = batches.pop() ?? [];
+    for (const batch of batches) {
+      partial += sizeOf(batch).weight;
+      await this.write(batch, { id, doubt: 0, partial });
+    }
+    await this.write(last, { id, offset: end, db, doubt: undefined, partial: undefined });
   }
 
   private async inDoubt({ writes, end, db }: Unit): Promise<void> {
     let doubt = 0;
-    let [part, keys]: [StreamWrite[], number] = [[], 0];
-    for (const write of writes) {
-      keys += write.keys;
-      if (write.keys === 0 || keys > MOST_KEYS) {
-        await this.write(part, { doubt: ++doubt });
-        [part, keys] = [[], write.keys];
+    for (const batch of batchesOf(writes, (write) => [write])) {
+      let first = 0;
+      for (const [i, write] of batch.entries()) {
+        if (write.keys > 0) continue;
+        await this.write(batch.slice(first, i), { doubt: ++doubt });
+        await this.alone(write);
+        first = i + 1;
       }
-      if (write.keys === 0) await this.alone(write);
-      else part.push(write);
+      const isLast = batch.at(-1) === writes.at(-1);
+      const change = isLast ? { id: this.id, offset: end, db, doubt: undefined } : { doubt: ++doubt };
+      await this.write(batch.slice(first), change);
     }
-    await this.write(part, { id: this.id, offset: end, db, doubt: undefined });
   }
 
   private async alone({ db, argv }: StreamWrite): Promise<void> {
@@ -133,7 +164,8 @@ export class Applier {
     } catch (error) {
       const { message } = error as Error;
       if (message.startsWith('CROSSSLOT') && !bySlot) throw new Unreachable('the target has been sharded');
-      throw isRefusal(message) ? new CannotApply(reasonOf(message)) : error;
+      const isFinal = isRefusal(message) && memoryShortage(error as Error) === undefined;
+      throw isFinal ? new CannotApply(reasonOf(message)) : error;
     }
   }
 
@@ -152,6 +184,8 @@ export class Applier {
       const progress = await this.world.connection(number);
       for (const [slot, its] of waiting) await this.writeSlot(progress, slot, its);
     });
+    // A refused batch is sent again in halves, so none of its writes may still be under way.
+    await Promise.allSettled(working);
     await Promise.all(working);
   }
 
@@ -165,8 +199,7 @@ export class Applier {
       const from = this.slotMarks.get(slot) ?? '';
       const [offset, id] = from.split(' ');
       const writes = all.filter(({ end }) => end > Number(offset));
-      if (Number(offset) >= all[0].end && id !== this.id)
-        throw new NewCopyNeeded('the target has writes that a failover of the source may have lost');
+      if (Number(offset) >= all[0].end && id !== this.id) throw new NewCopyNeeded(MAY_BE_LOST);
       if (writes.length === 0) return;
       const to = `${writes.at(-1)!.end} ${this.id}`;
       try {

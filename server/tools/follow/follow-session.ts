@@ -169,7 +169,7 @@ export class FollowSession {
       shard,
       shards: this.shards.length,
     });
-    const log = new LogWrites({ ...progress.target.limits, mode: await applier.prepare() });
+    const log = new LogWrites({ ...progress.target.limits, mode: await applier.prepare(replica.id) });
     log.db = position.db;
     log.keepsProducers = true;
     for (const script of this.contexts[shard].scripts) log.learn(script);

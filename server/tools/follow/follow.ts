@@ -1,6 +1,6 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { size } from '../../protocol/formats/index.js';
-import { Evictions, empty, isEmpty, librariesIn, passes, Target } from '../import/index.js';
+import { Evictions, empty, isEmpty, librariesIn, memoryShortage, passes, Target } from '../import/index.js';
 import type { NodeAddress } from '../operator/index.js';
 import { FollowSession } from './follow-session.js';
 import {
@@ -101,6 +101,11 @@ export class Follow {
   /** Reports an error that another session can fix, and throws any other. */
   private bear(error: Error): void {
     const { say } = this.options;
+    const shortage = memoryShortage(error);
+    if (shortage !== undefined)
+      throw new Error(
+        `the import stopped because a write of the source is too large for the target: ${shortage}, and run this command again. No write is lost: the import resumes, or takes a new full copy if it cannot`,
+      );
     if (error instanceof CannotApply)
       throw new Error(
         `the import stopped because a write of the source cannot be applied: ${error.message}. Run this command again to start over with a new full copy, or send KV.FOLLOW END to the target to abandon the import`,

@@ -24,9 +24,14 @@ export interface Position extends StreamPlace {
   readonly bySlot?: true;
   /**
    * Defined while writes run that cannot safely be resumed, and after a write could not be applied. An
-   * importer that finds it defined must take a new full copy.
+   * importer that finds it defined must take a new full copy, unless `partial` is defined too.
    */
   readonly doubt?: number | undefined;
+  /**
+   * Defined while the command after this position is applied in parts: the weight of the parts that the
+   * target has. `doubt` is set with it, for importers that do not know this field.
+   */
+  readonly partial?: number | undefined;
 }
 
 export const positionMark = ({ name }: Shard): string => `follow position ${name}`;
@@ -105,7 +110,8 @@ export class ImportProgress {
     const positions: Position[] = [];
     for (const shard of shards) {
       const position = JSON.parse((await this.read(positionMark(shard))) || 'null') as Position | null;
-      if (position?.copy !== copy || position.doubt !== undefined) return undefined;
+      if (position?.copy !== copy) return undefined;
+      if (position.doubt !== undefined && position.partial === undefined) return undefined;
       positions.push(position);
     }
     return positions;

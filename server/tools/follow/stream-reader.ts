@@ -1,6 +1,6 @@
 import { redisSlotOf } from '../../../cluster/ring/index.js';
 import type { LoggedCommand } from '../../services/rdb/index.js';
-import { type Argv, type LogWrites, type Write, withMappedExpiry } from '../import/index.js';
+import { type Argv, type LogWrites, partsOf, type Write, withMappedExpiry } from '../import/index.js';
 import { HELLO_CHANNEL } from './sentinels.js';
 import { CannotApply, NewCopyNeeded } from './stops.js';
 
@@ -14,7 +14,7 @@ const RESHARDING = 'slots are moving in the source';
 export interface StreamWrite extends Write {
   /**
    * The stream offset just after the source's command. If the command was split into several writes, all but
-   * the last get increasing fractional offsets just below that.
+   * the last get increasing offsets just below that.
    */
   readonly end: number;
 }
@@ -22,6 +22,7 @@ export interface StreamWrite extends Write {
 /** One command or one whole transaction of the source. The stream can be resumed after any unit. */
 export interface Unit {
   readonly writes: StreamWrite[];
+  readonly isTransaction: boolean;
   /** The unit's PUBLISH and SPUBLISH commands. */
   readonly messages: Argv[];
   readonly end: number;
@@ -49,20 +50,27 @@ export class StreamReader {
    */
   unitsOf(commands: readonly LoggedCommand[]): readonly Unit[] {
     const units: Unit[] = [];
-    for (const { argv, end } of commands) {
+    for (const command of commands) {
+      const { argv, end } = command;
       const name = argv[0].toLowerCase();
       if (name === 'multi' || name === 'exec') this.isInTransaction = name === 'multi';
       else if (MESSAGES.has(name)) {
         if (argv[1] !== HELLO_CHANNEL) this.messages.push(argv);
-      } else if (!WITHOUT_EFFECT.has(name)) this.add(name, argv, end);
+      } else if (!WITHOUT_EFFECT.has(name)) this.add(name, command);
       if (this.isInTransaction) continue;
-      units.push({ writes: this.writes, messages: this.messages, end, db: this.log.db });
+      units.push({
+        writes: this.writes,
+        isTransaction: name === 'exec',
+        messages: this.messages,
+        end,
+        db: this.log.db,
+      });
       [this.writes, this.messages] = [[], []];
     }
     return units;
   }
 
-  private add(name: string, argv: Argv, end: number): void {
+  private add(name: string, { argv, offset, end }: LoggedCommand): void {
     const { slots } = this;
     if (OF_RESHARDING.has(name)) throw new NewCopyNeeded(RESHARDING);
     // Redis 6.2 replicates relative expiries as its clients wrote them. They count from their arrival here,
@@ -74,8 +82,11 @@ export class StreamReader {
     // DEL in another, and their order is unknown.
     if (slots !== undefined && found.keys.some(({ key }) => slots[redisSlotOf(key)] === 0))
       throw new NewCopyNeeded(RESHARDING);
-    const { length } = found.writes;
-    for (const [i, write] of found.writes.entries())
-      this.writes.push({ ...write, end: end - 1 + (i + 1) / length });
+    const writes = found.writes.flatMap(partsOf);
+    const { length } = writes;
+    // Whole numbers stay distinct at any offset. Only a compressed RESTORE can have more parts than bytes.
+    const step = Math.min(1, (end - offset) / length);
+    for (const [i, write] of writes.entries())
+      this.writes.push({ ...write, end: end - (length - 1 - i) * step });
   }
 }

@@ -9,9 +9,9 @@ import {
   releaseNamed,
 } from './expiries.js';
 import type { WholeKey } from './key-commands.js';
-import type { Write } from './replay.js';
 import { Spool } from './spool.js';
 import type { Argv, Limits, Skip, Target } from './target.js';
+import type { Write } from './write-parts.js';
 import { TargetWriter, type Writer } from './writer.js';
 
 /**

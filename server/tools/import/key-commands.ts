@@ -8,7 +8,7 @@ import {
   streamParts,
   TYPE_COMMANDS,
 } from '../../services/rdb/index.js';
-import type { Replacement } from './key-writes.js';
+import { LONG_STRING_BYTES, type Replacement } from './key-writes.js';
 import type { Argv } from './target.js';
 
 /**
@@ -57,7 +57,7 @@ export function isInPieces({ elements }: DumpedCollection, part?: Part): boolean
  * Returns the single SET or RESTORE that writes a string, or a collection for which `isInPieces` is false.
  */
 export function replacementOf({ key, value, expireAt, usage }: WholeKey): Replacement {
-  if ('payload' in value && usage.length === 0)
+  if ('payload' in value && (usage.length === 0 || value.payload.length > LONG_STRING_BYTES))
     return [
       expireAt === 0 ? ['SET', key, value.payload] : ['SET', key, value.payload, 'PXAT', timeText(expireAt)],
     ];

@@ -15,7 +15,13 @@ const BATCHES_AT_ONCE = 3;
  */
 export type Replacement = readonly Argv[];
 
-export function bytesOf(commands: readonly Argv[]): number {
+/**
+ * A longer string is written by a SET of its own, which a node stores in chunks with little memory. It loses
+ * its idle time and frequency, which only RESTORE can set.
+ */
+export const LONG_STRING_BYTES = 2 << 20;
+
+function bytesOf(commands: readonly Argv[]): number {
   let bytes = 0;
   for (const argv of commands) for (const one of argv) bytes += one.length;
   return bytes;
@@ -109,13 +115,14 @@ export class KeyWrites {
   }
 }
 
-/** Combines the batch's SETs without options into one MSET, which costs a node half as much. */
+/** Combines the batch's short SETs without options into one MSET, which costs a node half as much. */
 function withMsets(batch: readonly Replacement[]): readonly Replacement[] {
   const joined: Replacement[] = [];
   let mset: string[] | undefined;
   for (const commands of batch) {
     const [first] = commands;
-    if (commands.length > 1 || first.length !== 3 || first[0] !== 'SET') joined.push(commands);
+    const isPlainSet = commands.length === 1 && first.length === 3 && first[0] === 'SET';
+    if (!isPlainSet || first[2].length > LONG_STRING_BYTES) joined.push(commands);
     else if (mset !== undefined) mset.push(first[1], first[2]);
     else {
       mset = ['MSET', first[1], first[2]];

@@ -20,9 +20,9 @@ import {
 import { type ExpiryMap, withMappedExpiry, withMappedFields } from './expiries.js';
 import type { Part } from './key-commands.js';
 import { databaseObjection, LogWrites, TOO_LONG } from './log-writes.js';
-import type { Write } from './replay.js';
 import { POSITION_BYTES } from './room.js';
 import type { Argv } from './target.js';
+import type { Write } from './write-parts.js';
 import type { Writer } from './writer.js';
 
 /** A collection of up to this many bytes is accepted even if it exceeds the memory limit for collections. */

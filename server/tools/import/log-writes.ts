@@ -5,8 +5,8 @@ import { Refusal, reasonOf } from '../../protocol/resp/index.js';
 import { decodeDump, dumpOf } from '../../services/rdb/index.js';
 import type { CommandRow, KeyRef } from '../../services/table/index.js';
 import { type ExpiryMap, withMappedExpiry, withMappedFields, withOneCondition } from './expiries.js';
-import type { Write } from './replay.js';
 import type { Argv, Limits } from './target.js';
+import type { Write } from './write-parts.js';
 
 /** Commands that are replayed because they change state, though Redis does not flag them as writes. */
 const ALSO_WRITES = /^(script\|load|acl\|(setuser|deluser))$/;

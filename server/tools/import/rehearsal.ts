@@ -1,8 +1,9 @@
 import { missingCommand } from '../operator/index.js';
 import { inPieces, isInPieces, replacementOf, type WholeKey } from './key-commands.js';
-import type { Write } from './replay.js';
+import { LONG_STRING_BYTES } from './key-writes.js';
 import { countedBytes, KeySample } from './room.js';
 import { type Argv, explained, type Limits, passes, type Target } from './target.js';
+import type { Write } from './write-parts.js';
 import type { Writer } from './writer.js';
 
 /**
@@ -43,6 +44,8 @@ export class Rehearsal implements Writer {
       for (const { commands } of inPieces(key.key, value, expireAt, key.part)) this.note(commands);
       return;
     }
+    if ('payload' in value && value.payload.length > LONG_STRING_BYTES)
+      return void this.note(replacementOf(key));
     const shape = 'elements' in value || usage.length > 0 ? 'RESTORE' : expireAt === 0 ? 'MSET' : 'SET';
     if (this.shapes.has(shape)) return;
     this.shapes.add(shape);

@@ -1,14 +1,14 @@
 import { isRefusal } from '../../protocol/resp/index.js';
 import { type Answer, patiently, Unreachable } from '../operator/index.js';
-import { bytesOf } from './key-writes.js';
-import { type Argv, explained, isOfItem, passes, type Skip, type Target } from './target.js';
+import { type Argv, explained, isOfItem, memoryShortage, passes, type Skip, type Target } from './target.js';
+import { partsOf, type Write, weightOf } from './write-parts.js';
 
 /**
- * A batch is full at this many commands or bytes. Batches are small because a node serves no other client
- * while it runs one.
+ * A batch is full at this many commands or this weight (`weightOf`). Batches are small because a node serves
+ * no other client while it runs one.
  */
 const BATCH_COMMANDS = 200;
-const BATCH_BYTES = 512 * 1024;
+const BATCH_WEIGHT = 512 * 1024;
 /** Most keys in one transaction that is sent to a cluster. */
 const MOST_KEYS = 20_000;
 /** Matches the error for a write that took effect, and whose reply alone is missing. */
@@ -17,25 +17,6 @@ const WAS_RUN = /^ERR the command was run/;
 const OF_THE_TARGET =
   /^(OOM|NOPERM|MISCONF|CROSSSLOT|SIBLINGS) |slot|non local|ACL failure|Unknown Redis command/i;
 
-/** A write from an AOF or replication stream, with the facts needed to order and retry it. */
-export interface Write {
-  readonly db: number;
-  readonly argv: Argv;
-  readonly keys: number;
-  /**
-   * Writes with the same lane must keep their order. The lane is the slot in a sharded cluster, and 0
-   * otherwise.
-   */
-  readonly lane: number;
-  /** True if repeating this write, followed by all later writes, gives the same result. */
-  readonly isIdempotent: boolean;
-  /**
-   * True for a script. It may raise an error after writing, as it did on the source, and that does not fail
-   * the load.
-   */
-  readonly isScript: boolean;
-}
-
 /**
  * Runs writes in order, each exactly once. They are sent as transactions, one at a time, because a pipeline
  * would continue after a refused write. A write that was certainly not applied is resent. One that may have
@@ -43,7 +24,7 @@ export interface Write {
  */
 export class Replay {
   private batch: Write[] = [];
-  private bytes = 0;
+  private weight = 0;
   private keys = 0;
   private underWay: Promise<void> | undefined;
 
@@ -54,14 +35,20 @@ export class Replay {
 
   /**
    * Queues one command or one transaction of the source. The writes stay in one transaction if the target can
-   * run them as one.
+   * run them as one. During a node's first load no client can see half of them, so they go in small parts.
    */
   async add(writes: readonly Write[]): Promise<void> {
-    if (this.batch.length + writes.length > BATCH_COMMANDS || this.bytes >= BATCH_BYTES) await this.send();
+    if (!this.target.isFirstLoad) return this.addTogether(writes);
+    for (const write of writes) for (const part of partsOf(write)) await this.addTogether([part]);
+  }
+
+  private async addTogether(writes: readonly Write[]): Promise<void> {
+    const weight = writes.reduce((sum, { argv }) => sum + weightOf(argv), this.weight);
+    if (this.batch.length + writes.length > BATCH_COMMANDS || weight > BATCH_WEIGHT) await this.send();
     for (const write of writes) {
       if (!this.mayJoin(write)) await this.send();
       this.batch.push(write);
-      this.bytes += bytesOf([write.argv]);
+      this.weight += weightOf(write.argv);
       this.keys += write.keys;
     }
   }
@@ -87,7 +74,7 @@ export class Replay {
   private async send(): Promise<void> {
     const { batch } = this;
     if (batch.length === 0) return;
-    [this.batch, this.bytes, this.keys] = [[], 0, 0];
+    [this.batch, this.weight, this.keys] = [[], 0, 0];
     await this.underWay;
     this.underWay = this.run(batch);
     // A failure is thrown by the next `send` or `flush`.
@@ -149,8 +136,9 @@ export class Replay {
     const error = (queued[refused] ?? ended) as Error;
     if (passes(error) || WAS_RUN.test(error.message)) return writes.map(() => error);
     // One refused write has undone the whole transaction. Resend the writes singly, so that only that one is
-    // skipped.
-    if (this.skip !== undefined && isRefusal(error.message)) {
+    // skipped. Writes that need too much memory together may also fit singly.
+    const mayFitSingly = this.target.isFirstLoad && memoryShortage(error) !== undefined;
+    if (mayFitSingly || (this.skip !== undefined && isRefusal(error.message))) {
       for (const write of writes) await this.run([write]);
       return writes.map(() => null);
     }

@@ -1,4 +1,5 @@
 import type { Duplex } from 'node:stream';
+import { isRefusal, reasonOf } from '../../protocol/resp/index.js';
 import {
   type Answer,
   addressOfMember,
@@ -42,6 +43,17 @@ export interface Limits {
  */
 export function passes(error: Error): boolean {
   return error instanceof Unreachable || isPassing(error);
+}
+
+/**
+ * If the target refused a request because it needs too much memory, returns the reason and the remedy. The
+ * target's own advice is to send less, which the user of an import cannot do.
+ */
+export function memoryShortage(error: Error): string | undefined {
+  const [limit] = /memory-limit|max-command-memory|--max-old-space-size/.exec(error.message) ?? [];
+  if (limit === undefined || !isRefusal(error.message) || passes(error)) return undefined;
+  const reason = reasonOf(error.message).replace(/: (send|use|read)\b[^:]*$/, '');
+  return `${reason}. Raise memory-limit${limit === 'memory-limit' ? '' : ` (or ${limit}, if it is set)`} on every node`;
 }
 
 /** Called for a write that the target refused and that the load skips. */
@@ -91,13 +103,18 @@ export class Target {
     return target;
   }
 
+  /** True for the loader inside a new node, whose cluster serves no client until the load is complete. */
+  get isFirstLoad(): boolean {
+    return typeof this.address === 'function';
+  }
+
   /**
    * Whether the target has the command. False means that it is unknown there, as when `rename-command` has
    * disabled it.
    */
   async has(name: string): Promise<boolean> {
     // The loader inside a node calls commands by their original names.
-    if (typeof this.address === 'function') return true;
+    if (this.isFirstLoad) return true;
     const [answer] = await this.send(0, [['COMMAND', 'INFO', ...this.named([[name]])[0]]]);
     return !(Array.isArray(answer) && answer[0] === null);
   }

@@ -2,8 +2,9 @@ import { shownKey } from '../../protocol/formats/index.js';
 import type { DumpedCollection } from '../../services/rdb/index.js';
 import { inPieces, isInPieces, replacementOf, type WholeKey } from './key-commands.js';
 import { KeyWrites } from './key-writes.js';
-import { Replay, type Write } from './replay.js';
+import { Replay } from './replay.js';
 import { type Argv, type Limits, passes, type Skip, type Target } from './target.js';
+import type { Write } from './write-parts.js';
 
 /**
  * Receives the keys and commands that a `Loader` has accepted. Each call must wait for the promise of the
