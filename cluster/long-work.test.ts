@@ -46,7 +46,7 @@ describe('long work', () => {
     expect([turns.next(), turns.next(), ended]).toEqual([['a2', 'b2', 'a3'], ['b3'], 2]);
   });
 
-  it('does little work at once', () => {
+  it('finishes a small job immediately', () => {
     const turns = new Turns();
     turns.work.each(
       ['a', 'b'],

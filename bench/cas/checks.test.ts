@@ -7,7 +7,7 @@ import type { Store, StoreClient } from './store.js';
 
 describe('protobuf', () => {
   it.each([0, 1, 127, 128, 300, 16384, 2 ** 31, 2 ** 40 + 5, Number.MAX_SAFE_INTEGER])(
-    'gives a number back: %i',
+    'decodes the number that it encoded: %i',
     (value) => {
       expect(fieldOf(numberField(3, value), 3)).toBe(value);
     },
@@ -19,7 +19,7 @@ describe('protobuf', () => {
     expect(message.toString('hex')).toBe('089601120774657374696e67');
   });
 
-  it('finds bytes in messages within messages, the last where there are several, nothing where there is none', () => {
+  it('finds a field in nested messages, and returns its last value or nothing', () => {
     const inner = bytesField(5, Buffer.from('x'.repeat(200)));
     const message = Buffer.concat([bytesField(2, bytesField(5, Buffer.from('old'))), bytesField(2, inner)]);
     expect(bytesAt(message, 2, 5)?.toString()).toBe('x'.repeat(200));
@@ -54,7 +54,7 @@ function memoryStore(honest: boolean): Store {
 }
 
 describe('the load', () => {
-  it('counts every attempt on own keys as a success, on one key those that won', async () => {
+  it('counts every swap of a private key as a success, and on a shared key only the winners', async () => {
     const works = ['first swaps of own keys', 'swaps of own keys', 'swaps of one key'] as const;
     const [first, own, one] = await measureCas(memoryStore(true), works, 200, 0.3);
     for (const figures of [first, own]) {
@@ -81,7 +81,7 @@ describe('the table', () => {
     cpu: 50,
   });
 
-  it('tells medians and the spread, and names each work once', () => {
+  it('shows medians and the spread, and names each workload once', () => {
     const runs = [run(100), run(300), run(1234)];
     expect(medianOf(runs).successes).toBe(300);
     const table = casTable(['etcd', 'RingKV'].map((system) => ({ work: 'swaps', system, runs })));

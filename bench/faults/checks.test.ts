@@ -28,7 +28,7 @@ function served(group: Group, slowestMs = 20): Service {
   return service;
 }
 
-describe('what may be read of a key', () => {
+describe('the values that a read of a key may return', () => {
   const ledger = new KeyLedger('k');
   const [first, second, refused, last] = Array.from({ length: 4 }, (_, i) => {
     const value = ledger.attempt();
@@ -51,7 +51,7 @@ describe('what may be read of a key', () => {
     expect(ledger.judge(value)).toBe(verdict);
   });
 
-  it('nothing, while nothing was acknowledged', () => {
+  it('include a missing key until a write is acknowledged', () => {
     expect(new KeyLedger('k').judge(null)).toBe('right');
   });
 });

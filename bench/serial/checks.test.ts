@@ -5,7 +5,7 @@ import { failures, trialTable } from './report.js';
 import { type Fate, Tally } from './tally.js';
 import type { Trial } from './trial.js';
 
-describe('what a reply says of the effect', () => {
+describe('the outcome that a reply implies', () => {
   const notApplied = new Error('NOQUORUM 1 of 2 needed replicas are reachable; the write was not applied');
   const maybe = new Error('NOQUORUM 1 of 2 needed replicas confirmed the write; it may have been applied');
   it.each<[string, Reply | ConnectionLost, Fate]>([
@@ -34,7 +34,7 @@ describe('what a reply says of the effect', () => {
 describe('holders of a lock', () => {
   const hold = (client: string, from: number, until: number) => ({ client, from, until });
 
-  it('may follow each other, and one whose answer came too late held nothing', () => {
+  it('may follow each other, and a client whose reply came too late is no holder', () => {
     const holds = [hold('b', 20, 30), hold('a', 0, 20), hold('late', 25, 24), hold('c', 30, 31)];
     expect(overlaps(holds)).toEqual([]);
   });
@@ -51,11 +51,11 @@ describe('holders of a lock', () => {
 describe('fences', () => {
   const hold = (client: string, from: number, fence?: number) => ({ client, from, until: from + 1, fence });
 
-  it('rise from holder to holder; who could not read its own shows none', () => {
+  it('rise from holder to holder, skipping holders that could not read theirs', () => {
     expect(fencesBackwards([hold('b', 2, 7), hold('a', 1, 5), hold('c', 3), hold('d', 4, 8)])).toEqual([]);
   });
 
-  it('are caught when they do not', () => {
+  it('are reported when they do not rise', () => {
     expect(fencesBackwards([hold('a', 1, 5), hold('b', 2, 5)])).toEqual([
       'b has fence 5 after somebody had 5',
     ]);
@@ -80,7 +80,7 @@ describe('a trial', () => {
     tally,
   };
 
-  it('is told as a line of a table', () => {
+  it('is reported as one row of a table', () => {
     expect(trialTable([{ ...good, undecided: 2 }]).split('\n')[2]).toBe(
       '| 3 | 60 s | 4 | 5 | 6 | 3 (75.0 %) | 0 (0.0 %) | 1 (25.0 %) | 5 | 2 | 8 | 0 |',
     );

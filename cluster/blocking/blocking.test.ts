@@ -150,7 +150,7 @@ function waiting(world: World, count: number): Waiting[] {
   });
 }
 
-it.each([1, 2, 3])('seed %i: who came first is served first', (seed) => {
+it.each([1, 2, 3])('seed %i: clients are served in the order of their arrival', (seed) => {
   const world = new World(seed);
   const [a, b, c] = waiting(world, 3);
   world.push('1');
@@ -164,20 +164,23 @@ it.each([1, 2, 3])('seed %i: who came first is served first', (seed) => {
   expect(late.ending).toBe(null);
 });
 
-it.each([1, 2, 3, 4, 5, 6])('seed %i: who takes many leaves those before it their share', (seed) => {
-  const world = new World(seed);
-  const all = [1, 5, 1].map((most) => {
-    const one = world.wait(0, most);
-    world.run(10);
-    return one;
-  });
-  world.push('1', '2', '3');
-  const late = world.wait(0, 5);
-  world.run(50);
-  expect([...all, late].map(({ got }) => got)).toEqual(['1', '23', null, null]);
-});
+it.each([1, 2, 3, 4, 5, 6])(
+  'seed %i: a client that pops many elements leaves earlier clients their share',
+  (seed) => {
+    const world = new World(seed);
+    const all = [1, 5, 1].map((most) => {
+      const one = world.wait(0, most);
+      world.run(10);
+      return one;
+    });
+    world.push('1', '2', '3');
+    const late = world.wait(0, 5);
+    world.run(50);
+    expect([...all, late].map(({ got }) => got)).toEqual(['1', '23', null, null]);
+  },
+);
 
-it('one push for a thousand clients calls them some at a time, and serves all', () => {
+it('one push wakes a thousand clients in small groups, and serves them all', () => {
   const world = new World(1);
   const all = Array.from({ length: 1000 }, () => world.wait());
   world.run(10);
@@ -208,7 +211,7 @@ it('the first client gets the element though every pop takes seconds', () => {
   expect(all[0].got).toBe('job');
 });
 
-it('who waits keeps its place over a failover', () => {
+it('a blocked client keeps its place across a failover', () => {
   const world = new World(1);
   const all = waiting(world, 20);
   world.failover();
@@ -220,7 +223,7 @@ it('who waits keeps its place over a failover', () => {
   }
 });
 
-it('its time is up when it is up, also in the middle of a failover; what was taken by then is delivered', () => {
+it('a client times out on time during a failover, and gets an element that was already popped', () => {
   const world = new World(1);
   const idle = world.wait(100);
   const served = world.wait(100);
@@ -236,7 +239,7 @@ it('its time is up when it is up, also in the middle of a failover; what was tak
   expect(late.got === 'job' ? late.ending : world.list).toEqual(late.got === 'job' ? 'served' : ['job']);
 });
 
-it('a coordinator that is lost while it serves is told as such, and one that has not is asked again', () => {
+it('a pop that may have been applied ends in an error, and one that was not applied is retried', () => {
   const world = new World(1);
   const [doubtful] = waiting(world, 1);
   world.nextFailure =
@@ -268,7 +271,7 @@ it.each([1, 2, 3, 4])('seed %i: calls that are lost on the way keep nobody waiti
   expect(new Set(all.map(({ got }) => got)).size).toBe(30);
 });
 
-it('waiting costs no work but a look every five minutes', () => {
+it('a blocked client costs only one check every five minutes', () => {
   const world = new World(1);
   waiting(world, 100);
   world.visits.length = 0;
@@ -288,7 +291,7 @@ it('a long task during the first visit causes no second one', () => {
 });
 
 // A search through the client's places for each key would not end within the test's time.
-it('a client of very many keys gets its places again', () => {
+it('a client that waits for very many keys regains its place in their queues', () => {
   const queues = new World(1).coordinators[1];
   for (const ticket of [0, 1])
     for (let i = 0; i < 150_000; i++)

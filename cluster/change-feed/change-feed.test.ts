@@ -77,7 +77,7 @@ class FeedBench {
 }
 
 describe('the feed of changes', () => {
-  it('tells of keys in slots that are followed, once each per turn, and of no others', () => {
+  it('reports each changed key of a followed slot once per turn, and no other keys', () => {
     const bench = new FeedBench();
     bench.here.follow(slotOf('a'));
     bench.here.follow(slotOf('c'));
@@ -87,7 +87,7 @@ describe('the feed of changes', () => {
     expect(bench.take()).toEqual(['a', 'c']);
   });
 
-  it('tells of what a reader can see only', () => {
+  it('reports only changes that a reader can see', () => {
     const bench = new FeedBench();
     bench.here.followAll();
     bench.turn();
@@ -101,7 +101,7 @@ describe('the feed of changes', () => {
     }
   });
 
-  it('does nothing on the way of writes as long as nobody follows', () => {
+  it('adds no work to writes while it has no followers', () => {
     const bench = new FeedBench();
     expect(bench.disk.store.listener.changed).toBe(null);
     bench.here.follow(1);
@@ -137,7 +137,7 @@ describe('the feed of changes', () => {
     expect(bench.take()).toEqual(['k']);
   });
 
-  it('says so when a message could not be sent, as soon as one can', () => {
+  it('reports an unsent message as soon as it can send again', () => {
     const bench = new FeedBench();
     bench.here.follow(slotOf('k'));
     bench.turn();
@@ -154,7 +154,7 @@ describe('the feed of changes', () => {
     expect(bench.take()).toEqual(['k']);
   });
 
-  it('notices a message that was lost on the way by the next one', () => {
+  it('notices a lost message when the next one arrives', () => {
     const bench = new FeedBench();
     bench.here.followAll();
     bench.turn();
@@ -168,7 +168,7 @@ describe('the feed of changes', () => {
     expect(bench.take()).toEqual(['lost', 'l']);
   });
 
-  it('notices the last message to be lost by the pulse', () => {
+  it('notices the loss of the last message at the next heartbeat', () => {
     const bench = new FeedBench();
     bench.here.followAll();
     bench.turn();
@@ -233,7 +233,7 @@ describe('the feed of changes', () => {
     }
   });
 
-  it('tells of a flush', () => {
+  it('reports a flush', () => {
     const bench = new FeedBench();
     bench.here.follow(1);
     bench.turn();

@@ -14,6 +14,6 @@ it.each<[string, KeyRecord | null, KeyRecord | null, boolean]>([
   ['another delete', record(deleted(9)), record(deleted(10)), false],
   ['a look at a key that was not there', record(value), record(deleted(9, NEVER_WRITTEN), value), false],
   ['a value', record(deleted(3)), record(value), true],
-])('%s is told of: %s', (_, before, after, isTold) => {
+])('%s is reported: %s', (_, before, after, isTold) => {
   expect(isVisibleChange(before, after)).toBe(isTold);
 });

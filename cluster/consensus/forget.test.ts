@@ -52,7 +52,7 @@ describe('a slot that is not this node’s any more', () => {
     expect(bench.value('{t}a')).toBe('{t}a=5');
   });
 
-  it('sends readers away who wait for what came of a proposal', () => {
+  it('fails readers that wait for the outcome of a proposal', () => {
     bench.accept(bench.proposal(ballot(3), bench.key('{t}a', 5)));
     bench.disk.settle();
     const read: boolean[] = [];
@@ -63,7 +63,7 @@ describe('a slot that is not this node’s any more', () => {
     bench.store.unpin(entry);
   });
 
-  it('is empty ground when it comes back', () => {
+  it('has no old state when it returns to this node', () => {
     bench.accept(bench.proposal(ballot(9), bench.key('{t}a', 5)));
     bench.disk.settle();
     bench.acceptor.forget(SLOT);

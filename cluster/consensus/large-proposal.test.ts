@@ -40,7 +40,7 @@ describe('a large proposal that nobody has settled', () => {
   it.each<[string, () => void]>([
     ['is away', () => bench.topology.setAlive(1, false)],
     ['was away, and may know nothing of it', () => bench.registers.peerUp(1)],
-  ])('is not when that replica %s', (_what, happens) => {
+  ])('is not left to the leader when that replica %s', (_what, happens) => {
     happens();
     expect(leadsAfter(1000)).toBe(true);
   });

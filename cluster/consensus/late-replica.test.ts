@@ -38,14 +38,14 @@ beforeEach(() => {
   expect(put.ends).toEqual([null]);
 });
 
-it('a replica that does not accept what was chosen is sent its records', () => {
+it('a replica that has not accepted a chosen proposal is sent its records', () => {
   ticks(2);
   expect(bench.spread).toEqual([]);
   ticks(10);
   expect(bench.spread).toEqual(['v']);
 });
 
-it('also when the disk of the leader did not take them at first', () => {
+it("a late replica is sent the chosen records even if the leader's first disk write failed", () => {
   bench.disk.writeFailure = FULL;
   ticks(5);
   bench.disk.writeFailure = null;
@@ -56,7 +56,7 @@ it('also when the disk of the leader did not take them at first', () => {
   expect(bench.registers.inFlight).toBe(0);
 });
 
-it('a key is asked for again when the disk of the leader did not take what others may have taken', () => {
+it('the leader reads a key again after it failed to store a proposal that others may have accepted', () => {
   bench.settle();
   const entry = bench.loaded(KEY);
   bench.disk.writeFailure = FULL;

@@ -56,7 +56,7 @@ const one = (key = '{t}a', hlc = 5): Proposal => ({
 });
 
 describe('a proposal', () => {
-  it('is what it was after it has been written and read', () => {
+  it('is unchanged by encoding and decoding', () => {
     fc.assert(
       fc.property(proposal, (made) => {
         expect(decode(encodeProposal(made, writers))).toEqual(made);
@@ -73,7 +73,7 @@ describe('a proposal', () => {
     expect(record.context).toEqual([writer, hlc]);
   });
 
-  it('does not stand on the bytes it was read from', () => {
+  it('does not share memory with the bytes that it was decoded from', () => {
     const encoded = encodeProposal(one(), writers);
     const found = decode(encoded);
     encoded.fill(0);
@@ -81,12 +81,12 @@ describe('a proposal', () => {
   });
 });
 
-describe('the same proposal', () => {
-  it('is one of the same content, whatever its ballot', () => {
+describe('two proposals', () => {
+  it('are the same if their content is, whatever their ballots', () => {
     expect(sameProposal(one(), { ...one(), ballot: ballot(8, 'c') })).toBe(true);
   });
 
-  it('is none with another key, database, dot or number of keys', () => {
+  it('differ if a key, database, dot or the number of keys differs', () => {
     const [key] = one().keys;
     for (const keys of [
       [{ ...key, key: '{t}b' }],
@@ -129,7 +129,7 @@ describe('bytes that are no proposal', () => {
     expect(decode(Buffer.alloc(0))).toBeUndefined();
   });
 
-  it('are refused when the dot is none that the record has seen, or not the newest of its writer', () => {
+  it("are refused if the dot is not the record's newest of its writer", () => {
     const [key] = one().keys;
     for (const wrong of [
       { ...key, hlc: 4 },

@@ -56,7 +56,7 @@ function putInVain(key: string): void {
   bench.disk.writeFailure = null;
 }
 
-describe('what was only read is not told', () => {
+describe('the result of a read is withheld', () => {
   it('when the log lacks one of several keys, though it has a later one', () => {
     const [, b] = KEYS.map((key) => bench.loaded(key));
     const operation = new ReadOperation();
@@ -69,7 +69,7 @@ describe('what was only read is not told', () => {
     expect(operation.ends).toEqual([expect.stringMatching(/^MISCONF /)]);
   });
 
-  it('when the disk has refused it while a round was under way that it went with', () => {
+  it('when the disk has refused the record during the round that the read joined', () => {
     for (const key of [...KEYS, WRITTEN]) bench.loaded(key);
     const reading = new ReadOperation();
     const writing = new PutOperation(WRITTEN, (_, operation) => {
@@ -89,7 +89,7 @@ describe('what was only read is not told', () => {
   });
 });
 
-describe('what this replica holds of a key is told to the leader of another', () => {
+describe('a replica reports its record of a key to the leader', () => {
   const KEY = KEYS[0];
   const NUMBER = 9;
 
@@ -127,7 +127,7 @@ describe('what this replica holds of a key is told to the leader of another', ()
     expect(told()).toEqual({ vote: 'yes', payloads: ['new'] });
   });
 
-  it('not at all where the log has not taken it', () => {
+  it('only if the log has stored it', () => {
     bench.disk.writeFailure = new Error('full');
     bench.disk.settle();
     expect(told()).toEqual({ vote: 'none', payloads: [] });

@@ -32,7 +32,7 @@ describe('messages of registers', () => {
   const body = (): Buffer => frames.sent().at(-1)!.body;
   const bytesOf = (proposal: Proposal): Buffer => encodeProposal(proposal, bench.writers);
 
-  it('carry a question: the ballot, and digests of what the asker has of each key', () => {
+  it("carry a prepare with its ballot and the sender's digest of each key", () => {
     const entries = [bench.loaded(A), bench.loaded(B)];
     expect(wire.sendPrepare(1, 1, { request: 9, slot: SLOT, ballot: ballot(3), keys: entries })).toBe(true);
     const record = entries[0].record!;
@@ -69,7 +69,7 @@ describe('messages of registers', () => {
     });
   });
 
-  it('that end a round go however much is queued: nobody asks again meanwhile', () => {
+  it('that end a round are sent even if the queue is full, since nothing resends them', () => {
     frames.full.add(1);
     wire.sendVote(1, 9, YES);
     wire.sendSettled(1, bench.proposal(ballot(2), bench.key(A, 7)));
@@ -85,7 +85,7 @@ describe('messages of registers', () => {
     });
   });
 
-  it('carry a proposal and what came of it', () => {
+  it('carry a proposal and its outcome', () => {
     const proposal = bench.proposal(ballot(3), bench.key(A, 7), bench.key(B, 8));
     expect(wire.sendAccept(1, 9, 1, proposal, bytesOf(proposal))).toBe(true);
     expect(wire.readAccept(reader(body()))).toEqual({
@@ -100,7 +100,7 @@ describe('messages of registers', () => {
     expect(wire.readVote(behindNumber(body()))).toEqual(YES);
   });
 
-  it('are not sent to whom nothing can be sent, or when they are too long', () => {
+  it('are not sent to an unreachable peer, or if they are too long', () => {
     const large = bench.proposal(ballot(3), {
       ...bench.key(A, 7),
       record: bench.record('x'.repeat(20_000), 7),
@@ -137,7 +137,7 @@ describe('messages of registers', () => {
     expect(wire.readPromise(behindNumber(body()), SLOT + 1, [])).toBeUndefined();
   });
 
-  it('are garbled when a vote is none that there is', () => {
+  it('are garbled if they hold an unknown kind of vote', () => {
     wire.sendVote(1, 9, YES);
     const vote = body();
     vote[4] = 4;
@@ -145,7 +145,7 @@ describe('messages of registers', () => {
   });
 });
 
-describe('what comes over a connection', () => {
+describe('an incoming register message', () => {
   let bench: RegistersBench;
   /** The question and the proposal of an operation that is under way. */
   let question: number;
@@ -197,7 +197,7 @@ describe('what comes over a connection', () => {
     ['a vote', Message.Accepted, accepted],
   ] as const;
 
-  it.each(messages)('closes it when %s was cut off or goes on', (_, type, make) => {
+  it.each(messages)('closes the connection if %s is truncated or has trailing bytes', (_, type, make) => {
     const whole = make();
     const number = type === Message.Promise || type === Message.Accepted ? 4 : 0;
     for (let length = number; length < whole.length; length++)
@@ -225,7 +225,7 @@ describe('what comes over a connection', () => {
     expect(bench.others.value(A)).toBe('new');
   });
 
-  it('is let go by when it is late, whatever it says', () => {
+  it('is ignored if it is late', () => {
     const late = promise();
     late.writeUInt32BE(77, 0);
     expect(bench.take(1, Message.Promise, late)).toBe(true);
@@ -236,7 +236,7 @@ describe('what comes over a connection', () => {
     expect(operation.ends).toEqual([]);
   });
 
-  it('closes it when it asks about a slot that there is not, or keys that are not of the slot', () => {
+  it('closes the connection if it names an invalid slot, or keys of another slot', () => {
     bench.theirs.sendPrepare(0, 1, { request: 9, slot: 16384, ballot: ballot(50), keys: [] });
     expect(bench.take(1, Message.Prepare, bench.written())).toBe(false);
     bench.theirs.sendPrepare(0, 1, {
@@ -248,7 +248,7 @@ describe('what comes over a connection', () => {
     expect(bench.take(1, Message.Prepare, bench.written())).toBe(false);
   });
 
-  it('is no vote, and nothing of it is held, when a version is from a clock too far ahead', () => {
+  it('gets no vote and is not stored if a version is from a clock too far ahead', () => {
     const hlc = hlcFromMs(bench.now + MAX_DRIFT + 1);
     const proposal = bench.others.proposal(ballot(50), bench.others.key(B, hlc));
     bench.theirs.sendAccept(0, 9, 1, proposal, encodeProposal(proposal, bench.disk.writers));

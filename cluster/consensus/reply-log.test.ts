@@ -44,7 +44,7 @@ it('a step that is sent again is kept though it changed nothing: its first try m
   expect(inherited(replyLog).answerOf(1)).toBe('$-1\r\n');
 });
 
-it('what its sender does not wait for is forgotten, and never runs', () => {
+it('a step that its sender no longer waits for is forgotten, and never runs', () => {
   const replyLog = new ReplyLog(undefined);
   replyLog.note(step(1), '+OK\r\n', true);
   expect(replyLog.admits(step(2, { floor: 2 }))).toBe(true);
@@ -86,7 +86,7 @@ it('a long read that is sent again is not kept, nor is the read behind it', () =
   expect([replyLog.isDropped(1), replyLog.isDropped(2), replyLog.isChanged]).toEqual([true, true, false]);
 });
 
-it("a sender's floor is its oldest open step, and a reply log that this holds down takes no new ones", () => {
+it("a sender's floor is its oldest open step, and a reply log that is full above it takes no new steps", () => {
   const window = new StepWindow(1, 0);
   const [first, second] = [window.take(), window.take()];
   window.end(second);

@@ -52,7 +52,7 @@ beforeEach(() => {
 });
 
 describe('a node that is no replica of a slot any more', () => {
-  it('passes on what waits, of which nothing was done', () => {
+  it('hands on the waiting operations without running them', () => {
     bench.asked(operation);
     replicasAre(1, 2, 3);
     bench.settle();
@@ -60,7 +60,7 @@ describe('a node that is no replica of a slot any more', () => {
     expect(bench.registers.inFlight).toBe(0);
   });
 
-  it('does not go on with a round of which nobody knows the end: it has no vote to count', () => {
+  it('does not continue an undecided round, since its own vote no longer counts', () => {
     propose();
     expect(bench.sent(Message.Accept).map(({ peer }) => peer)).toEqual([1, 2]);
     replicasAre(1, 2, 3);
@@ -77,7 +77,7 @@ describe('a node that is no replica of a slot any more', () => {
   });
 });
 
-it('the only replica of a slot promises nothing to who does not know yet that it is', () => {
+it('the only replica of a slot promises nothing to a peer with an older ring', () => {
   replicasAre(0);
   bench.theirs.sendPrepare(1, bench.topology.epoch - 1, {
     request: 5,
@@ -96,14 +96,14 @@ describe('a round under way', () => {
     return topologyIn(ring, 0, 3, 3, bench.topology);
   };
 
-  it('goes on over a step that leaves the replicas as they are', () => {
+  it('continues across a ring change that keeps its replicas', () => {
     bench.asked(operation);
     turn(stable(bench.topology.epoch + 1));
     bench.settle();
     expect(bench.sent(Message.Prepare)).toEqual([]);
   });
 
-  it('begins anew where steps were missed: the replicas may have been others in between', () => {
+  it('restarts if ring changes were missed, since its replicas may have differed meanwhile', () => {
     bench.asked(operation);
     turn(stable(bench.topology.epoch + 2));
     bench.settle();

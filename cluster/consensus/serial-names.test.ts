@@ -13,8 +13,8 @@ function bench() {
   return { names, common, made: () => made };
 }
 
-describe('names of serial versions', () => {
-  it('are others in each life of a node, and never those of its plain versions', () => {
+describe('the writer names of serial versions', () => {
+  it('differ at each start of a node, and from those of its plain versions', () => {
     const writers = new WriterTable();
     const ids = [0, 1, 2, 255, 256, 32_767].map((life) => serialWriterId(NODE, life));
     expect(new Set(ids).size).toBe(ids.length);
@@ -23,7 +23,7 @@ describe('names of serial versions', () => {
     expect(serialWriterId(NODE, 3)).toBe(serialNameOf(writerId(NODE, 3)));
   });
 
-  it('are one for all keys, until a version of one was not chosen', () => {
+  it('are shared by all keys until a proposal is not chosen', () => {
     const { names, common } = bench();
     expect(names.of(0, 'a')).toBe(common);
     names.orphaned([{ db: 0, key: 'a', writer: common }]);
@@ -48,13 +48,13 @@ describe('names of serial versions', () => {
     expect(names.of(0, 'a')).not.toBe(common);
   });
 
-  it('do not change with what others have made', () => {
+  it('do not change for versions of other nodes', () => {
     const { names, common } = bench();
     names.orphaned([{ db: 0, key: 'a', writer: common + 1 }]);
     expect(names.of(0, 'a')).toBe(common);
   });
 
-  it('that were used up come back for no key, however many there were', () => {
+  it('are never reused for a key, however many were retired', () => {
     const { names, common } = bench();
     const used = new Map<string, number>();
     for (let i = 0; i <= 10_000; i++) {

@@ -18,19 +18,19 @@ function taskOf(keys: number): Task {
 }
 
 describe('the tasks of one round', () => {
-  it('are all that wait, while they are few', () => {
+  it('include all waiting tasks if there are few', () => {
     const tasks = [taskOf(1), taskOf(2), taskOf(1)];
     expect(firstOf(tasks)).toEqual(tasks);
     expect(firstOf([])).toEqual([]);
   });
 
-  it('end where they have many keys, and are one at least', () => {
+  it('are limited by their number of keys, but include at least one task', () => {
     const tasks = [taskOf(6_000), taskOf(6_000), taskOf(1)];
     expect(firstOf(tasks)).toEqual(tasks.slice(0, 2));
     expect(firstOf([taskOf(70_000), taskOf(1)])).toHaveLength(1);
   });
 
-  it('are no more than a round should hold up', () => {
+  it('are limited in number', () => {
     expect(firstOf(Array.from({ length: 5_000 }, () => taskOf(1)))).toHaveLength(1024);
   });
 });
@@ -43,11 +43,11 @@ describe('a record that cannot be read', () => {
     { ...taskOf(0), entries: [sound] },
   ];
 
-  it('hinders those who need it', () => {
+  it('blocks the tasks that need it', () => {
     expect(blockedByUnloaded([one, other], [sound, unread])).toEqual([one]);
   });
 
-  it('hinders all when what comes before them needs it', () => {
+  it('blocks all tasks if the work ahead of them needs it', () => {
     expect(blockedByUnloaded([other, other], [unread])).toHaveLength(2);
   });
 });

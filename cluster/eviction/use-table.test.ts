@@ -23,7 +23,7 @@ describe('the table of uses', () => {
     expect(table.bytes).toBeLessThan(40 * IDS.length);
   });
 
-  it('gives up the coldest at its bound', () => {
+  it('drops the least used entries at its bound', () => {
     const table = filled(50_000);
     expect(table.bytes).toBeLessThanOrEqual(50_000);
     expect(IDS.slice(-4000).filter((id) => table.find(id) < 0)).toEqual([]);

@@ -42,7 +42,7 @@ const acks = (): number[] =>
     .map(({ value }) => value);
 
 describe('a damaged record of a replica', () => {
-  it('is replaced by what the others have together', () => {
+  it('is replaced by the merge of the other replicas', () => {
     damagedKey();
     tick();
     bench.tellOfDamaged(bench.record('theirs', 5));
@@ -51,21 +51,21 @@ describe('a damaged record of a replica', () => {
     expect(bench.damaged.open).toBe(0);
   });
 
-  it('stays when it was only misread: nobody else may have it', () => {
+  it('is kept if only the read failed, since it may be the only copy', () => {
     bench.onDisk('k', bench.record('own', 9));
     bench.store.listener.corrupt({ db: 0, slot: bench.slot, hash: fnv1a('k'), key: 'k' }, null);
     tick();
     expect([bench.asked, bench.load('k'), bench.damaged.open]).toEqual([[], 'own', 0]);
   });
 
-  it('is removed when none of them has any', () => {
+  it('is removed if no other replica has the key', () => {
     damagedKey();
     tick();
     bench.tellOfDamaged(null);
     expect([rows(), bench.damaged.open]).toEqual([[], 0]);
   });
 
-  it('stays damaged while one of them is away: it may be the one that knows', () => {
+  it('stays damaged while a replica is down, since that one may have the newest version', () => {
     damagedKey();
     bench.topology.setAlive(2, false);
     tick();
@@ -75,7 +75,7 @@ describe('a damaged record of a replica', () => {
     expect(bench.asked).toHaveLength(1);
   });
 
-  it('stays damaged when not all of them have told, and is tried again soon', () => {
+  it('stays damaged if a replica has not answered, and is tried again soon', () => {
     damagedKey();
     tick();
     bench.tellOfDamaged(undefined);
@@ -89,7 +89,7 @@ describe('a damaged record of a replica', () => {
   });
 
   // Before, one peer's word was taken for all there is: this copy vouched for less than it had acknowledged.
-  it('is not replaced by a write, which is confirmed once what all others know is there', () => {
+  it('is not replaced by a write, which is confirmed only after the repair', () => {
     damagedKey();
     bench.write(1, 7, 'k', bench.record('part', 5));
     bench.writeEnd(1, 7, 1);
@@ -99,7 +99,7 @@ describe('a damaged record of a replica', () => {
     expect([acks(), bench.load('k')]).toEqual([[1], 'more']);
   });
 
-  it('has a write refused while not all others can be asked', () => {
+  it('makes a write fail while another replica is unreachable', () => {
     damagedKey();
     bench.topology.setAlive(2, false);
     bench.write(1, 7, 'k', bench.record('part', 5));
@@ -108,7 +108,7 @@ describe('a damaged record of a replica', () => {
     expect([acks(), bench.load('k')]).toEqual([[0], null]);
   });
 
-  it('has a write that begins here wait for what all others know, once for all who wait', () => {
+  it('makes local writes wait for one shared repair', () => {
     damagedKey();
     const writes = [bench.begin('k', '+'), bench.begin('k', '!')];
     bench.disk.settle();
@@ -119,7 +119,7 @@ describe('a damaged record of a replica', () => {
     expect(writes.map(({ found }) => found)).toEqual([['theirs'], ['theirs+']]);
   });
 
-  it('is not made good by a fallback: it may know nothing of the key', () => {
+  it('is not repaired from a fallback, which may not have the key', () => {
     bench = new CoreBench(5, true);
     damagedKey();
     const away = bench.topology.replicas(bench.slot)[2];
@@ -188,7 +188,7 @@ it('many are repaired, some at a time', () => {
   expect(bench.load('k133')).toBe('well');
 });
 
-describe('a damaged record of a node alone', () => {
+describe('a damaged record on a single node', () => {
   const failure = 'ERR the stored value of this key is damaged';
   beforeEach(() => {
     bench = new CoreBench(1);
@@ -201,7 +201,7 @@ describe('a damaged record of a node alone', () => {
     return operation;
   };
 
-  it('is an error for reads, and for writes that would have to know it', () => {
+  it('fails reads, and writes that need the old value', () => {
     const read = bench.begin('k', null);
     bench.disk.settle();
     expect(read.ends).toEqual([expect.stringContaining(failure)]);
@@ -211,7 +211,7 @@ describe('a damaged record of a node alone', () => {
   });
 
   // More than a thousand of them had everything counted again, without an end.
-  it('is left alone once it is known to be lost, until there is somebody to ask', () => {
+  it('is not retried once it is known to be lost, until there is a peer to ask', () => {
     const { corrupt } = bench.store.counters;
     for (let i = 0; i < 20; i++) {
       tick();
@@ -227,13 +227,13 @@ describe('a damaged record of a node alone', () => {
     expect([bench.load('k'), bench.damaged.open]).toEqual(['theirs', 0]);
   });
 
-  it('may be overwritten, and is well from then on', () => {
+  it('is healed by overwriting it', () => {
     expect(write('new', true)).toMatchObject({ found: [''], ends: [null] });
     expect([bench.load('k'), bench.damaged.open, bench.damaged.counters.repaired]).toEqual(['new', 0, 1]);
     expect(write('er', false)).toMatchObject({ found: ['new'], ends: [null] });
   });
 
-  it('stays what it is when what might overwrite it does not, and is never shown to others', () => {
+  it('stays damaged and hidden if an overwriting command writes nothing', () => {
     const operation = bench.overwrite('k', null);
     bench.disk.settle();
     expect(operation.ends).toEqual([null]);
@@ -271,7 +271,7 @@ describe('a damaged record of a cluster', () => {
     expect(operation.ends).toHaveLength(1);
   };
 
-  it('that nobody has any more may be overwritten, and is an error for who would have to know it', () => {
+  it('that is lost on all replicas may be overwritten, and fails commands that need its value', () => {
     damagedKey();
     const append = bench.begin('k', '+');
     damagedEverywhere(append);
@@ -282,7 +282,7 @@ describe('a damaged record of a cluster', () => {
     expect([bench.load('k'), bench.damaged.open]).toEqual(['new', 0]);
   });
 
-  it('that nobody has any more does not hold up a round: what comes of that is all there is', () => {
+  it('that is lost on all replicas does not block a round, whose result replaces it', () => {
     damagedKey();
     const entry = bench.store.pin(0, bench.slot, 'k');
     entry.unsettled = true;

@@ -11,7 +11,7 @@ function factsOf(id: string, filling = false): MemberFacts {
 }
 
 /** Three replicas of every slot, seen from the first, whose disk is new. */
-it('a node whose tables are damaged leaves to others what it could answer alone, for good', () => {
+it('a node with damaged tables permanently stops answering from its own copy alone', () => {
   const topology = new Topology(membersOf(3), 0, 3, 8);
   for (const peer of [1, 2]) topology.setAlive(peer, true);
   const whole = { isNew: false, isWhole: () => true, idOf: () => '1', factsOf: () => factsOf('1') };
@@ -54,7 +54,7 @@ describe('a node whose disk is new', () => {
     filling.formed();
   });
 
-  it('answers for others only once it was compared with all that live', () => {
+  it('serves as a source only after a comparison with all live members', () => {
     expect([topology.isSource(SLOT), topology.answersAlone(SLOT)]).toEqual([false, false]);
     expect(topology.firstLiveSource(SLOT)).not.toBe(0);
     filling.compared(1);
@@ -74,7 +74,7 @@ describe('a node whose disk is new', () => {
     expect(lines).toEqual([expect.stringContaining(text)]);
   });
 
-  it('does not wait for who is down, but answers while nobody else is up', () => {
+  it('does not wait for members that are down, and answers while no other is up', () => {
     topology.setAlive(1, false);
     filling.compared(2);
     expect(filling.isFilling).toBe(false);
@@ -88,7 +88,7 @@ describe('a node whose disk is new', () => {
     expect(topology.firstLiveSource(SLOT)).toBe(0);
   });
 
-  it('has not everything from one that is filling itself, unless there is nobody else', () => {
+  it('is not completed by a peer that is filling too, unless there is no other', () => {
     facts[1] = factsOf(topology.members[1].nodeId, true);
     tick();
     topology.setAlive(2, false);
@@ -100,7 +100,7 @@ describe('a node whose disk is new', () => {
     expect(filling.isFilling).toBe(false);
   });
 
-  it('rather asks somebody not heard of yet than one of whom it knows only what its predecessor has said', () => {
+  it('prefers a peer of unknown state to one whose state is from its previous disk', () => {
     facts[1] = factsOf('before');
     facts[2] = undefined;
     tick();
@@ -108,7 +108,7 @@ describe('a node whose disk is new', () => {
     expect(topology.firstLiveSource(SLOT)).toBe(2);
   });
 
-  it('is whole when it has its memory of votes: it was compared for that, or the cluster is new', () => {
+  it('is complete once its votes are recovered, since that includes a comparison', () => {
     isWhole = true;
     tick();
     expect([filling.isFilling, topology.filling[0]]).toEqual([false, 0]);

@@ -32,8 +32,8 @@ function slotWhere(is: (before: readonly number[], after: readonly number[]) => 
   throw new Error('there is no such slot');
 }
 
-describe('hints for who has left the ring', () => {
-  it('are dropped by a replica: who took its place has compared its records with the other replicas', () => {
+describe('hints for a node that has left the ring', () => {
+  it('are dropped by a replica, since the successor has compared its records', () => {
     const slot = slotWhere((before) => before.includes(0) && before.includes(1));
     bench.down(1);
     bench.write(slot, 'k', 'v', 1, 1);
@@ -56,7 +56,7 @@ describe('hints for who has left the ring', () => {
     expect([bench.hints.count, bench.value(slot, 'k')]).toEqual([0, null]);
   });
 
-  it('wait for it while it is still one of the replicas', () => {
+  it('are kept while that node is still a replica', () => {
     const slot = slotWhere((before) => before.includes(0) && before.includes(1));
     bench.down(1);
     bench.write(slot, 'k', 'v', 1, 1);
@@ -82,7 +82,7 @@ describe('a member that is no replica of the slot any more', () => {
     throw new Error('there is no such slot');
   }
 
-  it.each([true, false])('is sent nothing of it (it is up: %s)', (isUp) => {
+  it.each([true, false])('is sent no hints of that slot (it is up: %s)', (isUp) => {
     const { slot, from } = taken();
     bench.down(from);
     bench.write(slot, 'k', 'v', 1, from);
@@ -99,7 +99,7 @@ describe('a member that is no replica of the slot any more', () => {
   it.each([
     ['longer than hint-window, and a replica refused it', 10, false],
     ['less, and a replica had to wait for a damaged copy', 1000, HintAnswer.Damaged],
-  ])('the others are sent it again: away for %s', (_, window, answer) => {
+  ])('has its hints sent to the other replicas: away for %s', (_, window, answer) => {
     bench.windowSeconds = window;
     const { slot, from } = taken();
     bench.down(from);
@@ -118,7 +118,7 @@ describe('a member that is no replica of the slot any more', () => {
 describe('a node that leaves', () => {
   const alone = (phase: Phase): void => turn(ringOf(phase, ALL, [1, 2, 3, 4]));
 
-  it('hands to the other replicas what it kept for who is down', () => {
+  it('hands its hints for dead members to the other replicas', () => {
     const slot = slotWhere((before) => !before.includes(0) && before.includes(4));
     bench.down(4);
     bench.write(slot, 'k', 'v', 1, 4);

@@ -26,8 +26,8 @@ const stoodIn = (key: string): void => {
   bench.write(bench.foreign, key, 'kept', 1, foreignTarget);
 };
 
-describe('what a member missed', () => {
-  it('is sent to it when it is back, oldest first, and forgotten when it says that it is safe', () => {
+describe('a write that a member missed', () => {
+  it('is sent when the member returns, oldest first, and forgotten once it is confirmed', () => {
     missed('b', 'a', 'c');
     bench.tick();
     expect(keysSent()).toEqual([]);
@@ -61,7 +61,7 @@ describe('what a member missed', () => {
     expect(keysSent()).toEqual([]);
   });
 
-  it('is sent in the next life of this node too', () => {
+  it('is still sent after this node restarts', () => {
     missed('k');
     bench.start();
     bench.up(target);
@@ -71,7 +71,7 @@ describe('what a member missed', () => {
     expect(keysSent()).toEqual([]);
   });
 
-  it('is sent again, after a pause, when it was not taken', () => {
+  it('is sent again after a pause if it was refused', () => {
     missed('k');
     bench.up(target);
     bench.answerAll(false);
@@ -86,7 +86,7 @@ describe('what a member missed', () => {
     expect([bench.hints.count, bench.handoff.counters.failed]).toEqual([0, 2]);
   });
 
-  it('is sent again when no answer comes, and a late answer says nothing', () => {
+  it('is sent again if no answer comes, and a late answer is ignored', () => {
     missed('k');
     bench.up(target);
     const [late] = bench.sent();
@@ -123,7 +123,7 @@ describe('what a member missed', () => {
     expect(bench.hints.count).toBe(0);
   });
 
-  it('waits while the connection takes nothing', () => {
+  it('waits while the connection is full', () => {
     missed('k');
     bench.frames.deaf.add(target);
     bench.up(target);
@@ -144,7 +144,7 @@ describe('what a member missed', () => {
     expect(bench.answerAll()).toEqual(['k']);
   });
 
-  it('one that is never taken does not hold up the others', () => {
+  it('does not delay other hints if it is always refused', () => {
     missed('bad', 'good', 'better');
     bench.up(target);
     const [bad, ...good] = bench.sent();
@@ -153,7 +153,7 @@ describe('what a member missed', () => {
     expect(bench.hints.count).toBe(1);
   });
 
-  it('one that has to wait for a damaged copy to be made good holds up nobody, and goes again soon', () => {
+  it('does not delay other hints while a damaged copy is repaired, and is resent soon', () => {
     missed('bad');
     bench.up(target);
     // However often.
@@ -171,7 +171,7 @@ describe('what a member missed', () => {
     expect(bench.hints.count).toBe(0);
   });
 
-  it('is not forgotten at the word of somebody else, or of a garbled message', () => {
+  it('is not forgotten on a confirmation from another node, or a garbled one', () => {
     missed('k');
     bench.up(target);
     const [one] = bench.sent();
@@ -190,7 +190,7 @@ describe('what a member missed', () => {
     expect([keysSent(), bench.hints.count]).toEqual([[], 0]);
   });
 
-  it('waits while it is damaged here, until it has been made good', () => {
+  it('waits until its damaged local record is repaired', () => {
     missed('k');
     bench.damage(bench.replica, 'k');
     bench.up(target);
@@ -215,7 +215,7 @@ describe('what a member missed', () => {
 });
 
 describe('a key that is written again while it is on its way', () => {
-  it('and missed again is sent again, the newest', () => {
+  it('is sent again in its newest version if the member missed that write too', () => {
     missed('k');
     bench.up(target);
     const [old] = bench.sent();
@@ -227,7 +227,7 @@ describe('a key that is written again while it is on its way', () => {
     expect(bench.hints.count).toBe(0);
   });
 
-  it('and not missed has come to the member from who wrote it', () => {
+  it('needs no further hint if the member received that write directly', () => {
     missed('k');
     bench.up(target);
     const [old] = bench.sent();
@@ -236,7 +236,7 @@ describe('a key that is written again while it is on its way', () => {
     expect(bench.hints.count).toBe(0);
   });
 
-  it('and could not be written here, and not be read again either, is not taken for delivered', () => {
+  it('does not count as delivered if the local write and the read after it failed', () => {
     missed('k');
     bench.up(target);
     const [old] = bench.sent();
@@ -300,7 +300,7 @@ describe('bounds', () => {
     expect(bench.sent().length).toBeLessThan(30);
   });
 
-  it('bytes a second are kept to on average', () => {
+  it('delivery keeps to the throttle on average', () => {
     bench.throttle = 100_000;
     bench.down(target);
     for (let i = 0; i < 100; i++) bench.write(bench.replica, `key${i}`, 'x'.repeat(5000), 1, target);
@@ -345,7 +345,7 @@ describe('a fallback', () => {
     expect([bench.value(bench.foreign, 'k'), bench.hints.count]).toEqual([null, 0]);
   });
 
-  it('lets go of no hint that alone is on the disk', () => {
+  it("keeps a record's only stored hint if writing another hint has failed", () => {
     const [, second] = bench.replicas(bench.foreign);
     stoodIn('k');
     bench.down(second);
@@ -361,7 +361,7 @@ describe('a fallback', () => {
     expect([bench.value(bench.foreign, 'k'), bench.hints.count]).toEqual(['kept', 1]);
   });
 
-  it('keeps what is newer than what was sent, even if it was not told that the member lacks it', () => {
+  it('keeps a version newer than the delivered one, even without a hint for it', () => {
     stoodIn('k');
     bench.up(foreignTarget);
     const [old] = bench.sent();
@@ -386,7 +386,7 @@ describe('a fallback', () => {
     expect([bench.value(bench.foreign, 'k'), bench.hints.count]).toEqual([null, 0]);
   });
 
-  it('hands on also what its disk did not take at first', () => {
+  it('also delivers a record whose first disk write failed', () => {
     stoodIn('k');
     const entry = bench.disk.pinLoaded('k', bench.foreign);
     stateOf(entry).unwritten = bench.record('newer', 9);
@@ -398,7 +398,7 @@ describe('a fallback', () => {
     expect([bench.value(bench.foreign, 'k'), bench.hints.count]).toEqual([null, 0]);
   });
 
-  it('keeps both when the disk does not take their removal', () => {
+  it('keeps the record and the hint if deleting them fails', () => {
     stoodIn('k');
     bench.up(foreignTarget);
     bench.disk.writeFailure = new Error('full');
@@ -424,7 +424,7 @@ describe('a member that is away for longer than hint-window', () => {
     bench.windowSeconds = 10;
   });
 
-  it('is no longer kept anything for by a replica, which drops what it has', () => {
+  it('gets no more hints from a replica, which drops those that it has', () => {
     missed('a', 'b');
     bench.tick(9000);
     expect([bench.handoff.mayKeep(target), bench.hints.count]).toEqual([true, 2]);
@@ -439,7 +439,7 @@ describe('a member that is away for longer than hint-window', () => {
     expect([keysSent(), bench.handoff.mayKeep(target)]).toEqual([[], true]);
   });
 
-  it('was away anew each time it was back in between', () => {
+  it('starts a new window each time that it returns', () => {
     missed('a');
     bench.frames.deaf.add(target);
     bench.tick(9000);
@@ -451,7 +451,7 @@ describe('a member that is away for longer than hint-window', () => {
     expect(bench.hints.count).toBe(0);
   });
 
-  it('is the only one to take from a fallback what that was counted for in its place', () => {
+  it('remains the only node to which a fallback delivers the writes that it took for it', () => {
     stoodIn('k');
     bench.tick(100_000);
     expect(keysSent()).toEqual([]);
@@ -462,7 +462,7 @@ describe('a member that is away for longer than hint-window', () => {
     expect([bench.value(bench.foreign, 'k'), bench.hints.count]).toEqual([null, 0]);
   });
 
-  it('is still kept things for by a fallback', () => {
+  it('still gets hints from a fallback', () => {
     stoodIn('k');
     bench.tick(11_000);
     bench.write(bench.foreign, 'more', 'kept', 2, foreignTarget);
@@ -470,7 +470,7 @@ describe('a member that is away for longer than hint-window', () => {
   });
 });
 
-it('hints for who is no member any more end as those for one that is away for good', () => {
+it('hints for a former member are treated like those for a member that never returns', () => {
   const entry = bench.disk.pinLoaded('k', bench.replica);
   bench.store.put(entry, bench.record('value', 1));
   bench.hints.keep('stranger', entry, 1);
@@ -481,7 +481,7 @@ it('hints for who is no member any more end as those for one that is away for go
   expect([keysSent(), bench.hints.count]).toEqual([[], 0]);
 });
 
-it('shows who is waiting and who is being served', () => {
+it('the status shows which members wait for hints and which are receiving them', () => {
   const [first, second] = bench.replicas(bench.replica);
   bench.down(first, second);
   bench.write(bench.replica, 'k', 'value', 1, first, second);
@@ -493,7 +493,7 @@ it('shows who is waiting and who is being served', () => {
   ]);
 });
 
-it('hints of earlier are read again when the disk could not be read at first', () => {
+it('stored hints are read again if the first disk read fails', () => {
   missed('k');
   const { iterate } = bench.disk.engine;
   bench.disk.engine.iterate = (range) => {

@@ -79,21 +79,18 @@ function range(values: readonly number[]): [least: number, most: number] {
 }
 
 describe('the pace of slots that move', () => {
-  it.each([0.01, 0.2, 0.5])(
-    'settles where the node is 85 %% busy, if clients leave so much: %f for them',
-    (wanted) => {
-      const bench = new Bench();
-      Object.assign(bench, { wanted, noise: 0.05 });
-      bench.run(20);
-      const spans = bench.run(60, 3);
-      const [least, most] = range(spans.map(({ moved }) => moved));
-      expect(wanted + least).toBeGreaterThan(0.78);
-      expect(wanted + most).toBeLessThan(0.92);
-      for (const { served } of spans) expect(served).toBeCloseTo(wanted);
-    },
-  );
+  it.each([0.01, 0.2, 0.5])('keeps the node 85 %% busy if clients leave room: they use %f', (wanted) => {
+    const bench = new Bench();
+    Object.assign(bench, { wanted, noise: 0.05 });
+    bench.run(20);
+    const spans = bench.run(60, 3);
+    const [least, most] = range(spans.map(({ moved }) => moved));
+    expect(wanted + least).toBeGreaterThan(0.78);
+    expect(wanted + most).toBeLessThan(0.92);
+    for (const { served } of spans) expect(served).toBeCloseTo(wanted);
+  });
 
-  it('settles at its share of all that is done where clients take all the time there is', () => {
+  it('settles at its configured share if clients keep the node fully busy', () => {
     const bench = new Bench();
     for (const share of [25, 50, 10]) {
       Object.assign(bench, { wanted: Number.POSITIVE_INFINITY, share });

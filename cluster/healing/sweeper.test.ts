@@ -72,7 +72,7 @@ function forget(): void {
   for (let i = 0; i < 3; i++) bench.store.unpin(bench.store.pin(0, 0, `other${i}`));
 }
 
-it('comes back to an expired record that the disk did not give', () => {
+it('retries an expired record that could not be read', () => {
   bench.put('k', 'v', 1, NOW - 5000);
   bench.settle();
   forget();
@@ -85,7 +85,7 @@ it('comes back to an expired record that the disk did not give', () => {
   expect(sweeper.counters.expired).toBe(1);
 });
 
-it('leaves what has expired by a clock that may be wrong, and comes back to it', () => {
+it('postpones expiry while the clock may be wrong', () => {
   bench.put('k', 'v', 1, NOW - 5000);
   isClockRight = false;
   sweep();
@@ -95,7 +95,7 @@ it('leaves what has expired by a clock that may be wrong, and comes back to it',
   expect(bench.read('k')).toBe('');
 });
 
-it('comes back to a version that came while an older one of the same time was swept', () => {
+it('sweeps a version that arrived while an older one with the same expiry was swept', () => {
   const expireAt = NOW - 5000;
   bench.put('k', 'old', 1, expireAt);
   bench.settle();
@@ -120,7 +120,7 @@ it('comes back to an expired version that was on its way to the disk when it loo
   expect(sweeper.counters.expired).toBe(1);
 });
 
-it('is through with all that has expired before the next timer', () => {
+it('sweeps all expired keys before the next timer', () => {
   for (let i = 0; i < 3000; i++) bench.put(`k${i}`, 'v', 1, NOW - 5000 + i);
   bench.settle();
   sweep();
@@ -128,7 +128,7 @@ it('is through with all that has expired before the next timer', () => {
   expect(sweeper.counters.expired).toBe(3000);
 });
 
-it('has few at once in memory of many long values that expire together', () => {
+it('loads only a few at a time of many long values that expire together', () => {
   for (let i = 0; i < 100; i++) bench.put(`k${i}`, 'x'.repeat(100_000), 1, NOW - 5000);
   bench.settle();
   forget();
@@ -138,7 +138,7 @@ it('has few at once in memory of many long values that expire together', () => {
   expect(bench.mostBytes).toBeLessThan(2_000_000);
 });
 
-it('steps no more over what it has deleted from the index, but for once a minute', () => {
+it('rescans the deleted part of the index only once a minute', () => {
   const looks: number[] = [];
   const { iterate } = bench.store;
   bench.store.iterate = (range) => {
@@ -222,7 +222,7 @@ it('leaves nothing of flushed records in the expiry index, however long they wou
   expect(rows()).toBe(0);
 });
 
-it('leaves on the disk of a record what was not flushed', () => {
+it('keeps the versions of a record that the flush did not cover', () => {
   bench.put('k', 'flushed, and left');
   bench.settle();
   forget();

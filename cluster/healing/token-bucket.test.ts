@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { TokenBucket } from './token-bucket.js';
 
-it('pays out a time once, also to those who go by an earlier one', () => {
+it('grants tokens for an interval only once, even if a caller passes an earlier time', () => {
   const bucket = new TokenBucket(() => 1000);
   expect(bucket.open(50)).toBe(true);
   bucket.take(50);
@@ -10,14 +10,14 @@ it('pays out a time once, also to those who go by an earlier one', () => {
   expect(bucket.open(51)).toBe(true);
 });
 
-it('lets more be taken than there is, and the next wait for it', () => {
+it('allows an overdraft, and makes the next caller wait until it is repaid', () => {
   const bucket = new TokenBucket(() => 1000);
   bucket.open(1);
   bucket.take(501);
   expect([bucket.open(400), bucket.open(501), bucket.open(502)]).toEqual([false, false, true]);
 });
 
-it('in portions it opens again only when there is one', () => {
+it('with a portion size reopens only when a whole portion is available', () => {
   const bucket = new TokenBucket(() => 1000, 0.1);
   bucket.open(100);
   bucket.take(50);

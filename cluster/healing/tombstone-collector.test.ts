@@ -222,14 +222,14 @@ describe('the node that coordinates a deleted key', () => {
     expect([bench.rows(), bench.indexed(), bench.tombstoneCollector.counters.reaped]).toEqual([0, [], 1]);
   });
 
-  it('is through with all of them as fast as the others answer', () => {
+  it('collects tombstones as fast as the members answer', () => {
     for (let i = 0; i < 600; i++) bench.put(`k${i}`, tombstone());
     bench.pass(DUE);
     for (let heard = bench.heard(); heard.length > 0; heard = bench.heard()) bench.answer(heard);
     expect([bench.tombstoneCollector.counters.reaped, bench.indexed()]).toEqual([601, []]);
   });
 
-  it('keeps it when anybody says no, and asks again later', () => {
+  it('keeps the tombstone if a member objects, and asks again later', () => {
     bench.pass(DUE);
     bench.answer(bench.heard(), { 3: ['k'] });
     expect(bench.heard()).toEqual([]);
@@ -238,7 +238,7 @@ describe('the node that coordinates a deleted key', () => {
     expect(peers(bench.heard())).toEqual(everybody);
   });
 
-  it('keeps it when a replica did not drop it: the others only hold less than they must', () => {
+  it('keeps the tombstone if another replica has not dropped it', () => {
     bench.pass(DUE);
     bench.answer(bench.heard());
     bench.answer(bench.heard(), { [otherReplicas()[0]]: ['k'] });
@@ -263,7 +263,7 @@ describe('the node that coordinates a deleted key', () => {
     expect(peers(bench.heard())).toEqual(everybody);
   });
 
-  it('asks nobody while slots move, nor for what it has asked before they began to', () => {
+  it('asks nobody while slots move, and abandons earlier requests', () => {
     bench.put('k', bench.record(null, 5));
     const stable = bench.topology;
     for (const phase of ['copying', 'joint', 'sealed', 'clearing'] as const) {
@@ -280,7 +280,7 @@ describe('the node that coordinates a deleted key', () => {
     expect([bench.heard(), bench.has('k')]).toEqual([[], '']);
   });
 
-  it('asks the members of the ring, and not who is only known', () => {
+  it('asks only members of the ring, not other known nodes', () => {
     bench.topology = topologyIn(ringOf('stable', [0, 1, 2, 3], []), 0, 5);
     bench.put('k', bench.record(null, 5), bench.topology.firstLive.indexOf(0));
     bench.pass(GRACE + HOUR);
@@ -297,7 +297,7 @@ describe('the node that coordinates a deleted key', () => {
     expect(bench.rows()).toBe(1);
   });
 
-  it('gives up on who does not answer in time', () => {
+  it('gives up if a member does not answer in time', () => {
     bench.pass(DUE);
     bench.answer(bench.heard().slice(1));
     bench.pass(2 * SECOND);
@@ -346,7 +346,7 @@ describe('the node that coordinates a deleted key', () => {
     expect(peers(bench.heard())).toEqual(everybody);
   });
 
-  it('waits for the grace by the reading of the tombstone too: the clock may have been behind when the index got its row', () => {
+  it("also measures the grace from the tombstone's timestamp, in case the index row is too early", () => {
     bench.put('k', bench.record(null, hlcFromMs(START + 5 * HOUR)));
     bench.pass(GRACE + 2 * HOUR);
     expect(bench.heard()).toEqual([]);
@@ -354,7 +354,7 @@ describe('the node that coordinates a deleted key', () => {
     expect(peers(bench.heard())).toEqual(everybody);
   });
 
-  it('leaves a row alone whose record the disk does not give', () => {
+  it('keeps an index row whose record cannot be read', () => {
     bench.disk.evict();
     bench.disk.readFailure = new Error('EIO');
     bench.pass(DUE);
@@ -362,7 +362,7 @@ describe('the node that coordinates a deleted key', () => {
     expect(bench.indexed()).toEqual(['k']);
   });
 
-  it('is done with a node alone at once', () => {
+  it('drops the tombstone without asking on a single node', () => {
     bench = new CollectorBench(1);
     bench.put('k', bench.record(null, 10));
     bench.pass(DUE);
@@ -379,7 +379,7 @@ it('a key of which two deletes have left nothing but their dots is forgotten lik
   expect([bench.rows(), bench.indexed(), bench.tombstoneCollector.counters.reaped]).toEqual([0, [], 1]);
 });
 
-describe('a context that tells of many writers without a version', () => {
+describe('a context that lists many writers without a version', () => {
   const contextOf = (slot?: number): number => bench.recordOf('k', slot)!.context.length / 2;
 
   it('is pruned when every member has agreed, by the other replicas first', () => {
@@ -406,7 +406,7 @@ describe('a context that tells of many writers without a version', () => {
     expect(bench.tombstoneCollector.counters).toMatchObject({ pruned: 1, reaped: 0 });
   });
 
-  it('is kept when anybody has another record of the key, or something of it and no business with it', () => {
+  it('is kept if a replica has a different record, or a non-replica has any', () => {
     bench.put('k', bench.long(10, 5));
     bench.pass(DUE);
     bench.answer(bench.heard(), { 4: ['k'] });
@@ -414,12 +414,12 @@ describe('a context that tells of many writers without a version', () => {
     expect(bench.heard()).toEqual([]);
   });
 
-  it('is none of the index when it tells of few', () => {
+  it('is not indexed if it lists only a few', () => {
     bench.put('k', bench.long(10, 4));
     expect(bench.indexed()).toEqual([]);
   });
 
-  it('waits for the grace by the newest thing it tells of', () => {
+  it('measures the grace from its newest entry', () => {
     const { context, siblings } = bench.long(10, 4);
     const writer = bench.disk.writers.index(writerId('d'.repeat(32), 0));
     bench.put('k', { context: [...context, writer, hlcFromMs(START + 5 * HOUR)], siblings });
@@ -429,7 +429,7 @@ describe('a context that tells of many writers without a version', () => {
     expect(peers(bench.heard())).toEqual(everybody);
   });
 
-  it('is pruned by a replica that has the very record, as it is told', () => {
+  it('is pruned on request by a replica that has the identical record', () => {
     bench.put('k', bench.long(10, 5), bench.second);
     expect(bench.asked('k', bench.second, bench.long(10, 6), true)).toBe(false);
     expect(bench.asked('k', bench.second, bench.long(10, 5))).toBe(true);
@@ -438,7 +438,7 @@ describe('a context that tells of many writers without a version', () => {
     expect([contextOf(bench.second), bench.has('k', bench.second)]).toEqual([1, 'kept']);
   });
 
-  it('is brought back whole by a replica that was not told', () => {
+  it('is restored by a replica that missed the pruning', () => {
     const { writers } = bench.disk;
     const long = bench.long(10, 5);
     const pruned = afterCollecting(long)!;
@@ -446,7 +446,7 @@ describe('a context that tells of many writers without a version', () => {
     expect(sameRecord(merge(long, pruned, writers), long)).toBe(true);
   });
 
-  it('of several versions keeps what it tells of their writers', () => {
+  it('keeps the entries of writers that still have a version', () => {
     const [a, b] = [
       bench.record('a', 30),
       bench.record('b', 20, bench.disk.writers.index(writerId('e'.repeat(32), 0))),
@@ -458,7 +458,7 @@ describe('a context that tells of many writers without a version', () => {
   });
 });
 
-it('many tombstones go in steps, those refused stay', () => {
+it('many tombstones are collected in batches, and refused ones stay', () => {
   for (let i = 0; i < KEYS_PER_ASK + 100; i++) bench.put(`k${i}`, bench.record(null, 10 + i));
   bench.put('live', bench.record('yes', 5));
   let rounds = 0;
@@ -524,7 +524,7 @@ it('a key that is deleted all the time has few rows in the index', () => {
 describe('a replica that is asked', () => {
   const tombstone = (): KeyRecord => bench.record(null, 10);
 
-  it('agrees as a replica that has the very tombstone, or nothing', () => {
+  it('agrees if it has the identical tombstone, or no record', () => {
     bench.put('k', tombstone(), bench.second);
     expect(bench.asked('k', bench.second, tombstone())).toBe(true);
     // A load pins its entry, so the question that loads a key may get a no.
@@ -578,13 +578,13 @@ describe('a replica that is asked', () => {
     expect(bench.disk.batches.slice(before).some(({ sync }) => sync)).toBe(true);
   });
 
-  it('drops it when it is told to and says so once that is in the log', () => {
+  it('drops the tombstone on request, and confirms once that is logged', () => {
     bench.put('k', tombstone(), bench.second);
     expect(bench.asked('k', bench.second, tombstone(), true)).toBe(true);
     expect([bench.rows(), bench.has('k', bench.second)]).toEqual([0, null]);
   });
 
-  it('does not say so when that failed', () => {
+  it('does not confirm a drop that failed', () => {
     bench.put('k', tombstone(), bench.second);
     bench.disk.writeFailure = new Error('the disk is full');
     expect(bench.asked('k', bench.second, tombstone(), true)).toBe(false);
@@ -606,7 +606,7 @@ describe('where the grace is short', () => {
     Object.assign(bench.grace, { ms: 3 * SECOND, isShort: true, isHurried: true });
   });
 
-  it('thousands go in one round, of which every member is told', () => {
+  it('thousands of tombstones are dropped in one round, which is announced to every member', () => {
     for (let i = 0; i < 2000; i++) bench.put(`k${i}`, bench.record(null, 10));
     bench.pass(HOUR);
     bench.answer(bench.heard());
@@ -618,7 +618,7 @@ describe('where the grace is short', () => {
     expect([bench.rows(), bench.indexed()]).toEqual([0, []]);
   });
 
-  it('none goes for ten seconds after a member has come back', () => {
+  it('no tombstone is dropped for ten seconds after a member returns', () => {
     bench.put('k', bench.record(null, 10));
     bench.tombstoneCollector.peerUp();
     bench.pass(9 * SECOND);
@@ -627,7 +627,7 @@ describe('where the grace is short', () => {
     expect(peers(bench.heard())).toEqual(everybody);
   });
 
-  it('a member says no while a client reads the key, or an operation has it in hand', () => {
+  it('a member objects while a client or an operation uses the key', () => {
     const tombstone = bench.record(null, 10);
     for (const key of ['read', 'pinned', 'free']) bench.put(key, tombstone, bench.second);
     bench.inUse.add('read');

@@ -1,24 +1,24 @@
 import { expect, it } from 'vitest';
 import { foundText, parseFound } from './keyspace-questions.js';
 
-it('a key arrives of which JSON would make more than any string can hold', () => {
+it('a key arrives even if its JSON would exceed the longest string', () => {
   const key = '\0'.repeat(90 * 1024 * 1024);
   const [next, keys] = parseFound(foundText(2 ** 45, ['a', key, '']))!;
   expect([next, keys.length, keys[0], keys[1] === key, keys[2]]).toEqual([2 ** 45, 3, 'a', true, '']);
 });
 
-it('keys that no string holds together are no answer, and nobody dies of them', () => {
+it('keys that together exceed the longest string fail the answer, not the process', () => {
   const half = 'x'.repeat(256 * 1024 * 1024);
   expect(foundText(1, [half, half])).toBe('');
   expect(parseFound('')).toBe(undefined);
 });
 
-it('usual keys are told as nodes of before understand them', () => {
+it('ordinary keys are sent in the format that older nodes understand', () => {
   const keys = ['a', '\n"\xff', ''];
   expect(JSON.parse(foundText(7, keys))).toEqual([7, keys]);
   expect(parseFound(foundText(7, keys))).toEqual([7, keys]);
 });
 
-it.each([null, 'moved', '[7', '3 \nab', '-ERR too long\r\n'])('%j is no answer', (answer) => {
+it.each([null, 'moved', '[7', '3 \nab', '-ERR too long\r\n'])('%j is rejected as an answer', (answer) => {
   expect(parseFound(answer)).toBe(undefined);
 });

@@ -64,7 +64,7 @@ describe('FLUSHALL', () => {
     expect(ends).toEqual([expect.stringContaining('MISCONF Errors writing to disk: the disk is full'), null]);
   });
 
-  it('lies below whatever is written after a restart, though the clock was set back', () => {
+  it('does not void writes made after a restart, even if the clock was set back', () => {
     const mark = hlcFromMs(NOW + 5000);
     const hlc = new HybridClock(0, () => 1000);
     keyspaceOf(new ReplicaStoreBench(), hlc, new FlushMarks(1, [mark]));
@@ -104,7 +104,7 @@ describe('the keys in the cache', () => {
     expect(listed(written())).toEqual(['here']);
   });
 
-  it('are not all once one has left the cache, until a flush voids it', () => {
+  it('are incomplete once one is evicted, until a flush voids it', () => {
     const bench = written();
     bench.settle();
     bench.cacheBytes = 0;
@@ -114,15 +114,15 @@ describe('the keys in the cache', () => {
     expect(listed(bench)).toEqual([]);
   });
 
-  it('are not listed when they are more than is wanted', () => {
+  it('are not listed if they exceed the requested number', () => {
     expect(listed(written(), ALONE, 1)).toBeNull();
   });
 
-  it('are not all while nobody knows what the disk holds', () => {
+  it('are incomplete while the contents of the disk are unknown', () => {
     expect(listed(new ReplicaStoreBench())).toBeNull();
   });
 
-  it('are not all where other nodes have slots that this one has not', () => {
+  it('are incomplete if this node does not hold all slots', () => {
     const topology = new Topology(membersOf(2), 0, 1, 8);
     expect(listed(written(), { topology } as unknown as Peers)).toBeNull();
   });
@@ -134,7 +134,7 @@ describe('the keys in the cache', () => {
   });
 });
 
-describe('a replica that has yet to learn of the ring by which it is asked', () => {
+describe('a replica that does not yet know the ring of a request', () => {
   /** When, and how, SCAN and DBSIZE end for a client of another node, if it learns after so many ms. */
   function ends(learnsAt: number): { scan: string; size: string } {
     let now = 0;
@@ -169,7 +169,7 @@ describe('a replica that has yet to learn of the ring by which it is asked', () 
     return told;
   }
 
-  it('is asked again soon, though nothing changes for who asks', () => {
+  it("is asked again soon, even if the asker's ring stays the same", () => {
     expect(ends(120)).toEqual({ scan: '150 key', size: '150 1' });
   });
 

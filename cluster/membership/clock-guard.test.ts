@@ -37,7 +37,7 @@ describe('a clock', () => {
     expect(logged).toEqual([]);
   });
 
-  it('is measured by a round trip, in doubt by half of what it took', () => {
+  it('is measured by a round trip, with an uncertainty of half its duration', () => {
     expect(measure(LIMIT_MS, 0)).toBe(null);
     expect(measure(-LIMIT_MS - 90, 200)).toBe(null);
     expect(measure(LIMIT_MS + 90, 200)).toBe(null);
@@ -59,14 +59,14 @@ describe('a clock', () => {
     expect(guard.offBy(PEER)).toBe(0);
   });
 
-  it('of a node that refuses us for ours is off by as much the other way', () => {
+  it('of a peer that refuses ours is recorded with the opposite offset', () => {
     guard.refusedBy(PEER, guard.greeted('n3:1', now + 2000)!);
     expect(guard.offBy(PEER)).toBe(-2000);
     guard.refusedBy('n4:1', 'setting replicas must be the same on all nodes');
     expect(guard.offBy('n4:1')).toBe(0);
   });
 
-  it('is told of once when it goes wrong and once when it is right again', () => {
+  it('is logged once when it goes wrong and once when it is right again', () => {
     for (let i = 0; i < 5; i++) measure(-2000, 2);
     for (let i = 0; i < 5; i++) measure(0, 2);
     expect(logged).toEqual([

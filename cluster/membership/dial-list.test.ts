@@ -24,14 +24,14 @@ beforeEach(() => {
   });
 });
 
-it('while a member is missing it is looked for at all addresses, the own one too', () => {
+it("a missing member is dialled at all addresses, including this node's own", () => {
   whereabouts.dial();
   expect([...dialled].sort()).toEqual(['a', 'b', 'c']);
   whereabouts.ended('c', FAILED);
   expect(dialled).toContain('c');
 });
 
-it('once all have been met nobody else is called any more', () => {
+it('no further address is dialled once all members are found', () => {
   whereabouts.dial();
   membership.missing = [];
   for (const address of dialled) whereabouts.ended(address, FAILED);

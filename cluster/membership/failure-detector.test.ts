@@ -101,7 +101,7 @@ describe('a peer', () => {
     expect(bench.detector.unusablePeers()).toEqual([PEER]);
   });
 
-  it('that falls silent is asked after, itself and by three others, before it is suspected', () => {
+  it('that falls silent is probed directly and through three others before it is suspected', () => {
     bench.silenced.add(PEER);
     bench.until(`${PEER} lost`);
     const asked = bench.said.slice(0, bench.said.indexOf(`${PEER} lost`)).sort();
@@ -112,7 +112,7 @@ describe('a peer', () => {
     ]);
   });
 
-  it('is held down when those who were asked do not hear it either, and asked after no more', () => {
+  it('is marked down if the indirect probes fail too, and is probed no more', () => {
     bench.silenced.add(PEER);
     bench.until(`ask ${OTHERS[0]} for ${PEER}`);
     bench.answer(false);
@@ -121,7 +121,7 @@ describe('a peer', () => {
     expect(bench.run(20_000).said).toEqual([]);
   });
 
-  it('is not held down, only not used, as long as anybody hears it: our wire is cut', () => {
+  it('is unused but not marked down while another member hears it', () => {
     bench.silenced.add(PEER);
     bench.until(`${PEER} lost`);
     for (let i = 0; i < 600; i++) {
@@ -135,7 +135,7 @@ describe('a peer', () => {
     expect(bench.detector.isUsable(PEER)).toBe(false);
   });
 
-  it('is not held down by us when nobody answers: perhaps we are cut off', () => {
+  it('is not marked down if no member answers, since this node may be cut off', () => {
     for (const peer of [PEER, ...OTHERS]) bench.silenced.add(peer);
     bench.until(`${PEER} lost`);
     bench.run(5000);
@@ -143,7 +143,7 @@ describe('a peer', () => {
     expect(bench.detector.usablePeers()).toEqual([]);
   });
 
-  it('is held down in the end when there is nobody to ask', () => {
+  it('is marked down in the end if there is no other member to ask', () => {
     const two = new Bench(2);
     two.silenced.add(PEER);
     two.until(`${PEER} lost`);
@@ -161,7 +161,7 @@ describe('a peer', () => {
     expect(bench.detector.missesSigns(PEER)).toBe(false);
   });
 
-  it('whose connection is lost is not used at once', () => {
+  it('whose connection is lost goes out of use at once', () => {
     bench.detector.linkDown(PEER);
     expect(bench.said[0]).toBe(`${PEER} lost`);
     bench.answer(false);
@@ -180,14 +180,14 @@ describe('a peer', () => {
     expect(bench.detector.isUsable(PEER)).toBe(true);
   });
 
-  it('that does not hear us and connects anew has shown that it does', () => {
+  it('that did not hear this node counts as hearing it once it reconnects', () => {
     bench.detector.heardBy(PEER, false);
     bench.detector.linkDown(PEER);
     bench.detector.linkUp(PEER);
     expect(bench.detector.isUsable(PEER)).toBe(true);
   });
 
-  it('is not vouched for as soon as its silence is odd', () => {
+  it('is no longer vouched for once it is unusually silent', () => {
     expect(bench.detector.vouchesFor(PEER)).toBe(true);
     bench.silenced.add(PEER);
     bench.run(700);
@@ -195,7 +195,7 @@ describe('a peer', () => {
     expect(bench.detector.vouchesFor(PEER)).toBe(false);
   });
 
-  it('gets no answer counted that was given to an older question', () => {
+  it('is not cleared by an answer to an older probe', () => {
     bench.silenced.add(PEER);
     bench.until(`${PEER} lost`);
     const old = bench.numbers.splice(0);
@@ -213,14 +213,14 @@ describe('a peer that is no member', () => {
     bench = new Bench();
   });
 
-  it('is never used, nor asked after', () => {
+  it('is never used or probed', () => {
     bench.detector.linkDown(STRANGER);
     expect(bench.run(20_000).said).toEqual([]);
     expect(bench.detector.usablePeers()).toEqual([PEER, ...OTHERS]);
     expect(bench.detector.unusablePeers()).toEqual([]);
   });
 
-  it('and becomes one is used when its link is noted, and until it is met is given time', () => {
+  it('gets time to connect after it joins, and is used once it has', () => {
     bench.detector.watch(STRANGER);
     expect(bench.run(2500).said).toEqual([]);
     expect(bench.detector.unusablePeers()).toEqual([STRANGER]);
@@ -228,7 +228,7 @@ describe('a peer that is no member', () => {
     expect(bench.said).toEqual([`${STRANGER} up`]);
   });
 
-  it('and becomes one but never shows is asked after in the end', () => {
+  it('is probed in the end if it joins but never connects', () => {
     bench.detector.watch(STRANGER);
     expect(bench.until(`ask ${PEER} for ${STRANGER}`)).toBeGreaterThanOrEqual(2950);
     bench.answer(false);
@@ -237,7 +237,7 @@ describe('a peer that is no member', () => {
 });
 
 describe('a member that leaves', () => {
-  it('is not asked after any more, and the others are neither lost nor suspected', () => {
+  it('is no longer probed, and no other member is lost or suspected', () => {
     const bench = new Bench();
     bench.detector.unwatch(PEER);
     bench.silenced.add(PEER);
@@ -248,7 +248,7 @@ describe('a member that leaves', () => {
     expect(bench.detector.phiOf(PEER)).toBe(0);
   });
 
-  it('is forgotten with the question about it, whatever is answered later', () => {
+  it('is forgotten with its open probe, whatever answers arrive later', () => {
     const bench = new Bench();
     bench.silenced.add(PEER);
     bench.until(`${PEER} lost`);
@@ -258,7 +258,7 @@ describe('a member that leaves', () => {
     expect(bench.down.size).toBe(0);
   });
 
-  it('and comes again is met as a new one', () => {
+  it('is treated as new if it returns', () => {
     const bench = new Bench();
     bench.detector.unwatch(PEER);
     bench.detector.linkDown(PEER);

@@ -56,7 +56,7 @@ describe('a gossip message', () => {
       expect(decode(Buffer.concat([whole, Buffer.alloc(1)]))).toBe('garbled');
   });
 
-  it('leaves out members that are none of ours', () => {
+  it('leaves out unknown members', () => {
     const stranger = { ...state, member: 9 };
     expect(decode(encode({ kind: 'ack2', states: [stranger, state] }))).toEqual({
       kind: 'ack2',
@@ -66,12 +66,12 @@ describe('a gossip message', () => {
     expect(decode(encode({ kind: 'probe-answer', number: 1, asker: 9, heard: true }))).toBe(null);
   });
 
-  it.each([Number.NaN, -1, 0.5, Number.POSITIVE_INFINITY])('has no generation %d', (generation) => {
+  it.each([Number.NaN, -1, 0.5, Number.POSITIVE_INFINITY])('may not have the generation %d', (generation) => {
     const read = decode(encode({ kind: 'ack2', states: [{ ...state, generation }] }));
     expect(read).toEqual({ kind: 'ack2', states: [] });
   });
 
-  it('of noise is garbled or harmless', () => {
+  it('of random bytes is rejected or harmless', () => {
     fc.assert(
       fc.property(fc.constantFrom(...GOSSIP_MESSAGES), fc.uint8Array({ maxLength: 200 }), (type, noise) => {
         decode(Buffer.concat([Buffer.from([type]), noise]));

@@ -27,15 +27,15 @@ const anyState: fc.Arbitrary<MemberState> = fc
   })
   .map((state) => ({ ...state, facts: `${state.member} ${state.generation} ${state.version}` }));
 
-describe('what is known of a member', () => {
-  it('is the newest that it said itself', () => {
+describe('the gossip state of a member', () => {
+  it('is the newest one that the member announced', () => {
     const table = tableOf(0);
     expect(told(table, { member: 1, version: 2, facts: 'two' })).toBe(true);
     expect(told(table, { member: 1, version: 1, facts: 'one' })).toBe(false);
     expect(table.state(1)).toMatchObject({ version: 2, facts: 'two' });
   });
 
-  it('of a later life replaces all that was known of the one before', () => {
+  it('from a later start replaces all state from earlier starts', () => {
     const table = tableOf(0);
     told(table, { member: 1, version: 9, down: true });
     expect(told(table, { member: 1, generation: NOW + 1, version: 1, facts: 'reborn' })).toBe(true);
@@ -49,7 +49,7 @@ describe('what is known of a member', () => {
     expect(told(table, { member: 1, version: 10 })).toBe(false);
   });
 
-  it('is that it is down, if anybody says so of that version, until it contradicts itself by a higher one', () => {
+  it('is down if any node reports that version as down, until the member announces a higher one', () => {
     const table = tableOf(0);
     told(table, { member: 1, version: 4 });
     expect(told(table, { member: 1, version: 4, down: true })).toBe(true);
@@ -100,7 +100,7 @@ describe('a member itself', () => {
     expect(told(table, { member: 0, version: 1, down: true })).toBe(false);
   });
 
-  it('outdoes a life of its own that it does not remember, as after its clock was set back', () => {
+  it('supersedes a forgotten earlier start, as after its clock was set back', () => {
     const table = tableOf(0);
     told(table, { member: 0, generation: NOW + 5000, version: 7, facts: 'past' });
     expect(table.state(0)).toMatchObject({ generation: NOW + 5001, version: 1, facts: 'facts of a' });
@@ -145,7 +145,7 @@ describe('a member that has left', () => {
 });
 
 describe('a member with a number far above the others', () => {
-  it('is known like any other, and nobody stands for the numbers between', () => {
+  it('is tracked like any other, and the numbers between stay unused', () => {
     const table = tableOf(0);
     table.add(40, 'far');
     told(table, { member: 40, version: 2, facts: 'far away' });
@@ -155,7 +155,7 @@ describe('a member with a number far above the others', () => {
   });
 });
 
-describe('the sums of a table', () => {
+describe('the checksums of a gossip table', () => {
   it('differ with any difference', () => {
     const seen = new Set<string>();
     const note = (table: GossipTable): unknown => seen.add(`${table.sumA} ${table.sumB}`);
@@ -172,7 +172,7 @@ describe('the sums of a table', () => {
     expect(seen.size).toBe(count);
   });
 
-  it('compare tells who knows more', () => {
+  it('a comparison shows which table is newer', () => {
     const table = tableOf(0);
     told(table, { member: 1, version: 3 });
     const digest = table.digest(1);

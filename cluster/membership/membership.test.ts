@@ -47,7 +47,7 @@ function meet(...all: Membership[]): void {
   }
 }
 
-it('nobody is a cluster of its own by a name that may be that of all: each node was led to itself by it', () => {
+it('a named node does not form a cluster alone when its only seed, perhaps a shared name, leads to itself', () => {
   const own = ownOf('rk-0');
   const [one, other] = [true, false].map((isNamed) => {
     const membership = new Membership(() => own, 'rk-0:1', ['rk:1'], undefined, SHAPE, isNamed);
@@ -60,7 +60,7 @@ it('nobody is a cluster of its own by a name that may be that of all: each node 
 });
 
 describe('a cluster forms', () => {
-  it('of all whose seeds, put together, name them all; each says so from then on', () => {
+  it('from nodes whose seeds together name them all, and each then announces it', () => {
     const [a, b, c] = [
       membershipOf('a', ['a:1', 'b:1']),
       membershipOf('b', ['b:1', 'c:1']),
@@ -75,7 +75,7 @@ describe('a cluster forms', () => {
     }
   });
 
-  it('not before everybody was reached, nor while anybody knows of somebody else', () => {
+  it('only when every node that any founder knows of has been reached', () => {
     const a = membershipOf('a', SEEDS);
     meet(a, membershipOf('b', SEEDS));
     expect(a.tryToForm()).toBe(false);
@@ -86,7 +86,7 @@ describe('a cluster forms', () => {
     expect(a.missing).toEqual(['d:1']);
   });
 
-  it('of one that nobody has met only after a while: it may have lost its disk, and others may know it', () => {
+  it('from a lone node only after a delay, since it may be a member that lost its disk', () => {
     const a = membershipOf('a', ['a:1']);
     expect(a.tryToForm()).toBe(false);
     expect(a.tryToForm(true)).toBe(true);
@@ -114,14 +114,14 @@ function formedOf(...names: string[]): Membership[] {
 }
 
 describe('a cluster that has formed', () => {
-  it('goes by the same first ring and the same name everywhere', () => {
+  it('has the same first ring and the same name on every node', () => {
     const [a, b] = formedOf('a', 'b', 'c');
     expect(a.ring).toEqual(b.ring);
     expect(a.ring).toMatchObject({ epoch: 1, phase: 'stable' });
     expect(sent(a)).toMatchObject({ epoch: 1, cluster: sent(b).cluster });
   });
 
-  it('lets a node in that belongs to none yet, and does not take it for a member', () => {
+  it('accepts a connection from a node without a cluster, but not as a member', () => {
     const [a] = formedOf('a', 'b', 'c');
     const d = membershipOf('d', ['a:1']);
     expect(a.objection(sent(d))).toBe(null);
@@ -131,7 +131,7 @@ describe('a cluster that has formed', () => {
     expect(a.has('d:1')).toBe(false);
   });
 
-  it('refuses who belongs to another, and who is set up differently', () => {
+  it('refuses nodes of another cluster, and nodes with different settings', () => {
     const [a] = formedOf('a', 'b', 'c');
     const [x] = formedOf('x', 'y');
     expect(a.objection(sent(x))).toBe('x:1 belongs to another cluster than a:1');
@@ -140,7 +140,7 @@ describe('a cluster that has formed', () => {
     );
   });
 
-  it('is what a node looks for that has met it and is not in it: it forms none of its own', () => {
+  it('keeps a non-member that has met it from forming its own cluster', () => {
     const [a, b] = formedOf('a', 'b', 'c');
     const d = membershipOf('d', ['a:1', 'b:1']);
     for (const one of [a, b]) d.met(sent(one));
@@ -151,7 +151,7 @@ describe('a cluster that has formed', () => {
     expect(sent(d)).toMatchObject({ epoch: 2, cluster: sent(a).cluster, formed: false });
   });
 
-  it.each([1, 3])('of which a node has lost its disk does not form anew for it, at epoch %i', (epoch) => {
+  it.each([1, 3])('does not form again when a member loses its disk, at epoch %i', (epoch) => {
     const all = formedOf('a', 'b', 'c');
     for (const one of all) one.adopt({ ...one.ring!, epoch });
     const lost = membershipOf('c', SEEDS, 'another');
@@ -168,7 +168,7 @@ describe('a cluster that has formed', () => {
     expect(a.known).toHaveLength(203);
   });
 
-  it('knows whose disk was lost: the name stays, and in the ring nothing changes', () => {
+  it('recognises a member that lost its disk, which keeps its name and place in the ring', () => {
     const [a] = formedOf('a', 'b', 'c');
     const before = a.ring;
     const another = { ...sent(membershipOf('b', SEEDS, 'another')), rack: 'r', weight: 2 };
@@ -179,12 +179,12 @@ describe('a cluster that has formed', () => {
   });
 });
 
-describe('what is kept of it', () => {
+describe('the saved ring', () => {
   function kept(one: Membership): SavedRing {
     return parseSavedRing(JSON.parse(JSON.stringify(one.saved(one.ring!))))!;
   }
 
-  it('is enough to go on without having met anybody', () => {
+  it('lets a node restart without meeting any member', () => {
     const [a] = formedOf('a', 'b', 'c');
     a.met(sent(membershipOf('b', SEEDS, 'another')));
     const again = membershipOf('a', [], 'a', kept(a));
@@ -200,7 +200,7 @@ describe('what is kept of it', () => {
     expect(membershipOf('c', [], 'another', kept(lost)).ownName).toBe('c:1');
   });
 
-  it('counts, not the rack and the weight that the node is set up with since', () => {
+  it('overrides later settings of rack and weight', () => {
     const [a] = formedOf('a', 'b', 'c');
     const overruled = (changes: object) =>
       new Membership(() => ({ ...ownOf('a'), ...changes }), 'a:1', [], kept(a), SHAPE).overruled;
@@ -211,7 +211,7 @@ describe('what is kept of it', () => {
     ]);
   });
 
-  it('counts with the weight that the ring has given the node since it was met', () => {
+  it('keeps a weight that a ring change has given the node', () => {
     const [a] = formedOf('a', 'b', 'c');
     const { epoch, current } = a.ring!;
     const heavier = current.map((one) => (one.name === 'a:1' ? { ...one, weight: 2 } : one));
@@ -222,7 +222,7 @@ describe('what is kept of it', () => {
     expect(overruled(3)).toEqual([expect.stringMatching(/^weight is 3, but in the ring this node has 2/)]);
   });
 
-  it('gives way to what a node alone is set up with, so that others are placed beside it', () => {
+  it('of a single node follows its new settings of rack and weight', () => {
     const seeds = ['a:1'];
     const alone = membershipOf('a', seeds);
     expect(alone.tryToForm(true)).toBe(true);
@@ -247,7 +247,7 @@ describe('what is kept of it', () => {
     expect(shapeObjection(read, { replicas: 5, vnodes: 1, databases: 1 })).toBe(null);
   });
 
-  it('holds to the shape by which the slots were placed', () => {
+  it('keeps the placement settings with which it was made', () => {
     const [a] = formedOf('a', 'b', 'c');
     expect(shapeObjection(kept(a), SHAPE)).toBe(null);
     expect(shapeObjection(kept(a), { ...SHAPE, replicas: 5 })).toMatch(
@@ -256,7 +256,7 @@ describe('what is kept of it', () => {
     expect(shapeObjection(kept(a), { ...SHAPE, vnodes: 16 })).toMatch(/^vnodes is 16, but .* by vnodes 8/);
   });
 
-  it('goes by the N that its ring names, whatever the setting', () => {
+  it('keeps its own N, whatever the setting', () => {
     const [a] = formedOf('a', 'b', 'c');
     a.adopt({ ...a.ring!, epoch: 6, replicas: [5, 5] });
     expect(kept(a).ring.replicas).toEqual([5, 5]);
@@ -264,7 +264,7 @@ describe('what is kept of it', () => {
     expect(shapeObjection(kept(a), { ...SHAPE, vnodes: 16 })).toMatch(/^vnodes is 16/);
   });
 
-  it('keeps the N of a node that was alone, when that gets its name', () => {
+  it('keeps the N of a single node when that node gets its name', () => {
     const alone = new Membership(() => ownOf('a'), '0.0.0.0:0', [], undefined, SHAPE);
     alone.tryToForm();
     alone.adopt({ ...alone.ring!, epoch: 6, replicas: [5, 5] });
@@ -273,7 +273,7 @@ describe('what is kept of it', () => {
     expect(named.ring).toMatchObject({ epoch: 7, current: [{ name: 'a:1' }], replicas: [5, 5] });
   });
 
-  it('holds to the prefixes by which keys got their slots, also on a node alone', () => {
+  it('keeps its slot prefixes, on a single node too', () => {
     const shape = { ...SHAPE, slotPrefixes: 'rq:' };
     const alone = new Membership(() => ownOf('a'), '0.0.0.0:0', [], undefined, shape);
     expect(alone.tryToForm()).toBe(true);
@@ -282,7 +282,7 @@ describe('what is kept of it', () => {
     expect(shapeObjection(kept(formedOf('a', 'b', 'c')[0]), shape)).toMatch(/^slot-prefixes is 'rq:', but/);
   });
 
-  it('has never fewer databases', () => {
+  it('does not allow fewer databases', () => {
     const [a] = formedOf('a', 'b', 'c');
     expect(shapeObjection(kept(a), { ...SHAPE, databases: 17 })).toBe(null);
     expect(shapeObjection(kept(a), { ...SHAPE, databases: 15 })).toMatch(
@@ -290,13 +290,13 @@ describe('what is kept of it', () => {
     );
   });
 
-  it('lets a node alone have another shape: it has all slots under any', () => {
+  it('lets a single node change its placement settings, since it holds all slots anyway', () => {
     const alone = new Membership(() => ownOf('a'), '0.0.0.0:0', [], undefined, SHAPE);
     expect(alone.tryToForm()).toBe(true);
     expect(shapeObjection(kept(alone), { ...SHAPE, replicas: 1, vnodes: 1 })).toBe(null);
   });
 
-  it('is the ring of a node that was alone: with seeds it goes on under the name by which others reach it', () => {
+  it('of a single node that gets seeds takes the name by which others reach it', () => {
     const alone = new Membership(() => ownOf('a'), '0.0.0.0:0', [], undefined, SHAPE);
     expect(alone.tryToForm()).toBe(true);
     const again = new Membership(() => ownOf('a'), '0.0.0.0:1', ['a:1'], kept(alone), SHAPE);

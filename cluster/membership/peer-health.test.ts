@@ -84,7 +84,7 @@ it.each<[string, [number, number][]]>([
   expect(new Bench().run(20_000, waits)).toBe(undefined);
 });
 
-it('a peer has to be well for longer after each relapse, and is forgiven in the end', () => {
+it('a peer must stay healthy for longer after each relapse, and relapses are forgotten in the end', () => {
   const bench = new Bench();
   expect([1, 2, 3, 4].map(() => bench.relapse())).toEqual([1, 2, 4, 8]);
   bench.run(5 * 61_000, [
@@ -94,7 +94,7 @@ it('a peer has to be well for longer after each relapse, and is forgiven in the 
   expect(bench.relapse()).toBe(1);
 });
 
-it('a slow peer that is late once has to be well for as long again', () => {
+it('one late answer restarts the recovery period of a slow peer', () => {
   const bench = new Bench();
   const [well, late] = [1, 200].map((ms): [number, number][] => [
     [GOOD, 1],

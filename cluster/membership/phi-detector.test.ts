@@ -73,7 +73,7 @@ describe('phi', () => {
     expect(patience(detector, later)).toBeLessThan(1100);
   });
 
-  it('does not take much traffic for a promise of more', () => {
+  it('does not suspect a peer sooner after a burst of traffic', () => {
     const detector = detectorOf();
     const now = hear(detector, new Array<number>(5000).fill(1));
     expect(patience(detector, now)).toBeGreaterThan(900);

@@ -6,8 +6,8 @@ function greeting(life: number, boot: number, incarnation = 0, nodeId = 'a', bus
   return { nodeId, life, boot, incarnation, busAddress } as Greeting;
 }
 
-describe('the lives of a node, as another remembers them', () => {
-  it('lets in a node never met, the same life again, and every later one', () => {
+describe("the record of a peer's starts", () => {
+  it('admits an unknown node, the same start again, and every later start', () => {
     const lives = new ProcessStarts();
     for (const one of [greeting(3, 30), greeting(3, 30), greeting(4, 40), greeting(9, 90)]) {
       expect(lives.objection(one)).toBeNull();
@@ -15,7 +15,7 @@ describe('the lives of a node, as another remembers them', () => {
     }
   });
 
-  it('keeps out an earlier life, and another of the same count, and says what they have to go beyond', () => {
+  it('refuses an earlier start, or a different one with the same number, and names the number to exceed', () => {
     const lives = new ProcessStarts();
     lives.met(greeting(4, 40, 2), []);
     for (const one of [greeting(3, 30), greeting(4, 41)]) {
@@ -24,7 +24,7 @@ describe('the lives of a node, as another remembers them', () => {
     }
   });
 
-  it('tells what is news, and remembers it over a restart', () => {
+  it('reports which starts are new, and survives a restart', () => {
     const lives = new ProcessStarts();
     expect(lives.met(greeting(4, 40), [])).toBe(true);
     expect(lives.met(greeting(4, 40), [])).toBe(false);
@@ -33,7 +33,7 @@ describe('the lives of a node, as another remembers them', () => {
     expect(again.objection(greeting(3, 30))).not.toBeNull();
   });
 
-  it('keeps out a disk in whose place another was met, until it has gone beyond all it can have been', () => {
+  it('refuses a disk that another has replaced, until it takes a higher incarnation', () => {
     const lives = new ProcessStarts();
     lives.met(greeting(4, 40, 2, 'old', 'a:1'), []);
     lives.met(greeting(4, 40, 0, 'other', 'b:1'), []);
@@ -59,7 +59,7 @@ describe('the lives of a node, as another remembers them', () => {
     expect(lives.objection(greeting(0, 0, 0, 'n4999'))).not.toBeNull();
   });
 
-  it('forgets no member as long as there is anybody else', () => {
+  it('forgets non-members before members', () => {
     const lives = new ProcessStarts();
     const members = [{ nodeId: 'n0' }, { nodeId: 'n2' }];
     for (let i = 0; i < 4099; i++) lives.met(greeting(1, i, 0, `n${i}`), members);
@@ -71,7 +71,7 @@ describe('the lives of a node, as another remembers them', () => {
     expect(Object.keys(lives.all).slice(0, 2)).toEqual(['n2', 'n5']);
   });
 
-  it('takes no other refusal for this one', () => {
+  it('does not mistake other refusals for that of an outdated start', () => {
     expect(outlivedBy('setting replicas must be the same on all nodes')).toBeUndefined();
   });
 });

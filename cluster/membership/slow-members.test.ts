@@ -13,7 +13,7 @@ it.each<[string, Record<number, number[]>, number[]]>([
     { 1: [1, 3], 2: [3], 3: [1, 2] },
     [1, 3],
   ],
-])('who is done without where %s', (_, accusations, expected) => {
+])('the right members are marked as slow when %s', (_, accusations, expected) => {
   const list = Object.entries(accusations).map(([by, whom]) => [Number(by), whom] as const);
   expect([...slowestOf(new Map(list))].sort()).toEqual(expected);
 });

@@ -46,8 +46,8 @@ const damaged = (row: Buffer): Buffer => {
   return copy;
 };
 
-describe('what a node kept about itself', () => {
-  it('is read behind its checksums, and as it was before there were any', async () => {
+describe("a node's saved state", () => {
+  it('is read with checksums, and in the older format without them', async () => {
     const plain = { 'flush-marks': json([7, 0]), members: json(RING), lives: json(STARTS) };
     const behind = Object.fromEntries(Object.entries(plain).map(([name, row]) => [name, checked(row)]));
     const clock = Buffer.alloc(8);
@@ -64,7 +64,7 @@ describe('what a node kept about itself', () => {
       });
   });
 
-  it('has checksums on the marks once it was read', async () => {
+  it('gets checksums on its flush marks once it is read', async () => {
     const engine = await disk({ 'flush-marks': json([7]) });
     await read(engine);
     const row = await new Promise<Buffer>((resolve) => {
@@ -76,7 +76,7 @@ describe('what a node kept about itself', () => {
   it.each([
     ['flush-marks', checked(json([7])), /damaged: the entry that holds the times of the last FLUSHALL/],
     ['members', checked(json(RING)), /damaged: the entry that holds the ring/],
-  ])('is not believed when %s are damaged', async (name, row, why) => {
+  ])('is rejected when %s are damaged', async (name, row, why) => {
     for (const broken of [
       damaged(row),
       row.subarray(0, row.length - 1),
@@ -86,18 +86,18 @@ describe('what a node kept about itself', () => {
       await expect(read(await disk({ [name]: broken }))).rejects.toThrow(why);
   });
 
-  it('is not believed of a flush that has not been yet, unless it has a checksum: a clock may have been set back', async () => {
+  it('is rejected if it has a flush in the future, unless a checksum confirms it', async () => {
     await expect(read(await disk({ 'flush-marks': json([0, LATEST + 1]) }))).rejects.toThrow(/in the future/);
     expect(await read(await disk({ 'flush-marks': checked(json([LATEST + 1])) }))).toMatchObject({
       marks: [LATEST + 1],
     });
   });
 
-  it('goes on without the lives of others when they are damaged', async () => {
+  it("is read without the record of peers' starts if that is damaged", async () => {
     expect((await read(await disk({ lives: damaged(checked(json(STARTS))) }))).starts).toBe(undefined);
   });
 
-  it('goes on without its clock at the second start, not at the first: that one has to be under another incarnation', async () => {
+  it('with a damaged clock fails the first start, and is read without the clock at the second', async () => {
     const engine = await disk({});
     await new Promise((done) => writeFacts(engine, { latest: 5, abandoned: 7 }, undefined, done));
     expect(await read(engine)).toMatchObject({ clock: 5, abandoned: 7 });
@@ -106,7 +106,7 @@ describe('what a node kept about itself', () => {
     expect((await read(broken)).clock).toBe(0);
   });
 
-  it('believes which keys there are only as long as the trees are those they were kept with', async () => {
+  it('includes the key filter only with the Merkle trees that it was saved with', async () => {
     const kept = { counts: Buffer.from('counts'), trees: Buffer.from('trees'), keys: Buffer.from('keys') };
     const again = async (change: (rows: Record<string, Buffer>) => void): Promise<string | undefined> => {
       const first = await disk({});

@@ -49,7 +49,7 @@ describe('ballots', () => {
     expect(compareBallots({ ...low, round: 3 }, high)).toBeGreaterThan(0);
   });
 
-  it('are all above that of nobody', () => {
+  it('are all higher than the empty ballot', () => {
     fc.assert(
       fc.property(ballot, (one) => {
         expect(compareBallots(NO_BALLOT, one)).toBeLessThan(0);
@@ -70,14 +70,14 @@ describe('ballots', () => {
 });
 
 describe('the name of a proposer', () => {
-  it('is another in each life of each node', () => {
+  it('is unique to each start of each node', () => {
     const lives = [0, 1, 2, 255, 256, 65535, 65536, 0xffffffff];
     const names = ['a', 'b'].flatMap((digit) => lives.map((life) => proposerName(nodeId(digit), life)));
     expect(new Set(names).size).toBe(names.length);
     for (const name of names) expect(name).toHaveLength(20);
   });
 
-  it('puts later lives of a node above earlier ones', () => {
+  it('sorts later starts of a node above earlier ones', () => {
     const of = (life: number): Ballot => ({ round: 1, proposer: proposerName(nodeId('a'), life) });
     expect(compareBallots(of(255), of(256))).toBeLessThan(0);
     expect(compareBallots(of(65535), of(65536))).toBeLessThan(0);
@@ -94,13 +94,13 @@ describe('a ballot in a message', () => {
     expect(read(written(NO_BALLOT))).toEqual(NO_BALLOT);
   });
 
-  it('is none when it was cut off', () => {
+  it('is rejected if it is truncated', () => {
     const whole = written({ round: 7, proposer: proposerName(nodeId('a'), 1) });
     for (let length = 0; length < whole.length; length++)
       expect(read(whole.subarray(0, length))).toBeUndefined();
   });
 
-  it('is none when its round is no number that rounds can have', () => {
+  it('is rejected if its round is out of range', () => {
     for (const round of [-1, 0.5, Number.NaN, Number.POSITIVE_INFINITY, 2 ** 53])
       expect(read(written({ round, proposer: 'x' }))).toBeUndefined();
   });

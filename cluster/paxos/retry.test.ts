@@ -23,7 +23,7 @@ describe('leaders that disturb each other', () => {
     expect(waits.at(-1)).toBe(200);
   });
 
-  it('forget it after a second of one lease, and only then', () => {
+  it('reset their backoff only after holding one lease for a second', () => {
     const backoff = new Backoff();
     backoff.lost(0, 0.5);
     backoff.won(100);

@@ -143,7 +143,7 @@ describe('publish and subscribe between nodes', () => {
     expect(world.heard[1]).toEqual(['news 1']);
   });
 
-  it('reaches who has been told that it is subscribed, in order, and nobody else', () => {
+  it('delivers in order to confirmed subscribers, and to no other client', () => {
     const world = new PubSubWorld(3);
     const [here, there] = world.nodes;
     world.turn();
@@ -163,7 +163,7 @@ describe('publish and subscribe between nodes', () => {
     expect(world.heard).toEqual([['news 1', 'news 2'], [], []]);
   });
 
-  it('reaches the subscribers of a node that has yet to tell who they are', () => {
+  it('reaches the subscribers of a node that has not yet announced them', () => {
     const world = new PubSubWorld(3);
     world.pass(100);
     const [here, there] = world.nodes;
@@ -178,7 +178,7 @@ describe('publish and subscribe between nodes', () => {
     expect(world.heard).toEqual([['news first', 'news second'], [], []]);
   });
 
-  it('reaches them while the news of other subscribers is lost on the way', () => {
+  it('reaches subscribers while announcements of other subscribers are lost', () => {
     const world = new PubSubWorld(2);
     world.pass(100);
     world.deaf.add('01');
@@ -192,7 +192,7 @@ describe('publish and subscribe between nodes', () => {
     expect(world.heard).toEqual([['sport result'], []]);
   });
 
-  it('sends nothing to a node without subscribers that has told so', () => {
+  it('sends nothing to a node that has announced that it has no subscribers', () => {
     const world = new PubSubWorld(2);
     world.pass(100);
     world.nodes[1].publish(Kind.Channel, 'news', '');
@@ -215,7 +215,7 @@ describe('publish and subscribe between nodes', () => {
     expect(publish(world.nodes[1], Kind.Channel, 'x', 'hello')).toBe(1);
   });
 
-  it('tells a node again that has missed who subscribes, and answers only then', () => {
+  it('repeats a lost announcement of a subscription before it confirms it', () => {
     const world = new PubSubWorld(2);
     world.pass(100);
     world.deaf.add('01');
@@ -231,60 +231,57 @@ describe('publish and subscribe between nodes', () => {
     expect([isTold, publish(world.nodes[1], Kind.Channel, 'x', 'hello')]).toEqual([true, 1]);
   });
 
-  it('tells of many channels without filling the queue', () => {
+  it('announces many channels without filling the queue', () => {
     const world = new PubSubWorld(2);
     for (let i = 0; i < 20_000; i++) world.nodes[0].listen(Kind.Channel, `channel ${i} ${'-'.repeat(60)}`, 1);
     world.pass(500);
     expect(publish(world.nodes[1], Kind.Channel, `channel 19999 ${'-'.repeat(60)}`, '')).toBe(1);
   });
 
-  it.each([1, 2, 3, 4, 5])(
-    'knows all listeners again after whatever happened on the way, seed %i',
-    (seed) => {
-      const world = new PubSubWorld(3);
-      const random = new SimRandom(seed);
-      const listening = world.nodes.map(() => new Map<string, number>());
-      for (let step = 0; step < 400; step++) {
-        const [a, b] = random.pick([
-          [0, 1],
-          [1, 2],
-          [0, 2],
-        ]);
-        const name = random.pick(NAMES);
-        const clients = random.below(3);
-        const kind = name === 'n*' ? Kind.Pattern : Kind.Channel;
-        const action = random.below(12);
-        if (action === 0) world.part(a, b);
-        else if (action < 3) world.join(a, b);
-        else if (action === 3) world.full.add(`${a}${b}`);
-        else if (action === 4) world.deaf.add(`${b}${a}`);
-        else if (action === 5) for (const trouble of [world.full, world.deaf]) trouble.clear();
-        else if (action === 6) world.pass(random.below(1500));
-        else if (action === 7) world.turn();
-        else {
-          world.nodes[a].listen(kind, name, clients);
-          listening[a].set(name, clients);
-        }
-      }
-      for (const trouble of [world.full, world.deaf]) trouble.clear();
-      for (const [a, b] of [
+  it.each([1, 2, 3, 4, 5])('knows all subscribers again after any network fault, seed %i', (seed) => {
+    const world = new PubSubWorld(3);
+    const random = new SimRandom(seed);
+    const listening = world.nodes.map(() => new Map<string, number>());
+    for (let step = 0; step < 400; step++) {
+      const [a, b] = random.pick([
         [0, 1],
         [1, 2],
         [0, 2],
-      ])
-        world.join(a, b);
-      world.pass(3000);
-      for (const channel of ['news', 'sport', 'x'])
-        world.nodes.forEach((node, i) => {
-          const expected = listening
-            .filter((_, other) => other !== i)
-            .reduce(
-              (sum, counts) =>
-                sum + (counts.get(channel) ?? 0) + (channel === 'news' ? (counts.get('n*') ?? 0) : 0),
-              0,
-            );
-          expect([channel, i, publish(node, Kind.Channel, channel, 'm')]).toEqual([channel, i, expected]);
-        });
-    },
-  );
+      ]);
+      const name = random.pick(NAMES);
+      const clients = random.below(3);
+      const kind = name === 'n*' ? Kind.Pattern : Kind.Channel;
+      const action = random.below(12);
+      if (action === 0) world.part(a, b);
+      else if (action < 3) world.join(a, b);
+      else if (action === 3) world.full.add(`${a}${b}`);
+      else if (action === 4) world.deaf.add(`${b}${a}`);
+      else if (action === 5) for (const trouble of [world.full, world.deaf]) trouble.clear();
+      else if (action === 6) world.pass(random.below(1500));
+      else if (action === 7) world.turn();
+      else {
+        world.nodes[a].listen(kind, name, clients);
+        listening[a].set(name, clients);
+      }
+    }
+    for (const trouble of [world.full, world.deaf]) trouble.clear();
+    for (const [a, b] of [
+      [0, 1],
+      [1, 2],
+      [0, 2],
+    ])
+      world.join(a, b);
+    world.pass(3000);
+    for (const channel of ['news', 'sport', 'x'])
+      world.nodes.forEach((node, i) => {
+        const expected = listening
+          .filter((_, other) => other !== i)
+          .reduce(
+            (sum, counts) =>
+              sum + (counts.get(channel) ?? 0) + (channel === 'news' ? (counts.get('n*') ?? 0) : 0),
+            0,
+          );
+        expect([channel, i, publish(node, Kind.Channel, channel, 'm')]).toEqual([channel, i, expected]);
+      });
+  });
 });

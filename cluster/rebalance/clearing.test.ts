@@ -36,7 +36,7 @@ function keepHint(slot: number, key: string, target: number): void {
 beforeEach(() => begin('sealed', A, B, 0));
 
 describe('slots that a node has lost', () => {
-  it('go with their rows and registers, when a replica has what is there; its own stay', () => {
+  it('are dropped with their rows and registers once a replica has the data, and other slots stay', () => {
     const kept = node.topology.isReplica.findIndex((is, slot) => is === 1 && !lost.includes(slot));
     for (const slot of [lost[0], lost[1], kept]) ring.write(slot, `k${slot}`, '1', 1, 0, 1, 2, 3);
     // Only this node has it.
@@ -55,7 +55,7 @@ describe('slots that a node has lost', () => {
     expect([rows(lost[0]), having(lost[0], `k${lost[0]}`, '1')]).toEqual([0, 3]);
   });
 
-  it('are neither listed nor sent because their replicas have gone on since', () => {
+  it('are neither listed nor sent merely because their replicas have newer writes', () => {
     for (const slot of lost.slice(0, 50)) ring.write(slot, `k${slot}`, '1', 1, 0, 1, 2, 3);
     // Of one slot only this node has all.
     node.put(lost[50], 'lonely', '2');
@@ -73,7 +73,7 @@ describe('slots that a node has lost', () => {
     expect(sent.filter((type) => type === Message.RepairRecord)).toHaveLength(1);
   });
 
-  it('are looked at more closely where a replica cannot vouch for what it had', () => {
+  it("are compared key by key if a replica's Merkle trees are inexact", () => {
     ring.write(lost[0], 'k', '1', 1, 0, 1, 2, 3);
     for (const { self } of ring.nodes) ring.nodes[self].exact = false;
     ring.turn(ringOf('clearing', A, B));
@@ -84,7 +84,7 @@ describe('slots that a node has lost', () => {
     expect([done(), lists, having(lost[0], 'k', '2')]).toEqual([true, 1, 3]);
   });
 
-  it('stay as long as a request may take that was begun before', () => {
+  it('are kept until earlier requests have timed out', () => {
     ring.write(lost[0], 'k', '1', 1, 0, 1, 2, 3);
     ring.turn(ringOf('clearing', A, B));
     ring.pass(REQUEST_MS - 100);
@@ -127,7 +127,7 @@ describe('slots that a node has lost', () => {
     expect(ring.nodes[node.streams[1].peer].get(lost[0], 'k')).toBe('1');
   });
 
-  it('are compared again when something came in between', () => {
+  it('are compared again if a write arrived meanwhile', () => {
     ring.write(lost[0], 'k', '1', 1, 0);
     ring.turn(ringOf('clearing', A, B));
     // The replica has what there was, and has not said so yet.
@@ -140,7 +140,7 @@ describe('slots that a node has lost', () => {
     expect([having(lost[0], 'new', '2'), node.keys(lost[0])]).toEqual([1, 0]);
   });
 
-  it('that get a row afterwards, from who has not heard of it, are cleared again', () => {
+  it('are cleared again if a node with an older ring writes to them later', () => {
     ring.write(lost[0], 'k', '1', 1, 0);
     ring.turn(ringOf('clearing', A, B));
     ring.pass(6000);
@@ -151,7 +151,7 @@ describe('slots that a node has lost', () => {
     expect(having(lost[1], 'late', '2')).toBe(1);
   });
 
-  it('keep what is in use until it is not', () => {
+  it('keep records that are in use until they are released', () => {
     ring.write(lost[0], 'k', '1', 1, 0);
     const entry = node.disk.store.pin(0, lost[0], 'k');
     stateOf(entry).gated = true;
@@ -164,7 +164,7 @@ describe('slots that a node has lost', () => {
     expect([node.keys(lost[0]), done()]).toEqual([0, true]);
   });
 
-  it('bring what the disk refused to a replica before they go', () => {
+  it('send records whose disk write failed to a replica before they are dropped', () => {
     ring.write(lost[0], 'k', '1', 1, 0, 1, 2, 3);
     const entry = node.disk.store.pin(0, lost[0], 'k');
     stateOf(entry).unwritten = node.record('2', 2);
@@ -174,7 +174,7 @@ describe('slots that a node has lost', () => {
     expect([node.keys(lost[0]), stateOf(entry).unwritten, entry.pins, done()]).toEqual([0, null, 0, true]);
   });
 
-  it('are not said to be gone while a register cannot forget', () => {
+  it('are not reported as cleared while a register still holds votes', () => {
     node.registers.add(lost[0]);
     const { delete: forget } = node.registers;
     node.registers.delete = () => false;
@@ -186,7 +186,7 @@ describe('slots that a node has lost', () => {
     expect(done()).toBe(true);
   });
 
-  it('go at the rate of the throttle', () => {
+  it('are dropped at the rate of the throttle', () => {
     for (let i = 0; i < 40; i++) node.put(lost[i], `k${i}`, 'x'.repeat(5000));
     node.streamThrottle = 20_000;
     ring.turn(ringOf('clearing', A, B));
@@ -197,7 +197,7 @@ describe('slots that a node has lost', () => {
     expect(done()).toBe(true);
   });
 
-  it('go no further when the ring changes meanwhile and they come back', () => {
+  it('stop being dropped if a ring change gives them back', () => {
     for (const self of B) ring.nodes[self].putMany(lost[0], 600);
     node.streamThrottle = 30_000;
     ring.turn(ringOf('clearing', A, B));
@@ -211,8 +211,8 @@ describe('slots that a node has lost', () => {
   });
 });
 
-describe('a change that is taken back', () => {
-  it('is cleared by who has copied for nothing', () => {
+describe('a ring change that is rolled back', () => {
+  it('makes the would-be owners drop their copies', () => {
     begin('copying', A, B, 3);
     const gained = slotsIn(node.topology.gainedBy(3));
     for (const slot of gained.slice(0, 5)) ring.write(slot, `k${slot}`, '1', 1, ...A);
@@ -226,7 +226,7 @@ describe('a change that is taken back', () => {
 });
 
 describe('rows with hints', () => {
-  it('stay with a fallback, and are not said to be left', () => {
+  it('stay on a fallback, and do not count as left to clear', () => {
     node.put(lost[0], 'hinted', '1');
     node.put(lost[0], 'plain', '2');
     keepHint(lost[0], 'hinted', 3);
@@ -238,7 +238,7 @@ describe('rows with hints', () => {
   });
 
   // Seeds 2002690, 2003146 and 2003353 of `simulate -- --elastic --serial --minutes 0.4`: cleared for ever.
-  it('stay with a fallback that takes on another one as soon as the rest has gone', () => {
+  it('stay on a fallback that takes a new hint just after the other rows are dropped', () => {
     node.put(lost[0], 'hinted', '1');
     node.put(lost[0], 'plain', '2');
     keepHint(lost[0], 'hinted', 3);
@@ -251,7 +251,7 @@ describe('rows with hints', () => {
     expect([node.keys(lost[0]), done()]).toEqual([2, true]);
   });
 
-  it('have to be handed over by who leaves', () => {
+  it('must be handed over by a leaving node', () => {
     begin('sealed', B, A, 3);
     node.put(lost[0], 'hinted', '1');
     keepHint(lost[0], 'hinted', 0);

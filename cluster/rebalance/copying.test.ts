@@ -48,7 +48,7 @@ describe('slots that come to a node', () => {
     });
   });
 
-  it('are copied but for what a replica cannot read: that is left to when they are sealed', () => {
+  it('are copied without the records that a replica cannot read, which are left to sealing', () => {
     const { ring, slots } = joining();
     fill(ring, slots.slice(0, 3), 2);
     for (const replica of ring.nodes.slice(0, 3)) replica.damage(slots[0], `key0@${slots[0]}`);
@@ -110,7 +110,7 @@ describe('slots that come to a node', () => {
     expect(ring.nodes[0].migrationTasks.facts()).toMatchObject({ done: true, left: 0, total: left.length });
   });
 
-  it('do not come from an empty disk at the address of one that is lost', () => {
+  it('are not copied from an empty disk at the address of a lost node', () => {
     const copying = ringOf('copying', [0, 1, 2, 3], [0, 1, 2]);
     const ring = new MigrationRing({ ...copying, gone: [copying.current[3].name] }, 4);
     ring.pass(6000);
@@ -145,7 +145,7 @@ describe('a copy that was interrupted', () => {
     return count;
   }
 
-  it('by a restart of the receiver is gone on with: what came is not sent again', () => {
+  it('by a restart of the receiver resumes without resending data', () => {
     const { ring, slots } = joining();
     const filled = slots.slice(0, FILLED);
     fill(ring, filled);
@@ -163,7 +163,7 @@ describe('a copy that was interrupted', () => {
     expect(count.records - came).toBeLessThanOrEqual(FILLED - had);
   });
 
-  it('by a restart of the sender is gone on with from the others, and from it', () => {
+  it('by a restart of the sender resumes from the other replicas and from the sender', () => {
     const { ring, slots } = joining();
     const filled = slots.slice(0, FILLED);
     fill(ring, filled);
@@ -203,22 +203,22 @@ describe('while others go on writing', () => {
     return Math.floor(node.streams.length / perPass);
   }
 
-  it('a pass that was over soon is the only one: sealed does the rest', () => {
+  it('a short pass is not repeated, since sealing copies the rest', () => {
     expect(passes([1], 1)).toBe(1);
   });
 
-  it('a long one is followed by others, as long as each takes much less time than the one before', () => {
+  it('a long pass is repeated while each takes much less time than the one before', () => {
     expect(passes([10, 4, 1], 1, 2, 3)).toBe(3);
     expect(passes([4, 3], 1, 2)).toBe(2);
   });
 
-  it('one that finds little is the last', () => {
+  it('a pass that finds little is the last', () => {
     expect(passes([10, 4], 1)).toBe(3);
     expect(passes([10, 4])).toBe(2);
   });
 });
 
-it('members that were to be taken in and no longer are stop, and those that still are begin anew', () => {
+it('nodes that are dropped from a join stop copying, and the remaining ones start again', () => {
   const ring = new MigrationRing(ringOf('copying', [0, 1, 2], [0, 1, 2, 3, 4]), 5);
   ring.pass(100);
   const next = ringOf('copying', [0, 1, 2], [0, 1, 2, 4]);

@@ -30,8 +30,8 @@ function targetOf({ other }: RingState): string {
 const join = (name: string): RingChange<Member> => ({ kind: 'join', member: memberNamed(name) });
 const leave = (name: string): RingChange<Member> => ({ kind: 'leave', name });
 
-describe('a change that is asked for', () => {
-  it('begins, and takes in what comes while it is copying', () => {
+describe('a requested ring change', () => {
+  it('begins, and absorbs further requests while it is copying', () => {
     const one = begun(join('d'));
     expect([one.epoch, one.phase, targetOf(one)]).toEqual([2, 'copying', 'abcd']);
     const two = begun(join('e'), one);
@@ -39,7 +39,7 @@ describe('a change that is asked for', () => {
     expect(targetOf(begun(leave('a'), two))).toBe('bcde');
   });
 
-  it('is nothing where it is so, or on the way there', () => {
+  it('does nothing if it is already done or under way', () => {
     expect(step(ABC, join('a'))).toBe(null);
     const joining = begun(join('d'));
     expect(step(joining, join('d'))).toBe(null);
@@ -59,7 +59,7 @@ describe('a change that is asked for', () => {
     }
   });
 
-  it('is taken back when it is undone by another, or by command', () => {
+  it('is rolled back by an opposite change, or by command', () => {
     const joining = begun(join('d'));
     const back = begun(leave('d'), joining);
     expect(back).toMatchObject({ epoch: 3, phase: 'clearing', current: ABC.current });
@@ -68,7 +68,7 @@ describe('a change that is asked for', () => {
     expect(undone(back)).toMatch(/decided already/);
   });
 
-  it('gives up one that dies while it leaves: the others do not wait for it', () => {
+  it('declares a node lost that dies while leaving, so the others do not wait for it', () => {
     const remove = { kind: 'remove', name: 'c' } as const;
     const leaving = begun(leave('c'), begun(join('d')));
     const removed = begun(remove, leaving);
@@ -82,7 +82,7 @@ describe('a change that is asked for', () => {
     expect(step(advanced(leaving)!, remove)).toBe(WAIT);
   });
 
-  it('gives up one that dies while it joins, and leaves a ring that all can read', () => {
+  it('drops a node that dies while joining, and leaves a valid ring', () => {
     const two = begun(join('e'), begun(join('d')));
     const removed = begun({ kind: 'remove', name: 'e' }, two);
     expect([targetOf(removed), removed.gone]).toEqual(['abcd', []]);
@@ -94,7 +94,7 @@ describe('a change that is asked for', () => {
     for (const ring of [removed, replaced, neither]) expect(parseRing(ringText(ring))).toEqual(ring);
   });
 
-  it('is refused about a node that nobody knows, about one that is leaving, and where nobody would be left', () => {
+  it('is refused for an unknown node, a leaving node, and the last member', () => {
     expect(step(ABC, leave('x'))).toBe('unknown node x');
     expect(step(ABC, { kind: 'replace', name: 'x', by: memberNamed('y') })).toBe('unknown node x');
     const leaving = begun(leave('c'));
@@ -104,7 +104,7 @@ describe('a change that is asked for', () => {
     expect(step(ABC, { kind: 'weight', name: 'a', weight: 1e6 })).toMatch(/a weight must be from/);
   });
 
-  it('puts a replacement under the tokens of the lost, once', () => {
+  it('gives a replacement the tokens of the lost node, once', () => {
     const change = { kind: 'replace', name: 'b', by: memberNamed('y') } as const;
     const ring = begun(change);
     expect(ring.other!.map(({ name, tokens }) => [name, tokens])).toEqual([
@@ -117,7 +117,7 @@ describe('a change that is asked for', () => {
   });
 });
 
-it('a ring of before, in which somebody is given up who only joined, is read without that', () => {
+it('an older ring that lists a merely joining node as lost is read without that entry', () => {
   const ring = begun({ kind: 'replace', name: 'c', by: memberNamed('y') });
   expect(parseRing(ringText({ ...ring, gone: ['c', 'x'] }))).toEqual(ring);
 });

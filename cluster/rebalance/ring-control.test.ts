@@ -59,7 +59,7 @@ function withFace(member: Member): Member {
 }
 
 describe('commands that change the ring', () => {
-  it('find a node by its name, its id, the beginning of it and its client address, as last met or as it says itself', () => {
+  it('find a node by its name, id, id prefix, or last known or announced client address', () => {
     const ids = ['c1'.repeat(16), 'C1'.repeat(16), redisId('c1'.repeat(16)), 'c1c1', 'feed'];
     for (const node of ['c', ...ids, 'c:6379', 'c:9']) {
       const bench = new Bench('abcd');
@@ -70,7 +70,7 @@ describe('commands that change the ring', () => {
     }
   });
 
-  it('refuse what nobody knows', () => {
+  it('refuse an unknown node', () => {
     const bench = new Bench('abc');
     bench.control.leave('q', bench.done);
     bench.control.remove('q', bench.done);
@@ -88,7 +88,7 @@ describe('commands that change the ring', () => {
     ]);
   });
 
-  it('let only those leave that live, and take only those out that are down', () => {
+  it('let only live nodes leave, and remove only dead ones', () => {
     const bench = new Bench('abcd');
     bench.control.remove('c', bench.done);
     expect(bench.end()[0]).toBe(
@@ -107,13 +107,13 @@ describe('commands that change the ring', () => {
     expect(bench.target).toBe('abd');
   });
 
-  it('say where fewer members are left than replicas', () => {
+  it('warn if fewer members than replicas remain', () => {
     const bench = new Bench('abc');
     bench.control.leave('c', bench.done);
     expect(bench.end()).toEqual([null, '2 members are fewer than 3 replicas: each key has only 2 copies']);
   });
 
-  it('replace only who is down, by one that waits to join, which then is not replaced again', () => {
+  it('replace only a dead node, only by one that waits to join, and only once', () => {
     const bench = new Bench('abc');
     bench.applicants = [memberNamed('x')];
     bench.control.replace('b', 'x', bench.done);
@@ -126,7 +126,7 @@ describe('commands that change the ring', () => {
     expect(bench.end()[0]).toBe(null);
   });
 
-  it('change weights, and take back what is under way', () => {
+  it('change weights, and roll back a change under way', () => {
     const bench = new Bench('abc');
     bench.control.rollback(bench.done);
     expect(bench.end()[0]).toBe('no change of the ring is under way');
@@ -158,7 +158,7 @@ describe('a node that wants to be a member', () => {
     return { frames, joining, warnings };
   }
 
-  it('asks a member once a second, after some questions in vain the next one', () => {
+  it('asks a member once a second, and the next member after several unanswered requests', () => {
     const { frames, joining } = applicant(() => [4, 7]);
     const asked: number[] = [];
     for (let elapsed = 0; elapsed < 7000; elapsed += 50) {
@@ -168,14 +168,14 @@ describe('a node that wants to be a member', () => {
     expect(asked).toEqual([4, 4, 4, 4, 4, 7, 7]);
   });
 
-  it('asks nobody when it is one', () => {
+  it('stops asking once it is a member', () => {
     const { frames, joining } = applicant(() => []);
     joining.tick(0, 5000);
     expect(frames.sent()).toEqual([]);
     expect(joining.waitsFor).toBe(null);
   });
 
-  it('is taken in by whom it asks, and told why when it is not; what waits is said once', () => {
+  it('is admitted by the member that it asks or told why not, and a wait is logged once', () => {
     const bench = new Bench('abc');
     const frames = new Frames();
     const told: number[] = [];
@@ -211,7 +211,7 @@ describe('a node that wants to be a member', () => {
 });
 
 describe('a node that takes the place of another', () => {
-  it('may name it by the id that `ringkv status` shows, if that is one only', () => {
+  it('may name it by the id that `ringkv status` shows, if that is unambiguous', () => {
     const bench = new Bench('abc');
     bench.states.set('b', 'down');
     bench.control.join(memberNamed('x'), 'b1b1b1b1', bench.done);
@@ -228,7 +228,7 @@ describe('a node that takes the place of another', () => {
   it.each([
     ['', null],
     ['r', 'rack r is not that of b (none), so slots will move to keep replicas in different racks'],
-  ])("is told when its rack '%s' is another", (rack, note) => {
+  ])("is told if its rack '%s' differs", (rack, note) => {
     const bench = new Bench('abc');
     bench.states.set('b', 'down');
     bench.control.join({ ...memberNamed('x'), rack }, 'b', bench.done);

@@ -79,7 +79,7 @@ class Bench {
   }
 }
 
-describe('the ring goes on', () => {
+describe('a ring change advances', () => {
   it('from copying and sealed when those who gain slots are done, and only then', () => {
     for (const [ring, next] of [
       [COPYING, 'joint'],
@@ -99,14 +99,14 @@ describe('the ring goes on', () => {
     }
   });
 
-  it('not while one that gains is dead and not done', () => {
+  it('not while a node that gains slots is dead and unfinished', () => {
     const bench = new Bench(COPYING);
     bench.topology.setAlive(3, false);
     bench.pass(5000);
     expect(bench.proposed).toEqual([]);
   });
 
-  it('from copying only while enough old replicas of each slot live, or are declared lost: later nobody can be', () => {
+  it('from copying only while enough old replicas of each slot are alive or declared lost', () => {
     const bench = new Bench(COPYING);
     bench.says(3, true);
     bench.topology.setAlive(1, false);
@@ -121,7 +121,7 @@ describe('the ring goes on', () => {
     expect(bench.next).toBe('joint');
   });
 
-  it('from joint when all who live go by it', () => {
+  it('from joint when all live members use that ring', () => {
     const bench = new Bench(JOINT);
     bench.topology.setAlive(2, false);
     bench.says(1, false);
@@ -133,7 +133,7 @@ describe('the ring goes on', () => {
     expect(bench.next).toBe('sealed');
   });
 
-  it('from clearing when those who lost slots are done, as far as they live', () => {
+  it('from clearing when all live members that lost slots are done', () => {
     const bench = new Bench(CLEARING);
     bench.says(0, true);
     bench.says(1, true);
@@ -144,7 +144,7 @@ describe('the ring goes on', () => {
     expect(bench.next).toBe('stable');
   });
 
-  it('from clearing when who leaves has said so, though it had lost nothing', () => {
+  it('from clearing when the leaving node has reported, even if it lost no slots', () => {
     const leaving = advanced(advanced(advanced(changed(firstRing(MEMBERS), MEMBERS.slice(0, 3))!)!)!)!;
     const bench = new Bench(leaving);
     for (const member of [0, 1, 2]) bench.says(member, true);
@@ -155,7 +155,7 @@ describe('the ring goes on', () => {
     expect(bench.next).toBe('stable');
   });
 
-  it('from stable nowhere by itself', () => {
+  it('never by itself from a stable ring', () => {
     const bench = new Bench(THREE);
     bench.pass(5000);
     expect(bench.proposed).toEqual([]);
@@ -164,7 +164,7 @@ describe('the ring goes on', () => {
 });
 
 describe('a change that costs slots their quorum', () => {
-  it('is taken back after a while: the replica a slot comes from and the one it goes to are down, the others are a majority without it', () => {
+  it("is rolled back after a while if a slot's old and new owner are both down", () => {
     const bench = new Bench(SEALED);
     for (const member of [2, 3]) bench.topology.setAlive(member, false);
     bench.pass(29_000);
@@ -173,7 +173,7 @@ describe('a change that costs slots their quorum', () => {
     expect(bench.proposed[0].change(SEALED)).toEqual(rolledBack(SEALED));
   });
 
-  it('is taken back when the machine dies that takes the place of a dead one', () => {
+  it('is rolled back if the replacement of a dead node dies', () => {
     const replaced = [MEMBERS[0], MEMBERS[1], { ...MEMBERS[3], tokens: MEMBERS[2].tokens }];
     const ring = advanced(advanced(changed(THREE, replaced, [MEMBERS[2].name])!)!)!;
     const bench = new Bench(ring);
@@ -182,7 +182,7 @@ describe('a change that costs slots their quorum', () => {
     expect(bench.proposed[0].change(ring)).toEqual(rolledBack(ring));
   });
 
-  it('goes on if they come back in time, and if it costs nothing', () => {
+  it('continues if the nodes return in time, or if no quorum is lost', () => {
     const bench = new Bench(SEALED);
     bench.topology.setAlive(3, false);
     bench.pass(60_000);
@@ -194,8 +194,8 @@ describe('a change that costs slots their quorum', () => {
   });
 });
 
-describe('a step', () => {
-  it('is not taken before all who live go by the one before; nobody waits for ever for one whose disk takes nothing', () => {
+describe('the next phase', () => {
+  it('begins once all live members know the current one, but does not wait for ever for a failing disk', () => {
     const bench = new Bench(COPYING);
     bench.says(3, true);
     bench.says(1, false, THREE.epoch);
@@ -206,8 +206,8 @@ describe('a step', () => {
   });
 });
 
-describe('who takes the step', () => {
-  it('the first live voter by name, and the others one after the other if it does not', () => {
+describe('the next phase is proposed', () => {
+  it('by the first live voter by name, or else by the others in turn', () => {
     const bench = new Bench(COPYING, 2);
     bench.says(3, true);
     bench.pass(400);
@@ -221,14 +221,14 @@ describe('who takes the step', () => {
     expect(earlier.proposed).toHaveLength(1);
   });
 
-  it('not one that has no vote', () => {
+  it('never by a node that may not vote', () => {
     const bench = new Bench(COPYING, 3);
     bench.says(3, true);
     bench.pass(5000);
     expect(bench.proposed).toEqual([]);
   });
 
-  it('once, and again if nothing came of it; a step that somebody else has taken is not taken twice', () => {
+  it('once, again after a failure, and not after another node has advanced it', () => {
     const bench = new Bench(COPYING);
     bench.says(3, true);
     bench.pass(5000);

@@ -45,7 +45,7 @@ function further(ring: RingState, steps: number): RingState {
   return steps === 0 ? ring : further(advanced(ring)!, steps - 1);
 }
 
-describe('what a change makes of the members', () => {
+describe('the list of roles in a ring change', () => {
   it.each([
     ['nothing', START, ''],
     ['a join', JOIN, 'd joining'],
@@ -63,7 +63,7 @@ describe('what a change makes of the members', () => {
     expect(changeText(ring)).toBe(text);
   });
 
-  it('has a role for everybody of both sides', () => {
+  it('has a role for every old and new member', () => {
     expect([...rolesIn(JOIN)]).toEqual([
       ['a', 'member'],
       ['b', 'member'],
@@ -73,12 +73,12 @@ describe('what a change makes of the members', () => {
   });
 });
 
-describe('how far a phase is', () => {
+describe('the progress of a phase', () => {
   const gains = seen(JOIN)
     .gainedBy(3)
     .reduce((all, one) => all + one, 0);
 
-  it('is nothing while no change is under way', () => {
+  it('is empty while no change is under way', () => {
     expect(progressOf(seen(START), [UP, UP, UP, UP])).toEqual({
       left: 0,
       total: 0,
@@ -86,7 +86,7 @@ describe('how far a phase is', () => {
     });
   });
 
-  it('counts all slots of a member that has not spoken of this epoch', () => {
+  it('counts all slots of a member that has not reported in this epoch', () => {
     const old = saying({ epoch: JOIN.epoch - 1, done: true });
     for (const view of [UP, old])
       expect(progressOf(seen(JOIN), [UP, UP, UP, view])).toEqual({
@@ -96,7 +96,7 @@ describe('how far a phase is', () => {
       });
   });
 
-  it('believes what a member says of this epoch', () => {
+  it("uses a member's report for this epoch", () => {
     const view = saying({ epoch: JOIN.epoch, left: 3, total: 7, bytes: 9 });
     expect(progressOf(seen(JOIN), [UP, UP, UP, view])).toEqual({
       left: 3,
@@ -109,7 +109,7 @@ describe('how far a phase is', () => {
     expect(progressOf(seen(further(JOIN, 1)), [UP, UP, UP, UP]).total).toBe(0);
   });
 
-  it('counts while clearing what those who live have lost', () => {
+  it('counts the lost slots of live members while clearing', () => {
     const ring = further(LEAVE, 3);
     const lost = seen(ring).lostBy(3);
     const all = lost.reduce((sum, one) => sum + one, 0);
@@ -126,7 +126,7 @@ describe('the meter', () => {
     saying({ epoch, left, total: 1000, bytes }),
   ];
 
-  it('tells the rate and how long it will take, once it has seen enough', () => {
+  it('reports the rate and the remaining time once it has enough samples', () => {
     const meter = new RingMeter();
     const topology = seen(JOIN);
     expect(meter.figures(topology, views(1000, 0), [3])).toMatchObject({
@@ -144,7 +144,7 @@ describe('the meter', () => {
     });
   });
 
-  it('goes by the last ten seconds', () => {
+  it('averages over the last ten seconds', () => {
     const meter = new RingMeter();
     const topology = seen(JOIN);
     meter.sample(0, topology, views(1000, 0));

@@ -71,7 +71,7 @@ function next(name: string, ring = FIVE): RingState {
 }
 
 describe('a proposer', () => {
-  it('proposes what was accepted under the highest ballot that a majority tells of, in place of its own', () => {
+  it('adopts the accepted ring with the highest ballot in a majority, in place of its own', () => {
     for (const order of [
       [1, 2],
       [2, 1],
@@ -87,7 +87,7 @@ describe('a proposer', () => {
     }
   });
 
-  it('counts each voter once, no stranger, and nothing said to an earlier question', () => {
+  it('counts each voter once, and ignores non-voters and replies to earlier requests', () => {
     const bench = new Bench();
     bench.want(joining('f'));
     for (const name of ['a', 'a', 'a', 'z', 'y']) bench.promise(name);
@@ -107,7 +107,7 @@ describe('a proposer', () => {
     expect(bench.asked.at(-1)!.round).toBe(42);
   });
 
-  it('asks again whoever has not answered, and who has come back at once', () => {
+  it('resends to silent voters, and at once to one that reconnects', () => {
     const bench = new Bench();
     bench.want(joining('f'));
     bench.promise('a');
@@ -118,7 +118,7 @@ describe('a proposer', () => {
     expect(bench.asked.slice(9).map(({ name }) => name)).toEqual(['d']);
   });
 
-  it('says the truth about what was put to the vote: nobody knows, until that vote is over', () => {
+  it('reports the outcome of a proposed change as unknown until the vote is over', () => {
     const bench = new Bench();
     bench.want((ring) => (ring.epoch === 1 ? next('f') : 'it cannot be any more'));
     for (const name of 'abc') bench.promise(name);
@@ -145,7 +145,7 @@ describe('a proposer', () => {
     expect(doubtful.ends).toEqual([IN_DOUBT]);
   });
 
-  it('waits, for a while, until all who live know the present ring', () => {
+  it('waits a limited time for all live members to know the current ring', () => {
     const bench = new Bench();
     bench.isKnown = false;
     bench.want(joining('f'));
@@ -168,7 +168,7 @@ describe('a proposer', () => {
     expect([bench.ends, bench.asked]).toEqual([[NOT_READABLE], []]);
   });
 
-  it('tells of a decided ring again until it is used', () => {
+  it('announces a decided ring again until it is used', () => {
     const bench = new Bench();
     bench.want(joining('f'));
     for (const name of 'abc') bench.promise(name);

@@ -32,7 +32,7 @@ function roughly(bus: RingBus): void {
 }
 
 describe('a change of the ring', () => {
-  it('is decided by the members, kept, and told to all and to whom it takes in', () => {
+  it('is decided by the members, stored, and announced to members and joining nodes', () => {
     const bus = busOf(1, 'abc', 'd');
     bus.node('b').change(joining('d'));
     expect(bus.runUntil(() => bus.reached(2) && bus.node('d').ring !== undefined)).toBe(true);
@@ -51,7 +51,7 @@ describe('a change of the ring', () => {
     expect(oneRing(bus).epoch).toBe(1);
   });
 
-  it('is nothing where it is so already', () => {
+  it('does nothing if the ring is already as requested', () => {
     const bus = busOf(1, 'abc');
     bus.node('a').change(joining('b'));
     expect(bus.node('a').ends).toEqual([null]);
@@ -65,7 +65,7 @@ describe('a change of the ring', () => {
     expect(oneRing(bus).epoch).toBe(2);
   });
 
-  it('is not gone by before it is on the disk: a node whose disk fails stays behind, and comes after', () => {
+  it('takes effect only once stored, so a node with a failing disk catches up later', () => {
     const bus = busOf(1, 'abc', 'd');
     const c = bus.node('c');
     c.disk.writeFailure = new Error('full');
@@ -80,27 +80,24 @@ describe('a change of the ring', () => {
   it.each([
     ['a', 'a'],
     ['a', 'b'],
-  ])(
-    'is not put to the vote before all who live go by the one before: asked for on %s and %s',
-    (one, other) => {
-      const bus = busOf(1, 'abc', 'de');
-      bus.waits = true;
-      const c = bus.node('c');
-      c.disk.writeFailure = new Error('slow');
-      bus.node(one).change(joining('d'));
-      bus.node(other).change(joining('e'));
-      expect(bus.runUntil(() => bus.node(one).ring!.epoch === 2 && bus.node(other).ring!.epoch === 2)).toBe(
-        true,
-      );
-      bus.run(5000);
-      expect([...'abc'].map((name) => bus.node(name).ring!.epoch)).toEqual([2, 2, 1]);
-      c.disk.writeFailure = null;
-      expect(bus.runUntil(() => bus.reached(3))).toBe(true);
-      expect(namesIn(oneRing(bus))).toBe('abcde');
-    },
-  );
+  ])('is proposed only when all live members use the previous ring: requested on %s and %s', (one, other) => {
+    const bus = busOf(1, 'abc', 'de');
+    bus.waits = true;
+    const c = bus.node('c');
+    c.disk.writeFailure = new Error('slow');
+    bus.node(one).change(joining('d'));
+    bus.node(other).change(joining('e'));
+    expect(bus.runUntil(() => bus.node(one).ring!.epoch === 2 && bus.node(other).ring!.epoch === 2)).toBe(
+      true,
+    );
+    bus.run(5000);
+    expect([...'abc'].map((name) => bus.node(name).ring!.epoch)).toEqual([2, 2, 1]);
+    c.disk.writeFailure = null;
+    expect(bus.runUntil(() => bus.reached(3))).toBe(true);
+    expect(namesIn(oneRing(bus))).toBe('abcde');
+  });
 
-  it('a member that was away is told when it is seen to be behind', () => {
+  it('is sent to a returning member that is behind', () => {
     const bus = busOf(1, 'abc', 'd');
     const back = bus.crash('c');
     bus.node('a').change(joining('d'));
@@ -111,7 +108,7 @@ describe('a change of the ring', () => {
     expect(bus.runUntil(() => c.ring!.epoch === 2)).toBe(true);
   });
 
-  it('a node behind that asks for a vote is told first, then gets it', () => {
+  it('is sent to an outdated proposer before that one gets a vote', () => {
     const bus = busOf(1, 'abc', 'de');
     bus.isolate('c');
     bus.node('a').change(joining('d'));
@@ -124,8 +121,8 @@ describe('a change of the ring', () => {
   });
 });
 
-describe('who cannot change the ring', () => {
-  it('a minority: it says that nothing was changed, and nothing is', () => {
+describe('a ring change that cannot be decided', () => {
+  it('in a minority changes nothing, and says so', () => {
     const bus = busOf(1, 'abcde', 'f');
     bus.isolate('ab');
     bus.node('a').change(joining('f'));
@@ -136,7 +133,7 @@ describe('who cannot change the ring', () => {
     expect(oneRing(bus).epoch).toBe(1);
   });
 
-  it('one whose proposal went out and was not confirmed says that it may still happen; it may', () => {
+  it('after its proposal went out is reported as still possible, and can still happen', () => {
     const bus = busOf(1, 'abc', 'de');
     const a = bus.node('a');
     a.change(joining('d'));
@@ -156,7 +153,7 @@ describe('who cannot change the ring', () => {
     expect(namesIn(oneRing(bus))).toBe('abcde');
   });
 
-  it('what was proposed and then decided by another is told as done', () => {
+  it('by its proposer is reported as done if another node completes it', () => {
     const bus = busOf(1, 'abc', 'de');
     const a = bus.node('a');
     a.change(joining('d'));
@@ -170,7 +167,7 @@ describe('who cannot change the ring', () => {
     expect(a.ends).toEqual([null]);
   });
 
-  it('too many changes at once are turned away', () => {
+  it('because too many are waiting is refused', () => {
     const bus = busOf(1, 'abc');
     bus.isolate('a');
     for (let i = 0; i < 65; i++) bus.node('a').change(joining(`x${i}`));
@@ -181,7 +178,7 @@ describe('who cannot change the ring', () => {
 describe('a proposer that dies', () => {
   const steps = Array.from({ length: 40 }, (_, step) => step);
 
-  it.each(steps)('after %i messages: the next goes on from what it left, and all agree', (step) => {
+  it.each(steps)('after %i messages is continued by the next proposer, and all nodes agree', (step) => {
     const bus = busOf(1, 'abc', 'de');
     bus.node('a').change(joining('d'));
     for (let i = 0; i < step; i++) bus.step();
@@ -198,7 +195,7 @@ describe('a proposer that dies', () => {
 });
 
 describe.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])(
-  'over wires that lose, double and disorder, seed %i',
+  'on a network that loses, repeats and reorders messages, seed %i',
   (seed) => {
     it('two joins at once: both are in one ring', () => {
       const bus = busOf(seed, 'abc', 'de');
@@ -221,7 +218,7 @@ describe.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])(
       expect(oneRing(bus).other!.map(({ name }) => name)).toEqual(['a', 'b', 'c', 'e']);
     });
 
-    it('all want something, all lose power now and then: no epoch ever has two rings, and what was told is so', () => {
+    it('concurrent changes with power losses never give an epoch two rings, or a false reply', () => {
       const bus = busOf(seed, 'abcde', 'fghi');
       roughly(bus);
       const told: { wanted: string; node: RingNode }[] = [];

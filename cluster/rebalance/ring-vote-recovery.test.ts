@@ -43,7 +43,7 @@ describe('a node that has lost its votes', () => {
     expect(bus.runUntil(() => bus.reached(2))).toBe(true);
   });
 
-  it('is not what makes a second ring of an epoch out of the one it has decided with another', () => {
+  it('cannot help to decide a second ring for an epoch in which it has voted', () => {
     // a and c decide; b hears nothing of it, and c forgets.
     const bus = busOf('abc', 'de');
     bus.isolate('ac');
@@ -71,7 +71,7 @@ describe('a node that has lost its votes', () => {
     expect(bus.all(({ register }) => register.remembers)).toBe(true);
   });
 
-  it('if all have, they go on from nothing', () => {
+  it('starts without votes if all members have lost theirs', () => {
     const bus = busOf('abc', 'd');
     for (const name of 'abc') bus.losesDisk(name);
     expect(bus.runUntil(() => bus.all(({ register }) => register.remembers), 10_000)).toBe(true);
@@ -79,7 +79,7 @@ describe('a node that has lost its votes', () => {
     expect(bus.runUntil(() => bus.reached(2))).toBe(true);
   });
 
-  it('a damaged row is no memory', () => {
+  it('includes one whose row of votes is damaged', () => {
     const { disk } = busOf('abc').node('a');
     const [row] = rowsOf(disk);
     expect(readVotes(row)).toMatchObject({ whole: true, accepted: null });
@@ -122,13 +122,13 @@ describe('nodes that join', () => {
     expect(bus.violations).toEqual([]);
   });
 
-  it('do not if they have lost their disk since', () => {
+  it('do not vote at once if they have lost their disk since', () => {
     const bus = joined('c');
     expect(bus.node('c').register.remembers).toBe(false);
     expect(bus.node('d').register.remembers).toBe(true);
   });
 
-  it('do not if their disk was set back, which says so', () => {
+  it('do not vote at once if their disk is known to be restored from an old copy', () => {
     const disk = new ReplicaStoreBench();
     forgetMemory(disk.engine, () => {});
     disk.settle();
@@ -160,7 +160,7 @@ describe.each([1, 2, 3, 4, 5])('disks are lost in the middle of votes, seed %i',
   });
 });
 
-describe('what was taken over', () => {
+describe('the recovery of ring votes', () => {
   const sealed: RingState = {
     epoch: 4,
     phase: 'sealed',
@@ -197,7 +197,7 @@ describe('what was taken over', () => {
 
   const nothing = { promised: ballot(3), accepted: null, whole: true, fresh: false };
 
-  it('where nobody has accepted anything is good for all that comes', () => {
+  it('holds for all later epochs if no peer has accepted a proposal', () => {
     const { memory, acceptor, asked, disk } = lost();
     for (const { name, id } of asked.slice(2)) memory.answered(name, id, nothing);
     disk.settle();
@@ -206,7 +206,7 @@ describe('what was taken over', () => {
     expect(acceptor.remembers(6)).toBe(true);
   });
 
-  it('where somebody has, is good for that epoch only: there may have been votes on the next one', () => {
+  it('holds for one epoch only if a peer has accepted a proposal', () => {
     const { memory, acceptor, asked, disk, ringIs } = lost();
     const clearing = advanced(sealed)!;
     const accepted = { ballot: ballot(2), ring: clearing };
@@ -231,7 +231,7 @@ describe('what was taken over', () => {
     expect(vote).toBe('none');
   });
 
-  it('counts only what was answered to what was asked in earnest', () => {
+  it('counts each peer once, and only for requests sent after the waiting period', () => {
     const { memory, acceptor, asked, disk } = lost();
     // Asked before the wait was over.
     for (const { name, id } of asked.slice(0, 2)) memory.answered(name, id, nothing);
@@ -265,7 +265,7 @@ describe('an acceptor', () => {
     return { disk, acceptor };
   }
 
-  it('says nothing before it is on the disk, and keeps it through a loss of power', () => {
+  it('answers only once its vote is stored, and keeps it through a power loss', () => {
     const { disk, acceptor } = ready();
     const said: string[] = [];
     acceptor.prepare(2, ballot(5), ({ vote }) => said.push(vote));
@@ -285,7 +285,7 @@ describe('an acceptor', () => {
     expect(said).toEqual(['yes', 'yes', 'no', 'no']);
   });
 
-  it('whose disk fails has not answered', () => {
+  it('does not answer if its disk fails', () => {
     const { disk, acceptor } = ready();
     const said: string[] = [];
     disk.writeFailure = new Error('full');
@@ -294,7 +294,7 @@ describe('an acceptor', () => {
     expect(said).toEqual(['none']);
   });
 
-  it('has no vote on another epoch than the next, nor for a ballot that would use up the numbers', () => {
+  it('votes only on the next epoch, and not for a ballot that would exhaust the round numbers', () => {
     const { acceptor } = ready();
     const said: string[] = [];
     acceptor.prepare(3, ballot(5), ({ vote }) => said.push(vote));

@@ -36,7 +36,7 @@ function pass(ms: number, isWhole: (peer: number) => boolean = () => true): void
 
 beforeEach(() => sealed(A, [...A, 3], 3));
 
-describe('a node to which slots come', () => {
+describe('a node that gains slots', () => {
   it('has a write that came late, between the copy and the seal, though only one replica got it', () => {
     ring = new MigrationRing(ringOf('copying', A, [...A, 3]), 4);
     [, , , node] = ring.nodes;
@@ -67,7 +67,7 @@ describe('a node to which slots come', () => {
     expect(done()).toBe(true);
   });
 
-  it('begins with nobody who may still take what was begun before', () => {
+  it('does not compare with a replica that may still accept writes of the earlier ring', () => {
     node.epochs[0] = 3;
     node.epochs[1] = 3;
     pass(5000);
@@ -79,7 +79,7 @@ describe('a node to which slots come', () => {
     expect(done()).toBe(true);
   });
 
-  it('does not count replicas that are without memory themselves, and asks them again', () => {
+  it('does not count replicas that have lost their votes, and asks them again', () => {
     let isWhole = false;
     pass(8000, (peer) => peer === 2 || isWhole);
     expect(done()).toBe(false);
@@ -112,7 +112,7 @@ describe('a node to which slots come', () => {
     expect(done()).toBe(true);
   });
 
-  it('waits until it has its own memory', () => {
+  it('waits until it has recovered its own votes', () => {
     node.isWhole = false;
     pass(3000);
     expect([node.takingOver, done()]).toEqual([[], false]);
@@ -121,7 +121,7 @@ describe('a node to which slots come', () => {
     expect(done()).toBe(true);
   });
 
-  it('says so only when what it has taken over outlasts a loss of power', () => {
+  it('reports that it is done only when its copies are synced', () => {
     ring.write(slots[0], 'k', '1', 1, 0);
     const left = (): string | undefined =>
       new ReplicaBench(3, node.topology, node.disk.diskAfterPowerLoss()).get(slots[0], 'k');
@@ -162,7 +162,7 @@ describe('replicas that are down', () => {
     expect(done()).toBe(true);
   });
 
-  it('for good are not waited for: all that are left are enough', () => {
+  it('are not waited for once declared lost, and the remaining ones suffice', () => {
     sealed(A, [0, 1, 3], 3, 3, [2]);
     node.writeQuorum = 1;
     ring.down(2);
@@ -174,7 +174,7 @@ describe('replicas that are down', () => {
     expect(done()).toBe(true);
   });
 
-  it('for good are not asked though somebody is there again: an empty disk at their address never gets a memory', () => {
+  it('are not asked once declared lost, even if a node with an empty disk has their address', () => {
     sealed(A, [0, 1, 3], 3, 3, [2]);
     ring.pass(500);
     expect(node.tookOver()).toEqual([0, 1]);
@@ -182,7 +182,7 @@ describe('replicas that are down', () => {
     expect(done()).toBe(true);
   });
 
-  it('and are to leave are waited for: together they may still take what was begun before', () => {
+  it('are waited for if they are leaving, since they may still accept earlier writes', () => {
     sealed(A, [0, 3, 4], 3);
     ring.down(1, 2);
     pass(8000);
@@ -192,7 +192,7 @@ describe('replicas that are down', () => {
     expect(done()).toBe(true);
   });
 
-  it('and come back are compared with too, if that is before the end', () => {
+  it('are compared with too if they return before sealing ends', () => {
     ring.write(slots[0], 'lonely', '1', 1, 2);
     ring.down(1, 2);
     pass(4000);
@@ -201,7 +201,7 @@ describe('replicas that are down', () => {
     expect([done(), node.get(slots[0], 'lonely')]).toEqual([true, '1']);
   });
 
-  it('or that cannot be read, are done without if the others are enough', () => {
+  it('or unreadable are skipped if the others suffice', () => {
     ring.lost = (from) => from === 2;
     ring.pass(500);
     node.tookOver();
@@ -211,7 +211,7 @@ describe('replicas that are down', () => {
 });
 
 describe('where there are fewer replicas than before', () => {
-  it('all of the new ones make sure: their majority may have been the minority', () => {
+  it('all remaining replicas compare, since their majority may have been a minority before', () => {
     sealed(A, [2], 2);
     expect(slots).toEqual([]);
     ring.write(5, 'k', '1', 1, 0, 1);
@@ -220,14 +220,14 @@ describe('where there are fewer replicas than before', () => {
     expect([done(), node.get(5, 'k')]).toEqual([true, '1']);
   });
 
-  it('but who stays has nothing to do where there are as many', () => {
+  it('a remaining replica compares only if their number has really fallen', () => {
     sealed([0, 1, 2, 3], [0, 1, 2], 0);
     const { topology } = node;
     expect(node.migrationTasks.facts()!.total).toBe(slotsIn(topology.gainedBy(0)).length);
   });
 });
 
-it('a node to which nothing comes is done at once', () => {
+it('a node that gains no slots is done at once', () => {
   [node] = ring.nodes;
   ring.pass(100);
   expect(node.migrationTasks.facts()).toMatchObject({ epoch: 4, done: true, left: 0, total: 0 });

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { AckCount } from './ack-count.js';
 
-it('is won as soon as enough have said yes, and lost as soon as enough cannot any more', () => {
+it('a quorum is won as soon as enough replicas confirm, and lost as soon as that is impossible', () => {
   const acks = new AckCount(3);
   expect(acks.state(2)).toBe('pending');
   acks.answer(0, true);
@@ -16,7 +16,7 @@ it('is won as soon as enough have said yes, and lost as soon as enough cannot an
   expect(acks.complete).toBe(true);
 });
 
-it('is lost from the start when more are needed than there are', () => {
+it('a quorum is lost from the start if it needs more replicas than there are', () => {
   expect(new AckCount(2).state(3)).toBe('lost');
 });
 

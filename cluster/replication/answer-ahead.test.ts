@@ -29,7 +29,7 @@ describe('a write that a replica has forwarded', () => {
     return bench.sent();
   }
 
-  it('is answered there when that has it in its log', () => {
+  it('is answered by that replica once it has logged the write', () => {
     const sent = forwarded();
     const answers = sent.filter(({ type }) => type === Message.WriteAnswer);
     const [{ id: shipment }] = sent.filter(({ type }) => type === Message.WriteEnd);
@@ -39,7 +39,7 @@ describe('a write that a replica has forwarded', () => {
     expect([write.ends, call.isAnswered]).toEqual([[null], true]);
   });
 
-  it('is answered from here when another replica is sooner, or the answer came too late there', () => {
+  it('is answered by the coordinator if another replica confirms first, or the early answer came too late', () => {
     const [{ id: shipment }] = forwarded().filter(({ type }) => type === Message.WriteEnd);
     bench.coordinator.acknowledged(1, shipment, true, 0);
     expect([write.ends, call.isAnswered]).toEqual([[null], false]);
@@ -65,7 +65,7 @@ describe('a replica that has forwarded a write', () => {
     expect(bench.replica.onWriteAnswer(1, body)).toBe(true);
   }
 
-  it('tells its client when the write is in its own log, and says so', () => {
+  it('answers its client once the write is in its own log, and informs the coordinator', () => {
     bench.write(1, 5, 'k', bench.record('b', 2));
     bench.writeEnd(1, 5, 1);
     answer(5);
@@ -75,7 +75,7 @@ describe('a replica that has forwarded a write', () => {
     expect(bench.sent()).toMatchObject([{ peer: 1, type: Message.WriteAck, id: 5, value: 2 }]);
   });
 
-  it('tells nothing of a write that its disk has refused', () => {
+  it('does not answer for a write that its disk has refused', () => {
     bench.disk.writeFailure = new Error('full');
     bench.write(1, 5, 'k', bench.record('b', 2));
     bench.writeEnd(1, 5, 1);

@@ -78,7 +78,7 @@ describe('a write whose verifying read ends at once', () => {
   });
 });
 
-describe('a write of what is further ahead than max-clock-drift', () => {
+describe('a write of a key whose timestamp is further ahead than max-clock-drift', () => {
   const far = 61_000 * 4096;
 
   it('is refused before it runs, and this node keeps its time', () => {
@@ -97,7 +97,7 @@ describe('a write of what is further ahead than max-clock-drift', () => {
     expect(version.hlc).toBeLessThan(bench.record('', far).siblings[0].hlc);
   });
 
-  it('runs as soon as this node is there too', () => {
+  it("runs once this node's clock has caught up", () => {
     bench.inCache('k', bench.record('a', far));
     bench.topology.setAlive(1, false);
     bench.topology.setAlive(2, false);
@@ -106,7 +106,7 @@ describe('a write of what is further ahead than max-clock-drift', () => {
     expect(bench.begin('k', 'b', 1).found).toEqual(['a']);
   });
 
-  it('does not keep anybody from reading it', () => {
+  it('does not block reads of the key', () => {
     bench.inCache('k', bench.record('a', far));
     expect(bench.begin('k', null, 1).found).toEqual(['a']);
   });
@@ -139,7 +139,7 @@ describe('a replica whose commit failed', () => {
   });
 });
 
-describe('a replica for whose disk too much waits', () => {
+describe('a replica with too many writes waiting for its disk', () => {
   const FAR_TOO_MUCH = 66 * 1024 * 1024;
 
   it('takes no more from others until the disk has caught up', () => {
@@ -156,7 +156,7 @@ describe('a replica for whose disk too much waits', () => {
     expect(bench.load('k')).toBe('b');
   });
 
-  it('counts what waits for its old version to be read', () => {
+  it('counts writes that wait for their old version to be read', () => {
     bench.onDisk('k', bench.record('a', 1));
     bench.maxPendingBytes = 100 - 64 * 1024 * 1024;
     for (let shipment = 1; shipment <= 9; shipment++) {
@@ -182,7 +182,7 @@ describe('a quorum read whose own copy cannot be read', () => {
     expect(read.found).toEqual(['new']);
   });
 
-  it('does not count it either when the others that could answer are too few', () => {
+  it('does not count a damaged copy even if too few other replicas can answer', () => {
     bench.topology.setAlive(2, false);
     bench.onDisk('k', bench.record('new', 2));
     bench.damage('k');
@@ -194,7 +194,7 @@ describe('a quorum read whose own copy cannot be read', () => {
     expect(read.ends).toEqual([expect.stringContaining('NOQUORUM')]);
   });
 
-  it('takes what all others have when there are no more', () => {
+  it('uses the merge of all other replicas if there are no more to ask', () => {
     bench = new CoreBench(2);
     bench.onDisk('k', bench.record('new', 2));
     bench.damage('k');
@@ -204,7 +204,7 @@ describe('a quorum read whose own copy cannot be read', () => {
     expect(read.found).toEqual(['new']);
   });
 
-  it('leaves alone what the disk could not give: it may be sound and hold more', () => {
+  it('does not repair an unreadable copy, which may be intact and newer', () => {
     bench.onDisk('k', bench.record('new', 2));
     bench.disk.readFailure = new Error('EIO');
     const read = bench.begin('k', null);
@@ -217,7 +217,7 @@ describe('a quorum read whose own copy cannot be read', () => {
     expect(bench.load('k')).toBe('new');
   });
 
-  it('writes nothing over what the disk could not give', () => {
+  it('does not overwrite an unreadable copy', () => {
     bench.onDisk('k', bench.record('new', 2));
     bench.disk.readFailure = new Error('EIO');
     const write = bench.begin('k', '+');
@@ -261,14 +261,14 @@ describe('copies that are damaged elsewhere', () => {
     }
   };
 
-  it('are made up for by all the others, at ALL as well', () => {
+  it('are replaced by the answers of all other replicas, also at ALL', () => {
     bench.inCache('k', bench.record('old', 1));
     const read = bench.begin('k', null, -2);
     for (let i = 0; i < 3; i++) answerWith([1], bench.record('new', 2));
     expect(read.found).toEqual(['new']);
   });
 
-  it('leave the last word to the one that can be read', () => {
+  it('leave the result to the only readable copy', () => {
     bench.inCache('k', bench.record('left', 1));
     const read = bench.begin('k', null);
     for (let i = 0; i < 3; i++) answerWith([1, 2], bench.record('never', 2));
@@ -285,7 +285,7 @@ describe('a read at a quorum of a cluster that is not sloppy', () => {
     return read;
   };
 
-  it('tells what it found only once every later quorum will find it too', () => {
+  it('returns a value only once every later quorum will find it too', () => {
     const read = differ();
     expect(read.found).toEqual([]);
     expect(bench.confirmAll()).toBe(1);
@@ -293,7 +293,7 @@ describe('a read at a quorum of a cluster that is not sloppy', () => {
     expect(bench.coordinator.inFlight).toBe(0);
   });
 
-  it('gives it to another replica when the stale one does not take it', () => {
+  it('writes the value back to another replica if the stale one refuses it', () => {
     const read = differ();
     bench.confirmAll(false);
     expect(read.found).toEqual([]);
@@ -301,7 +301,7 @@ describe('a read at a quorum of a cluster that is not sloppy', () => {
     expect(read.found).toEqual(['new']);
   });
 
-  it('fails when nobody takes it, and when the answer does not come', () => {
+  it('fails if no replica confirms the write-back', () => {
     const read = differ();
     bench.confirmAll(false);
     bench.confirmAll(false);
@@ -313,7 +313,7 @@ describe('a read at a quorum of a cluster that is not sloppy', () => {
     expect(bench.coordinator.inFlight).toBe(0);
   });
 
-  it('is no other when a write does it that writes nothing: GETEX, or a transaction that only reads', () => {
+  it('also writes back for a GETEX or a transaction that only reads', () => {
     bench.inCache('k', bench.record('old', 1));
     const write = bench.begin('k', '+');
     bench.answerReads({ 1: bench.record('old', 1), 2: bench.record('old', 1) });

@@ -63,8 +63,8 @@ describe('a write that waits for its key to be verified', () => {
   });
 });
 
-describe('what waits for a slow replica', () => {
-  it('a write waits for no more of them than it needs', () => {
+describe('with a slow replica', () => {
+  it('a write waits only for as many replicas as it needs', () => {
     const { operation, shipment } = write('k');
     bench.coordinator.shipments.acknowledged(2, shipment, true);
     expect(operation.ends).toEqual([]);
@@ -78,7 +78,7 @@ describe('what waits for a slow replica', () => {
     expect([...bench.hints.kept]).toEqual(['1 k']);
   });
 
-  it('a peer that does not answer is sent no more than so many shipments, and has hints kept for the rest', () => {
+  it('a silent peer is sent a bounded number of shipments, and gets hints for the rest', () => {
     bench.inCache('k', bench.record('a', 1));
     let sentTo1 = 0;
     for (let i = 0; i < MAX_OPEN + 10; i++) {
@@ -101,7 +101,7 @@ describe('what waits for a slow replica', () => {
   });
 });
 
-describe('what waits for a disk that does not answer', () => {
+describe('with a disk that does not answer', () => {
   it('a write that has run may have been applied', () => {
     bench = new CoreBench(1);
     bench.inCache('a', bench.record('a', 1));
@@ -119,7 +119,7 @@ describe('what waits for a disk that does not answer', () => {
     expect(bench.load('b')).toBe('bx');
   });
 
-  it('a read that saw what is not in the log is not answered with it', () => {
+  it('a read does not return a value that is not yet logged', () => {
     bench = new CoreBench(1);
     bench.inCache('a', bench.record('a', 1));
     bench.begin('a', 'x');
@@ -132,7 +132,7 @@ describe('what waits for a disk that does not answer', () => {
   });
 });
 
-describe('peers that are up but have too much to take', () => {
+describe('with live peers whose queues are full', () => {
   /** The key is verified, so that the next write of it could run at once. */
   function verify(): void {
     const { shipment } = write('k');
@@ -200,7 +200,7 @@ describe('peers that are up but have too much to take', () => {
     ]);
   });
 
-  it('one of them that is not needed harms nobody', () => {
+  it('a peer that the quorum does not need delays no write', () => {
     bench.inCache('k', bench.record('a', 1));
     bench.frames.full.add(1);
     wait(50);

@@ -54,14 +54,14 @@ describe('a write whose key is being swapped', () => {
     expect(write.found).toEqual(['swapped']);
   });
 
-  it('is not applied when nobody knows in time what came of the round', () => {
+  it('is not applied if the outcome of the round stays unknown until its deadline', () => {
     const write = overtaken();
     settle(false);
     expect([write.found, write.ends]).toEqual([[], [expect.stringContaining('the write was not applied')]]);
     expect(bench.coordinator.underWay).toBe(0);
   });
 
-  it('runs on what there is where nobody is left who could settle it', () => {
+  it('runs on the current record if no node is left to settle the round', () => {
     const write = overtaken();
     bench.store.attach({ whenRecordSettles: (_, run) => run(true) });
     settle(true);
@@ -69,7 +69,7 @@ describe('a write whose key is being swapped', () => {
   });
 });
 
-it('what peers said before this node was stopped verifies nothing: they are asked again', () => {
+it('answers that peers gave before this node was paused verify nothing, so they are asked again', () => {
   const write = bench.begin('k', '+');
   bench.noticeAbsence = () => {
     bench.topology.membershipVersion++;
@@ -109,7 +109,7 @@ describe('a write that found its key verified, and has waited for a flush since'
     write = bench.begin('k', '+');
   });
 
-  it('has all its time for a copy that must be verified again', () => {
+  it('gets its full timeout to verify the key again', () => {
     bench.topology.membershipVersion++;
     bench.coordinator.pause.end('flush');
     bench.coordinator.tick();
@@ -117,7 +117,7 @@ describe('a write that found its key verified, and has waited for a flush since'
     expect(write.found).toEqual(['new']);
   });
 
-  it('has all its time for a round that has begun', () => {
+  it('gets its full timeout to wait for a round that has begun', () => {
     const entry = bench.store.pin(0, bench.slot, 'k');
     let settle = (_: boolean) => {};
     bench.store.attach({ whenRecordSettles: (_, run) => (settle = run) });
@@ -144,7 +144,7 @@ describe('very many writes that have waited for one key', () => {
     answer('old');
   });
 
-  it('run some in a turn, in their order, and before those that come meanwhile', () => {
+  it('run a few per turn, in order, and ahead of newer writes', () => {
     expect(ran()).toBeGreaterThan(0);
     expect(ran()).toBeLessThan(MANY / 2);
     const late = bench.begin('k', '+');
@@ -153,7 +153,7 @@ describe('very many writes that have waited for one key', () => {
     expect(late.found).toEqual([`old${'+'.repeat(MANY)}`]);
   });
 
-  it('wait again when somebody has come or gone between two turns', () => {
+  it('wait again if a member goes up or down between two turns', () => {
     const before = ran();
     bench.topology.membershipVersion++;
     turns();

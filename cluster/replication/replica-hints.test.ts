@@ -33,7 +33,7 @@ const acks = (): string[] =>
     .filter(({ type }) => type === Message.HintAck)
     .map(({ id, value }) => `${id} ${['failed', 'safe', 'later'][value]}`);
 
-describe('a record handed over', () => {
+describe('a record delivered as a hint', () => {
   it('is acknowledged once it is in the log, not before', () => {
     bench.load('k');
     hint(7, 'k', bench.record('missed', 1));
@@ -52,7 +52,7 @@ describe('a record handed over', () => {
     expect([acks(), bench.load('k')]).toEqual([['7 safe'], 'newer']);
   });
 
-  it('is put off while a damaged one cannot be made good', () => {
+  it('is postponed while a damaged local copy cannot be repaired', () => {
     bench.onDisk('k', bench.record('old', 1));
     bench.damage('k');
     const other = bench.topology.replicas(bench.slot)[1];

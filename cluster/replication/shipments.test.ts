@@ -87,7 +87,7 @@ describe('a write of which a replica is down', () => {
     expect(bench.coordinator.inFlight).toBe(0);
   });
 
-  it('joins what earlier ones of its keys travel in, also when these would not have gone together', () => {
+  it('of several keys joins the shipments of their earlier writes, even if those were separate', () => {
     const [second, third] = others();
     for (const key of ['k', 'm']) {
       const { shipment } = send(key);
@@ -109,7 +109,7 @@ describe('a write of which a replica is down', () => {
     expect([first, next, both].map((write) => write.ends)).toEqual([[null], [null], [null]]);
   });
 
-  it('travels with an earlier one of the same key although somebody went in between', () => {
+  it('travels with an earlier write of its key even if a member went down in between', () => {
     const [second, third] = others();
     const { shipment } = send('k');
     bench.coordinator.shipments.acknowledged(second, shipment, true);
@@ -235,7 +235,7 @@ describe('a write behind a group commit that does not end', () => {
     bench = new CoreBench(5, true);
   });
 
-  it('goes to the peers ahead of it, and is won by their word alone', () => {
+  it('is sent to the peers first, and succeeds on their confirmations alone', () => {
     const [second, third] = others();
     const write = gatherBehind(50);
     expect(peersTold()).toEqual([]);
@@ -256,7 +256,7 @@ describe('a write behind a group commit that does not end', () => {
     expect(peersTold()).toEqual([]);
   });
 
-  it('counts its own commit as ever once that has come', () => {
+  it('still counts the local commit once that ends', () => {
     const [second] = others();
     const write = gatherBehind(50);
     sendAhead();
@@ -267,7 +267,7 @@ describe('a write behind a group commit that does not end', () => {
     expect(write.ends).toEqual([null]);
   });
 
-  it('that is put again goes again', () => {
+  it('is sent again if its key is written again', () => {
     gatherBehind(50);
     sendAhead();
     bench.sent();
@@ -277,7 +277,7 @@ describe('a write behind a group commit that does not end', () => {
     expect(peersTold()).toHaveLength(2);
   });
 
-  it('waits for one that is not slow', () => {
+  it('is sent early only if the commit is slow', () => {
     gatherBehind(20);
     sendAhead();
     expect(peersTold()).toEqual([]);
@@ -320,8 +320,8 @@ describe('where only replicas count', () => {
   });
 });
 
-describe('a node that stands in for all', () => {
-  it('refuses what it could not keep a hint for', () => {
+describe('a fallback for all replicas of a key', () => {
+  it('refuses a write for which it has no room for a hint', () => {
     bench = new CoreBench(4, true);
     const foreign = bench.topology.isReplica.indexOf(0);
     for (const replica of bench.topology.replicas(foreign)) bench.topology.setAlive(replica, false);
@@ -335,7 +335,7 @@ describe('a node that stands in for all', () => {
     expect(write.ends).toEqual([expect.stringContaining('OVERLOADED')]);
   });
 
-  it('notes what was admitted, although the bound was reached before it is written', () => {
+  it('keeps the hint of an admitted write even if the bound is reached meanwhile', () => {
     bench = new CoreBench(4, true);
     const foreign = bench.topology.isReplica.indexOf(0);
     const replicas = [...bench.topology.replicas(foreign)];
@@ -392,7 +392,7 @@ describe('a write of keys that have different replicas', () => {
     expect(write.ends).toEqual([null]);
   });
 
-  it('fails when too few of one key have', () => {
+  it('fails if too few replicas of one key confirm it', () => {
     const { write, peers } = spreadWrite();
     bench.disk.settle();
     const ends = bench.sent().filter(({ type }) => type === Message.WriteEnd);

@@ -26,8 +26,8 @@ function refused(records: ReadonlyMap<string, KeyRecord>): void {
   for (const entry of entries) store.unpin(entry);
 }
 
-describe('versions of this node that its disk did not take', () => {
-  it('are not kept without end: the node goes by another name instead', () => {
+describe('versions of this node whose disk write failed', () => {
+  it('are bounded: beyond the bound the node takes a new writer name', () => {
     const payload = 'x'.repeat(1000);
     for (let i = 0; i < 10_000; i += AT_ONCE) {
       const keys = Array.from({ length: AT_ONCE }, (_, one) => `key ${i + one}`);
@@ -43,7 +43,7 @@ describe('versions of this node that its disk did not take', () => {
     expect(bench.store.count(isUnwritten)).toBe(1);
   });
 
-  it('are none where only a version of another node was lost, which has seen what the disk has', () => {
+  it("are not recorded if only another node's version was lost, which covers the stored one", () => {
     const own = bench.disk.record('one');
     bench.inCache('k', own);
     const { context, siblings } = bench.record('two', 2);

@@ -49,7 +49,7 @@ it('a write that fails leaves the others in their order', () => {
   expect(ran).toEqual([2, 4]);
 });
 
-it('very many run over several turns', () => {
+it('very many writes are spread over several turns', () => {
   const places = Array.from({ length: 1000 }, () => order.enter(7));
   for (let i = 999; i >= 0; i--) ready(places[i], i);
   turn();

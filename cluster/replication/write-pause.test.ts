@@ -13,7 +13,7 @@ const clock: Clock = {
   clearTimer: (timer) => void timers.delete(timer as () => void),
 };
 
-it('lets writes wait until all who have asked for it are done, or gone', () => {
+it('writes stay paused until every node that asked for the pause is done or down', () => {
   const pause = new WritePause(
     clock,
     testProgress(() => 0),

@@ -28,7 +28,7 @@ describe('parseLevel', () => {
     (text) => expect(parseLevel(text)).toBeUndefined(),
   );
 
-  it.each([DEFAULT, QUORUM, ALL, SERIAL, 1, 2, 3, 17])('takes back the name of %i', (level) =>
+  it.each([DEFAULT, QUORUM, ALL, SERIAL, 1, 2, 3, 17])('parses the name of level %i', (level) =>
     expect(parseLevel(levelName(level))).toBe(level),
   );
 });
@@ -49,11 +49,11 @@ describe('replicasNeeded', () => {
     expect(replicasNeeded(level, n, byDefault)).toBe(needed),
   );
 
-  it.each([DEFAULT, QUORUM, ALL, SERIAL, 1, 2, 999])('is 1 on a node alone, at level %i too', (level) =>
+  it.each([DEFAULT, QUORUM, ALL, SERIAL, 1, 2, 999])('is 1 on a single node, at level %i too', (level) =>
     expect(replicasNeeded(level, 1, QUORUM)).toBe(1),
   );
 
-  it('is never more than there are, and two majorities always meet', () => {
+  it('never exceeds the number of replicas, and two majorities always overlap', () => {
     for (let n = 1; n <= 9; n++) {
       for (const level of [DEFAULT, QUORUM, ALL, SERIAL, 1, 2, 5, 999]) {
         expect(replicasNeeded(level, n, QUORUM)).toBeLessThanOrEqual(n);
@@ -78,7 +78,7 @@ describe('quorums under another N', () => {
     [{ read: 1, write: QUORUM }, 2, 3, 'read-quorum 1 and write-quorum quorum do not overlap'],
     [{ read: QUORUM, write: 3 }, 5, 2, 'write-quorum 3 is more than replicas 2'],
     [{ read: QUORUM, write: QUORUM, minReplicas: 1 }, 3, 1, 'would refuse every write'],
-  ])('%j do not from %i to %i', (quorums, from, to, why) =>
+  ])('%j do not fit from %i to %i', (quorums, from, to, why) =>
     expect(quorumObjection(quorums, from, to)).toContain(why),
   );
 });

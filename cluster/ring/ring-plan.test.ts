@@ -37,7 +37,7 @@ describe('a planned change', () => {
     expect(namesOf(planned({ kind, name: 'c' }))).toEqual(['a', 'b', 'd', 'e']);
   });
 
-  it('to replace puts the newcomer exactly where the lost was, with its weight', () => {
+  it('to replace a node gives the newcomer the position and weight of the lost one', () => {
     const heavy = planned({ kind: 'weight', name: 'c', weight: 2 });
     const after = planned({ kind: 'replace', name: 'c', by: member('z') }, heavy);
     const places = (members: readonly RingMember[]) =>
@@ -61,7 +61,7 @@ describe('a planned change', () => {
     );
   });
 
-  it('of weight keeps the tokens there are', () => {
+  it('of weight keeps the existing tokens', () => {
     const after = planned({ kind: 'weight', name: 'c', weight: 2 });
     expect(after.map(({ tokens }) => tokens)).toEqual(FIVE.map(({ tokens }) => tokens));
     const first = buildRing(after, 256).preference.filter((list) => after[list[0]].name === 'c').length;

@@ -37,7 +37,7 @@ it('members that are added one at a time have the slots that the ring gives them
   );
 });
 
-it('what a newcomer would take is what it takes', () => {
+it('the predicted slots of a newcomer are those that it gets', () => {
   fc.assert(
     fc.property(cluster, ([newcomer, ...others]) => {
       const copies = new RingReplicas({ replicas: 3, vnodes: VNODES });

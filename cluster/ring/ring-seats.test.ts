@@ -34,21 +34,24 @@ function off(members: readonly RingMember[]): { copies: number; firsts: number }
 }
 
 describe.each(Object.entries(NAMES))('a new cluster of %s', (_, nameOf) => {
-  it.each([3, 6])('is even to a tenth with %i members, as replicas and as first', (count) => {
-    for (let set = 0; set < 6; set++) {
-      const members = seatAll(
-        Array.from({ length: count }, (_, i) => member(nameOf(set, i))),
-        SHAPE,
-      );
-      const { copies, firsts } = off(members);
-      expect(copies).toBeLessThan(OFF);
-      expect(firsts).toBeLessThan(OFF);
-    }
-  });
+  it.each([3, 6])(
+    'is balanced within 10 percent with %i members, for replicas and for coordinators',
+    (count) => {
+      for (let set = 0; set < 6; set++) {
+        const members = seatAll(
+          Array.from({ length: count }, (_, i) => member(nameOf(set, i))),
+          SHAPE,
+        );
+        const { copies, firsts } = off(members);
+        expect(copies).toBeLessThan(OFF);
+        expect(firsts).toBeLessThan(OFF);
+      }
+    },
+  );
 });
 
-describe('shares that are due', () => {
-  it('are met to a tenth where a member has twice the weight', () => {
+describe('fair shares of slots', () => {
+  it('are met within 10 percent if a member has twice the weight', () => {
     for (let set = 0; set < 5; set++) {
       const uneven = Array.from({ length: 6 }, (_, i) => member(`10.0.${set}.${i}:1`, '', i === 3 ? 2 : 1));
       const seated = seatAll(uneven, SHAPE);
@@ -57,7 +60,7 @@ describe('shares that are due', () => {
     }
   });
 
-  it('are met to a tenth within racks', () => {
+  it('are met within 10 percent in each rack', () => {
     for (let set = 0; set < 5; set++) {
       const racked = Array.from({ length: 6 }, (_, i) => member(`10.0.${set}.${i}:1`, `rack${i % 3}`));
       expect(off(seatAll(racked, SHAPE)).copies).toBeLessThan(OFF);
@@ -78,7 +81,7 @@ describe('shares that are due', () => {
 describe('a join', () => {
   const ideal = (n: number) => (SLOTS * 3) / n;
 
-  it('moves 1/n of the copies to a tenth, for every n from 3 to 60', () => {
+  it('moves 1/n of the copies, within 10 percent, for every n from 3 to 60', () => {
     const copies = new RingReplicas(SHAPE);
     for (let n = 1; n <= 60; n++) {
       seat(copies, member(`10.0.0.${n}:7600`));
@@ -86,7 +89,7 @@ describe('a join', () => {
     }
   });
 
-  it('moves 1/n of them also as the thousandth, whatever the tokens of the others are', () => {
+  it('of the thousandth node moves 1/n of the copies, whatever the other tokens are', () => {
     const copies = new RingReplicas(SHAPE);
     for (let i = 1; i < 1000; i++) copies.add(member(`10.0.${i >> 8}.${i & 255}:7600`));
     seat(copies, member('10.1.0.1:7600'));
@@ -111,13 +114,13 @@ describe('the tokens chosen', () => {
     `);
   });
 
-  it('are not those of a member that has taken the place of an earlier one of that name', () => {
+  it('differ from those that a replacement inherited from an earlier member of that name', () => {
     const others = [member('b'), member('c'), { ...member('d'), tokens: 'a' }];
     const { tokens } = seatNewcomer(others, member('a'), SHAPE);
     expect(tokens).toMatch(/^a~\d+$/);
   });
 
-  it('of more members than a cluster begins with are their names', () => {
+  it('are derived from the names alone if there are very many founders', () => {
     const many = Array.from({ length: 65 }, (_, i) => member(`n${i}`));
     expect(seatAll(many, SHAPE).every(({ name, tokens }) => tokens === name)).toBe(true);
   });

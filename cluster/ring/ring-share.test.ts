@@ -16,7 +16,7 @@ const clusters: Record<string, readonly (readonly [rack: string, weight: number]
   'two racks': ['a', 'a', 'a', 'b', 'b', 'b'].map((rack) => [rack, 1] as const),
 };
 
-describe.each(Object.entries(clusters))('what members are due, with %s,', (_, kinds) => {
+describe.each(Object.entries(clusters))('the fair share of a member, with %s,', (_, kinds) => {
   const members = kinds.map(([rack, weight], i) => ({ name: `n${i}`, tokens: `n${i}`, rack, weight }));
   const { preference } = buildRing(members, VNODES);
   const held = (places: number) =>
@@ -24,7 +24,7 @@ describe.each(Object.entries(clusters))('what members are due, with %s,', (_, ki
       (_, one) => preference.filter((list) => list.subarray(0, places).includes(one)).length / SLOTS,
     );
 
-  it('as replicas is what a ring of many tokens gives them', () => {
+  it('of replicas matches a ring with many tokens', () => {
     const due = dueReplicas(members, 3);
     expect(due.reduce((sum, one) => sum + one, 0)).toBeCloseTo(3, 6);
     held(3).forEach((share, i) => {
@@ -33,7 +33,7 @@ describe.each(Object.entries(clusters))('what members are due, with %s,', (_, ki
     });
   });
 
-  it('as first too', () => {
+  it('of first replicas matches a ring with many tokens', () => {
     const due = dueFirsts(members);
     held(1).forEach((share, i) => {
       expect(Math.abs(share / due[i] - 1)).toBeLessThan(0.1);

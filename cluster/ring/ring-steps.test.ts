@@ -30,12 +30,12 @@ describe('a write that comes while its old version is read from a slow disk', ()
     bench.disk.settle();
   }
 
-  it('is confirmed over one step of the ring', () => {
+  it('is confirmed across one phase of a ring change', () => {
     steps(1);
     expect(acks()).toEqual([1]);
   });
 
-  it('is not confirmed when it is two steps behind by then: who makes sure of the slot has looked already', () => {
+  it('is not confirmed two phases later, since the new owner has already compared the slot', () => {
     steps(2);
     expect(acks()).toEqual([0]);
   });
@@ -59,11 +59,11 @@ describe('a record of a slot that comes to this node, or goes from it,', () => {
     return [...bench.hints.kept];
   }
 
-  it('is not on its way to another while it is copied ahead', () => {
+  it('gets no hint during the copying phase', () => {
     expect(put('copying', [1, 2, 3], [0, 1, 2, 3])).toEqual([]);
   });
 
-  it('is on its way to a replica once it has no business here', () => {
+  it('is handed on to a replica once it no longer belongs here', () => {
     expect(put('clearing', [0, 1, 2, 3], [1, 2, 3])).toHaveLength(1);
   });
 });
@@ -79,20 +79,23 @@ it('a node that is no replica of the key any more asks as many replicas as if it
 it.each([
   ['a read', null],
   ['a write', 'v'],
-])('the only replica that is left lets %s wait for what all replicas have chosen together', (_, append) => {
-  bench = new CoreBench(3);
-  bench.inCache('k', bench.record('old', 1));
-  turn(ringOf('clearing', [0, 1, 2], [0]));
-  const entry = bench.store.pin(0, bench.slot, 'k');
-  entry.unsettled = true;
-  const settled: (() => void)[] = [];
-  bench.store.attach({ whenRecordSettles: (_entry, run) => void settled.push(() => run(true)) });
-  const operation = bench.begin('k', append);
-  bench.disk.settle();
-  expect(operation.found).toEqual([]);
-  bench.store.put(entry, bench.record('chosen', 2));
-  entry.unsettled = false;
-  for (const run of settled) run();
-  bench.disk.settle();
-  expect([operation.found, operation.ends]).toEqual([['chosen'], [null]]);
-});
+])(
+  'the last remaining replica makes %s wait for a proposal that the earlier replicas have chosen',
+  (_, append) => {
+    bench = new CoreBench(3);
+    bench.inCache('k', bench.record('old', 1));
+    turn(ringOf('clearing', [0, 1, 2], [0]));
+    const entry = bench.store.pin(0, bench.slot, 'k');
+    entry.unsettled = true;
+    const settled: (() => void)[] = [];
+    bench.store.attach({ whenRecordSettles: (_entry, run) => void settled.push(() => run(true)) });
+    const operation = bench.begin('k', append);
+    bench.disk.settle();
+    expect(operation.found).toEqual([]);
+    bench.store.put(entry, bench.record('chosen', 2));
+    entry.unsettled = false;
+    for (const run of settled) run();
+    bench.disk.settle();
+    expect([operation.found, operation.ends]).toEqual([['chosen'], [null]]);
+  },
+);

@@ -89,7 +89,7 @@ describe('large clusters', () => {
   });
 });
 
-describe('one change', () => {
+describe('a single change of the members', () => {
   const weight = fc.constantFrom(0.5, 1, 2);
   const rack = fc.constantFrom('', 'a', 'b', 'c', 'd');
   const cluster = fc
@@ -115,7 +115,7 @@ describe('one change', () => {
     return [...found.values()];
   }
 
-  it('of a member that joins puts it in and at most one out, and one that leaves the other way round', () => {
+  it('by a join or leave swaps at most one replica of each slot', () => {
     fc.assert(
       fc.property(cluster, replicas, (all, n) => {
         const [newcomer, ...others] = all;
@@ -133,7 +133,7 @@ describe('one change', () => {
     );
   });
 
-  it('of weight puts the member in or out, and at most one other the other way', () => {
+  it('by a new weight swaps that member for at most one other', () => {
     fc.assert(
       fc.property(cluster, replicas, ([first, ...others], n) => {
         const [light, heavy] = [0.5, 3].map((weight) => [{ ...first, weight }, ...others]);
@@ -146,7 +146,7 @@ describe('one change', () => {
     );
   });
 
-  it('of rack changes at most one replica for one', () => {
+  it('by a new rack swaps at most one replica of each slot', () => {
     fc.assert(
       fc.property(cluster, replicas, rack, ([first, ...others], n, newRack) => {
         for (const change of changes([first, ...others], [{ ...first, rack: newRack }, ...others], n)) {

@@ -22,7 +22,7 @@ it.each([
 ])('%j is hashed by its tag %j', (key, tag) => expect(slotOf(key)).toBe(slotOf(tag)));
 
 it.each(['foo{}{bar}', '{}x', 'foo{bar', 'foo}bar{', '}{'])(
-  '%j has no tag: other bytes, other slot',
+  '%j has no hash tag, so all its bytes decide the slot',
   (key) => {
     expect(slotOf(key)).not.toBe(slotOf('bar'));
     expect(slotOf(`${key}!`)).not.toBe(slotOf(key));
@@ -40,13 +40,13 @@ describe('with prefixes', () => {
     ['bull:mail:wait:1', 'bull:mail:'],
     ['bull::wait', 'bull::'],
     ['a|b|c|d', 'a|b|'],
-  ])('%j is hashed by its beginning %j', (key, beginning) => expect(slotOf(key)).toBe(hashed(beginning)));
+  ])('%j is hashed by its prefix %j', (key, beginning) => expect(slotOf(key)).toBe(hashed(beginning)));
 
-  it.each(['rq', 'bull:mail', 'a|b', 'of rq:1', ''])('%j has no such beginning', (key) =>
+  it.each(['rq', 'bull:mail', 'a|b', 'of rq:1', ''])('%j matches no prefix', (key) =>
     expect(slotOf(key)).toBe(hashed(key)),
   );
 
-  it('a hash tag counts before them', () => expect(slotOf('bull:{a}:wait')).toBe(slotOf('a')));
+  it('a hash tag takes precedence over a prefix', () => expect(slotOf('bull:{a}:wait')).toBe(slotOf('a')));
 
   /** As a hash tag it counts as it is. */
   function hashed(text: string): number {

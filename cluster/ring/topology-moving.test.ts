@@ -124,7 +124,7 @@ describe('while the ring changes', () => {
     expect(moved).toBeGreaterThan(SLOTS / 2);
   });
 
-  it('of three members one that is lost for good can be taken out although the two left are all that there is', () => {
+  it('a lost member of three can be removed although only two remain', () => {
     const [, , joint, sealed] = topologiesOf(3, 2, 0, true);
     for (const one of [joint, sealed]) {
       expect([...one.replicas(7)].sort()).toEqual([0, 1]);
@@ -132,7 +132,7 @@ describe('while the ring changes', () => {
     }
   });
 
-  it('who gains slots keeps copies from the first, who loses them to the end', () => {
+  it('new owners keep copies from the first phase, and old owners until the last', () => {
     const ofNew = topologiesOf(3, 4, 3);
     const gained = ofNew[2].gainedBy(3);
     const count = (of: Uint8Array): number => of.reduce((sum, one) => sum + one, 0);
@@ -154,7 +154,7 @@ describe('while the ring changes', () => {
   it.each([
     [5, 4],
     [4, 5],
-  ])('from %i to %i members, who is not there before and after stands in for nobody', (from, to) => {
+  ])('from %i to %i members, a joining or leaving node is never a fallback', (from, to) => {
     const { all, rings } = statesOf(from, to);
     for (const ring of rings) {
       const topology = new Topology(all, 4, 3, VNODES, true, ring);
@@ -167,7 +167,7 @@ describe('while the ring changes', () => {
     }
   });
 
-  it('who is no member of the ring is never alive, and all is verified again', () => {
+  it('a non-member never counts as alive, and all copies are verified again', () => {
     const made = topologiesOf(4, 3);
     const before = made[4];
     before.setAlive(3, true);

@@ -138,7 +138,7 @@ describe('a slow member', () => {
     expect(topology.firstLive[SLOT]).toBe(order[0]);
   });
 
-  it('that is unable comes behind other slow replicas, though members that are none are well', () => {
+  it('that cannot write ranks behind other slow replicas, even if non-replicas are healthy', () => {
     const { topology, order } = topologyOf(5, true);
     const replicas = new Set(order.slice(0, 3));
     topology.setSlow(replicas);
@@ -151,7 +151,7 @@ describe('a slow member', () => {
     expect(topology.firstLive[SLOT]).toBe(order[0]);
   });
 
-  it('is slow no more when it has left the ring, whoever still says so', () => {
+  it('is no longer marked as slow once it has left the ring', () => {
     const before = topologyIn(ringOf('stable', [0, 1, 2, 3], []), 0, 4);
     before.setSlow(new Set([3]));
     const topology = topologyIn(ringOf('stable', [0, 1, 2], []), 0, 4, 3, before);

@@ -61,7 +61,7 @@ function heard(): string | undefined {
   return text;
 }
 
-it('what was done is told also while a large message fills the queue: in few words at once, in many when there is room', () => {
+it('with a full queue, a short reply is sent at once and a long one when there is room', () => {
   isFull = true;
   expect(told(':1\r\n')).toBe(':1\r\n');
   expect(told('x'.repeat(5000))).toBeUndefined();
@@ -100,7 +100,7 @@ it('a node that stops waits until a long reply has found room in the queue', () 
   expect([heard()?.length, isServed]).toEqual([5000, true]);
 });
 
-it('nobody is told anything who is gone', () => {
+it('no reply is sent to a peer that has disconnected', () => {
   isUp = false;
   expect([told(':1\r\n'), told('x'.repeat(5000))]).toEqual([undefined, undefined]);
 });
@@ -121,7 +121,7 @@ it('a write that its coordinator has claimed counts as timed out when the coordi
   expect(ends).toEqual(['timeout', 'connection-lost']);
 });
 
-it('reads of a peer that is slow are given up at once; writes and those of others wait', () => {
+it("reads sent to a slow peer are abandoned at once, while writes and other peers' reads wait", () => {
   const transport = { writer: () => out, isFull: () => false } as unknown as Transport;
   const calls = callsOn(transport, { elapsed: () => 0 } as Clock);
   const ends: string[] = [];

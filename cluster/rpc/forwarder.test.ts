@@ -104,14 +104,14 @@ function failOver(to: number): void {
   topology.membershipVersion++;
 }
 
-describe('what has waited for this node, which stood still', () => {
+describe('a request that waited while this node was paused', () => {
   const begin = (repeatable: 'reads' | 'no', isSerial: boolean): string[] => {
     const request = new TestRequest(SLOT, repeatable, isSerial);
     forwarder.start(request);
     return request.ends;
   };
 
-  it('has the rest of its time if it is a linearizable write, and is refused when there is none', () => {
+  it('keeps only its remaining time if it is a linearizable write, and is refused if none is left', () => {
     waitedMs = 1500;
     expect(begin('no', true)).toEqual([]);
     expect(sent.map(({ budgetMs }) => budgetMs)).toEqual([500]);
@@ -120,7 +120,7 @@ describe('what has waited for this node, which stood still', () => {
     expect(sent).toHaveLength(1);
   });
 
-  it('is served otherwise: no read can tell that a plain write will not come any more', () => {
+  it('gets its full timeout if it is a read or a plain write', () => {
     waitedMs = 5000;
     begin('no', false);
     begin('reads', true);
@@ -129,7 +129,7 @@ describe('what has waited for this node, which stood still', () => {
 });
 
 describe('a request whose coordinator dies before it answers', () => {
-  it('is sent to the next one, with the time that is left, if twice is as good as once', () => {
+  it('goes to the next coordinator with its remaining time if it is idempotent', () => {
     const request = start('yes');
     expect(sent.map(({ peer, budgetMs }) => [peer, budgetMs])).toEqual([[1, TIMEOUT_MS]]);
     now += 500;
@@ -149,7 +149,7 @@ describe('a request whose coordinator dies before it answers', () => {
     expect([request.doubtful, request.deadline]).toEqual([true, 12_000]);
   });
 
-  it('is never tried again if that could do it twice', () => {
+  it('is not retried if it could then be applied twice', () => {
     const request = start('no');
     failOver(2);
     sent[0].done(null, 'connection-lost');
@@ -157,7 +157,7 @@ describe('a request whose coordinator dies before it answers', () => {
     expect(request.ends).toEqual([expect.stringMatching(/^NOQUORUM .*may have been applied$/)]);
   });
 
-  it('is tried again in any case if it has certainly not been seen', () => {
+  it('is always retried if it certainly never arrived', () => {
     cut.add(1);
     const request = start('no');
     expect(request.ends).toEqual([]);
@@ -188,7 +188,7 @@ describe('a request whose coordinator dies before it answers', () => {
     expect(sent).toHaveLength(3);
   });
 
-  it('never denies its first try, whatever became of the second', () => {
+  it('is never reported as not applied, whatever happens to its retry', () => {
     const failures = ['timeout', 'not-sent', 'crowded', 'too-long'] as const;
     for (const failure of failures) {
       failOver(1);
@@ -211,8 +211,8 @@ describe('a request whose coordinator dies before it answers', () => {
   });
 });
 
-describe('a request that is declined by whom it was sent to', () => {
-  it('is sent again, to whoever coordinates by now, however dear doing it twice would be', () => {
+describe('a request that its receiver declines', () => {
+  it('is sent to the current coordinator, even if it is not idempotent', () => {
     const request = start('no');
     sent[0].done(DECLINED, null);
     failOver(2);
@@ -223,7 +223,7 @@ describe('a request that is declined by whom it was sent to', () => {
     expect([request.ends, request.doubtful]).toEqual([['runs here'], false]);
   });
 
-  it('fails when its time is over, without a doubt that it was not applied', () => {
+  it('fails at its deadline as certainly not applied', () => {
     const request = start('no');
     now += TIMEOUT_MS;
     sent[0].done(DECLINED, null);
@@ -260,7 +260,7 @@ describe('a request for a register that its leader hands on', () => {
     expect(request.ends).toEqual(['done']);
   });
 
-  it('is tried again for half a second when all do, and told then that nothing was applied', () => {
+  it('is retried for half a second if all replicas decline, and then fails as not applied', () => {
     const request = startSerial();
     for (let answered = 0; request.ends.length === 0; now += 50) {
       while (answered < sent.length) sent[answered++].done(DECLINED, null);
@@ -274,8 +274,8 @@ describe('a request for a register that its leader hands on', () => {
   });
 });
 
-describe('what another node sent here, and waits to be taken', () => {
-  it('keeps no request of this node waiting behind it, and is over at its own time', () => {
+describe('a waiting request from another node', () => {
+  it('delays no local request, and ends at its own deadline', () => {
     const ends: string[] = [];
     const waiter = {
       slot: null,
@@ -293,7 +293,7 @@ describe('what another node sent here, and waits to be taken', () => {
   });
 });
 
-describe('while nobody is sure yet who coordinates', () => {
+describe('while the coordinator is uncertain', () => {
   it('a request waits for that, and fails at its deadline', () => {
     cut.add(1);
     const request = start('no');
@@ -321,7 +321,7 @@ describe('while nobody is sure yet who coordinates', () => {
     expect([first.ends, second.ends]).toEqual([['first'], ['second']]);
   });
 
-  it('one whose turn has come again waits again, and those of its slot behind it', () => {
+  it('a retried request waits again, ahead of later requests of its slot', () => {
     cut.add(1);
     const requests = [start('no'), start('no')];
     forwarder.changed();
@@ -331,7 +331,7 @@ describe('while nobody is sure yet who coordinates', () => {
     expect(requests.map(({ ends }) => ends)).toEqual([['0'], ['1']]);
   });
 
-  it('no replica at all is waited for only as long as a failover may be under way', () => {
+  it('a request without any live replica waits only as long as a failover may take', () => {
     failOver(NOBODY);
     forwarder.tick(now);
     const request = start('no');
@@ -349,7 +349,7 @@ describe('while nobody is sure yet who coordinates', () => {
     expect(forwarder.waitingRequests).toBe(5000);
   });
 
-  it('however many a pause has held, each ends, also if it has to wait again', () => {
+  it('every request that a pause has held ends, even if it must wait again', () => {
     forwarder.pause();
     const requests = Array.from({ length: 5000 }, () => start('no'));
     cut.add(1);
@@ -359,7 +359,7 @@ describe('while nobody is sure yet who coordinates', () => {
     expect(requests.filter(({ ends }) => ends.length !== 1)).toHaveLength(0);
   });
 
-  it('a node that is the coordinator itself is asked once nobody waits before', () => {
+  it('a request runs on this node only when no earlier one waits', () => {
     firstLive.fill(SELF);
     expect(forwarder.runsHere(SLOT)).toBe(true);
   });
@@ -415,7 +415,7 @@ it.each([
   'OVERLOADED try again, 3 requests are under way; nothing was read or written',
   'NOQUORUM the write came to its coordinator too late; it was not applied',
   'MISCONF Errors writing to disk: the key is being read again; nothing was applied',
-])('an earlier try makes of %s that it may have been applied', (text) => {
+])('after an earlier try, %s is reported as possibly applied', (text) => {
   expect(Failure.parse(text).doubted().line).toMatch(/; the write may have been applied$/);
   expect(Failure.parse(text).doubted().line).not.toMatch(/not applied|nothing was/);
 });
@@ -473,7 +473,7 @@ describe('writes of one connection to one slot', () => {
     expect(sent).toHaveLength(2);
   });
 
-  it('those that are lost together go to the next coordinator, as far as twice is as good as once', () => {
+  it('that are lost together go to the next coordinator if they are idempotent', () => {
     write('a', 'yes');
     write('b');
     write('c', 'yes');

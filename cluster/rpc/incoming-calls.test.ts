@@ -43,7 +43,7 @@ function endTurn(): void {
   for (const run of deferred.splice(0)) run();
 }
 
-it('what is new is run at once; of what is old its sender is asked, in one question for all of it', () => {
+it('fresh calls run at once, and one request asks the sender whether it still waits for the old ones', () => {
   receive(1, 399);
   receive(2, 1500);
   receive(3, 400);
@@ -68,7 +68,7 @@ it('nothing overtakes what the same peer has sent before it', () => {
   expect(log).toEqual(['run 1', 'run 2', 'run 3']);
 });
 
-it('an answer that has lain here as well is worth nothing', () => {
+it('a confirmation that has itself grown old is ignored', () => {
   receive(1, 1000);
   endTurn();
   now += 500;
@@ -81,7 +81,7 @@ it('an answer that has lain here as well is worth nothing', () => {
   expect(log).toEqual(['drop 1', 'run 2']);
 });
 
-it('nobody waits who cannot be reached, and a node of the versions before is believed to', () => {
+it('old calls of an unreachable sender are dropped, and those of an older version run', () => {
   receive(1, 1000);
   receive(2, 1000, OTHER);
   endTurn();

@@ -26,7 +26,7 @@ it('a call is answered once, and only by the peer that was asked; numbers wrap a
   expect([ends, calls.add(call)]).toEqual([[], 1]);
 });
 
-it('a call is given up once: at its deadline, in the time of its peer, or with its peer', () => {
+it("a call fails only once: at its deadline by its peer's time, or when the peer is lost", () => {
   const { calls, ends } = callsFrom(1);
   for (const peer of [ONE, OTHER]) calls.add({ peer, deadline: 100 });
   calls.add({ peer: ONE });
@@ -40,7 +40,7 @@ it('a call is given up once: at its deadline, in the time of its peer, or with i
   expect(ends).toEqual(['2 timeout', '1 timeout', '1 connection-lost']);
 });
 
-it('what is asked again on giving up is another call, even of the same peer', () => {
+it('a retry from a failure callback is a new call, even to the same peer', () => {
   let tries = 0;
   const calls = new PeerCalls<PeerCall>(
     new RequestNumbers(1),

@@ -4,7 +4,7 @@ import { TransitAges } from './transit-ages.js';
 const PEER = 2;
 const HOUR_MS = 3_600_000;
 
-it('what takes longer than the quickest has waited for as long as that', () => {
+it("a message's age is its delay beyond that of the quickest message", () => {
   const ages = new TransitAges();
   expect(ages.age(PEER, 500_000, 1010)).toBe(0);
   expect(ages.age(PEER, 500_100, 1100.7)).toBe(0);
@@ -16,7 +16,7 @@ it('what takes longer than the quickest has waited for as long as that', () => {
 it.each([
   ['slower', 1 + 1e-4],
   ['faster', 1 - 1e-4],
-])('a clock that goes %s is no age', (_, rate) => {
+])("a peer's clock that runs %s does not make messages look old", (_, rate) => {
   const ages = new TransitAges();
   let oldest = 0;
   for (let now = 0; now < 24 * HOUR_MS; now += 1000)
@@ -34,7 +34,7 @@ it('clocks wrap around', () => {
   expect(ages.age(PEER, (before + 30) >>> 0, 200)).toBe(70);
 });
 
-it('a clock that has stood still is found out by the next question that is answered, and makes nothing old', () => {
+it('a stopped clock is detected by the next round trip, and makes no message look old', () => {
   const ages = new TransitAges();
   expect(ages.age(PEER, 500_000, 1000)).toBe(0);
   ages.answered(PEER, 1500);

@@ -43,7 +43,7 @@ it('a node that starts, idles or works in short turns finds nothing old', () => 
   expect([unread.ofPeer(now), unread.ofClient(now)]).toEqual([0, 0]);
 });
 
-it('after a pause the sockets tell of all of it, also when the tick comes first', () => {
+it('input is aged by the whole of a pause, even if the tick runs first', () => {
   tickFor(500);
   now += 3000 - TICK_MS;
   unread.tick(now);
@@ -52,12 +52,12 @@ it('after a pause the sockets tell of all of it, also when the tick comes first'
   expect(unread.ofPeer(now)).toBe(0);
 });
 
-it('of a node that is busy all the time only the last turns count', () => {
+it('on a constantly busy node only the latest turns age the input', () => {
   tickFor(10_000, 400);
   expect(unread.ofClient(now)).toBe(800);
 });
 
-it('for a moment longer clients are met who connected during the pause', () => {
+it('clients accepted just after a pause are aged by it too', () => {
   tickFor(500);
   now += 3000 - TICK_MS;
   tickFor(200);

@@ -224,7 +224,7 @@ describe('FrameWriter', () => {
     expect(writer.take()).toEqual(Buffer.alloc(4));
   });
 
-  it('does not touch what was taken until it is given back, and then uses it again', () => {
+  it('reuses the buffer of a taken frame only after it is returned', () => {
     const writer = new FrameWriter(100_000);
     write(writer, [{ kind: 'latin1', value: 'first' }]);
     const first = writer.take();

@@ -5,16 +5,17 @@ import { settle, wants } from './pairing.js';
 const LIFE = 'the same process';
 const OTHER = 'a later process';
 
-describe('the smaller node settles which connection stays', () => {
+describe('of two connections, the node with the smaller id keeps', () => {
   const byUs = { dialler: true, boot: LIFE, wish: 4 };
   const byThem = { dialler: false, boot: LIFE, wish: 4 };
 
   it('the first', () => expect(settle(undefined, byUs)).toBe('take'));
-  it('not our own second dial', () => expect(settle(byThem, { ...byUs, wish: 9 })).toBe('duplicate'));
-  it('not theirs from before they had one', () => {
+  it('the first rather than its own second dial', () =>
+    expect(settle(byThem, { ...byUs, wish: 9 })).toBe('duplicate'));
+  it('the first rather than one that the peer dialled before it was connected', () => {
     expect(settle(byUs, { ...byThem, wish: 3 })).toBe('duplicate');
   });
-  it('theirs from after they had one: they have lost it', () => {
+  it('one that the peer dialled after it was connected, since it has lost the first', () => {
     expect(settle(byUs, { ...byThem, wish: 5 })).toBe('take');
     expect(settle(byThem, { ...byThem, wish: 5 })).toBe('take');
   });
@@ -24,11 +25,13 @@ describe('the smaller node settles which connection stays', () => {
   });
 });
 
-describe('the larger node wants', () => {
+describe('the node with the larger id asks for', () => {
   const current = { boot: LIFE };
-  it('the first', () => expect(wants(undefined, { dialler: true, boot: LIFE })).toBe(true));
-  it('no second of its own', () => expect(wants(current, { dialler: true, boot: LIFE })).toBe(false));
-  it('what the smaller dialled', () => expect(wants(current, { dialler: false, boot: LIFE })).toBe(true));
+  it('the first connection', () => expect(wants(undefined, { dialler: true, boot: LIFE })).toBe(true));
+  it('no second connection that it dialled itself', () =>
+    expect(wants(current, { dialler: true, boot: LIFE })).toBe(false));
+  it('a connection that the other node dialled', () =>
+    expect(wants(current, { dialler: false, boot: LIFE })).toBe(true));
   it('any to a restarted node', () => expect(wants(current, { dialler: true, boot: OTHER })).toBe(true));
 });
 

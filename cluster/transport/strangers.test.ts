@@ -27,7 +27,7 @@ it.each([
   ['smaller', 'a', '9'],
   ['larger', 'c', 'd'],
 ])(
-  'of two nodes under one address, let in before either was up, one stays (%s ids)',
+  'only one of two nodes that are admitted at once under one address stays (%s ids)',
   async (_, first, second) => {
     const node = await victim();
     node.verdict = () => ({ accept: true, peer: 1 });
@@ -85,7 +85,7 @@ describe('a stranger', () => {
     expect(node.hellos).toEqual([]);
   });
 
-  it('that begins with TLS, which this node was not told of, is told of as such', async () => {
+  it('that speaks TLS to a node without TLS is reported as such', async () => {
     const node = await victim();
     const stranger = new Stranger(node.port);
     stranger.socket.write(Buffer.from([0x16, 3, 1]));
@@ -116,7 +116,7 @@ describe('a stranger', () => {
     expect(node.hellos).toEqual([]);
   });
 
-  it('with a valid opening gets an opening, and after a wrong proof only the end', async () => {
+  it('gets a reply to a valid opening, and is disconnected after a wrong proof', async () => {
     const node = await victim();
     const stranger = new Stranger(node.port);
     stranger.socket.write(openingBytes());
@@ -156,7 +156,7 @@ describe('a stranger', () => {
     expect(node.logged.join()).toContain('no handshake in time');
   });
 
-  it('that opens connections and says nothing pushes out its own, not the nodes', async () => {
+  it('that opens many silent connections displaces its own, not those of nodes', async () => {
     const node = await victim({ maxHalfOpen: 5 });
     const silent = Array.from({ length: 20 }, () => new Stranger(node.port));
     await until('all were taken', () => node.transport.counters.taken === 20);
@@ -175,7 +175,7 @@ describe.each([
   ['smaller', idOf('a')],
   ['larger', idOf('c')],
 ])('a node with the secret that misbehaves (%s id)', (_, id) => {
-  it('and wishes before it has greeted is cut off', async () => {
+  it('and sends Accept before its greeting is cut off', async () => {
     const node = await victim();
     const stranger = await insider(node.port, id);
     stranger.socket.write(controlFrame(Control.Accept, Buffer.alloc(4)));

@@ -214,7 +214,7 @@ describe('admission', () => {
   it.each([
     ['a', 'b'],
     ['b', 'a'],
-  ])('who refuses is not taken for who is refused (%s dials)', async (dialling, listening) => {
+  ])('the refusing node is not confused with the refused one (%s dials)', async (dialling, listening) => {
     const [a, b] = [await node(dialling), await node(listening)];
     a.verdict = () => ({ accept: false, reason: 'its data folder is older' });
     a.transport.connect(b.address);
@@ -222,7 +222,7 @@ describe('admission', () => {
     expect(a.count('dial refused')).toBe(0);
   });
 
-  it('reports an address where nobody answers, or that is none, and keeps trying the first', async () => {
+  it('reports silent and invalid addresses, and keeps dialling the silent ones', async () => {
     const a = await node('a');
     const gone = await node('b');
     await gone.transport.close();
@@ -263,7 +263,7 @@ describe('speed and bounds', () => {
     expect(sum).toBe((99_999 * 100_000) / 2 + 100_000 * 19);
   });
 
-  it('what gathers while a write is under way goes out after it, unasked and as one', async () => {
+  it('messages that gather during a socket write follow it in one write', async () => {
     const [a, b] = [await node('a'), await node('b')];
     a.transport.connect(b.address);
     await connected(a, b);
@@ -343,7 +343,7 @@ describe('speed and bounds', () => {
     expect([a.transport.isHeldUp(1), b.transport.isHeldUp(b.peerOf(a))]).toEqual([false, false]);
   });
 
-  it('a node takes what is longer than it may send itself: the bound is changed on one node after the other', async () => {
+  it('a node accepts messages above its own send limit, so the limit can be raised node by node', async () => {
     const [a, b] = [await node('a'), await node('b', undefined, { maxFrameBytes: 1000 })];
     a.transport.connect(b.address);
     await connected(a, b);
@@ -354,7 +354,7 @@ describe('speed and bounds', () => {
     expect([b.messages, b.count('down')]).toEqual([[long], 0]);
   });
 
-  it('a handler that calls a message nonsense ends the connection once, and hears no more of it', async () => {
+  it('a message that its handler rejects closes the connection once, and no later one is delivered', async () => {
     const [a, b] = [await node('a'), await node('b')];
     a.transport.connect(b.address);
     await connected(a, b);
@@ -378,7 +378,7 @@ describe('speed and bounds', () => {
   });
 });
 
-it('a node that listens and is not yet attached takes nobody in, and whoever dials it once it is', async () => {
+it('a listening node admits peers only once it is attached', async () => {
   const a = await new TestNode(idOf('a'), undefined, {}, true).listen();
   const b = await node('b');
   open.push(a.transport);

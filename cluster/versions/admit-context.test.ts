@@ -38,14 +38,14 @@ function clock(): HybridClock {
 }
 
 describe('a context that a client gives back', () => {
-  it('counts whole in a cluster, also what this replica has not heard of', () => {
+  it('is accepted whole in a cluster, including dots that this replica has not seen', () => {
     const seen = [A, READING - 5, C, READING - 1];
     expect(admitContext(seen, of(A, READING - 9, B, READING - 8), clock(), NOW, false)).toEqual(seen);
     expect(admitContext(seen, null, clock(), NOW, false)).toEqual(seen);
     expect(admitContext([], null, clock(), NOW, false)).toEqual([]);
   });
 
-  it('takes the clock along within the allowed drift, and is refused beyond it, with the clock left alone', () => {
+  it('advances the clock within the allowed drift, and is refused beyond it', () => {
     const hlc = clock();
     expect(admitContext([A, hlcFromMs(NOW + DRIFT_MS)], null, hlc, NOW, false)).not.toBeNull();
     expect(hlc.latest).toBe(hlcFromMs(NOW + DRIFT_MS));
@@ -54,7 +54,7 @@ describe('a context that a client gives back', () => {
     expect(strict.latest).toBe(READING);
   });
 
-  it('is not judged for what the record itself is ahead: that was judged before', () => {
+  it('is not refused for timestamps that the record already has', () => {
     expect(admitContext([A, AHEAD], of(A, AHEAD), clock(), NOW, false)).toEqual([A, AHEAD]);
   });
 
@@ -72,7 +72,7 @@ describe('a context that a client gives back', () => {
     expect(admitContext(young, null, clock(), NOW, false)).toEqual(young);
   });
 
-  it('counts on a node alone as far as its record knows of it: nothing can be made up', () => {
+  it('is limited on a single node to the dots that its record knows', () => {
     const context = fc.subarray([A, B, C]).chain((some) =>
       fc
         .array(fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER }), {

@@ -152,7 +152,7 @@ class Twin {
 }
 
 describe('a hash changed on several replicas', () => {
-  it('has what was set and not removed by who had seen it', () => {
+  it('keeps each field unless a replica that had seen it removed it', () => {
     fc.assert(
       fc.property(steps, (all) => {
         const real = new Replicas();
@@ -212,7 +212,7 @@ describe('a list', () => {
     return Math.max(...Object.keys(replicas.shown(0)).map(({ length }) => length));
   };
 
-  it('has what is inserted where it belongs', () => {
+  it('keeps inserted elements in their places', () => {
     const places = fc.sample(fc.nat(), { numRuns: 300, seed: 1 });
     inserted((length) => places.pop()! % (length + 1));
   });
@@ -241,7 +241,7 @@ describe('on both sides of a partition', () => {
     return replicas.shown(0);
   };
 
-  it('what was removed stays so, though the record had forgotten who wrote it', () => {
+  it('a removed element stays removed, even if the record has forgotten its writer', () => {
     const replicas = new Replicas();
     const set = (on: number, name: string) => replicas.edit(on, [{ name, to: '1' }]);
     set(0, 'a');
@@ -265,7 +265,7 @@ describe('on both sides of a partition', () => {
     });
   });
 
-  it('what is added again stays, whoever removes what was there', () => {
+  it('an element that is added again survives a concurrent removal', () => {
     const [add, count, remove] = [
       { name: 'a', to: '' },
       { name: 'a', to: { add: 5 } },
@@ -276,7 +276,7 @@ describe('on both sides of a partition', () => {
     expect(neededEdits([add, { name: 'b' }], false)).toEqual([add]);
   });
 
-  it('an expiry ends what was counted on from it by who had not heard of it', () => {
+  it('an expiry also removes concurrent increments of the expired fields', () => {
     const replicas = new Replicas();
     const five = { add: 5 };
     replicas.edit(0, [{ name: 'old', to: five }]);
@@ -291,7 +291,7 @@ describe('on both sides of a partition', () => {
     expect(replicas.shown(0)).toEqual({ new: '5' });
   });
 
-  it("a string's time ends a hash of the other side only if the string was the newer", () => {
+  it("a string's expiry removes a concurrent hash only if the string is newer", () => {
     for (const isNewer of [true, false]) {
       const replicas = new Replicas();
       const set = () => replicas.edit(1, [{ name: 'a', to: '1' }]);
@@ -317,7 +317,7 @@ describe('on both sides of a partition', () => {
     expect(visible(replicas.records[0], NOW, replicas.writers)).toBeUndefined();
   });
 
-  it("a hash's time ends what the other side has added, swept or not", () => {
+  it("a hash's expiry removes fields that the other side added, swept or not", () => {
     const replicas = new Replicas();
     replicas.edit(0, [{ name: 'a', to: '1' }]);
     replicas.receive(1, 0);
@@ -331,7 +331,7 @@ describe('on both sides of a partition', () => {
     expect(replicas.shown(0)).toEqual({ c: '1' });
   });
 
-  it("a field's time is a removal of what its side has seen by then", () => {
+  it("a field's expiry removes the versions that its side has seen by then", () => {
     const f = (to: Edit['to'], expireAt?: number): Edit => ({ name: 'f', to, expireAt });
     /** `f` is 5 on both sides when the left changes it; what is there after the heal. */
     const healed = (left: Edit, isSwept: boolean, right?: Edit) => {

@@ -260,7 +260,7 @@ it.each([
   for (const record of replicas.records) expect(replicas.shown(record)).toBe(healed);
 });
 
-it('a flush takes the value that only got a new expiry afterwards', () => {
+it('a flush removes a value even if it got a new expiry afterwards', () => {
   const replicas = apart('SET x', 'WAIT 10', 'EXPIREAT 900');
   expect(new FlushMarks(1, [hlcFromMs(BEGIN + 5)]).admit(0, replicas.records[1]!)).toBeNull();
 });
@@ -290,7 +290,7 @@ function stepsOf(lines: readonly string[]): fc.Arbitrary<Step[]> {
   return fc.array(step, { maxLength: 24, size: 'max' });
 }
 
-describe.each(KINDS)('after $first, whoever hears of whom', ({ first, keeps, others }) => {
+describe.each(KINDS)('after $first, in any order of merges', ({ first, keeps, others }) => {
   function played(steps: readonly Step[]): Replicas {
     const replicas = apart(`${first}, EXPIREAT 500`, 'WAIT 0', 'WAIT 0');
     for (const step of steps) {

@@ -23,13 +23,13 @@ function countedAt(now: number, record: KeyRecord | null): KeyRecord {
   return supersede(record, writer, hlc, type, payload, expireAt, writers);
 }
 
-it('a counter goes with what it was counted from, however late it was counted on', () => {
+it('a flush removes a counter that began before it, including later increments', () => {
   const digits = supersede(null, writer, hlcFromMs(BEFORE), STRING, '5', 0, writers);
   for (const flushed of [digits, countedAt(BEFORE, null)])
     expect(marks.admit(0, countedAt(AFTER, flushed))).toBeNull();
 });
 
-it('a counter that began after the flush stays, also where something is known of what was there before', () => {
+it('a counter that began after a flush stays, even if its context predates the flush', () => {
   for (const left of [null, { context: [writer, hlcFromMs(BEFORE)], siblings: [] }]) {
     const record = countedAt(AFTER, left && marks.admit(0, left));
     expect(marks.admit(0, record)).toBe(record);
@@ -48,7 +48,7 @@ it('a set loses the members that were flushed, and keeps those added since', () 
   expect([...visibleCollection(left, AFTER, writers)!.collection.elements.keys()]).toEqual(['new']);
 });
 
-it('a field of a hash goes with what it was counted from', () => {
+it("a flush removes a hash field's counter that began before it", () => {
   const changed = (record: KeyRecord | null, now: number, ...edits: Edit[]): KeyRecord => {
     const dot = { writer, hlc: hlcFromMs(now) };
     const { type, payload, expireAt } = edited(record, now, dot, HASH, edits, writers);

@@ -52,13 +52,13 @@ describe('observe', () => {
     expect(hlc.next(NOW, 0)).toBe(edge + 1);
   });
 
-  it('takes what is behind without moving, even when its own reading is beyond the drift', () => {
+  it('accepts an earlier timestamp without moving, even if it is itself beyond the drift', () => {
     const hlc = clock(hlcFromMs(NOW + 10 * DRIFT));
     expect(hlc.observe(hlcFromMs(NOW + 9 * DRIFT), NOW)).toBe(true);
     expect(hlc.latest).toBe(hlcFromMs(NOW + 10 * DRIFT));
   });
 
-  it('takes the drift of the moment', () => {
+  it('uses the current setting of the drift', () => {
     let drift = 0;
     const hlc = new HybridClock(0, () => drift);
     expect(hlc.observe(hlcFromMs(NOW + 10), NOW)).toBe(false);

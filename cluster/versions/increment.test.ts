@@ -186,7 +186,7 @@ function expected({ deeds }: Moment, shown = '0'): string | undefined {
 
 const FAR_MS = 0;
 
-describe('a key that is only counted', () => {
+describe('a key that is only incremented', () => {
   it('shows on each replica every increment it has received, once', () => {
     fc.assert(
       fc.property(histories(keep(FAR_MS)), (script) => {
@@ -221,7 +221,7 @@ describe('a key that one replica remembers, and others have forgotten or never k
   });
 });
 
-describe('a key that is counted, set and deleted', () => {
+describe('a key that is incremented, set and deleted', () => {
   it('shows the newest SET that is known, and every increment counted from it, once', () => {
     fc.assert(
       fc.property(histories(set, gone, keep(FAR_MS)), (script) => {
@@ -253,7 +253,7 @@ describe('a key that is counted, set and deleted', () => {
   });
 });
 
-describe('a key that is counted and expires', () => {
+describe('a key that is incremented and expires', () => {
   /** What the sweeper makes of it, at any time on any replica. */
   const swept = ({ context, siblings }: KeyRecord, now: number): KeyRecord => ({
     context,
@@ -298,7 +298,7 @@ describe('a key that is counted and expires', () => {
   };
   const shown = (record: KeyRecord, now: number) => visible(record, now, writers);
 
-  it('counts from nothing on both sides of a partition, and all of it', () => {
+  it('restarts from zero on both sides of a partition, and keeps all increments', () => {
     const start = keepAt(addAt(null, w, BEGIN, 10), w, BEGIN, BEGIN + 100);
     const left = addAt(addAt(start, w, BEGIN + 50), w, BEGIN + 150, 2);
     const right = addAt(

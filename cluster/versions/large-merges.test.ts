@@ -156,7 +156,7 @@ describe('with tiny pages', () => {
   let restore = (): void => {};
   afterAll(() => restore());
 
-  it('large versions beside any others merge, lie on the disk, travel and are flushed as small ones do', () => {
+  it('large versions merge, are stored, sent and flushed just like small ones', () => {
     restore = useTinyPages();
     fc.assert(
       fc.property(fc.array(step, { minLength: 3, maxLength: 12 }), fc.nat(12), (steps, flushedAt) => {
@@ -242,7 +242,7 @@ describe('a collection that has moved from another key', () => {
   });
 });
 
-describe('of a hash of many pages', () => {
+describe('in a hash of many pages', () => {
   const FIELDS = 20_000;
   /** It has more than 300. */
   const FEW_PAGES = 100;
@@ -268,7 +268,7 @@ describe('of a hash of many pages', () => {
       },
       1,
     ],
-  ])('few are read or written beside %s', (_, other, size) => {
+  ])('few pages are read or written beside %s', (_, other, size) => {
     const { bench, hash } = withHash();
     const before = { ...bench.pages };
     const theirs = other(bench, hash);
@@ -329,7 +329,7 @@ describe('of a hash of many pages', () => {
     expect([bench.counts.bytes, bench.counts.isMeasured]).toEqual([liveBytes(KEY.length, left), true]);
   });
 
-  it('few are read to hide an expired field, and none for the next command', () => {
+  it('few pages are read to hide an expired field, and none for the next command', () => {
     const { bench, hash } = withHash();
     bench.write(KEY, bench.edit(hash, 0, fields(7, 1, bench.now + 5)));
     const stored = bench.stored(KEY)!;
@@ -342,7 +342,7 @@ describe('of a hash of many pages', () => {
     expect(bench.pages.pagesRead - before).toBeLessThan(FEW_PAGES);
   });
 
-  it('few are read to find what a flush has left', () => {
+  it('few pages are read to find what a flush has left', () => {
     const { bench, hash } = withHash();
     const marks = new FlushMarks(1, [hlcFromMs(bench.now)]);
     bench.write(KEY, bench.edit(hash, 0, fields(FIELDS, 2)));

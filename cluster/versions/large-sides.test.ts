@@ -39,7 +39,7 @@ const edit = fc
   .record({ i: fc.nat(FIELDS + 20), to: fc.constantFrom('2', null, { add: 5 }) })
   .map(({ i, to }): Edit => ({ name: `field ${i}`, to }));
 
-it('what both sides of a partition have made of a large hash is the same as if it were small', () => {
+it('a large hash merges after a partition just like a small one', () => {
   fc.assert(
     fc.property(fc.array(edit, { maxLength: 9 }), fc.array(edit, { maxLength: 9 }), (ours, theirs) => {
       const [a, b] = [ours, theirs].map((edits, i) =>
@@ -62,7 +62,7 @@ it('what both sides of a partition have made of a large hash is the same as if i
   );
 });
 
-it('a side that comes alone takes nothing away that only the other side has replaced', () => {
+it('merging one side alone removes nothing that only the other side has replaced', () => {
   const third = changed(before, sides[2], [{ name: 'of the third', to: '1' }]);
   const both = merge(changed(before, sides[0], []), changed(third, sides[1], []), writers);
   const kept = splitSiblings(both).map((side) =>

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { WriterTable, writerId } from '../../storage/values/writers.js';
 import { ListPositions } from './list-positions.js';
 
-it('positions have the bytes that are on disks', () => {
+it('list positions keep their disk format', () => {
   const writers = new WriterTable();
   const writer = writers.index(writerId('1'.repeat(32), 0));
   const positions = new ListPositions({ writer, hlc: 0x0312_a456_f89a_bc }, writers);

@@ -47,7 +47,7 @@ function answered(...names: string[]): void {
   for (const name of names) guard.measured(name, now, now);
 }
 
-it('is trusted once most members have the same time, and again after it was set', () => {
+it('the local clock is trusted once a majority agrees with it, and is checked again after a jump', () => {
   answered('n2');
   expect(own.isRight).toBe(false);
   answered('n3');
@@ -60,7 +60,7 @@ it('is trusted once most members have the same time, and again after it was set'
   expect(own.isRight).toBe(true);
 });
 
-it('is judged by fewer than most only when the others have been away for an hour', () => {
+it('a minority judges the local clock only after the others have been down for an hour', () => {
   alive = [1, 1, 0, 0, 0];
   answered('n2');
   expect(own.isRight).toBe(false);
@@ -75,7 +75,7 @@ it('is judged by fewer than most only when the others have been away for an hour
   expect(own.isRight).toBe(true);
 });
 
-it('of a node alone is trusted some time after it was set', () => {
+it('the clock of a single node is trusted some time after a jump', () => {
   peers = [];
   expect(own.isRight).toBe(true);
   now += HOUR_MS;
@@ -86,7 +86,7 @@ it('of a node alone is trusted some time after it was set', () => {
   expect(own.isRight).toBe(true);
 });
 
-it('takes the hybrid clock back from far ahead, never behind a flush, and only once it is trusted', () => {
+it('a trusted clock pulls the hybrid clock back from far ahead, but never behind a flush', () => {
   const ahead = hlcFromMs(now + HOUR_MS);
   hlc.startAbove(ahead);
   own.tick(now);

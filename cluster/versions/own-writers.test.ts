@@ -17,7 +17,7 @@ function ownWriters(): OwnWriters {
 }
 
 describe('the names under which a node writes', () => {
-  it('are its own where it is a replica, and another one where it stands in', () => {
+  it('differ between its roles as replica and as fallback', () => {
     const own = ownWriters();
     expect([own.name(true), own.name(false), own.name(false), own.name(true)]).toEqual([
       REPLICA,
@@ -30,7 +30,7 @@ describe('the names under which a node writes', () => {
     expect(own.madeAnyOf(recordBy(8))).toBe(false);
   });
 
-  it('change for a fallback once it has forgotten something it made, and only then', () => {
+  it('change for a fallback only when it drops a version that it wrote', () => {
     const own = ownWriters();
     expect(own.name(false)).toBe(100);
     own.forgot(recordBy(8));
@@ -40,7 +40,7 @@ describe('the names under which a node writes', () => {
     expect(own.name(true)).toBe(REPLICA);
   });
 
-  it('change too when what was forgotten could not be read any more', () => {
+  it('also change if the dropped record was unreadable', () => {
     const own = ownWriters();
     own.forgot(null);
     expect(own.name(false)).toBe(100);

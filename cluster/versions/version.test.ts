@@ -211,7 +211,7 @@ function always(
 
 const issued = ({ moments }: History) => new Set(moments.flatMap(({ twin }) => [...twin.seen]));
 
-describe('a record against its twin, a set of dots seen and a set of dots alive', () => {
+describe('a record, compared with a model of seen and live dots,', () => {
   it('holds and has seen the same dots, whatever was written, received or lost before', () => {
     always((history) => {
       const dots = issued(history);
@@ -335,7 +335,7 @@ describe('a write', () => {
     });
   });
 
-  it('of who has read supersedes what was read and nothing else, wherever it is written', () => {
+  it('with a context supersedes exactly the versions that were read, on any replica', () => {
     always((history, a, b, c) => {
       const { moments, writers } = history;
       const [own, read, other] = [moments[a], moments[b], moments[c]];
@@ -354,7 +354,7 @@ describe('a write', () => {
     });
   });
 
-  it('of who has read nothing supersedes nothing', () => {
+  it('with an empty context supersedes nothing', () => {
     always(({ moments, writers }, a) => {
       const { record } = moments[a];
       const writer = writers.index(writerId('f'.repeat(32), 0));
@@ -418,7 +418,7 @@ describe('digests', () => {
 });
 
 describe('sameRecord and contextDominates', () => {
-  it('say what the twins say', () => {
+  it('agree with the model', () => {
     always(({ moments, writers }, a, b) => {
       const [x, y] = [moments[a], moments[b]];
       const subset = (p: ReadonlySet<string>, q: ReadonlySet<string>) => [...p].every((one) => q.has(one));

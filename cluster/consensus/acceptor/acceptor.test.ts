@@ -37,31 +37,31 @@ describe('a promise', () => {
     expect(votes).toEqual([yes(3)]);
   });
 
-  it('is refused to a lower ballot, with the one that stands in its way, at once', () => {
+  it('is refused at once to a lower ballot, and the refusal names the higher one', () => {
     promised(3, 'c');
     expect(bench.prepare(ballot(3, 'b'))).toEqual([no(3, 'c')]);
     expect(bench.prepare(ballot(2, 'f'))).toEqual([no(3, 'c')]);
     expect(bench.disk.store.idle).toBe(true);
   });
 
-  it('and no vote is given to a ballot that would use up the numbers', () => {
+  it('is refused, like a vote, to a ballot that would exhaust the round numbers', () => {
     promised(3);
     expect(bench.prepare(ballot(2 ** 52))).toEqual([NONE]);
     expect(bench.accept(proposal(2 ** 52, 'b', 5))).toEqual([NONE]);
     expect(bench.prepare(ballot(3))).toEqual([yes(3)]);
   });
 
-  it('that is not on the disk yet stands in the way as well', () => {
+  it('blocks lower ballots before it reaches the disk', () => {
     bench.prepare(ballot(3, 'c'));
     expect(bench.prepare(ballot(2))).toEqual([no(3, 'c')]);
   });
 
-  it('is given again to who asks again, without the disk', () => {
+  it('is repeated on request without another disk write', () => {
     promised(3);
     expect(bench.prepare(ballot(3))).toEqual([yes(3)]);
   });
 
-  it('asked for again while the disk is at it waits for the disk', () => {
+  it('that is requested again during its disk write waits for that write', () => {
     const first = bench.prepare(ballot(3));
     bench.disk.endTurn();
     const second = bench.prepare(ballot(3));
@@ -70,7 +70,7 @@ describe('a promise', () => {
     expect([first, second]).toEqual([[yes(3)], [yes(3)]]);
   });
 
-  it('that the disk has not taken is none, and stands in the way of lower ones all the same', () => {
+  it('is not given if its disk write fails, but still blocks lower ballots', () => {
     bench.disk.writeFailure = new Error('full');
     const votes = bench.prepare(ballot(3));
     bench.disk.settle();
@@ -83,7 +83,7 @@ describe('a promise', () => {
     expect(again).toEqual([yes(3)]);
   });
 
-  it('of one slot is none of another', () => {
+  it('for one slot does not affect another slot', () => {
     promised(9);
     const votes: unknown[] = [];
     bench.acceptor.prepare(SLOT + 1, ballot(1), (vote) => votes.push(vote));
@@ -105,7 +105,7 @@ describe('a proposal', () => {
     expect(bench.disk.batches).toEqual([{ rows: 2, sync: true }]);
   });
 
-  it('needs no promise before it, but none above it', () => {
+  it('is accepted without an earlier promise, but not after a higher one', () => {
     promised(3, 'c');
     expect(bench.accept(proposal(2))).toEqual([no(3, 'c')]);
     expect(bench.accept(proposal(3, 'b'))).toEqual([no(3, 'c')]);
@@ -115,7 +115,7 @@ describe('a proposal', () => {
     expect(votes).toEqual([yes(4, 'c')]);
   });
 
-  it('promises the next ballot of its proposer in the same breath', () => {
+  it('also promises the next ballot of its proposer', () => {
     accepted(3);
     expect(bench.acceptor.promised(SLOT)).toEqual(nextBallot(ballot(3)));
     expect(bench.prepare(ballot(3, 'f'))).toEqual([no(4)]);
@@ -125,7 +125,7 @@ describe('a proposal', () => {
     expect(votes).toEqual([yes(5)]);
   });
 
-  it('that comes again while the disk is at it gets its answer when the first does', () => {
+  it('that is repeated during its disk write is answered together with the first', () => {
     const first = bench.accept(proposal(3));
     bench.disk.endTurn();
     const again = bench.accept(proposal(3));
@@ -143,7 +143,7 @@ describe('a proposal', () => {
     expect(bench.disk.store.idle).toBe(true);
   });
 
-  it('that the disk has not taken is no vote, and none when it comes again', () => {
+  it('gets no vote if its disk write fails, even when it is repeated', () => {
     bench.disk.writeFailure = new Error('full');
     const first = bench.accept(proposal(3));
     const again = bench.accept(proposal(3));
@@ -153,7 +153,7 @@ describe('a proposal', () => {
     expect(bench.accept(proposal(3))).toEqual([NONE]);
   });
 
-  it('that the disk has not taken is no vote either when a later promise is on the disk', () => {
+  it('gets no vote if its disk write fails, even after a later promise is stored', () => {
     bench.disk.writeFailure = new Error('full');
     bench.accept(proposal(3));
     bench.disk.settle();
@@ -164,21 +164,18 @@ describe('a proposal', () => {
   });
 
   // FLUSHALL has come to its proposer, and not yet here.
-  it.each([false, true])(
-    'is no vote where it is thrown away as an orphan (from the disk: %s)',
-    (isEvicted) => {
-      bench.put('{t}a', bench.record('flushed elsewhere', 2, bench.otherSerial));
-      bench.disk.settle();
-      if (isEvicted) bench.disk.evict();
-      const votes = bench.accept(proposal(3));
-      bench.disk.settle();
-      expect(votes).toEqual([NONE]);
-      expect(bench.held.size).toBe(0);
-      expect(bench.accept(proposal(3))).toEqual([NONE]);
-    },
-  );
+  it.each([false, true])('gets no vote if it is discarded as an orphan (from the disk: %s)', (isEvicted) => {
+    bench.put('{t}a', bench.record('flushed elsewhere', 2, bench.otherSerial));
+    bench.disk.settle();
+    if (isEvicted) bench.disk.evict();
+    const votes = bench.accept(proposal(3));
+    bench.disk.settle();
+    expect(votes).toEqual([NONE]);
+    expect(bench.held.size).toBe(0);
+    expect(bench.accept(proposal(3))).toEqual([NONE]);
+  });
 
-  it('is no vote before it is known whether it is an orphan', () => {
+  it('gets no vote until the acceptor knows whether it is an orphan', () => {
     bench.put('{t}a', bench.record('flushed elsewhere', 2, bench.otherSerial));
     bench.disk.settle();
     bench.disk.evict();
@@ -190,7 +187,7 @@ describe('a proposal', () => {
     expect(votes).toEqual([NONE]);
   });
 
-  it('is no vote where too many are held whose outcome is not known, but for one of them', () => {
+  it('gets no vote while 64 are undecided, unless it repeats one of them', () => {
     for (let i = 1; i <= 64; i++) bench.accept(bench.proposal(ballot(i), bench.key(`{t}${i}`, i)));
     bench.disk.settle();
     expect(bench.held.of(SLOT)).toHaveLength(64);
@@ -202,7 +199,7 @@ describe('a proposal', () => {
   });
 });
 
-describe('who may not vote', () => {
+describe('an acceptor that may not vote', () => {
   it('has no vote, promises nothing and holds nothing', () => {
     bench.mayVote = () => false;
     expect(bench.prepare(ballot(3))).toEqual([NONE]);
@@ -230,7 +227,7 @@ describe('after a loss of power', () => {
     expect(next.accept(proposal(3))).toEqual([no(4)]);
   });
 
-  it('what was not confirmed may be gone, and is gone whole', () => {
+  it('an unconfirmed proposal may be lost, but never in part', () => {
     promised(1);
     const votes = bench.accept(proposal(3));
     bench.disk.endTurn();
@@ -240,7 +237,7 @@ describe('after a loss of power', () => {
     expect(next.held.size).toBe(0);
   });
 
-  it('a row that is damaged makes its slot one that is not remembered', () => {
+  it('a damaged row marks the votes of its slot as lost', () => {
     accepted(3);
     for (const row of [promiseRow(SLOT), proposalRow(proposal(3))]) {
       const batch = bench.disk.engine.batch();
@@ -254,8 +251,8 @@ describe('after a loss of power', () => {
   });
 });
 
-describe("another's memory", () => {
-  it('is taken over: its promise, and the proposals it holds', () => {
+describe("another replica's votes", () => {
+  it('are adopted with their promise and proposals', () => {
     bench.acceptor.adopt(SLOT, ballot(9, 'c'), [proposal(3), proposal(5, 'c')]);
     expect(bench.prepare(ballot(8))).toEqual([no(9, 'c')]);
     bench.disk.settle();
@@ -265,7 +262,7 @@ describe("another's memory", () => {
     expect(next.held.of(SLOT)).toHaveLength(2);
   });
 
-  it('does not take back what this node has promised itself', () => {
+  it("do not lower this node's own promise", () => {
     promised(12);
     bench.acceptor.adopt(SLOT, ballot(9, 'c'), []);
     bench.disk.settle();
@@ -273,7 +270,7 @@ describe("another's memory", () => {
     expect(compareBallots(bench.saved().promises.get(SLOT)!, ballot(12))).toBe(0);
   });
 
-  it('may come twice', () => {
+  it('may be adopted twice', () => {
     bench.acceptor.adopt(SLOT, ballot(9), [proposal(3)]);
     bench.acceptor.adopt(SLOT, ballot(9), [proposal(3)]);
     bench.disk.settle();

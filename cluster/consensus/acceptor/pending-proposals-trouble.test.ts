@@ -40,7 +40,7 @@ function step(): void {
 }
 
 describe('the row of a proposal', () => {
-  it('is deleted in a batch behind that of the data', () => {
+  it('is deleted in a later batch than the one that writes the data', () => {
     const { keys } = hold(3, bench.key(A, 5));
     bench.disk.batches.length = 0;
     bench.put(A, keys[0].record);
@@ -67,7 +67,7 @@ describe('the row of a proposal', () => {
     expect(next.savedRounds()).toEqual([]);
   });
 
-  it('that the disk did not delete is deleted when it writes again', () => {
+  it('is deleted once the disk recovers, if the first deletion failed', () => {
     const { keys } = hold(3, bench.key(A, 5));
     bench.put(A, keys[0].record);
     step();
@@ -83,7 +83,7 @@ describe('the row of a proposal', () => {
     expect(bench.savedRounds()).toEqual([]);
   });
 
-  it('that was not deleted stays when the proposal was taken over anew', () => {
+  it('stays after a failed deletion if the proposal was adopted again', () => {
     const proposal = hold(3, bench.key(A, 5));
     bench.put(A, bench.record('other', 4, bench.otherSerial));
     failing(() => {});
@@ -98,8 +98,8 @@ describe('the row of a proposal', () => {
   });
 });
 
-describe('data that the disk did not take', () => {
-  it('bring the proposal back: unsettled, and of unknown outcome, as the disk says', () => {
+describe('failed writes of the data of a proposal', () => {
+  it('make the proposal unsettled and undecided again, as it is on the disk', () => {
     const { keys } = hold(3, bench.key(A, 5));
     failing(() => bench.put(A, keys[0].record));
     expect(bench.held.of(SLOT).map(({ open }) => open)).toEqual([true]);
@@ -112,7 +112,7 @@ describe('data that the disk did not take', () => {
     expect(bench.value(A)).toBe(`${A}=5`);
   });
 
-  it('of a round led here are put again, since it was chosen', () => {
+  it('are repeated if this node led the round and knows that it was chosen', () => {
     const proposal = hold(3, bench.key(A, 5));
     failing(() => bench.held.chosen(proposal, true));
     expect(bench.held.of(SLOT).map(({ open, chosen }) => [open, chosen])).toEqual([[true, true]]);
@@ -125,7 +125,7 @@ describe('data that the disk did not take', () => {
     expect(bench.held.size).toBe(0);
   });
 
-  it('of one key alone bring it back as well, though those of the other were taken later', () => {
+  it('make the proposal unsettled again even if only one of its keys failed', () => {
     const keys = [bench.key(A, 5), bench.key(B, 6)];
     const pinned = [bench.loaded(A), bench.loaded(B)];
     bench.disk.writeFailure = FULL;
@@ -143,7 +143,7 @@ describe('data that the disk did not take', () => {
   });
 });
 
-describe('who reads a key', () => {
+describe('a reader of a key', () => {
   let answers: string[];
   let entry: RecordEntry;
   beforeEach(() => {
@@ -185,14 +185,14 @@ describe('who reads a key', () => {
     expect(answers).toEqual(['one true']);
   });
 
-  it('waits for what another key of the proposal tells', () => {
+  it('waits for another key of the proposal to reveal the outcome', () => {
     const { keys } = hold(3, bench.key(A, 5), bench.key(B, 6));
     read('one');
     bench.put(B, keys[1].record);
     expect(answers).toEqual(['one true']);
   });
 
-  it('is sent away when it has waited too long, and only then', () => {
+  it('fails when it has waited too long, and only then', () => {
     hold(3, bench.key(A, 5));
     bench.elapsed = 100;
     read('early');
@@ -207,7 +207,7 @@ describe('who reads a key', () => {
     expect(answers).toEqual(['early false', 'late false']);
   });
 
-  it('has what there is where nobody can settle anything, from when that is so', () => {
+  it('gets the current record once no node can settle the proposal', () => {
     hold(3, bench.key(A, 5));
     read('before');
     bench.isHopeless = true;
@@ -217,14 +217,14 @@ describe('who reads a key', () => {
     expect(answers).toEqual(['after true', 'before true']);
   });
 
-  it('may ask again from its answer', () => {
+  it('may start another read from its callback', () => {
     const { keys } = hold(3, bench.key(A, 5));
     bench.held.readers.add(entry, () => read('again'));
     bench.put(A, keys[0].record);
     expect(answers).toEqual(['again true']);
   });
 
-  it('waits again for what came back since the disk did not take it', () => {
+  it('waits again for a proposal that a failed disk write has unsettled', () => {
     const { keys } = hold(3, bench.key(A, 5));
     failing(() => bench.put(A, keys[0].record));
     read('one');
@@ -243,7 +243,7 @@ describe('a flush', () => {
     bench = new AcceptorBench(disk);
   });
 
-  it('leaves nothing to be settled of what it voids', () => {
+  it('settles the proposals whose keys it voids', () => {
     hold(3, bench.key(A, 5), bench.key(B, 6));
     marks.raise([6, 0, 0, 0]);
     bench.held.recheck(SLOT);
@@ -253,14 +253,14 @@ describe('a flush', () => {
     expect(bench.savedRounds()).toEqual([]);
   });
 
-  it('of another database does not', () => {
+  it('of another database settles no proposal', () => {
     hold(3, bench.key(A, 5));
     marks.raise([0, 6, 0, 0]);
     bench.held.recheck(SLOT);
     expect(bench.held.size).toBe(1);
   });
 
-  it('that voids one key of a proposal does not tell what came of the other', () => {
+  it('that voids one key of a proposal leaves the outcome of the other key open', () => {
     hold(3, bench.key(A, 5), bench.key(B, 9));
     marks.raise([6, 0, 0, 0]);
     bench.held.recheck(SLOT);
@@ -293,7 +293,7 @@ describe('a damaged record', () => {
     bench.disk.settle();
   }
 
-  it('tells nothing, until there is another in its place', () => {
+  it('reveals no outcome until it is replaced', () => {
     bench.put(A, bench.record('before', 1, bench.plain));
     bench.disk.settle();
     damage(A);
@@ -325,8 +325,8 @@ describe('a damaged record', () => {
   });
 });
 
-describe('a disk that does not read', () => {
-  it('leaves the outcome open until somebody looks again', () => {
+describe('a failed disk read', () => {
+  it('leaves the outcome open until the key is read again', () => {
     const key = bench.key(A, 5);
     bench.put(A, key.record);
     bench.disk.settle();

@@ -29,7 +29,7 @@ const isUnsettled = (key: string): boolean => {
   return entry.unsettled;
 };
 
-describe('a proposal of which nobody knows what came of it', () => {
+describe('a proposal whose outcome is unknown', () => {
   it('is kept, and its keys are unsettled, while they hold nothing', () => {
     const proposal = hold(3, bench.key(A, 5));
     expect(bench.held.of(SLOT).map((held) => [held.proposal, held.open])).toEqual([[proposal, true]]);
@@ -39,7 +39,7 @@ describe('a proposal of which nobody knows what came of it', () => {
     expect(bench.outcomes).toEqual([]);
   });
 
-  it('is kept while they hold what it has seen', () => {
+  it('is kept while its keys hold only versions that it has seen', () => {
     const before = bench.record('before', 4, bench.otherSerial);
     put(A, before);
     hold(3, bench.key(A, 5, bench.serial, before));
@@ -47,7 +47,7 @@ describe('a proposal of which nobody knows what came of it', () => {
     expect(bench.value(A)).toBe('before');
   });
 
-  it('is kept while they hold plain writes, seen or not', () => {
+  it('is kept while its keys hold only plain writes, seen or not', () => {
     hold(3, bench.key(A, 5));
     put(A, bench.record('plain', 9, bench.plain));
     expect(bench.held.size).toBe(1);
@@ -63,7 +63,7 @@ describe('a proposal of which nobody knows what came of it', () => {
 });
 
 describe('a proposal that was chosen', () => {
-  it('is known by a record that has its dot', () => {
+  it('is recognised by a record that has its dot', () => {
     const { keys } = hold(3, bench.key(A, 5));
     put(A, keys[0].record);
     expect(bench.outcomes).toEqual([`${A} chosen`]);
@@ -72,14 +72,14 @@ describe('a proposal that was chosen', () => {
     expect(bench.savedRounds()).toEqual([]);
   });
 
-  it('is known by a record that has seen its dot and holds something later', () => {
+  it('is recognised by a record that has seen its dot and holds a later version', () => {
     const { keys } = hold(3, bench.key(A, 5));
     put(A, bench.record('later', 8, bench.otherSerial, keys[0].record));
     expect(bench.outcomes).toEqual([`${A} chosen`]);
     expect(bench.value(A)).toBe('later');
   });
 
-  it('is known at once when the record was there before', () => {
+  it('is recognised at once if the record arrived first', () => {
     const key = bench.key(A, 5);
     put(A, key.record);
     const votes = bench.accept(bench.proposal(ballot(3), key));
@@ -89,7 +89,7 @@ describe('a proposal that was chosen', () => {
     expect(bench.savedRounds()).toEqual([]);
   });
 
-  it('is known from the disk when the record is not cached', () => {
+  it('is recognised from the disk if the record is not cached', () => {
     const key = bench.key(A, 5);
     put(A, key.record);
     bench.disk.evict();
@@ -106,7 +106,7 @@ describe('a proposal that was chosen', () => {
     expect(bench.loaded(A).record!.siblings.map(({ payload }) => payload)).toEqual(['plain', `${A}=5`]);
   });
 
-  it('loses its pins, so that its keys may be thrown out', () => {
+  it('unpins its keys, so that the cache may evict them', () => {
     const { keys } = hold(3, bench.key(A, 5));
     put(A, keys[0].record);
     bench.disk.evict();
@@ -114,8 +114,8 @@ describe('a proposal that was chosen', () => {
   });
 });
 
-describe('a proposal that is an orphan', () => {
-  it('is known by a serial version that it has not seen, and leaves nothing', () => {
+describe('an orphan, which is a proposal that can no longer be chosen,', () => {
+  it('is recognised by a serial version that it has not seen, and leaves no trace', () => {
     hold(3, bench.key(A, 5));
     put(A, bench.record('other', 4, bench.otherSerial));
     expect(bench.outcomes).toEqual([`${A} orphan`]);
@@ -125,20 +125,20 @@ describe('a proposal that is an orphan', () => {
     expect(bench.savedRounds()).toEqual([]);
   });
 
-  it('is known by the mere knowledge of such a version', () => {
+  it('is recognised by a context that mentions an unseen serial version', () => {
     hold(3, bench.key(A, 5));
     const plain = bench.record('plain', 2, bench.plain);
     put(A, witnessed(plain, bench.otherSerial, 4, bench.writers));
     expect(bench.outcomes).toEqual([`${A} orphan`]);
   });
 
-  it('is none if the version has been built upon it', () => {
+  it('is not assumed if the unseen version builds on the proposal', () => {
     const { keys } = hold(3, bench.key(A, 5));
     put(A, bench.record('upon it', 9, bench.otherSerial, keys[0].record));
     expect(bench.outcomes).toEqual([`${A} chosen`]);
   });
 
-  it('is known by a later version of its own proposer, which had not seen it under that name', () => {
+  it('is recognised by a later serial version with the same base that has not seen it', () => {
     const seen = bench.record('seen', 4, bench.otherSerial);
     hold(3, bench.key(A, 5, bench.serial, seen));
     put(A, bench.record('newer', 6, bench.otherSerial, seen));
@@ -147,7 +147,7 @@ describe('a proposal that is an orphan', () => {
 });
 
 describe('a proposal of several keys', () => {
-  it('is applied whole when one of them tells that it was chosen', () => {
+  it('is applied whole if one key shows that it was chosen', () => {
     const { keys } = hold(3, bench.key(A, 5), bench.key(B, 6));
     put(B, keys[1].record);
     expect(bench.outcomes).toEqual([`${A} chosen`]);
@@ -155,7 +155,7 @@ describe('a proposal of several keys', () => {
     expect([isUnsettled(A), isUnsettled(B)]).toEqual([false, false]);
   });
 
-  it('is applied not at all when one of them tells that it was not', () => {
+  it('is not applied at all if one key shows that it was not chosen', () => {
     hold(3, bench.key(A, 5), bench.key(B, 6));
     put(B, bench.record('other', 4, bench.otherSerial));
     expect(bench.outcomes).toEqual([`${A} orphan`]);
@@ -163,7 +163,7 @@ describe('a proposal of several keys', () => {
     expect([isUnsettled(A), isUnsettled(B)]).toEqual([false, false]);
   });
 
-  it('was chosen if one has seen it, whatever came after it to the other', () => {
+  it('counts as chosen if one key has seen it, whatever the other key holds', () => {
     const { keys } = hold(3, bench.key(A, 5), bench.key(B, 6));
     const later = bench.record('later', 9, bench.otherSerial, keys[1].record);
     put(B, later);
@@ -171,7 +171,7 @@ describe('a proposal of several keys', () => {
     expect([bench.value(A), bench.value(B)]).toEqual([`${A}=5`, 'later']);
   });
 
-  it('waits until all of them have been read', () => {
+  it('is settled only when all its keys have been read', () => {
     const key = bench.key(A, 5);
     put(A, key.record);
     bench.put(B, bench.record('plain', 1, bench.plain));
@@ -196,7 +196,7 @@ describe('several proposals of one key', () => {
     expect(bench.savedRounds()).toEqual([4]);
   });
 
-  it('go one by one: what is put away of the one tells of the others', () => {
+  it('are settled in turn, since applying one reveals the outcome of the others', () => {
     const other = bench.key(A, 4, bench.otherSerial);
     hold(3, bench.key(A, 5), bench.key(B, 5));
     bench.accept({ slot: SLOT, ballot: ballot(4, 'c'), keys: [other] });
@@ -210,7 +210,7 @@ describe('several proposals of one key', () => {
 });
 
 describe('the same content under another ballot', () => {
-  it('stays under the latest, though another replica remembers one before', () => {
+  it('keeps the highest ballot, even if another replica reports a lower one', () => {
     hold(8, bench.key(A, 5));
     bench.acceptor.adopt(SLOT, ballot(3), [bench.proposal(ballot(3), bench.key(A, 5))]);
     bench.disk.settle();
@@ -218,7 +218,7 @@ describe('the same content under another ballot', () => {
     expect(bench.savedRounds()).toEqual([8]);
   });
 
-  it('takes the place of what was kept of it, on the disk as well', () => {
+  it('replaces the stored proposal, on the disk too', () => {
     hold(3, bench.key(A, 5));
     hold(8, bench.key(A, 5));
     expect(bench.held.of(SLOT).map(({ proposal }) => proposal.ballot.round)).toEqual([8]);
@@ -228,7 +228,7 @@ describe('the same content under another ballot', () => {
     expect(bench.held.has(bench.proposal(ballot(8, 'c')))).toBe(false);
   });
 
-  it('that the disk did not take leaves the earlier row, which goes with the proposal', () => {
+  it('keeps the earlier row if its write fails, and that row is deleted with the proposal', () => {
     const { keys } = hold(3, bench.key(A, 5));
     bench.disk.writeFailure = new Error('full');
     bench.accept(bench.proposal(ballot(8), ...keys));
@@ -255,7 +255,7 @@ describe('a round that was led here', () => {
     expect(bench.spread).toEqual([A, B]);
   });
 
-  it('is sent on only where it was not known', () => {
+  it('has its merged records sent to the other replicas', () => {
     const proposal = hold(3, bench.key(A, 5), bench.key(B, 6));
     put(A, bench.record('plain', 9, bench.plain));
     bench.held.chosen(proposal, true);
@@ -264,13 +264,13 @@ describe('a round that was led here', () => {
     expect(bench.loaded(A).record!.siblings).toHaveLength(2);
   });
 
-  it('that others have led is not sent on from here', () => {
+  it('is the only kind whose records this node sends on', () => {
     const { keys } = hold(3, bench.key(A, 5), bench.key(B, 6));
     put(A, keys[0].record);
     expect(bench.spread).toEqual([]);
   });
 
-  it('that was put away before changes nothing', () => {
+  it('changes nothing if it was already applied', () => {
     const proposal = hold(3, bench.key(A, 5));
     put(A, proposal.keys[0].record);
     bench.held.chosen(proposal, true);

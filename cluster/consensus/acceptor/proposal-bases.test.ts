@@ -71,13 +71,13 @@ it('a change is accepted and kept without the collection, and is whole again aft
   expect(added(bench.afterPowerLoss())).toEqual([[['new 1']], []]);
 });
 
-it('a change of what this node has not is no vote', () => {
+it('a change gets no vote if this node lacks its base', () => {
   const unknown = grown(base, 15, bench.plain, 'new 0');
   expect(accept(proposing('new 1', 20, unknown))).toEqual([undefined]);
   expect(bench.held.of(SLOT)).toEqual([]);
 });
 
-it('what takes the place of its base on the disk takes the whole proposal along', () => {
+it('a write that replaces the base of a proposal stores the whole proposal with it', () => {
   accept(proposing('new 1', 20, base));
   bench.disk.syncMode = 'always';
   bench.put(KEY, grown(base, 21, bench.plain, 'new 2'));
@@ -86,7 +86,7 @@ it('what takes the place of its base on the disk takes the whole proposal along'
   expect(added(bench.afterPowerLoss())).toEqual([[['new 1']], ['new 2']]);
 });
 
-it('a change of what was chosen and is not on the disk yet is kept beside it', () => {
+it('a change whose base is chosen but not yet stored is kept beside that base', () => {
   const first = proposing('new 1', 20, base);
   accept(first);
   bench.held.chosen(first, false);
@@ -104,7 +104,7 @@ it('a change of what was chosen and is not on the disk yet is kept beside it', (
   expect(stored).toEqual(['new 1']);
 });
 
-it('a change of what was chosen and waits for another key is kept as a change, and survives a loss of power', () => {
+it('a change whose chosen base waits for another key stays a change, and survives a power loss', () => {
   const cold = bench.key('{t}cold', 20);
   const { keys, ballot: under } = proposing('new 1', 20, base);
   const first = bench.proposal(under, ...keys, cold);
@@ -119,7 +119,7 @@ it('a change of what was chosen and waits for another key is kept as a change, a
   expect(stored.concat(...proposed)).toContain('new 1');
 });
 
-it('a slot whose proposal cannot be made whole is in doubt, and nobody reads the key before that is known', () => {
+it('a proposal that cannot be rebuilt puts its slot in doubt, and reads wait for that verdict', () => {
   accept(proposing('new 1', 20, base));
   const saved = bench.saved();
   const next = new AcceptorBench();

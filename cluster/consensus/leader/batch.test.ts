@@ -173,7 +173,7 @@ describe('operations of one round', () => {
   });
 });
 
-describe('what a writing operation has read', () => {
+describe('a key that a writing operation has read', () => {
   it('is proposed as it is, with a dot of this node', () => {
     bench.put(A, bench.record('guard', 5, bench.otherSerial));
     run([task(new Step(([, guard]) => [`because ${guard}`]), B, A)]);
@@ -197,7 +197,7 @@ describe('what a writing operation has read', () => {
     expect(batch.written.read(bench.loaded(A))!.record.siblings).toHaveLength(1);
   });
 
-  it('may be written by one that comes later', () => {
+  it('may be written by a later operation', () => {
     bench.put(A, bench.record('guard', 5, bench.otherSerial));
     run([sets('1', B, A), sets('2', A)]);
     expect(proposed()).toEqual({ [A]: '2', [B]: '1' });
@@ -205,14 +205,14 @@ describe('what a writing operation has read', () => {
 });
 
 describe('an operation that wrote nothing', () => {
-  it('goes with the round when all it has seen is proposed in it', () => {
+  it('is answered with the round if the round proposes everything that it read', () => {
     const idle = reads(A, B);
     run([sets('1', A), sets('2', B), idle]);
     expect(batch.waiting).toContain(idle);
     expect(batch.again).toEqual([]);
   });
 
-  it('goes with the round as well when it has seen what is replaced in it', () => {
+  it('is answered with the round if the round replaces what it read', () => {
     bench.put(A, bench.record('old', 5));
     const idle = reads(A);
     run([idle, sets('new', A)]);
@@ -220,7 +220,7 @@ describe('an operation that wrote nothing', () => {
     expect(batch.waiting).toContain(idle);
   });
 
-  it('runs again, as one that reads, when a majority has yet to confirm a part of what it has seen', () => {
+  it('runs again as a read if a majority has yet to confirm some of its keys', () => {
     const idle = reads(A, B);
     run([sets('1', A), idle]);
     expect(batch.waiting).not.toContain(idle);
@@ -228,7 +228,7 @@ describe('an operation that wrote nothing', () => {
     expect(idle.readsOnly).toBe(true);
   });
 
-  it('is told when a majority has confirmed it, and nothing is proposed', () => {
+  it('is answered without a proposal once a majority has confirmed its keys', () => {
     bench.put(A, bench.record('1', 5));
     const idle = { ...reads(A), confirmed: true };
     run([idle]);
@@ -236,7 +236,7 @@ describe('an operation that wrote nothing', () => {
     expect(batch.written.size).toBe(0);
   });
 
-  it('has it made equal on a majority first when replicas differ in it', () => {
+  it('first writes its keys back to a majority if the replicas differ', () => {
     bench.put(A, bench.record('1', 5));
     const idle = { ...reads(A, B), confirmed: true };
     run([idle], [A, C]);
@@ -244,7 +244,7 @@ describe('an operation that wrote nothing', () => {
     expect(proposed()).toEqual({ [A]: '1' });
   });
 
-  it('leaves nothing behind for a key that is nowhere, but where a replica that is away might have it', () => {
+  it('leaves no tombstone for a missing key, unless an absent replica might have the key', () => {
     run([{ ...reads(A), confirmed: true }]);
     expect(batch.written.size).toBe(0);
     run([{ ...reads(A), confirmed: true }], [A]);
@@ -252,7 +252,7 @@ describe('an operation that wrote nothing', () => {
     expect(record.siblings[0]).toMatchObject({ type: TOMBSTONE, payload: NEVER_WRITTEN });
   });
 
-  it('runs again where a replica that could tell of it has not been heard', () => {
+  it('runs again if a replica that might have the key has not answered', () => {
     const idle = { ...reads(A), confirmed: true };
     stateOf(idle.entries[0]).heard = false;
     run([idle]);
@@ -261,18 +261,18 @@ describe('an operation that wrote nothing', () => {
   });
 });
 
-describe('many that wrote nothing', () => {
+describe('many operations that wrote nothing', () => {
   const many = (key: string): Task[] =>
     Array.from({ length: 2 * TOLD_AT_ONCE }, () => ({ ...reads(key), confirmed: true }));
 
-  it('are told later, all but a few, where another has written what they wanted to write', () => {
+  it('are mostly answered later if another operation has won their key', () => {
     const beaten = many(A);
     run([sets('1', A), ...beaten]);
     expect(batch.waiting.slice(1)).toEqual(beaten.slice(0, TOLD_AT_ONCE));
     expect(batch.beaten).toEqual(beaten.slice(TOLD_AT_ONCE));
   });
 
-  it('are all told where nobody has', () => {
+  it('are all answered at once if no other operation has won their key', () => {
     const idle = many(B);
     run([sets('1', A), ...idle]);
     expect(batch.waiting.slice(1)).toEqual(idle);
@@ -280,8 +280,8 @@ describe('many that wrote nothing', () => {
   });
 });
 
-describe('what is not run', () => {
-  it('is one that came too late, which is told so truly', () => {
+describe('an operation is not run', () => {
+  it('if its deadline has passed, and its error says so', () => {
     const write = sets('1', A);
     const read = reads(A);
     Object.assign(read.operation, { isWrite: false });
@@ -294,7 +294,7 @@ describe('what is not run', () => {
     expect([found(write), batch.written.size, batch.waiting, batch.again]).toEqual([undefined, 0, [], []]);
   });
 
-  it('is one whose key has a version from a clock too far ahead', () => {
+  it('if its key has a version from a clock too far ahead', () => {
     bench.put(A, bench.record('1', hlcFromMs(NOW + MAX_DRIFT + 1)));
     bench.put(B, bench.record('1', hlcFromMs(NOW + MAX_DRIFT)));
     const ahead = sets('2', A);
@@ -303,7 +303,7 @@ describe('what is not run', () => {
     expect(proposed()).toEqual({ [B]: '2' });
   });
 
-  it('is one whose key has been written under more names than a record has room for', () => {
+  it('if its key has more writers than a record has room for', () => {
     const crowd: number[] = [];
     for (let i = 0; i < 1 << 15; i++)
       crowd.push(bench.writers.index(`${i.toString(16).padStart(16, '0')}\x80\0`), 1);
@@ -316,7 +316,7 @@ describe('what is not run', () => {
     expect(proposed()).toEqual({ [B]: '2' });
   });
 
-  it('is what is behind about a megabyte: it comes in the next round', () => {
+  it('in a round that already holds about a megabyte, but in the next one', () => {
     const large = 'x'.repeat(300_000);
     const tasks = ['1', '2', '3', '4', '5', '6'].map((name) => sets(large, `{t}${name}`));
     run(tasks);
@@ -327,7 +327,7 @@ describe('what is not run', () => {
   });
 });
 
-describe('what is written once more because it was read', () => {
+describe('the write-back of keys that were read', () => {
   it('fills no round beyond what a message can carry: the rest comes in the next', () => {
     const keys = Array.from({ length: 6 }, (_, i) => `{t}${i}`);
     for (const [i, key] of keys.entries()) bench.put(key, bench.record('x'.repeat(300_000), 5 + i));
@@ -337,7 +337,7 @@ describe('what is written once more because it was read', () => {
     expect(batch.again).toEqual(reading.slice(4));
   });
 
-  it('waits for a round of its own where it does not go together with what is written', () => {
+  it('waits for its own round if it does not fit beside the writes', () => {
     const large = 'x'.repeat(300 * 2 ** 20);
     bench.put(B, bench.record(large, 5));
     const reading = { ...reads(B), confirmed: true };
@@ -349,7 +349,7 @@ describe('what is written once more because it was read', () => {
 });
 
 describe('an operation that runs a second time', () => {
-  it('finds what there is then', () => {
+  it('sees the current records', () => {
     const twice = task(new Step(([old]) => [`${old}+`]), A);
     run([twice]);
     bench.put(A, bench.record('other', 9, bench.otherSerial));

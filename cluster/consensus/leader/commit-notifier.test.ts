@@ -41,7 +41,7 @@ function round(yes: readonly number[], failed: readonly number[] = [], id = 5): 
 }
 
 describe('a proposal that was chosen', () => {
-  it('is told to all at once, and remembered until all have accepted it', () => {
+  it('is announced to all replicas at once, and remembered until all have accepted it', () => {
     expect(commitNotifier.chosen(round([0, 1]))).toBe(true);
     expect(log).toEqual(['settled 1', 'settled 2']);
     commitNotifier.answered(2, 5, YES);
@@ -96,7 +96,7 @@ describe('a proposal that was chosen', () => {
     expect(log.filter((one) => !one.startsWith('settled'))).toEqual([]);
   });
 
-  it('is remembered only while there are few that late replicas lack', () => {
+  it('is remembered only while late replicas lack few proposals', () => {
     for (let id = 1; id <= 17; id++) commitNotifier.chosen(round([0, 1], [], id));
     expect(log.filter((one) => !one.startsWith('settled'))).toEqual(['over 1', 'spread']);
   });

@@ -70,7 +70,7 @@ it('a replica whose disk is full takes the lease from nobody until it can vote i
   expect(bench.sent(Message.Prepare)).not.toEqual([]);
 });
 
-it('a leader whose lease is taken between its rounds goes on under the same name', () => {
+it('a leader that loses its lease between rounds keeps its writer name', () => {
   for (let i = 1; i <= 10; i++) {
     const operation = writes(A);
     bench.begin(operation);
@@ -144,7 +144,7 @@ it('a key whose record is damaged at one replica is asked of the next', () => {
 describe('a key whose record is damaged at a replica that is needed', () => {
   beforeEach(() => bench.topology.setAlive(2, false));
 
-  it('holds up no other of its slot', () => {
+  it('does not delay other keys of its slot', () => {
     const [one, other] = [writes(A), writes(B)];
     for (const operation of [one, other]) bench.begin(operation);
     bench.settle();

@@ -13,7 +13,7 @@ beforeEach(() => {
 const rounds = (proposals: readonly Proposal[]): number[] =>
   proposals.map((proposal) => proposal.ballot.round);
 
-describe('proposals that others have left behind', () => {
+describe('proposals inherited from earlier leaders', () => {
   it('are looked at from the highest ballot down', () => {
     const inherited = new InheritedProposals();
     expect(inherited.any).toBe(false);
@@ -28,7 +28,7 @@ describe('proposals that others have left behind', () => {
     expect(inherited.any).toBe(false);
   });
 
-  it('need not be asked for where all of them has been seen', () => {
+  it('are dropped if the local records have seen all their keys', () => {
     const inherited = new InheritedProposals();
     inherited.add(bench.proposal(ballot(4), bench.key(A, 4), bench.key(B, 5)));
     inherited.add(bench.proposal(ballot(3), bench.key(A, 3)));
@@ -38,7 +38,7 @@ describe('proposals that others have left behind', () => {
     expect(rounds(inherited.inOrder())).toEqual([4]);
   });
 
-  it('are one when their content is the same, under its highest ballot', () => {
+  it('with the same content are merged under the highest ballot', () => {
     const inherited = new InheritedProposals();
     for (const round of [4, 9, 2]) inherited.add(bench.proposal(ballot(round), bench.key(A, 5)));
     expect(rounds(inherited.inOrder())).toEqual([9]);
@@ -52,35 +52,35 @@ describe('proposals that others have left behind', () => {
   });
 });
 
-describe('what of a proposal is proposed again', () => {
+describe('a new leader proposes again', () => {
   const keysOf = (proposal: Proposal): string[] => {
     const entries = proposal.keys.map(({ key }) => bench.loaded(key));
     return adoptable(proposal, entries, bench.store).map(({ key }) => key);
   };
   const proposal = (): Proposal => bench.proposal(ballot(3), bench.key(A, 5), bench.key(B, 6));
 
-  it('is all of it while nobody knows what came of it', () => {
+  it('all keys of a proposal whose outcome is unknown', () => {
     expect(keysOf(proposal())).toEqual([A, B]);
     bench.put(A, bench.record('plain', 9, bench.plain));
     expect(keysOf(proposal())).toEqual([A, B]);
   });
 
-  it('is nothing when all of it has been seen', () => {
+  it('no key of a proposal that is fully applied', () => {
     for (const { key, record } of proposal().keys) bench.put(key, record);
     expect(keysOf(proposal())).toEqual([]);
   });
 
-  it('is nothing of an orphan', () => {
+  it('no key of an orphan', () => {
     bench.put(B, bench.record('other', 4, bench.otherSerial));
     expect(keysOf(proposal())).toEqual([]);
   });
 
-  it('is the rest of one that was chosen', () => {
+  it('the unapplied keys of a chosen proposal', () => {
     bench.put(A, bench.record(`${A}=5`, 5));
     expect(keysOf(proposal())).toEqual([B]);
   });
 
-  it('is the rest of one that was chosen also where something has come after what was seen', () => {
+  it('the unapplied keys of a chosen proposal, even if its applied key has changed since', () => {
     bench.put(A, bench.record('later', 9, bench.otherSerial, bench.record(`${A}=5`, 5)));
     expect(keysOf(proposal())).toEqual([B]);
   });

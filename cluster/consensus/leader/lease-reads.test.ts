@@ -39,15 +39,15 @@ function told(by: readonly number[], patient = false, lease = LEASE): void {
   leaseReads.take(ask, lease);
 }
 
-describe('what a leader has found of a key', () => {
-  it('may be told when all replicas have said the same', () => {
+describe("a leader's quorum read of a key", () => {
+  it('may be shown to clients when all replicas agree', () => {
     told([0, 1, 2]);
     expect([stateOf(entry).heard, stateOf(entry).unstable]).toEqual([true, false]);
     told([0, 1]);
     expect([stateOf(entry).heard, stateOf(entry).unstable]).toEqual([true, false]);
   });
 
-  it('is not complete while a replica that is there has yet to answer', () => {
+  it('is incomplete while a live replica has yet to answer', () => {
     told([0, 1]);
     expect([stateOf(entry).heard, stateOf(entry).unstable]).toEqual([false, false]);
   });
@@ -61,7 +61,7 @@ describe('what a leader has found of a key', () => {
       },
     ],
     ['was waited for in vain', () => told([0, 1], true)],
-  ])('is written once more where a replica %s', (_, happens) => {
+  ])('is written back if a replica %s', (_, happens) => {
     happens();
     expect([stateOf(entry).heard, stateOf(entry).unstable]).toEqual([true, true]);
     told([0, 1]);
@@ -71,7 +71,7 @@ describe('what a leader has found of a key', () => {
     expect([stateOf(entry).heard, stateOf(entry).unstable]).toEqual([true, false]);
   });
 
-  it('is no less in doubt when a replica has told that its record is damaged', () => {
+  it('stays in doubt when a replica reports a damaged record', () => {
     const answers = new Map([0, 1, 2].map((peer) => [peer, { records: [peer === 2 ? CORRUPT : undefined] }]));
     const ask = { entries: [entry], own: [null], answers, failed: new Set(), patient: false };
     expect(leaseReads.take(ask as unknown as Ask, LEASE)).toEqual([]);
@@ -80,7 +80,7 @@ describe('what a leader has found of a key', () => {
     expect(leaseReads.take(ask as unknown as Ask, LEASE)).toEqual([entry]);
   });
 
-  it('is what this node held when it asked, though its disk has not taken it since', () => {
+  it('uses the record that this node held when it asked, even if storing it has failed since', () => {
     const newer = bench.record('newer', 20);
     const answers = new Map([1, 2].map((peer) => [peer, { records: [undefined] }]));
     const ask = { entries: [entry], own: [newer], answers, failed: new Set(), patient: false };
@@ -89,7 +89,7 @@ describe('what a leader has found of a key', () => {
     expect(entry.record?.siblings[0].payload).toBe('newer');
   });
 
-  it('counts as long as this node leads', () => {
+  it('stays valid until a new lease begins', () => {
     told([0, 1, 2]);
     told([0, 1], false, LEASE + 1);
     expect(stateOf(entry).heard).toBe(true);

@@ -18,7 +18,7 @@ function task(deadline = 1000): Task {
   };
 }
 
-describe('those whom a round has beaten', () => {
+describe('operations that lost their key to another in a round', () => {
   let queue: RetryQueue;
   const beaten = Array.from({ length: 2 * TOLD_AT_ONCE + 1 }, () => task());
   const newcomer = task();
@@ -29,29 +29,29 @@ describe('those whom a round has beaten', () => {
     queue.putAside(beaten);
   });
 
-  it('wait until it is over, and then have their turn, a few at a time, before others', () => {
+  it('run after that round, a few at a time, ahead of newer operations', () => {
     expect(queue.first()).toEqual([newcomer]);
     queue.recall();
     expect(queue.first()).toEqual([...beaten.slice(0, TOLD_AT_ONCE), newcomer]);
     expect(queue.length).toBe(beaten.length + 1);
   });
 
-  it('have it at once where nobody else waits', () => {
+  it('run at once if no other operation waits', () => {
     queue.leave(1);
     expect(queue.first()).toEqual(beaten.slice(0, TOLD_AT_ONCE));
   });
 
-  it('do not go by what was confirmed for them before', () => {
+  it('do not rely on their earlier confirmation', () => {
     queue.recall();
     expect(queue.first().map(({ confirmed }) => confirmed)).toEqual([false, false, false, false, true]);
   });
 
-  it('all have it from one tick to the next', () => {
+  it('all run by the next tick', () => {
     expect(queue.takeLate(10)).toEqual([]);
     expect(queue.first()).toEqual([...beaten, newcomer]);
   });
 
-  it('end with the others when there is no hope', () => {
+  it('fail with the other operations when no round can succeed', () => {
     const all = queue.requeueAll();
     expect(all).toEqual([...beaten, newcomer]);
     queue.takeOut(all);

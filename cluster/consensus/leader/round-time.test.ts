@@ -41,8 +41,8 @@ function pass(ms: number, isBusy = false): boolean {
   return !time.isOver;
 }
 
-describe('a question or a proposal', () => {
-  it('is given up after the time that a request has', () => {
+describe('a prepare or a proposal', () => {
+  it('is abandoned after the request timeout', () => {
     expect(pass(2000)).toBe(true);
     expect(pass(50)).toBe(false);
   });
@@ -52,12 +52,12 @@ describe('a question or a proposal', () => {
     expect(pass(2050)).toBe(false);
   });
 
-  it('is given up at last also then', () => {
+  it('is abandoned in the end even while the cluster makes progress', () => {
     expect(pass(602_000, true)).toBe(true);
     expect(pass(50, true)).toBe(false);
   });
 
-  it('is sent again to those it is not on its way to', () => {
+  it('is sent again only to replicas to which it is not in transit', () => {
     heldUp.add(2).add(4);
     voted.add(1);
     expect(time.again(elapsed + 299)).toEqual([]);

@@ -27,7 +27,7 @@ function holding(record: KeyRecord | null): RecordEntry {
   return entry;
 }
 
-describe('a replica that asks the others what it knew of a key', () => {
+describe('a replica that recovers a damaged key from its peers', () => {
   let found: Found[];
   let ids: number[];
   beforeEach(() => {
@@ -51,7 +51,7 @@ describe('a replica that asks the others what it knew of a key', () => {
     bench.disk.settle();
   };
 
-  it('is told all that they have together, when all have told', () => {
+  it('gets the merge of their records once all have answered', () => {
     const { others } = bench;
     const [one, two] = [others.record('one', 5), others.record('two', 6, others.plain)];
     tell(1, 'yes', one);
@@ -61,7 +61,7 @@ describe('a replica that asks the others what it knew of a key', () => {
     expect(together.siblings.map(({ payload }) => payload)).toEqual(['two', 'one']);
   });
 
-  it('keeps first what they have accepted: it may have been chosen with its own vote', () => {
+  it('first stores their accepted proposals, which its own vote may have chosen', () => {
     const { others, registers } = bench;
     const proposal = others.proposal(ballot(3), others.key(A, 7));
     tell(1, 'yes', null, proposal);
@@ -72,7 +72,7 @@ describe('a replica that asks the others what it knew of a key', () => {
     expect(registers.acceptor.promised(SLOT)).toEqual(NO_BALLOT);
   });
 
-  it('knows nothing new when that could not be kept', () => {
+  it('recovers nothing if it cannot store those proposals', () => {
     const { others } = bench;
     bench.disk.writeFailure = new Error('full');
     tell(1, 'yes', null, others.proposal(ballot(3), others.key(A, 7)));
@@ -92,7 +92,7 @@ describe('a replica that asks the others what it knew of a key', () => {
     expect(found[1]).toBe(LOST);
   });
 
-  it('knows nothing new when one of them has no answer, is gone, or is silent', () => {
+  it('recovers nothing if a peer cannot answer, is down or stays silent', () => {
     const ask = (): void =>
       bench.registers.recoveries.ask(bench.store.pin(0, SLOT, A), (what) => void found.push(what));
     tell(1, 'none', null);
@@ -122,7 +122,7 @@ describe('a replica that is asked', () => {
 
   // Seed 3008872 of `simulate -- --serial --minutes 0.4`: of two replicas one waited for what came of a
   // round, and that for the vote of the other.
-  it('tells at once of its record and of proposals that have to do with it, though it waits to hear what came of them', () => {
+  it('reports its record and the proposals of the key at once, even if they are undecided', () => {
     const { others, registers } = bench;
     others.put(A, others.record('before', 1, others.plain));
     const proposal = others.proposal(ballot(3), others.key(A, 7));
@@ -156,7 +156,7 @@ describe('a replica that is asked', () => {
     expect([answer().vote, mended]).toEqual(['damaged', 0]);
   });
 
-  it('does not say so of one that was only misread: whoever asks would do without it for good', () => {
+  it('does not report a failed read as damage, since the asker would give that copy up', () => {
     bench.others.put(A, bench.others.record('sound', 5));
     bench.disk.settle();
     bench.others.disk.evict();

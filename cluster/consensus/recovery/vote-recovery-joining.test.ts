@@ -35,13 +35,13 @@ describe('a node that joins', () => {
   // While slots are copied it is replica of none yet; and the ring of that time may be all it has heard of
   // long after.
   it.each(['copying', 'joint'] as const)(
-    'does not when it has joined under another identity: its disk was lost since (%s)',
+    'does not vote at once if it joined under another identity and has lost its disk since (%s)',
     (phase) => {
       expect(votes(joining(phase, new AcceptorBench(), 'f'.repeat(32)))).toBe(false);
     },
   );
 
-  it('does not when its disk has been voted with, and is not what it was', () => {
+  it('does not vote at once if its disk held votes and has changed since', () => {
     const bench = new AcceptorBench();
     bench.prepare(ballot(3));
     bench.disk.settle();
@@ -52,17 +52,17 @@ describe('a node that joins', () => {
     expect(votes(joining('joint', set))).toBe(false);
   });
 
-  it('does not once the change is decided: it was a replica before', () => {
+  it('does not vote at once after the change is decided, since it was already a replica', () => {
     expect(votes(joining('clearing'))).toBe(false);
   });
 });
 
-it('a node that is no member yet does not take itself for whole', () => {
+it('a node that is not yet a member does not consider its votes complete', () => {
   const topology = topologyIn(ringOf('stable', [0, 1, 2], []), 3, 4);
   expect(votes(new MemoryNode(3, 4, 3, new AcceptorBench(), topology))).toBe(false);
 });
 
-describe('what is taken over for others', () => {
+describe('the copy of votes for slots that move here', () => {
   function told(): { node: MemoryNode; teller: MemoryNode; done: boolean[] } {
     const node = joining('sealed');
     votes(node);
@@ -97,7 +97,7 @@ describe('what is taken over for others', () => {
     }
   }
 
-  it('is of the slots that are wanted, in parts, and is on the disk then', () => {
+  it('covers the wanted slots, comes in parts, and is stored on the disk', () => {
     const { node, teller, done } = told();
     pass(node, teller);
     const { promises } = node.bench.saved();
@@ -107,7 +107,7 @@ describe('what is taken over for others', () => {
     expect(done).toEqual([false]);
   });
 
-  it('is asked for again when the disk has not taken it', () => {
+  it('is requested again if its disk write fails', () => {
     const { node, teller, done } = told();
     node.bench.disk.writeFailure = new Error('full');
     pass(node, teller);
@@ -153,7 +153,7 @@ describe('a node whose disk was lost, while slots move', () => {
     return node;
   }
 
-  it('needs the replicas of both sides: who is only becoming one knows nothing of before', () => {
+  it('needs both old and new replicas, since a new one knows no earlier votes', () => {
     const ring = ringOf('joint', [0, 1, 2], [0, 1, 3]);
     expect(regained(ring, [1, 3]).memory.complete).toBe(false);
     expect(regained(ring, [1, 2, 3]).memory.complete).toBe(true);

@@ -36,7 +36,7 @@ describe('a new cluster', () => {
     ring = new MemoryRing(3);
   });
 
-  it('votes as soon as all have told each other that there is nothing to remember', () => {
+  it('votes as soon as all members have reported that they hold no votes', () => {
     expect(ring.votes()).toEqual([false, false, false]);
     ring.tick();
     ring.deliver();
@@ -47,7 +47,7 @@ describe('a new cluster', () => {
     }
   });
 
-  it('does not vote before that is on the disk, synced', () => {
+  it('does not vote until that finding is synced to the disk', () => {
     ring.tick();
     const [first, ...others] = ring.nodes;
     for (const ask of first.sent()) ring.nodes[ask.to].take(ask);
@@ -79,14 +79,14 @@ describe('a new cluster', () => {
     ring.deliver();
   }
 
-  it('is new also for who asks a little later, over the same connections', () => {
+  it('is still new to a member that asks later over the same connections', () => {
     askBeforeTheThird();
     expect(ring.votes()).toEqual([true, true, false]);
     ring.pass(2000);
     expect(ring.votes()).toEqual([true, true, true]);
   });
 
-  it('is not new any more for who was away in between: it could have voted', () => {
+  it('is no longer new to a member that was disconnected, since it could have voted', () => {
     askBeforeTheThird();
     ring.down(2);
     ring.up(2);
@@ -94,7 +94,7 @@ describe('a new cluster', () => {
     expect(ring.votes()).toEqual([true, true, false]);
   });
 
-  it('tries again when the disk did not take it', () => {
+  it('tries again after a failed disk write', () => {
     const { disk } = ring.nodes[0].bench;
     disk.writeFailure = new Error('full');
     ring.tick();
@@ -154,7 +154,7 @@ describe('a node whose disk was lost', () => {
     expect([saved.whole, saved.proposals.length, saved.promises.get(SLOT + 1)]).toEqual([true, 1, ballot(7)]);
   });
 
-  it('needs both others, since either alone may be the one that does not know', () => {
+  it('needs both peers, since either one may have missed a vote', () => {
     ring.down(2);
     ring.pass(WAIT + 2500);
     expect(lost.compared()).toEqual([1]);
@@ -166,7 +166,7 @@ describe('a node whose disk was lost', () => {
     expect(lost.memory.mayVote(SLOT)).toBe(true);
   });
 
-  it('compares again when that came to nothing, and not twice at a time', () => {
+  it('repeats a failed comparison, one at a time', () => {
     ring.pass(WAIT + 2500);
     expect(lost.comparing).toHaveLength(2);
     expect(lost.compared('cut off')).toEqual([1, 2]);
@@ -210,7 +210,7 @@ describe('a node whose disk was lost', () => {
     return ring.nodes[ask.to].sent()[0];
   }
 
-  it('takes no answer that it has not asked for, or has asked for while rounds could count on its old votes', () => {
+  it('ignores answers that it did not request, or requested while its old votes could still count', () => {
     ring.pass(WAIT - 2000);
     const early = askedNow();
     const told = askedNow();
@@ -220,7 +220,7 @@ describe('a node whose disk was lost', () => {
     expect(lost.bench.acceptor.promised(SLOT + 1)).toEqual(NO_BALLOT);
   });
 
-  it('takes an answer that was so long on its way that it has asked again', () => {
+  it('accepts a late answer to a request that it has already repeated', () => {
     ring.pass(WAIT);
     const told = askedNow();
     ring.tick(2000);
@@ -238,7 +238,7 @@ describe('a node whose disk was lost', () => {
     expect(lost.sent().map(({ to }) => to)).toEqual([2]);
   });
 
-  it('votes if all others have told it, though one of them is without memory as well', () => {
+  it('votes once all peers have answered, even if one has lost its votes too', () => {
     const second = ring.comesBack(1);
     ring.pass(WAIT + 2500);
     expect(lost.compared()).toEqual([1, 2]);
@@ -264,13 +264,13 @@ describe('of five replicas', () => {
     promise(7, SLOT, 2, 3, 4);
   });
 
-  it('three that remember are enough', () => {
+  it('three with complete votes are enough', () => {
     recover();
     expect(lost.memory.complete).toBe(true);
     expect(lost.bench.acceptor.promised(SLOT)).toEqual(ballot(7));
   });
 
-  it('three are not enough if one of them is without memory as well', () => {
+  it('three are not enough if one of them has lost its votes too', () => {
     ring.comesBack(1);
     recover();
     expect(lost.memory.mayVote(SLOT)).toBe(false);
@@ -280,7 +280,7 @@ describe('of five replicas', () => {
     expect(lost.memory.mayVote(SLOT)).toBe(true);
   });
 
-  it('three are not enough if one of them has lost a part of its memory', () => {
+  it('three are not enough if one of them has lost some of its votes', () => {
     const { disk } = ring.nodes[1].bench;
     const batch = disk.engine.batch();
     batch.put(promiseRow(SLOT), Buffer.from('rubbish'));
@@ -323,7 +323,7 @@ describe('a node with a damaged row', () => {
     expect(damaged.bench.held.of(SLOT)).toHaveLength(1);
   });
 
-  it('that was written whole, but that it cannot read, is as damaged as others', () => {
+  it('treats an intact row that it cannot decode as damaged', () => {
     const row = proposalRow({ slot: SLOT, ballot: ballot(5) });
     damage(row, checked(Buffer.from('of another program')));
     expect([damaged.memory.mayVote(SLOT), damaged.memory.mayVote(SLOT + 1)]).toEqual([false, true]);
@@ -334,7 +334,7 @@ describe('a node with a damaged row', () => {
     expect(damaged.bench.held.of(SLOT)).toHaveLength(1);
   });
 
-  it('that says whether it remembers at all does not', () => {
+  it('does not vote if the row that marks its votes as complete is missing', () => {
     const { bench } = ring.nodes[0];
     const batch = bench.disk.engine.batch();
     batch.del(MEMORY_ROW);
@@ -344,8 +344,8 @@ describe('a node with a damaged row', () => {
   });
 });
 
-describe('what is told', () => {
-  it('comes in parts: many slots', () => {
+describe('a report of votes', () => {
+  it('comes in parts if it has many slots', () => {
     whole(3);
     for (let slot = 0; slot < 1300; slot++) promise(slot + 1, slot, 1, 2);
     const lost = ring.comesBack(0);
@@ -364,7 +364,7 @@ describe('what is told', () => {
     expect(lost.comparing).toHaveLength(2);
   });
 
-  it('is of slots only of which both are replicas', () => {
+  it('covers only slots that both nodes replicate', () => {
     whole(5, 3);
     const { topology } = ring.nodes[1];
     const slots = Array.from({ length: 300 }, (_, slot) => slot);
@@ -393,7 +393,7 @@ describe('a garbled message', () => {
     [told] = ring.nodes[ask.to].sent();
   });
 
-  it('is refused, wherever it was cut off or goes on', () => {
+  it('is refused if it is truncated or has trailing bytes', () => {
     for (const [node, message] of [
       [ring.nodes[ask.to], ask],
       [lost, told],
@@ -407,7 +407,7 @@ describe('a garbled message', () => {
     expect(lost.bench.acceptor.promised(SLOT)).toEqual(ballot(6));
   });
 
-  it('is refused when it asks for slots that there are not', () => {
+  it('is refused if it names slots that do not exist', () => {
     const body = Buffer.from(ask.body);
     body.writeUInt16BE(16384, 4);
     expect(ring.nodes[ask.to].take({ ...ask, body })).toBe(false);

@@ -99,7 +99,7 @@ const range = (out: FrameWriter, what: number, slot: number, from = 0, to = 0xff
   out.u32(to);
 };
 
-describe('what makes no sense closes the connection', () => {
+describe('an invalid repair message closes the connection', () => {
   it.each<[string, number, (out: FrameWriter) => void]>([
     ['a depth that does not exist', Message.TreeAsk, (out) => out.u8(5)],
     ['a root of places', Message.TreeAsk, (out) => [out.u8(Depth.Root), out.u16(1)]],
@@ -140,7 +140,7 @@ describe('what makes no sense closes the connection', () => {
     expect(bench.hear(type, write)).toBe(false);
   });
 
-  it('and rubbish never throws', () => {
+  it('without throwing, whatever its bytes', () => {
     const { messages } = bench.repair;
     fc.assert(
       fc.property(fc.constantFrom(...messages), fc.uint8Array({ maxLength: 60 }), (type, bytes) => {
@@ -153,7 +153,7 @@ describe('what makes no sense closes the connection', () => {
     );
   });
 
-  it('and so do more questions than one peer may have open', () => {
+  it('as do more open requests than one peer may have', () => {
     bench.disk.put('key', 'x');
     const heard = Array.from({ length: 65 }, (_, i) =>
       bench.hear(Message.RangeAsk, (out) => range(out, Ask.List, bench.shared), i + 1),
@@ -168,13 +168,13 @@ describe('answers that nobody waits for', () => {
     [Message.TreeAnswer, (out) => out.u8(Depth.Root)],
     [Message.RangeList, (out) => out.u32(9)],
     [Message.RepairEnd, (out) => [out.u8(End.Done), out.u32(1), out.u32(0)]],
-  ])('are let pass: they come too late', (type, write) => {
+  ])('are ignored', (type, write) => {
     expect(bench.hear(type, write, 77)).toBe(true);
   });
 });
 
 describe('the answering side', () => {
-  it('has no time while its trees are not known', () => {
+  it('answers that it is busy until its Merkle trees are built', () => {
     bench.ready = false;
     expect(bench.hear(Message.TreeAsk, (out) => out.u8(Depth.Root))).toBe(true);
     const [{ type, body }] = bench.said();
@@ -182,7 +182,7 @@ describe('the answering side', () => {
   });
 
   // Seed 3001690 of `simulate -- --serial --minutes 0.4`: the peer was taken for dead in the middle of it.
-  it('vouches for nothing of a push that it does not know all of any more', () => {
+  it('confirms nothing of a push that it has no record of', () => {
     expect(bench.hear(Message.RepairEnd, (out) => [out.u8(End.Pushed), out.u32(1), out.u32(0)], 7)).toBe(
       true,
     );
@@ -190,7 +190,7 @@ describe('the answering side', () => {
     expect([type, request, body.u8(), body.u32()]).toEqual([Message.RepairEnd, 7, End.Done, 0]);
   });
 
-  it('gives a question up when the range is asked for again, and says so: a repair goes on beside a stream', () => {
+  it('cancels a request whose range is requested again, and says so, so repair can run beside a stream', () => {
     bench.disk.put('key', 'x');
     for (const request of [5, 6, 7])
       expect(bench.hear(Message.RangeAsk, (out) => range(out, Ask.All, bench.shared), request)).toBe(true);
@@ -199,7 +199,7 @@ describe('the answering side', () => {
     expect(givenUp.at(-1)).toEqual([Message.RepairEnd, 6, End.Cannot]);
   });
 
-  it('says that it is at it while an answer takes long', () => {
+  it('reports that it is still working while an answer takes long', () => {
     expect(bench.hear(Message.RangeAsk, (out) => range(out, Ask.List, bench.shared), 5)).toBe(true);
     bench.now += 1500;
     bench.repair.tick();
@@ -227,7 +227,7 @@ describe('the asking side', () => {
     expect(bench.said().filter(({ type }) => type === Message.TreeAsk)).toHaveLength(3);
   });
 
-  it('waits longer for a peer that says that it is at it', () => {
+  it('waits longer for a peer that reports that it is still working', () => {
     const { ended } = begin();
     const [{ request }] = bench.said();
     for (let i = 0; i < 20; i++) {

@@ -18,7 +18,7 @@ it('ranges that overlap are never read in one walk, and none is forgotten', () =
   expect(walks).toEqual([[1], [4, 5], [2, 6], [3]]);
 });
 
-it('what is asked for again takes the place of what was waiting', () => {
+it('a repeated request for a range replaces the waiting one', () => {
   const ranges = new AskedRanges(() => 0);
   for (const one of [asked(1, 0, 99), asked(2, 100, 199), asked(3, 0, 99, 8)]) ranges.add(one);
   expect(ranges.add(asked(4, 50, 100)).map(({ request }) => request)).toEqual([1, 2]);

@@ -7,7 +7,7 @@ import { Intake, type Taken } from './intake.js';
 
 // Seed 3001826 of `simulate -- --serial --minutes 0.4`: a swap that was acknowledged by three of five was
 // undone.
-it('does not put what one peer has in the place of a damaged copy, which may have held more', () => {
+it('a damaged copy is not replaced by the record of a single peer, since it may have held more', () => {
   const bench = new CoreBench();
   const clock = handClock(() => bench.now);
   const hlc = new HybridClock(0, () => 60_000);

@@ -38,7 +38,7 @@ describe('a stream', () => {
     expect(ring.nodes[0].repair.streamed.sent).toBeGreaterThan(200 * 100);
   });
 
-  it('counts the keys that were new, and apart from them those it had another record of', () => {
+  it('counts new keys and changed keys separately', () => {
     for (let i = 0; i < 30; i++) ring.nodes[0].put(slots[0], `key${i}`, 'x');
     stream(2, 0, [slots[0]]);
     ring.pass(500);
@@ -65,7 +65,7 @@ describe('a stream', () => {
     expect(walks).toBeLessThan(40);
   });
 
-  it('looks for nothing on the disk where there was nothing', () => {
+  it('skips disk lookups in a range that was empty', () => {
     for (let i = 0; i < 100; i++) ring.nodes[0].put(slots[0], `key${i}`, '1');
     const { reads } = ring.nodes[2].disk;
     stream(2, 0, [slots[0]]);
@@ -99,14 +99,14 @@ describe('a stream', () => {
     },
   );
 
-  it('is one at a time, and none before the trees are known', () => {
+  it('runs one at a time, and only once the Merkle trees are built', () => {
     expect(stream(2, 0, [slots[0]])).toBe(true);
     expect(stream(2, 1, [slots[0]])).toBe(false);
     ring.deliver();
     expect(stream(2, 1, [slots[0]])).toBe(true);
   });
 
-  it('pushes only, if it is to: what the replica lacks is in its log, and nothing came for it', () => {
+  it('in push mode stores the missing records on the replica, and fetches nothing', () => {
     ring.nodes[2].put(slots[0], 'ours', '1');
     ring.nodes[2].put(slots[0], 'old', '1');
     ring.nodes[0].put(slots[0], 'old', '2', 2);
@@ -120,7 +120,7 @@ describe('a stream', () => {
     expect(ring.nodes[2].get(slots[0], 'old')).toBe('1');
   });
 
-  it('pulls only, if it is to: a replica is sent nothing', () => {
+  it('in pull mode sends the replica nothing', () => {
     ring.nodes[2].put(slots[0], 'ours', '1');
     ring.nodes[2].put(slots[0], 'new', '2', 2);
     ring.nodes[0].put(slots[0], 'new', '1');
@@ -135,7 +135,7 @@ describe('a stream', () => {
     ]);
   });
 
-  it('fetches without lists where there is little, once it knows how long records are', () => {
+  it('fetches small ranges without listing them, once it knows the size of records', () => {
     let lists = 0;
     ring.lost = (_from, _to, type) => type === Message.RangeList && lists++ < 0;
     const fill = (payload: string, at: number): void => {
@@ -187,7 +187,7 @@ describe('a stream', () => {
       }
     });
 
-    it('brings it too if it can be made good', () => {
+    it('includes that record if it can be repaired', () => {
       const { store } = ring.nodes[0].disk;
       store.attach({
         mend: (entry, done) => {
@@ -235,7 +235,7 @@ describe('a stream', () => {
     expect(ends).toMatchObject([{ failure: "the peer could not read its data: check that node's disk" }]);
   });
 
-  it('ends with a word when the replica has become none', () => {
+  it('ends with an error if the peer is no longer a replica', () => {
     const foreign = ring.nodes[2].topology.isReplica.indexOf(1);
     const stranger = [0, 1].find((node) => !ring.nodes[2].topology.replicas(foreign).includes(node))!;
     ring.nodes[2].put(foreign, 'a', '1');
@@ -314,8 +314,8 @@ describe('a stream', () => {
   });
 });
 
-describe('the ring has changed', () => {
-  it('and a repair that was asked for begins anew', () => {
+describe('after a ring change', () => {
+  it('a requested repair starts again', () => {
     const { repair, topology } = ring.nodes[2];
     const shared = topology.isReplica.indexOf(1);
     const peer = topology.replicas(shared).find((replica) => replica !== 2)!;

@@ -31,7 +31,7 @@ function end(records: number): void {
   for (const done of begun.splice(0)) done(0, records);
 }
 
-it('what begins together does not owe more than one usual job', () => {
+it('jobs that start together overdraw the throttle by at most one average job', () => {
   for (let i = 0; i < 90; i++) worker.add((done) => void begun.push(done));
   allow(1);
   expect(begun.length).toBe(1);
@@ -48,7 +48,7 @@ it('what begins together does not owe more than one usual job', () => {
   expect(allowance.left).toBeCloseTo(-50, 0);
 });
 
-it('what was thought too much of is given back', () => {
+it('an overestimated cost is refunded to the throttle', () => {
   for (let i = 0; i < 2; i++) worker.add((done) => void begun.push(done));
   allow(40);
   expect([begun.length, allowance.left]).toEqual([2, -24]);
@@ -56,7 +56,7 @@ it('what was thought too much of is given back', () => {
   expect(allowance.left).toBe(40);
 });
 
-it('records that are asked for count at once, and when they come no second time', () => {
+it('requested records count against the throttle at once, and not again when they arrive', () => {
   allow(100);
   worker.expect();
   expect(allowance.left).toBe(68);

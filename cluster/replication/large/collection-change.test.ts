@@ -49,17 +49,20 @@ function payloadOf(record: KeyRecord | undefined): string | undefined {
   return record?.siblings[0].payload;
 }
 
-it.each([SET, LIST] as const)('a change makes of what it builds on what its sender has, type %i', (type) => {
-  const before = next(null, type, added(1000, type));
-  const removed = [...(before.siblings[0] as LargeVersion).collection.elements.keys()].slice(3, 6);
-  const edits = [...removed.map((name) => ({ name, to: null })), ...added(2, type)];
-  const after = next(next(before, type, edits), type, added(1, type));
-  const change = sent(before, after);
-  expect(change.differences).toHaveLength(type === LIST ? 6 : 5);
-  expect(payloadOf(withChange(received(before), change, THERE))).toBe(payloadOf(after));
-});
+it.each([SET, LIST] as const)(
+  "applying a change to its base gives the sender's collection, type %i",
+  (type) => {
+    const before = next(null, type, added(1000, type));
+    const removed = [...(before.siblings[0] as LargeVersion).collection.elements.keys()].slice(3, 6);
+    const edits = [...removed.map((name) => ({ name, to: null })), ...added(2, type)];
+    const after = next(next(before, type, edits), type, added(1, type));
+    const change = sent(before, after);
+    expect(change.differences).toHaveLength(type === LIST ? 6 : 5);
+    expect(payloadOf(withChange(received(before), change, THERE))).toBe(payloadOf(after));
+  },
+);
 
-it('a change is not applied to anything else, and not needed where it was seen', () => {
+it('a change is not applied to another base, and is skipped if it was already seen', () => {
   const before = next(null, SET, added(1000, SET));
   const missed = next(before, SET, [{ name: 'missed', to: '' }]);
   const after = next(missed, SET, [{ name: 'member 1', to: null }]);
@@ -69,7 +72,7 @@ it('a change is not applied to anything else, and not needed where it was seen',
   expect([before, after].map((record) => coversChange(received(record), change))).toEqual([false, true]);
 });
 
-it('a change that was garbled on its way, or is of another key, is none', () => {
+it('a change that is garbled, or of another key, is rejected', () => {
   const before = next(null, SET, added(1000, SET));
   const bytes = encodeChange(before, next(before, SET, [{ name: 'x', to: '' }]), HASH, writers)!;
   expect(decodeChange(bytes, HASH + 1, THERE)).toBeUndefined();

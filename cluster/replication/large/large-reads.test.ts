@@ -56,7 +56,7 @@ function members(read: TestOperation): number[] {
 describe('a read of a large collection that is being written to', () => {
   beforeEach(() => grow(false));
 
-  it('is content with a replica that lacks the latest change, and tells it a second later what there was', () => {
+  it('accepts a replica that lacks the latest change, and informs it a second later', () => {
     bench.inCache('k', states[2]);
     const read = bench.begin('k', null);
     expect(answer(states[1])).toEqual(['dots']);
@@ -115,7 +115,7 @@ describe('where a later read must not see less', () => {
     expect([members(read), read.ends]).toEqual([[1], [null]]);
   });
 
-  it('a replica that does not get it is sent all of it, and has to confirm that', () => {
+  it('a replica that misses the change is sent the whole record, and must confirm it', () => {
     bench.inCache('k', states[1]);
     const read = bench.begin('k', null);
     const asked: string[][] = [];

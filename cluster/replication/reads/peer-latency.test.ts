@@ -8,8 +8,8 @@ function answers(latency: PeerLatency, times: number, ms: number): void {
   for (let i = 0; i < times; i++) latency.answered(PEER, ms);
 }
 
-describe('what a replica is given before it is late', () => {
-  it('is a guess until enough is known of it', () => {
+describe('the time after which a replica counts as late', () => {
+  it('is a default until there are enough samples', () => {
     const latency = new PeerLatency();
     expect(latency.patience(PEER)).toBe(50);
     answers(latency, 99, 1);
@@ -18,7 +18,7 @@ describe('what a replica is given before it is late', () => {
     expect(latency.patience(PEER)).toBe(5);
   });
 
-  it('is longer than all but one in a hundred of its answers took, and hardly longer than that', () => {
+  it('is just above the 99th percentile of its answers', () => {
     for (const slow of [7, 40, 130, 900, 5000]) {
       const latency = new PeerLatency();
       for (let i = 0; i < 2000; i++) latency.answered(PEER, i % 50 === 0 ? slow : 1);
@@ -27,13 +27,13 @@ describe('what a replica is given before it is late', () => {
     }
   });
 
-  it('does not follow what is rarer', () => {
+  it('ignores rarer outliers', () => {
     const latency = new PeerLatency();
     for (let i = 0; i < 2000; i++) latency.answered(PEER, i % 200 === 0 ? 900 : 6);
     expect(latency.patience(PEER)).toBe(6);
   });
 
-  it('follows it to other times, there and back', () => {
+  it('follows its latency up and down', () => {
     const latency = new PeerLatency();
     answers(latency, 20_000, 300);
     expect(latency.patience(PEER)).toBeGreaterThanOrEqual(300);
@@ -41,13 +41,13 @@ describe('what a replica is given before it is late', () => {
     expect(latency.patience(PEER)).toBe(8);
   });
 
-  it('takes any time there is', () => {
+  it('accepts samples of any duration', () => {
     const latency = new PeerLatency();
     for (const ms of [-1, 0, 0.5, 1e9]) answers(latency, 100, ms);
     expect(latency.patience(PEER)).toBeGreaterThan(10_000);
   });
 
-  it('knows who is late until it answers or is gone', () => {
+  it('a replica stays marked as late until it answers or disconnects', () => {
     const latency = new PeerLatency();
     latency.markLate(PEER);
     latency.markLate(1);
@@ -59,8 +59,8 @@ describe('what a replica is given before it is late', () => {
   });
 });
 
-describe('a budget of extras', () => {
-  it('allows a burst, then a share of the ordinary, and saves up no more than the burst', () => {
+describe('the budget for extra reads', () => {
+  it('allows a burst, then a share of the ordinary reads, and saves up at most one burst', () => {
     const budget = new ShareBudget(0.25, 8);
     const taken = (): number => {
       for (let n = 0; ; n++) if (!budget.take()) return n;

@@ -42,8 +42,8 @@ function foreign(slot = bench.topology.isReplica.indexOf(0)): { read: TestOperat
   return { read, replicas: [...topology.replicas(slot)] };
 }
 
-describe('a replica that lets a read wait', () => {
-  it('is given its time, then another one is asked for the same, and the first to answer counts', () => {
+describe('a replica that is slow to answer a read', () => {
+  it('is backed up by another replica after its usual time, and the first answer counts', () => {
     bench = new CoreBench(5);
     const record = bench.record('a', 1);
     const { read, replicas } = foreign();
@@ -131,7 +131,7 @@ describe('a replica that lets a read wait', () => {
     expect(bench.load('k')).toBe('new');
   });
 
-  it('is the only one asked for the record: then one of those that were quicker with digests is', () => {
+  it('is bypassed by fetching the record from a replica that has sent its digest', () => {
     bench = new CoreBench(5);
     const record = bench.record('a', 1);
     for (let i = 0; i < 200; i++) {
@@ -157,7 +157,7 @@ describe('a replica that lets a read wait', () => {
     expect(bench.coordinator.inFlight).toBe(0);
   });
 
-  it('is replaced at once when it dies, and one that is over needs nobody', () => {
+  it('is replaced at once if it dies, unless the read is already over', () => {
     bench.inCache('k', bench.record('a', 1));
     const read = bench.begin('k', null);
     const [asked] = readsIn(bench.sent());
@@ -169,7 +169,7 @@ describe('a replica that lets a read wait', () => {
     expect(bench.coordinator.inFlight).toBe(0);
   });
 
-  it('takes the last of those that were to be asked along: whoever takes their place is asked instead', () => {
+  it('is replaced by fallbacks if all replicas die', () => {
     bench = new CoreBench(5, true);
     const { topology, coordinator } = bench;
     const { read, replicas } = foreign();
@@ -188,7 +188,7 @@ describe('a replica that lets a read wait', () => {
     expect(coordinator.inFlight).toBe(0);
   });
 
-  it('and was asked by a try that began again is not waited for twice', () => {
+  it('is not waited for twice when the read restarts', () => {
     bench = new CoreBench(5, true);
     const { topology, coordinator } = bench;
     const { read, replicas } = foreign();
@@ -251,7 +251,7 @@ it('a replica that has fallen silent since a read began is not asked, although i
   expect(read.ends).toEqual([expect.stringMatching(/^NOQUORUM . of 2 needed replicas answered/)]);
 });
 
-it('a read that is answered by its own copy alone, settled while it was looked at, is over then', () => {
+it('a read that needs only the local copy ends if that copy is settled during the lookup', () => {
   const { topology } = bench;
   for (const replica of topology.replicas(bench.slot)) {
     if (replica === topology.self) continue;
@@ -272,7 +272,7 @@ it('a read that is answered by its own copy alone, settled while it was looked a
   expect([write.found, write.ends]).toEqual([['a'], [null]]);
 });
 
-describe('nobody is asked in addition', () => {
+describe('no extra read is sent', () => {
   it('when every replica has to answer anyway', () => {
     bench.inCache('k', bench.record('a', 1));
     bench.begin('k', null, ALL);
@@ -281,7 +281,7 @@ describe('nobody is asked in addition', () => {
     expect(bench.sent()).toEqual([]);
   });
 
-  it('who only stands in for a dead replica: it may know nothing', () => {
+  it('to a fallback, which may not have the key', () => {
     bench = new CoreBench(5, true);
     const { topology } = bench;
     const fallbackOf = (slot: number): number => topology.setOf(slot).fallbacks[0]?.member ?? 0;
@@ -329,7 +329,7 @@ describe('nobody is asked in addition', () => {
   });
 });
 
-it('no look is planned while nothing is asked', () => {
+it('no timer is set while no read is open', () => {
   bench.inCache('k', bench.record('a', 1));
   expect(bench.looksPlanned).toBe(0);
   bench.begin('k', null);
@@ -339,7 +339,7 @@ it('no look is planned while nothing is asked', () => {
   expect(bench.looksPlanned).toBe(1);
 });
 
-it('a peer that is up but has too much to take already is not said to be silent', () => {
+it('a live peer with a full queue is not reported as silent', () => {
   bench.inCache('k', bench.record('a', 1));
   bench.frames.full.add(1).add(2);
   const read = bench.begin('k', null);
@@ -369,7 +369,7 @@ it('reads do not queue a long value again and again for a replica that lacks it'
   expect(bench.sent().filter(({ type }) => type === Message.Repair)).toHaveLength(1);
 });
 
-it('a read that begins again asks as many as its level needs by then', () => {
+it('a restarted read asks as many replicas as its level needs at that time', () => {
   const members = membersOf(6);
   const turn = (phase: Phase): void => {
     const ring = ringOf(phase, [0, 1, 2], [3, 4, 5]);

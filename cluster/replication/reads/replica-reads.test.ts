@@ -16,7 +16,7 @@ describe('a replica that is asked for a record which is not in its log yet', () 
 
   const told = (): Sent[] => bench.sent().filter(({ type }) => type === Message.ReadDigest);
 
-  it('answers when it is: a crash could have taken it back', () => {
+  it('answers only once it is logged, since a crash could undo it', () => {
     expect(told()).toEqual([]);
     bench.disk.endTurn();
     expect(told()).toEqual([]);
@@ -25,14 +25,14 @@ describe('a replica that is asked for a record which is not in its log yet', () 
     expect(bench.store.pin(0, bench.slot, 'k').pins).toBe(1);
   });
 
-  it('does not wait for what is written behind it, again and again', () => {
+  it('does not keep waiting for later writes of the key', () => {
     bench.disk.endTurn();
     bench.write(2, 8, 'k', bench.record('newer', 3));
     bench.disk.answer();
     expect(told()).toHaveLength(1);
   });
 
-  it('answers with what the disk has, when it did not take it', () => {
+  it('answers with the stored record if the write fails', () => {
     bench.disk.writeFailure = new Error('the disk is full');
     bench.disk.endTurn();
     bench.disk.answer();
@@ -43,7 +43,7 @@ describe('a replica that is asked for a record which is not in its log yet', () 
     expect(bench.load('k')).toBe('old');
   });
 
-  it('does not tell what the disk has where a register has chosen more', () => {
+  it('does not answer with the stored record if a register has chosen a newer one', () => {
     const entry = bench.store.pin(0, bench.slot, 'k');
     bench.store.whenOver(entry.dirtySeq, () => {
       entry.unsettled = true;
