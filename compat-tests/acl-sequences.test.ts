@@ -63,7 +63,7 @@ function withoutCircumstances(log: string): string[] {
   );
 }
 
-describe.runIf(process.env['NEWEST_REDIS'])('users are what they are in the newest Redis', () => {
+describe.runIf(process.env['NEWEST_REDIS'])('ACL users behave as in the newest Redis', () => {
   let redis: RedisServer;
   beforeAll(async () => {
     redis = await RedisServer.startNewest();

@@ -293,7 +293,7 @@ describe('when a user is changed', () => {
   });
 });
 
-it('levels are rules, which count from the next login', async () => {
+it("a user's consistency levels are ACL rules, which apply from the next login", async () => {
   const user = await userWith('+@connection READ=one write=3');
   expect(texts(await user.command('KV.CONSISTENCY'))).toEqual(['read', 'ONE', 'write', '3']);
   expect(await send(admin, 'ACL GETUSER u')).toContain('read=one');

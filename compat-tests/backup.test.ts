@@ -155,7 +155,7 @@ describe('ringkv backup', () => {
       expect(await (await loaded(program, path)).pipeline(READS)).toEqual(await ours.pipeline(READS));
     });
 
-    it('tells what only a restore brings back, and holds it', async () => {
+    it('keeps data that only ringkv restore can load, and says so', async () => {
       expect(said).toMatch(/hashes with field expiries, .*: 2\n.*streams with IDMP producers, .*: 1\n/);
       const values = (reply: string): Reply[] =>
         (parseReply(reply) as Reply[][][])[1].map(([value]) => value);
@@ -208,7 +208,7 @@ describe('ringkv backup', () => {
     return (server.address() as AddressInfo).port;
   }
 
-  it('keeps the file before it when the connection breaks, or a byte is wrong', async () => {
+  it('keeps the previous file if the connection breaks or a byte is wrong', async () => {
     const path = newPath();
     writeFileSync(path, 'good');
     const failures = await ours.figure('backups_failed');
@@ -223,7 +223,7 @@ describe('ringkv backup', () => {
     expect(await ours.figure('backups_in_progress')).toBe(0);
   });
 
-  it('leaves no draft when it is interrupted, and deletes that of one that was killed', async () => {
+  it('leaves no temporary file when interrupted, and deletes that of a killed run', async () => {
     const path = newPath();
     const stuck = await wire((chunk, passed) => (passed > 0 ? 'hold' : chunk));
     const files = (): string[] => readdirSync(dirname(path));

@@ -18,7 +18,7 @@ function whenSaved(server: Pick<RespConnection, 'command'>): Promise<string> {
   return becomes(server, ['INFO', 'persistence'], /rdb_bgsave_in_progress:0/);
 }
 
-describe('a node alone', () => {
+describe('a single node', () => {
   const folder = temporaryFolder();
   const dir = join(folder.path, 'data');
   const dump = join(dir, 'night.rdb');
@@ -80,7 +80,7 @@ describe('a node alone', () => {
     expect(await whenSaved(node)).toMatch(/rdb_changes_since_last_save:0\r.*rdb_last_bgsave_status:ok/s);
   });
 
-  it('draws the delay of a SAVE, and tells its version', async () => {
+  it('shows the latency of a SAVE in LATENCY GRAPH, and its version in LOLWUT', async () => {
     await node.command('CONFIG', 'SET', 'latency-monitor-threshold', '1');
     await until(async () => {
       await node.command('SAVE');

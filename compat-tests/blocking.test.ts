@@ -87,7 +87,7 @@ describe.each(['three nodes', 'three sharded nodes'] as const)(
       expect(await connection.command('BRPOP', ...QUEUES, '0.05')).toBe('*-1\r\n');
     });
 
-    it('leave those before them their share, however many elements they ask for', async () => {
+    it('leave earlier clients their share, however many elements they ask for', async () => {
       // One of the nodes coordinates the key, and its client is the quicker one.
       for (const node of [0, 1, 2]) {
         const first = await wait((node + 1) % 3, 'BLPOP', 'line', '0');
@@ -119,7 +119,7 @@ describe.each(['three nodes', 'three sharded nodes'] as const)(
       expect(await next.reply).toBe(popped('line', 'job'));
     });
 
-    it('are unblocked by who knows their id', async () => {
+    it('can be unblocked by their client id', async () => {
       const { connection, reply } = await wait(0, 'BLMOVE', 'line', 'line', 'LEFT', 'LEFT', '0');
       const [, id] = /id=(\d+) [^\n]* flags=b [^\n]* cmd=blmove /.exec(
         await admins[0].command('CLIENT', 'LIST'),

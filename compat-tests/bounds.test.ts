@@ -14,7 +14,7 @@ beforeAll(async () => {
 });
 afterAll(() => ring.stop());
 
-it('a reply longer than may be left unread is no fault of a client that reads it, nor of what it asks behind it', async () => {
+it('a client that keeps reading gets a reply above the output limit, and the replies after it', async () => {
   await client.command('SETRANGE', 'big', String(8 * MB - 1), 'x');
   const [big, pong] = await client.pipeline([['GET', 'big'], ['PING']]);
   expect([big.length, pong]).toEqual([`$${8 * MB}\r\n\r\n`.length + 8 * MB, '+PONG\r\n']);
@@ -27,7 +27,7 @@ it('KEYS finds no more than a reply may hold, and says what to do', async () => 
   expect(await client.command('KEYS', '7:*')).toMatch(/^\*1\r\n/);
 });
 
-it('a transaction that is never begun ends with its connection, when it has become too long', async () => {
+it('a transaction that outgrows the query buffer closes its connection, and applies nothing', async () => {
   const greedy = await ring.nodes[0].connect();
   const commands = Array.from({ length: 30 }, () => ['SET', 'k', 'x'.repeat(MB / 20)]);
   await expect(greedy.pipeline([['MULTI'], ...commands, ['EXEC']])).rejects.toThrow(

@@ -48,14 +48,14 @@ describe.each([
     }
   });
 
-  it('whatever writes the key makes another version of it, also what writes the same again', async () => {
+  it('every write gives the key a new version, even if the value is the same', async () => {
     await ask('SET w 5');
     const version = await versionOf('w');
     await ask('SET w 5');
     expect(await ask(`CAS w VERSION ${version} 6`)).toBe(':0');
   });
 
-  it('what is no string is deleted, but not compared', async () => {
+  it('a key that is not a string can be deleted, but not compared', async () => {
     await ask('HSET h f v');
     expect(await ask('DELEX h IFEQ v')).toMatch(/^-ERR Key should be of string type/);
     expect([await ask('DELEX h'), await ask('DELEX h')]).toEqual([':1', ':0']);
@@ -219,7 +219,7 @@ describe('while most home replicas of a key are away', () => {
     }
   });
 
-  it('those that stand in for them take plain writes, and no part in what is linearizable', async () => {
+  it('fallbacks accept plain writes, and take no part in linearizable operations', async () => {
     const ring = await RingCluster.start(5);
     try {
       const first = await ring.nodes[0].connect();

@@ -22,7 +22,7 @@ async function check(): Promise<{ code: number | null; said: string }> {
 const incarnation = (): number => JSON.parse(readFileSync(join(node.dir, 'ringkv.json'), 'utf8')).incarnation;
 
 describe('a log of the database in which a bit has changed while the node was stopped', () => {
-  it('fails the check, is told at the next start, and nothing vouches for what it lacks', async () => {
+  it('fails the check, is reported at the next start, and the node does not vouch for the lost data', async () => {
     const keys = Array.from({ length: 400 }, (_, i) => `key ${i}`);
     // One by one: a record of the log each.
     const writer = await node.connect();
@@ -55,7 +55,7 @@ describe('a log of the database in which a bit has changed while the node was st
 
 describe('a database of another user', () => {
   it.skipIf(process.geteuid?.() !== 0)(
-    'is not opened: its node could not read what that leaves',
+    'is not opened: its node could not read the files that this would create',
     async () => {
       expect(await node.process.stop()).toBe(0);
       const database = databaseOf(node.dir);

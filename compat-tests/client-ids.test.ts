@@ -17,7 +17,7 @@ async function many(node: RingNode): Promise<{ clients: RespConnection[]; ids: s
   return { clients, ids: replies.map((reply) => reply.slice(1, -2)) };
 }
 
-it('a client of another node is not taken for one of this: a load balancer may lead to either', async () => {
+it('client ids differ between nodes, since a load balancer may lead to any of them', async () => {
   const [here, there] = await Promise.all(cluster.nodes.map(many));
   const [client] = here.clients;
   for (const id of there.ids) {

@@ -4,7 +4,7 @@ import { story as signInAndOut } from '../examples/sessions.js';
 import { RingCluster } from './harness/servers.js';
 
 describe('the examples with collections do what they say', { timeout: 120_000 }, () => {
-  it('leaderboard: both sides of a partition count, and who is added again stays', async () => {
+  it('leaderboard: scores from both sides of a partition count, and a re-added player stays', async () => {
     const { east, west, together } = await playApart();
     expect(east).toEqual(['ada 110', 'ben 80', 'dora 70', 'cleo 60']);
     expect(west).toEqual(['ada 105', 'emil 90']);

@@ -61,13 +61,13 @@ async function told(client: RespConnection): Promise<{ logged: string[]; calls: 
   return { logged: entries.map(([, , , argv]) => argv.join(' ')), calls: calls.sort() };
 }
 
-it('count and log what a transaction has run when it has run, and nothing that was refused or dropped', async () => {
+it('statistics and the slow log include the executed commands of a transaction, and no others', async () => {
   const [theirs, ours] = await Promise.all(clients.map(told));
   expect(ours).toEqual(theirs);
   expect(ours.logged).toContain('AUTH (redacted)');
 });
 
-it('count errors by their first word', async () => {
+it('error statistics count errors by their first word', async () => {
   const errors = async (client: RespConnection): Promise<unknown> => {
     await client.command('CONFIG', 'RESETSTAT');
     await client.command('SET', 'text', '1');

@@ -25,7 +25,7 @@ async function copied(): Promise<{ original: RingNode; copy: RingNode }> {
 }
 
 describe('a node on a copy of the data folder of another', { timeout: 60_000 }, () => {
-  it('does not start while that one runs, which goes on', async () => {
+  it('does not start while the original runs, and leaves the original running', async () => {
     const { original, copy } = await copied();
     await original.start();
     await original.serves();
@@ -37,7 +37,7 @@ describe('a node on a copy of the data folder of another', { timeout: 60_000 }, 
     expect(original.process.output).not.toContain('starting again');
   });
 
-  it('goes when that one comes, also if it is told to stop then, with all it has on the disk', async () => {
+  it('steps aside when the original starts, and stops cleanly if it gets SIGTERM meanwhile', async () => {
     const { original, copy } = await copied();
     await copy.start();
     await copy.serves();

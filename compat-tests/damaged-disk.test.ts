@@ -129,7 +129,7 @@ describe('a table of the database that is damaged', () => {
     expect(keys.startsWith('*400\r\n')).toBe(true);
   });
 
-  it('is found by reading all of it, which is done when a node has ended soon some times in a row', async () => {
+  it('is found by a full scan, which runs after several early crashes in a row', async () => {
     cluster = await RingCluster.start(3);
     const [first, , third] = cluster.nodes;
     const writer = await first.connect();
@@ -164,8 +164,8 @@ describe('a table of the database that is damaged', () => {
   });
 });
 
-describe('what a node keeps about itself, damaged', () => {
-  it('is told with the way out, and the node is rebuilt when that is wanted', async () => {
+describe("a node's damaged metadata", () => {
+  it('is reported with the remedy, and the node is rebuilt on request', async () => {
     cluster = await RingCluster.start(3);
     const [first, , third] = cluster.nodes;
     const writer = await first.connect();
@@ -197,7 +197,7 @@ describe('what a node keeps about itself, damaged', () => {
     expect(await (await third.connect()).command('GET', KEYS[3])).toBe(bulk(KEYS[3]));
   });
 
-  it('costs a node alone no more than a new incarnation when it is the clock', async () => {
+  it('costs a single node only a new incarnation if it is the saved clock', async () => {
     cluster = await RingCluster.start(1);
     const [node] = cluster.nodes;
     expect(await (await node.connect()).command('SET', 'kept', 'yes')).toBe('+OK\r\n');
@@ -222,7 +222,7 @@ describe('a database that does not open', () => {
   const breakManifest = (dir: string): number =>
     damageFiles(dir, /^MANIFEST/, (bytes) => bytes.fill(0x55, bytes.length / 3, bytes.length / 3 + 20));
 
-  it('is told with the way out, of a node alone and of a member', async () => {
+  it('is reported with the remedy, for a single node and for a member', async () => {
     cluster = await RingCluster.start(1);
     const [node] = cluster.nodes;
     await stopped(node);
@@ -242,7 +242,7 @@ describe('a database that does not open', () => {
     expect(node.process.output).toMatch(/the database in .*db is gone/);
   });
 
-  it('is rebuilt from the other nodes when that is wanted, once', async () => {
+  it('is rebuilt from the other nodes on request, once', async () => {
     cluster = await RingCluster.start(3);
     const [first, , third] = cluster.nodes;
     const writer = await first.connect();
@@ -279,7 +279,7 @@ describe('a database that does not open', () => {
     expect(existsSync(join(third.dir, 'db.broken-2'))).toBe(false);
   });
 
-  it('nor is one rebuilt that opens, unless it was found damaged', async () => {
+  it('is the only kind that is rebuilt, apart from one that was found damaged', async () => {
     cluster = await RingCluster.start(3);
     const [first, , third] = cluster.nodes;
     const writer = await first.connect();

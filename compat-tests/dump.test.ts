@@ -35,7 +35,7 @@ const REPETITIVE = fc
 const BYTES = fc.uint8Array({ maxLength: 300 }).map((bytes) => Buffer.from(bytes).toString('latin1'));
 const INTEGERS = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }).map(String);
 
-it('gives and takes dumps as Redis does, whatever the value', async () => {
+it('DUMP and RESTORE exchange any value with Redis', async () => {
   const small = fc.integer({ min: -70_000, max: 70_000 }).map(String);
   await fc.assert(
     fc.asyncProperty(fc.oneof(REPETITIVE, BYTES, INTEGERS, small), async (value) => {
@@ -60,72 +60,78 @@ it.each<[string, fc.Arbitrary<string[]>, string[]]>([
   ['SADD', fc.tuple(TEXTS), ['SMEMBERS', 'c']],
   ['HSET', fc.tuple(TEXTS, TEXTS), ['HGETALL', 'c']],
   ['ZADD', fc.tuple(SCORES, TEXTS), ['ZRANGE', 'c', '0', '-1', 'WITHSCORES']],
-])('gives and takes collections, small and large, with numbers and without: %s', async (add, part, all) => {
-  // Redis 7.0 prints more digits of a score.
-  const seen = (reply: string): string =>
-    parseReply(reply)
-      .elements.map(({ text }) =>
-        add === 'ZADD' && Number.isFinite(Number(text)) ? String(Number(text)) : text,
-      )
-      .sort()
-      .join();
-  await fc.assert(
-    fc.asyncProperty(fc.array(part, { minLength: 1, maxLength: 200 }), async (parts) => {
-      for (const [from, to] of [
-        [ours, theirs],
-        [theirs, ours],
-      ]) {
-        await from.command('DEL', 'c');
-        await from.command(add, 'c', ...parts.flat());
-        const dump = bulk(await from.command('DUMP', 'c'));
-        expect(await to.command('RESTORE', 'c', '0', dump, 'REPLACE')).toBe('+OK\r\n');
-        expect(seen(await to.command(all[0], ...all.slice(1)))).toBe(
-          seen(await from.command(all[0], ...all.slice(1))),
-        );
-      }
-    }),
-    { numRuns: 60, seed: 1 },
-  );
-});
-
-it.each(['Redis 7', 'the newest Redis'])('gives and takes streams with their groups: %s', async (version) => {
-  if (version !== 'Redis 7' && process.env['NEWEST_REDIS'] === undefined) return;
-  const other = version === 'Redis 7' ? redis : await RedisServer.startNewest();
-  const peer = await other.connect();
-  const long = 'x'.repeat(5000);
-  const commands = [
-    'XGROUP CREATE s g 0 MKSTREAM',
-    ...Array.from({ length: 250 }, (_, i) => `XADD s ${1 + (i >> 2)}-${i} a ${i % 7 ? i : long} b -${i}`),
-    'XADD s 99999999999999-18446744073709551615 other text',
-    'XREADGROUP GROUP g c COUNT 120 STREAMS s >',
-    'XREADGROUP GROUP g d COUNT 3 STREAMS s >',
-    'XACK s g 1-0 1-2 2-5',
-    'XDEL s 1-1 20-77',
-    'XGROUP CREATE s h $',
-  ].map((line) => line.split(' '));
-  const reads = ['XRANGE s - +', 'XPENDING s g', 'XINFO GROUPS s', 'XINFO STREAM s'];
-  const seen = async (one: RespConnection): Promise<string[]> => {
-    const replies = await one.pipeline(reads.map((line) => line.split(' ')));
-    // How it is kept, and what the newest knows of producers.
-    return replies.map((reply) =>
-      reply.replace(/^\*\d+|\$\d+\r\n(idmp|pids|iids|radix-tree)-[a-z]+\r\n:\d+\r\n/g, ''),
+])(
+  'DUMP and RESTORE exchange small and large collections, with and without numbers: %s',
+  async (add, part, all) => {
+    // Redis 7.0 prints more digits of a score.
+    const seen = (reply: string): string =>
+      parseReply(reply)
+        .elements.map(({ text }) =>
+          add === 'ZADD' && Number.isFinite(Number(text)) ? String(Number(text)) : text,
+        )
+        .sort()
+        .join();
+    await fc.assert(
+      fc.asyncProperty(fc.array(part, { minLength: 1, maxLength: 200 }), async (parts) => {
+        for (const [from, to] of [
+          [ours, theirs],
+          [theirs, ours],
+        ]) {
+          await from.command('DEL', 'c');
+          await from.command(add, 'c', ...parts.flat());
+          const dump = bulk(await from.command('DUMP', 'c'));
+          expect(await to.command('RESTORE', 'c', '0', dump, 'REPLACE')).toBe('+OK\r\n');
+          expect(seen(await to.command(all[0], ...all.slice(1)))).toBe(
+            seen(await from.command(all[0], ...all.slice(1))),
+          );
+        }
+      }),
+      { numRuns: 60, seed: 1 },
     );
-  };
-  for (const [from, to] of [
-    [ours, peer],
-    [peer, ours],
-  ]) {
-    await Promise.all([from, to].map((one) => one.command('DEL', 's')));
-    await from.pipeline(commands);
-    const dump = bulk(await from.command('DUMP', 's'));
-    expect(await to.command('RESTORE', 's', '0', dump)).toBe('+OK\r\n');
-    expect(await seen(to)).toEqual(await seen(from));
-  }
-  peer.close();
-  if (other !== redis) await other.stop();
-});
+  },
+);
 
-it('gives and takes a group that waits for more entries than a function takes arguments', async () => {
+it.each(['Redis 7', 'the newest Redis'])(
+  'DUMP and RESTORE exchange streams with their groups: %s',
+  async (version) => {
+    if (version !== 'Redis 7' && process.env['NEWEST_REDIS'] === undefined) return;
+    const other = version === 'Redis 7' ? redis : await RedisServer.startNewest();
+    const peer = await other.connect();
+    const long = 'x'.repeat(5000);
+    const commands = [
+      'XGROUP CREATE s g 0 MKSTREAM',
+      ...Array.from({ length: 250 }, (_, i) => `XADD s ${1 + (i >> 2)}-${i} a ${i % 7 ? i : long} b -${i}`),
+      'XADD s 99999999999999-18446744073709551615 other text',
+      'XREADGROUP GROUP g c COUNT 120 STREAMS s >',
+      'XREADGROUP GROUP g d COUNT 3 STREAMS s >',
+      'XACK s g 1-0 1-2 2-5',
+      'XDEL s 1-1 20-77',
+      'XGROUP CREATE s h $',
+    ].map((line) => line.split(' '));
+    const reads = ['XRANGE s - +', 'XPENDING s g', 'XINFO GROUPS s', 'XINFO STREAM s'];
+    const seen = async (one: RespConnection): Promise<string[]> => {
+      const replies = await one.pipeline(reads.map((line) => line.split(' ')));
+      // How it is kept, and what the newest knows of producers.
+      return replies.map((reply) =>
+        reply.replace(/^\*\d+|\$\d+\r\n(idmp|pids|iids|radix-tree)-[a-z]+\r\n:\d+\r\n/g, ''),
+      );
+    };
+    for (const [from, to] of [
+      [ours, peer],
+      [peer, ours],
+    ]) {
+      await Promise.all([from, to].map((one) => one.command('DEL', 's')));
+      await from.pipeline(commands);
+      const dump = bulk(await from.command('DUMP', 's'));
+      expect(await to.command('RESTORE', 's', '0', dump)).toBe('+OK\r\n');
+      expect(await seen(to)).toEqual(await seen(from));
+    }
+    peer.close();
+    if (other !== redis) await other.stop();
+  },
+);
+
+it('DUMP and RESTORE exchange a group with more pending entries than a function can take arguments', async () => {
   const fill = `for i = 1, 130000 do redis.call('XADD', 'busy', i, 'f', 'v') end
     redis.call('XGROUP', 'CREATE', 'busy', 'g', 0)
     redis.call('XREADGROUP', 'GROUP', 'g', 'c', 'STREAMS', 'busy', '>')
@@ -142,7 +148,7 @@ it('gives and takes a group that waits for more entries than a function takes ar
   expect(await theirs.command('XPENDING', 'busy', 'g')).toBe(before);
 }, 120_000);
 
-it('refuses what is damaged', async () => {
+it('RESTORE refuses a damaged dump', async () => {
   await theirs.command('XADD', 'stream', '*', 'a', 'b');
   const stream = bulk(await theirs.command('DUMP', 'stream'));
   for (const dump of ['', 'x', `${stream.slice(0, -1)}?`]) {
@@ -151,7 +157,7 @@ it('refuses what is damaged', async () => {
   }
 });
 
-it('refuses what would be longer than values may be, however short its dump is', async () => {
+it('RESTORE refuses a short dump that expands beyond the longest value', async () => {
   await theirs.command('SETRANGE', 'long', '5000000', 'x');
   const dump = bulk(await theirs.command('DUMP', 'long'));
   expect(dump.length).toBeLessThan(100_000);
@@ -161,7 +167,7 @@ it('refuses what would be longer than values may be, however short its dump is',
   expect(await ours.command('RESTORE', 'long', '0', dump)).toBe('+OK\r\n');
 });
 
-it.each(['no', 'yes'])('takes what MIGRATE of a Redis sends, cluster-enabled %s', async (enabled) => {
+it.each(['no', 'yes'])('a node accepts MIGRATE from a Redis with cluster-enabled %s', async (enabled) => {
   const [bus] = await freePorts(1);
   const source = await RedisServer.start('--cluster-enabled', enabled, '--cluster-port', String(bus));
   const client = await source.connect();

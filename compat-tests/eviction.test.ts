@@ -207,7 +207,7 @@ describe('three nodes', () => {
   beforeEach(reset);
   afterAll(stop);
 
-  it('count the uses of all, but for clients with NO-TOUCH', async () => {
+  it('count key accesses on all nodes, except those of clients with NO-TOUCH', async () => {
     const { nodes } = cluster;
     await bound(nodes[0], BOUND, 'allkeys-lfu');
     await write(nodes[0], ['used', 'unused']);

@@ -91,25 +91,25 @@ it('leaves nothing of a collection of which a piece fails, and names it', async 
   expect(await ours.command('HLEN', 'fits')).toBe(':6000\r\n');
 });
 
-describe('the import fails where the export lacks something', () => {
+describe('the import fails if the export lacks', () => {
   const incomplete = (why: string): unknown => ({
     code: 1,
     said: expect.stringMatching(new RegExp(`ERR this export is incomplete: .*${why}`)),
   });
 
-  it('a key or the libraries, which it may not read', async () => {
+  it('a key or the libraries, which its user may not read', async () => {
     const [from, source] = await another(RedisServer.start());
     await source.pipeline(commands('MSET a 1 b 2\nACL SETUSER default resetkeys ~a -function'));
     expect(await copy(from, port)).toEqual(incomplete('libraries are left out: NOPERM.*1 keys are left out'));
     expect(await ours.command('GET', 'a')).toBe('$1\r\n1\r\n');
   });
 
-  it('everything, since it is not let in', async () => {
+  it('everything, because its login was refused', async () => {
     const [from] = await another(RedisServer.start('--requirepass', 'sesame'));
     expect(await copy(from, port)).toEqual(incomplete('NOAUTH'));
   });
 
-  it('what the primary of a replica has', async () => {
+  it('data that the source replica has not received from its primary', async () => {
     const [nobody] = await freePorts(1);
     const [from] = await another(RedisServer.start('--replicaof', '127.0.0.1', String(nobody)));
     expect(await copy(from, port)).toEqual(incomplete('not connected to its primary'));
@@ -266,7 +266,7 @@ describe.each([
     expect(await ours.pipeline(AGAIN)).toEqual(ids);
   });
 
-  it('reaches a Redis that knows none without them: export says so, and MIGRATE moves it', async () => {
+  it('reaches an older Redis without its producers: export says so, and MIGRATE moves it', async () => {
     await fill(ours);
     const looks = commands('XRANGE s - +\nXPENDING s g');
     const before = await ours.pipeline(looks);

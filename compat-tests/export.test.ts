@@ -217,7 +217,7 @@ it.each([
   theirs.close();
 });
 
-it('fails when it is not let in', async () => {
+it('export fails if its login is refused', async () => {
   const theirs = await redis.connect();
   await theirs.command('CONFIG', 'SET', 'requirepass', 'sesame');
   const failure = await promisify(exec)(

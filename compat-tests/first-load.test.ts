@@ -131,7 +131,7 @@ describe('a new node', () => {
     expect(await node.command('CLUSTER', 'INFO')).toBe(clusterInfo);
   });
 
-  it('loads dbfilename with appendonly no, and stays a cluster node if its Redis was one', async () => {
+  it('loads dbfilename with appendonly no, and keeps cluster support if its Redis had it', async () => {
     const dir = folderWith(ofRedis);
     copyFileSync(join(dir, 'dump.rdb'), join(dir, 'mine.rdb'));
     writeFileSync(join(dir, 'dump.rdb'), DUMP);

@@ -56,7 +56,7 @@ describe('ringkv import redis://', () => {
     expect(await move.ends(1, 'import', '--follow')).toMatch(/refuses PSYNC: NOPERM.*`ringkv export`/);
   });
 
-  it('is what REPLICAOF and SLAVEOF name', async () => {
+  it('is recommended by the errors of REPLICAOF and SLAVEOF', async () => {
     for (const reply of await send(node, 'REPLICAOF 127.0.0.1 1', 'SLAVEOF no one'))
       expect(reply).toMatch(/^-ERR .*ringkv import redis:\/\/host:port --follow/);
   });

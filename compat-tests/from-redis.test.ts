@@ -61,6 +61,6 @@ way('A running server', async (machine) => {
   return machine.ringPort;
 });
 
-it('has no other ways with commands', () => {
+it('every procedure of docs/from-redis.md that has commands is tested', () => {
   expect([...waysFromRedis().keys()]).toEqual(carriedOut);
 });

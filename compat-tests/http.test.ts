@@ -87,7 +87,7 @@ describe('the HTTP port', () => {
     }
   });
 
-  it('tells compose.yaml that it is ready, and nobody does who is not there', async () => {
+  it('passes the health check of compose.yaml, which fails on a closed port', async () => {
     const [, check] = /- -c\n +- (.*)/.exec(readFileSync('compose.yaml', 'utf8'))!;
     const at = (one: number) => run('bash', ['-c', check.replace('8080', String(one))]);
     await at(port);
@@ -163,7 +163,7 @@ describe('the HTTP port', () => {
     ]);
   });
 
-  it('lets no cache answer in its place', async () => {
+  it('forbids caches to answer for it', async () => {
     await kv('cached', 'PUT', { value: '' });
     const answers = [kv('cached'), kv('cached', 'GET', undefined, { 'if-none-match': '*' })];
     answers.push(kv('cached?siblings=1'), kv('missing'), fetch(`${url}/ready`));
@@ -201,7 +201,7 @@ describe('the HTTP port', () => {
     },
   );
 
-  it('takes what asks for nothing else than it does', async () => {
+  it('ignores harmless extra parameters and fields', async () => {
     const fields = { value: '', ttl_seconds: null, comment: 'mine', encoding: 'base64' };
     await kv('harmless?db=0&_=1&request_id=7', 'PUT', fields);
     const told = (await (await kv('harmless?t=17&r=0.5831&format=json&siblings=0')).json()) as object;
@@ -226,7 +226,7 @@ describe('the HTTP port', () => {
     'host: localhost:PORT; origin: https://site.example',
     'host: localhost:PORT; origin: http://192.0.2.1',
     'host: localhost:PORT; origin: null',
-  ])('keeps the keys from another site in a browser, and serves probes and scrapers: %s', async (headers) => {
+  ])('refuses cross-site access to keys, and serves probes and scrapers: %s', async (headers) => {
     await kv('private', 'PUT', { value: '' });
     const lines = ['GET /kv/private', 'PUT /kv/private', 'DELETE /kv/private', 'GET /cluster'];
     lines.push('GET /health', 'GET /ready', 'GET /metrics');
@@ -263,7 +263,7 @@ describe('the HTTP port', () => {
     expect(status).toBe(204);
   });
 
-  it('takes a key for no path, and one of 64 KB too', async () => {
+  it('does not treat a key as a path, and accepts one of 64 KB', async () => {
     const connection = await cluster.nodes[0].connect();
     const long = '\xff'.repeat(1 << 16);
     const keys = { '%2E%2E': '..', 'a/../b': 'a/../b', 'a\\b': 'a\\b', ['%FF'.repeat(long.length)]: long };
@@ -276,7 +276,7 @@ describe('the HTTP port', () => {
     }
   });
 
-  it('asks for a body only if it is going to take it, and counts one that does not tell its length', async () => {
+  it('asks for a body only if it will accept it, and limits one without a declared length', async () => {
     const head =
       'PUT /kv/a HTTP/1.1\r\nhost: a\r\nconnection: close\r\ncontent-type: application/octet-stream\r\n';
     const statuses = async (rest: string) => statusesIn(await said(port, head + rest));
@@ -393,7 +393,7 @@ describe('the HTTP port', () => {
     expect([...used].filter((name) => !known.has(name))).toEqual([]);
   });
 
-  it('knows the users of the port for Redis clients, for as long as the node does', async () => {
+  it('authenticates the same users as the Redis port, and follows their changes', async () => {
     const connection = await cluster.nodes[0].connect();
     const bytes = (text: string): string => Buffer.from(text).toString('latin1');
     await connection.command(
@@ -418,7 +418,7 @@ describe('the HTTP port', () => {
     expect(statuses.flat()).toEqual([200, 200, 401]);
   });
 
-  it('gives a stranger nothing but health', async () => {
+  it('serves only health checks without a login', async () => {
     const connection = await cluster.nodes[0].connect();
     await connection.command('CONFIG', 'SET', 'requirepass', 'secret');
     // Without waiting for a body, which may be of any length.

@@ -237,7 +237,7 @@ describe('the command line', () => {
   });
 });
 
-describe('an AOF ends as in Redis', () => {
+describe('an imported AOF gives the same data as in Redis', () => {
   const SCRIPT = "return redis.call('INCRBY', KEYS[1], ARGV[1])";
   const LONG_AGO = commands(`SET renewed 1 PXAT 1000\nINCR renewed\nPEXPIREAT renewed ${LATER}
     SET kept 1 PXAT 1000\nPERSIST kept
@@ -276,7 +276,7 @@ describe('an AOF ends as in Redis', () => {
 
   // Redis 8.8 loses such fields when it loads the file. So the judge is the server that wrote it, before
   // their time had come.
-  it.skipIf(!process.env['NEWEST_REDIS'])('with such expiries of fields', async () => {
+  it.skipIf(!process.env['NEWEST_REDIS'])('with expiries of hash fields', async () => {
     const log = (time: string): string[][] =>
       commands(`HSET h a 1 b 1 c 1\nHPEXPIREAT h ${time} FIELDS 3 a b c\nHINCRBY h a 1\nHINCRBY h b 1
         HPEXPIREAT h ${LATER} FIELDS 1 a\nHPERSIST h FIELDS 1 c
@@ -289,7 +289,7 @@ describe('an AOF ends as in Redis', () => {
     expect(await contentsOf(port)).toEqual(await contentsOf(judge.port));
   });
 
-  it('or keeps a key of the year 4000 nearly as long', async () => {
+  it('except that an expiry near the year 4000 is moved a little earlier', async () => {
     await load(aofOf(commands('SET a 1 PXAT 62000000000000')));
     expect(await ours.command('PEXPIRETIME', 'a')).toBe(`:${2 ** 46 - 2 ** 43 - 1}\r\n`);
   });
@@ -412,14 +412,14 @@ describe('a write that fails once', () => {
   it.each([
     [undefined, '$1\r\n2\r\n'],
     [ofExec('NOQUORUM too few; it may have been applied'), '$-1\r\n'],
-  ])('is not repeated if it counts and may have run', async (answer, value) => {
+  ])('is not repeated if it increments and may have run', async (answer, value) => {
     await expect(load(aofOf(COUNTING), failingAt(/EXEC/, answer))).rejects.toThrow(
       /INCR .*must not run twice/,
     );
     expect(await ours.command('GET', 'a')).toBe(value);
   });
 
-  it('for good leaves no part of a collection', async () => {
+  it('leaves no part of a collection if the failure is permanent', async () => {
     const dump = await dumpAfter(['RPUSH', 'list', ...names(2500)]);
     const failing = failingAt(/LTRIM/, '+OK\r\n-OOM no room\r\n');
     await expect(load(dump, failing)).rejects.toThrow('"list" is not imported: RPUSH failed: OOM no room');

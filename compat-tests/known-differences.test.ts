@@ -5,7 +5,7 @@ import { LAYOUTS, startAs } from './harness/layouts.js';
 import { RedisServer, type RingCluster } from './harness/servers.js';
 import { knownDifferences } from './known-differences.js';
 
-describe.each(LAYOUTS)('what differs on purpose differs as told, and only there: %s', (layout) => {
+describe.each(LAYOUTS)('deliberate differences from Redis are exactly as documented: %s', (layout) => {
   let redis: RedisServer;
   let cluster: RingCluster;
 

@@ -39,11 +39,11 @@ beforeAll(async () => {
 }, 60_000);
 afterAll(() => Promise.all([ring.stop(), redis.stop()]));
 
-it('come whole from each node', async () => {
+it('long replies arrive whole from each node', async () => {
   for (const node of ring.nodes) expect((await listAt(node.port)) === expected).toBe(true);
 });
 
-it('are not stored at once beyond max-stored-elements', async () => {
+it('a command may not store more than max-stored-elements at once', async () => {
   const [node] = ring.nodes;
   const limit = (most: string) =>
     Promise.all(ring.nodes.map((one) => one.command('CONFIG', 'SET', 'max-stored-elements', most)));
@@ -64,7 +64,7 @@ it('are not stored at once beyond max-stored-elements', async () => {
   await node.command('DEL', 'a', 'b', 'to');
 });
 
-it('do not stop an export', async () => {
+it('long replies do not stop an export', async () => {
   await redis.command('FLUSHALL');
   const exporting = `${process.execPath} ${MAIN} export --port ${ring.nodes[1].port}`;
   const { stdout } = await promisify(exec)(`${exporting} | redis-cli -p ${redis.port} --pipe`);
@@ -72,7 +72,7 @@ it('do not stop an export', async () => {
   expect((await listAt(redis.port)) === expected).toBe(true);
 });
 
-it('show a client that stalls the list as it was, though that is deleted meanwhile', async () => {
+it('a stalled client gets the list as it was, even if it is deleted meanwhile', async () => {
   const [node] = ring.nodes;
   const reply = await listAt(node.port, async () => {
     expect(await node.command('DEL', 'list')).toBe(':1\r\n');

@@ -114,7 +114,7 @@ describe.each(LAYOUTS)('long scripts on %s', (layout) => {
   });
 
   it.each([ENDLESS, "while true do redis.call('ping') end"])(
-    'one that never ends is logged, and writes nothing if it is killed: %j',
+    'an endless script is logged, and writes nothing if it is killed: %j',
     async (loop) => {
       const script = `redis.call('set', KEYS[1], 1) ${loop}`;
       const end = caller.command('EVAL', script, '1', 'never');
@@ -131,7 +131,7 @@ describe.each(LAYOUTS)('long scripts on %s', (layout) => {
     },
   );
 
-  it('one that ends has written and published once, and what it has told', async () => {
+  it('a finished script has written and published once, in line with its reply', async () => {
     const subscriber = await ring.nodes[count - 1].connect();
     await subscriber.command('SUBSCRIBE', 'done');
     await caller.command('SADD', '{t}set', ...Array.from({ length: 100 }, (_, i) => `m${i}`));
@@ -153,7 +153,7 @@ describe.each(LAYOUTS)('long scripts on %s', (layout) => {
     subscriber.close();
   });
 
-  it('a transaction with one stays whole, and one that only reads may read any slots', async () => {
+  it('a transaction with a long script stays atomic, and a read-only script may read any slots', async () => {
     const script = ['EVAL', `${LONG} return redis.call('incr', KEYS[1])`, '1', 'whole'];
     const replies = await caller.pipeline([['MULTI'], ['INCR', 'whole'], ['PING'], script, ['EXEC']]);
     expect(replies.at(-1)).toBe('*3\r\n:1\r\n+PONG\r\n:2\r\n');
@@ -178,7 +178,7 @@ describe.each(LAYOUTS)('long scripts on %s', (layout) => {
     theirs.close();
   });
 
-  it('runs once, and tells each of its changes', async () => {
+  it('a script runs once, and reports each of its changes', async () => {
     const subscriber = await ring.nodes[0].connect();
     await subscriber.command('SUBSCRIBE', '__keyspace@0__:told');
     await onAll('CONFIG', 'SET', 'notify-keyspace-events', 'Ksg');
@@ -191,7 +191,7 @@ describe.each(LAYOUTS)('long scripts on %s', (layout) => {
     subscriber.close();
   });
 
-  it('may use the commands whose effect depends on the time', async () => {
+  it('a script may use the commands whose effect depends on the time', async () => {
     const theirs = await redis.connect();
     const script = `${COUNTING} local claimed = redis.call('xautoclaim', KEYS[1], 'g', 'second', 0, 0, 'count', 1)
       ${COUNTING} return {claimed, redis.call('xclaim', KEYS[1], 'g', 'third', 0, '2-0')}`;
@@ -207,13 +207,13 @@ describe.each(LAYOUTS)('long scripts on %s', (layout) => {
     theirs.close();
   });
 
-  it('sees no key expire between two uses', async () => {
+  it('a script sees no key expire between two uses', async () => {
     const script = `redis.call('set', KEYS[1], 'v', 'px', 20) ${LONG} return redis.call('get', KEYS[1])`;
     expect(await caller.command('EVAL', script, '1', 'brief')).toBe('$1\r\nv\r\n');
     expect(await caller.command('GET', 'brief')).toBe('$-1\r\n');
   });
 
-  it('sees no expired key return beside a key that it has touched earlier', async () => {
+  it('a script sees no expired key return beside a key that it has touched earlier', async () => {
     const script = `redis.call('get', KEYS[1]) ${LONG} ${LONG} ${LONG}
       local late = KEYS[1] .. 'late' return {redis.call('exists', late), redis.call('exists', KEYS[1], late)}`;
     const [, reply] = await caller.pipeline([
@@ -238,7 +238,7 @@ describe.each(LAYOUTS)('long scripts on %s', (layout) => {
     };
   }
 
-  it('may renew a lock that expires under it, which neither the sweeper nor a reader finds gone', async () => {
+  it('a script may renew a lock that expires meanwhile, which no sweeper or reader finds gone', async () => {
     const script = `redis.call('get', KEYS[1]) ${UNTIL_GO} return redis.call('pexpire', KEYS[1], 60000)`;
     const go = await paused(caller, ['SET', 'lock', 'mine', 'PX', '1000'], ['EVAL', script, '1', 'lock']);
     await wait(2500);
@@ -250,7 +250,7 @@ describe.each(LAYOUTS)('long scripts on %s', (layout) => {
   });
 
   it.each([...Array(count).keys()])(
-    'in a transaction at level ONE through node %i loses no write',
+    'a script in a transaction at level ONE through node %i loses no write',
     async (node) => {
       const client = await ring.nodes[node].connect();
       const key = `appended${node}`;
@@ -265,7 +265,7 @@ describe.each(LAYOUTS)('long scripts on %s', (layout) => {
     },
   );
 
-  it('that reads at level ONE sees no key change between two uses', async () => {
+  it('a script that reads at level ONE sees no key change between two uses', async () => {
     const client = await ring.nodes[0].connect();
     const script = `local first = redis.call('get', KEYS[1]) ${UNTIL_GO} return {first, redis.call('get', KEYS[1])}`;
     await client.command('KV.CONSISTENCY', 'READ', 'ONE', 'WRITE', 'ALL');
@@ -277,7 +277,7 @@ describe.each(LAYOUTS)('long scripts on %s', (layout) => {
     client.close();
   });
 
-  it('does not hold up the eviction of other keys', async () => {
+  it('a script does not delay the eviction of other keys', async () => {
     await onAll('CONFIG', 'SET', 'maxmemory-policy', 'volatile-ttl', 'maxmemory', '3mb');
     await caller.command('SET', 'coldest', 'kept', 'EX', '1000');
     const script = `redis.call('get', KEYS[1]) ${UNTIL_GO} return redis.call('set', KEYS[1], 'new', 'get')`;
@@ -288,7 +288,7 @@ describe.each(LAYOUTS)('long scripts on %s', (layout) => {
     await onAll('CONFIG', 'SET', 'maxmemory', '0');
   });
 
-  it('leaves a client blocked whose target it holds, also when it is overdue', async () => {
+  it('a blocked client whose target a script holds stays blocked, even past its timeout', async () => {
     await onAll('CONFIG', 'SET', 'busy-reply-threshold', THRESHOLD_MS);
     const mover = await ring.nodes[count - 1].connect();
     const moved = mover.command('BLMOVE', '{q}source', '{q}target', 'LEFT', 'LEFT', '0');
@@ -305,7 +305,7 @@ describe.each(LAYOUTS)('long scripts on %s', (layout) => {
     mover.close();
   });
 
-  it("as a function keeps its library's variables", async () => {
+  it("a long function keeps its library's variables", async () => {
     const library = `#!lua name=counting\nlocal runs = 0
       redis.register_function('count', function(keys) runs = runs + 1 ${LONG} return redis.call('incrby', keys[1], runs) end)`;
     await caller.command('FUNCTION', 'LOAD', library);
@@ -313,7 +313,7 @@ describe.each(LAYOUTS)('long scripts on %s', (layout) => {
     expect(await caller.pipeline([count, count])).toEqual([':1\r\n', ':3\r\n']);
   });
 
-  it('of several clients end one after the other', async () => {
+  it('the scripts of several clients end one after the other', async () => {
     await onAll('CONFIG', 'SET', 'busy-reply-threshold', '600000');
     const script = (own: string, theirs: string): string[] => [
       'EVAL',
@@ -355,7 +355,7 @@ describe.each(LAYOUTS)('long scripts on %s', (layout) => {
     },
   );
 
-  it('the scripts behind it in a pipeline wait for its end', async () => {
+  it('later scripts in a pipeline wait for a long script to end', async () => {
     const push = (value: string, before = ''): string[] => [
       'EVAL',
       `${before} return redis.call('rpush', KEYS[1], '${value}')`,
@@ -366,13 +366,13 @@ describe.each(LAYOUTS)('long scripts on %s', (layout) => {
     expect(replies).toEqual([1, 2, 3, 4, 5].map((length) => `:${length}\r\n`));
   });
 
-  it('a transaction that watches, as theirs do, may change one key very often', async () => {
+  it('a transaction with WATCH may change one key very often', async () => {
     const fields = Array.from({ length: 1500 }, (_, i) => ['HSET', 'wide', `${i}`, 'x'.repeat(1000)]);
     await caller.pipeline([['WATCH', 'wide'], ['MULTI'], ...fields]);
     expect((await caller.command('EXEC')).slice(0, 100)).toMatch(/^\*1500\r\n:1/);
   });
 
-  it('a loop over many keys that are not at hand does not run once for each', async () => {
+  it('a script that loops over many uncached keys does not restart for each', async () => {
     await caller.command('CONFIG', 'SET', 'busy-reply-threshold', '0');
     await takeCalls(ring);
     const script = "for i = 1, 300 do redis.call('strlen', 'cold' .. i) end return 1";
@@ -423,7 +423,7 @@ describe.each(LAYOUTS)('long scripts on %s', (layout) => {
     writer.close();
   });
 
-  it('a node that stops ends it', async () => {
+  it('a stopping node ends its long script', async () => {
     await caller.command('CONFIG', 'SET', 'busy-reply-threshold', THRESHOLD_MS);
     const end = caller.command('EVAL', ENDLESS, '0');
     await untilBusy(other);

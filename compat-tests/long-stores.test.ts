@@ -92,7 +92,7 @@ it('a union of few long members', async () => {
   await alike(['SUNIONSTORE', 'result', 'long'], ['SINTERCARD', '2', 'result', 'long']);
 });
 
-it('others are served meanwhile, and those who want its keys see all of it or nothing', async () => {
+it('other clients are served during a long store, and see all of it or nothing', async () => {
   const [reader, writer] = await Promise.all([ring.nodes[0].connect(), ring.nodes[0].connect()]);
   let isOver = false;
   let served = 0;

@@ -17,7 +17,7 @@ afterAll(async () => {
   folder.remove();
 });
 
-it('a merge that fails does so for each reader, but fills no log', async () => {
+it('a failing merge gives each reader an error, without flooding the log', async () => {
   // The leader runs the reads of a pipeline, and so the merges.
   const node = await leaderOf(cluster.nodes);
   const client = await node.connect();
@@ -28,7 +28,7 @@ it('a merge that fails does so for each reader, but fills no log', async () => {
   expect(node.process.output.match(/versions could not be merged/g)!.length).toBeLessThan(20);
 });
 
-it('a module that was changed on one node only is told of', async () => {
+it('a module that was changed on only one node is reported', async () => {
   const [node, other] = cluster.nodes;
   writeFileSync(path, 'export const merge = ([newest]) => newest;');
   await node.process.stop();

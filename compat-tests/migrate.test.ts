@@ -147,7 +147,7 @@ describe('MIGRATE', () => {
   const to = (server: Server, ...options: string[]): Promise<Reply> =>
     ask(ours, 'MIGRATE', HOST, String(server.port), 'k', '0', '5000', ...options);
 
-  it('leaves what it copies, and what the other server does not take', async () => {
+  it('keeps the local key with COPY, or if the other server refuses it', async () => {
     await ask(ours, 'SET', 'k', 'v');
     expect(await to(newest, 'COPY')).toBe('OK');
     expect(await to(newest)).toMatch(/^-ERR Target instance replied with error: BUSYKEY/);
@@ -175,7 +175,7 @@ describe('MIGRATE', () => {
     client.close();
   });
 
-  it('says so where the other server is gone', async () => {
+  it('reports an unreachable server', async () => {
     const [node] = other.nodes;
     await node.process.stop('SIGKILL');
     expect(await to(node)).toBe('-IOERR error or timeout connecting to the client');

@@ -44,7 +44,7 @@ async function seen(connect: () => Promise<RespConnection>): Promise<string[]> {
   return lines.map((line) => line.replace(/^\+\d{10}\.\d{6} \[(\d+) 127\.0\.0\.1:\d+\]/, '$1'));
 }
 
-it('MONITOR tells what clients of a node have run, as Redis tells it, wherever the keys are', async () => {
+it("MONITOR shows the commands of a node's clients as Redis does, wherever the keys are", async () => {
   const theirs = await seen(() => redis.connect());
   for (const node of cluster.nodes) expect(await seen(() => node.connect())).toEqual(theirs);
 });

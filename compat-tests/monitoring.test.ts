@@ -104,7 +104,7 @@ describe.skipIf(!isHere)('examples/monitoring (skipped where there is no Prometh
     expect(execFileSync('promtool', ['test', 'rules', path]).toString()).toContain('SUCCESS');
   });
 
-  it('tells 0 of each other member while it misses nothing', async () => {
+  it('reports zero hints and zero lag for each member that has missed nothing', async () => {
     const metrics = await (await fetch(`http://${targets[0]}/metrics`)).text();
     for (const { port } of cluster.nodes.slice(1))
       for (const name of ['hints', 'lag_seconds'])

@@ -146,7 +146,7 @@ it("the log tells when the environment overrides a file's bind", () => {
   ]);
 });
 
-it('the log names the open twins of renamed and denied commands', async () => {
+it('the log names still available equivalents of renamed and denied commands', async () => {
   const users = ['user app on >pw ~* +@all -shutdown', 'user safe on >pw ~k +@all -@dangerous'];
   const node = await startNode({ config: fileWith('rename-command SYNC ""', ...users) });
   expect(node.process.output.match(/\w+ is (renamed|denied)[^:]*/g)).toEqual([

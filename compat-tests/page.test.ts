@@ -44,7 +44,7 @@ describe.skipIf(browser === undefined)('the page (skipped where there is no Chro
     expect(address).toContain('127.0.0.1:');
   });
 
-  it('is light or dark, as its user has it', async () => {
+  it('follows the light or dark theme of its user', async () => {
     const ink = async (theme: 'light' | 'dark'): Promise<number> => {
       await page.show({ ...LAPTOP, theme });
       return Number(/\d+/.exec(await page.value('getComputedStyle(document.body).color'))![0]);
@@ -52,7 +52,7 @@ describe.skipIf(browser === undefined)('the page (skipped where there is no Chro
     expect((await ink('dark')) - (await ink('light'))).toBeGreaterThan(128);
   });
 
-  it('plans, and shows what would move when a node joins, by the code that nodes go by', async () => {
+  it('plans a cluster, and previews a join with the placement code of the nodes', async () => {
     await page.value('location.hash = "#plan"');
     await page.says(/3 machines/);
     await type('reads', '1M');
@@ -63,7 +63,7 @@ describe.skipIf(browser === undefined)('the page (skipped where there is no Chro
     await page.says(/2[4-6] % of all copies move/);
   });
 
-  it('shows whose a key is, as the nodes say, and what becomes of it', async () => {
+  it('shows the same replicas of a key as the nodes do, and how they change', async () => {
     const client = await cluster.nodes[0].connect();
     const copies = (key: string): Promise<string> =>
       page.value(
@@ -82,7 +82,7 @@ describe.skipIf(browser === undefined)('the page (skipped where there is no Chro
     await page.value('location.hash = ""');
   });
 
-  it('shows what a key is called as text', async () => {
+  it("shows a key's name as plain text", async () => {
     const client = await cluster.nodes[1].connect();
     await client.command('SET', MARKUP, '1');
     let isShown = false;

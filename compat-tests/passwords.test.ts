@@ -23,7 +23,7 @@ async function logged(port: number, commands: readonly string[][]): Promise<stri
   return entries.map(([, , , argv]) => argv);
 }
 
-it('do not stand in the log of slow commands, as in Redis', async () => {
+it('passwords do not appear in the slow log, as in Redis', async () => {
   const commands = [
     ['AUTH', 'pw'],
     ['auth', 'somebody', 'pw'],
@@ -41,7 +41,7 @@ it('do not stand in the log of slow commands, as in Redis', async () => {
   expect(hello).toEqual(['HELLO', '2', 'auth', '(redacted)']);
 });
 
-it('are taken back: who came in as somebody that is no more is cut off, and nobody else', async () => {
+it('removing a user disconnects its clients, and no others', async () => {
   const { port } = ring.nodes[0];
   const admin = new Redis({ port, host: '127.0.0.1' });
   await admin.config('SET', 'user', 'reports voilà ; billing pw');
@@ -62,7 +62,7 @@ it('are taken back: who came in as somebody that is no more is cut off, and nobo
   await admin.quit();
 });
 
-it('are asked for no more when there are none, as in Redis: also of who came before', async () => {
+it('removing the password also lets in clients that connected earlier, as in Redis', async () => {
   for (const server of [ring.nodes[0], redisServer]) {
     const admin = await server.connect();
     await admin.command('CONFIG', 'SET', 'requirepass', 'pw');
@@ -74,7 +74,7 @@ it('are asked for no more when there are none, as in Redis: also of who came bef
   }
 });
 
-it('are asked for before much is answered: a stranger who does not read is cut off soon', async () => {
+it('an unauthenticated client that does not read its replies is soon disconnected', async () => {
   const { port } = ring.nodes[0];
   const admin = new Redis({ port, host: '127.0.0.1' });
   await admin.config('SET', 'requirepass', 'pw');

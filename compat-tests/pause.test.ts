@@ -42,7 +42,7 @@ describe('CLIENT PAUSE WRITE', () => {
   });
 });
 
-it('what a client gave up while it was held up is never done, nor does a second pause or DEBUG SLEEP end the first, as in Redis', async () => {
+it('as in Redis, a paused command of a closed client never runs, and no second pause or DEBUG SLEEP ends a pause', async () => {
   for (const server of [redis, ring.nodes[0]]) {
     const admin = await server.connect();
     await admin.command('CLIENT', 'PAUSE', '60000', 'WRITE');

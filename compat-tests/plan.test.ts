@@ -16,7 +16,7 @@ it('docs/planning.md shows what ringkv plan answers', async () => {
   }
 });
 
-it('the plan is that of the values which it says it assumed', async () => {
+it('the plan matches the values that it says it assumed', async () => {
   const plan = async (...flags: string[]): Promise<{ assumed: Record<string, string> }> =>
     JSON.parse(
       (await run(process.execPath, ['dist/server/main.js', 'plan', '--json', '--keys', '5B', ...flags]))

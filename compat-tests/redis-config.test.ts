@@ -115,7 +115,7 @@ describe('the flags of redis-server', () => {
   const load = (line: string, own = {}, env = {}): Settings =>
     Settings.load({ flags: { ...takeRedisFlags(line.split(' ')).flags, ...own }, env });
 
-  it('are told from ours, whose values may look like them', () => {
+  it("are distinguished from RingKV's flags, whose values may look like them", () => {
     const args = ['a.conf', '--save', '', '--requirepass', '--bind', '--rebuild', '--hz=5', '--sav', '1'];
     expect(takeRedisFlags(args)).toEqual({
       flags: { save: '', hz: '5' },
@@ -128,7 +128,7 @@ describe('the flags of redis-server', () => {
     expect(values.latencyTrackingInfoPercentiles).toEqual([50, 90]);
   });
 
-  it('mean what the lines of a file mean, and count more than the environment', () => {
+  it('mean the same as lines of a config file, and override the environment', () => {
     const line = '--bind 127.0.0.1 -::1 --loglevel warning --appendonly yes --save 60 1';
     const { values, notes } = load(line, {}, { RINGKV_HOST: '127.0.0.2' });
     expect(values).toMatchObject({ host: '127.0.0.1 -::1', logLevel: 'warn' });
@@ -140,7 +140,7 @@ describe('the flags of redis-server', () => {
     expect(load('', { ...own, 'tls-port': '6380' }).values).toMatchObject({ port: 6380, tls: 'yes' });
   });
 
-  it('are all named where the data would fare otherwise', () => {
+  it('are all named in the error if they ask for unsupported behaviour', () => {
     expect(() => load('--replicaof primary 6379 --cluster-enabled yes')).toThrow(
       /the flag --replicaof cannot be used.*\n.*the flag --cluster-enabled cannot be used/,
     );

@@ -102,10 +102,10 @@ describe.runIf(process.env['NEWEST_REDIS'])('what a node reports, beside the new
       NOT_IN_INFO,
     ));
 
-  it('so has CLIENT INFO', () =>
+  it('CLIENT INFO has the fields that have a meaning here', () =>
     expectFields(['CLIENT', 'INFO'], (text) => text.match(/[\w-]+(?==)/g)!, NOT_IN_CLIENT_LIST));
 
-  it('so has MEMORY STATS', async () => {
+  it('MEMORY STATS has the fields that have a meaning here', async () => {
     const names = (reply: string): string[] =>
       parseReply(reply).elements.flatMap(({ text }, i) => (i % 2 === 0 ? [text] : []));
     await expectFields(['MEMORY', 'STATS'], names, NOT_IN_MEMORY_STATS);
@@ -172,7 +172,7 @@ describe.runIf(process.env['NEWEST_REDIS'])('what a node reports, beside the new
     expect(await ours.figure('client_query_buffer_limit_disconnections')).toBe(1);
   });
 
-  it('the doctors tell what was measured', async () => {
+  it('the DOCTOR commands report measured values', async () => {
     expect(await ours.command('LATENCY', 'DOCTOR')).toContain('set latency-monitor-threshold');
     await ours.pipeline([
       ['CONFIG', 'SET', 'latency-monitor-threshold', '5'],

@@ -81,7 +81,7 @@ describe.each(LAYOUTS)('a refusal that Redis would not make, on %s', (layout) =>
       'a long transaction whose pieces are too much together',
       multi(['DEL', DONE], PUSH, ...counting(2000), PUSH),
     ],
-  ])('of a size leaves nothing of %s, and names the key', (_, commands) =>
+  ])('for size applies nothing of %s, and names the key', (_, commands) =>
     expectNothingLeft(commands, TOO_LARGE),
   );
 
@@ -113,7 +113,7 @@ describe.each(LAYOUTS)('a refusal that Redis would not make, on %s', (layout) =>
     expectNothingLeft(commands, error, clients.slice(-1)),
   );
 
-  it("is not what Redis's own errors are: they leave what came before them", async () => {
+  it("differs from Redis's own errors, which keep the earlier writes", async () => {
     const [client] = clients;
     expect(await client.command(...script(`redis.call('incr', KEYS[2])`))).toMatch(/^-WRONGTYPE/);
     expect(await subscriber.next()).toContain('taken');
@@ -121,7 +121,7 @@ describe.each(LAYOUTS)('a refusal that Redis would not make, on %s', (layout) =>
     expect(replies.at(-1)).toMatch(/^\*3\r\n:-1\r\n-WRONGTYPE[^\n]*\n\+PONG/);
   });
 
-  it('does not come where a trial and the real run fit each by itself', async () => {
+  it('does not happen if the trial run and the real run each fit', async () => {
     const [client] = clients;
     for (const between of [[], [['PING']], counting(2000)]) {
       const replies = await client.pipeline(multi(['DEL', DONE], ...between, PUSH));
@@ -129,7 +129,7 @@ describe.each(LAYOUTS)('a refusal that Redis would not make, on %s', (layout) =>
     }
   });
 
-  it('is looked for by a trial over several slots that leaves no trace', async () => {
+  it('is detected across slots by a trial run that leaves no trace', async () => {
     for (const client of clients) {
       const counted = ['EVAL', "return redis.call('hincrby', KEYS[1], 'f', 1)", '1', 'counted'];
       const replies = await client.pipeline(
@@ -141,7 +141,7 @@ describe.each(LAYOUTS)('a refusal that Redis would not make, on %s', (layout) =>
     }
   });
 
-  it('is looked for by a trial of which subscribers hear nothing', async () => {
+  it('is detected by a trial run that publishes nothing', async () => {
     const [client] = clients;
     const listener = await ring.nodes[0].connect();
     await client.command('CONFIG', 'SET', 'notify-keyspace-events', 'Em');
@@ -165,7 +165,7 @@ describe.each(LAYOUTS)('a refusal that Redis would not make, on %s', (layout) =>
       ['', [] as string[][]],
       [' with a script', [['EVAL', "return redis.call('set', 'after', 'kept')", '0']]],
       [' that is long', counting(2000)],
-    ])('minds the place of a flush in a transaction%s', async (_, more) => {
+    ])('respects the position of a flush in a transaction%s', async (_, more) => {
       const [client] = clients;
       await expectNothingLeft(multi(['FLUSHALL'], PUSH, ...more, PUSH), TOO_LARGE);
       const replies = await client.pipeline(multi(['SET', 'before', '1'], ['FLUSHDB'], ...more, PUSH));

@@ -77,9 +77,9 @@ describe.runIf(OLDER).each([1, 3])('with %i nodes, the last release and this one
     await expect.poll(lost, { interval: 300 }).toEqual([]);
   }
 
-  it('give the values of settings in one form', () => expectKept(settings));
+  it('give the values of settings in the same format', () => expectKept(settings));
 
-  it('give the fields of INFO in one form', () => expectKept(infoFields));
+  it('give the fields of INFO in the same format', () => expectKept(infoFields));
 
   it.each([
     'KV.GET key',
@@ -96,7 +96,7 @@ describe.runIf(OLDER).each([1, 3])('with %i nodes, the last release and this one
     'KV.SHARD CHECK',
     'KV.FOLLOW STATUS',
     'KV.ROLLBACK',
-  ])('answer %s in one form', (line) =>
+  ])('answer %s in the same format', (line) =>
     expectKept(async (node) => [shapeOf(parseReply(await node.command(...line.split(' '))))]),
   );
 
@@ -104,5 +104,5 @@ describe.runIf(OLDER).each([1, 3])('with %i nodes, the last release and this one
     count > 1
       ? ['status', 'ring']
       : ['status', 'health --ready', 'backup FILE', 'import FILE --replace', 'export'],
-  )('print `ringkv %s` in one form', (line) => expectKept((node) => output(node, line), 1));
+  )('print `ringkv %s` in the same format', (line) => expectKept((node) => output(node, line), 1));
 });

@@ -72,7 +72,7 @@ for (const [i, { name, program, format }] of SOURCES.entries())
     afterAll(() => source?.stop());
 
     it.each(layoutsFor(0))(
-      'its RDB file goes into %s, and its backup into the source and into another cluster',
+      "a source's RDB file imports into %s, whose backup loads into the source and another cluster",
       async (layout) => {
         const expected = await contentsOf(source.port);
         expect(new Set(Object.values(expected).map(({ value }) => (value as string[])[0])).size).toBe(7);
@@ -93,7 +93,7 @@ for (const [i, { name, program, format }] of SOURCES.entries())
       },
     );
 
-    it.each(layoutsFor(1))('its AOF goes into %s as it does into itself', async (layout) => {
+    it.each(layoutsFor(1))("a source's AOF gives %s the same data as the source", async (layout) => {
       expect(await source.command('DEBUG', 'LOADAOF')).toBe('+OK\r\n');
       const omitted = { seenTimes: true };
       const said = await succeeded(`ringkv import ${dir}/appendonlydir --replace --port ${portOf(layout)}`);

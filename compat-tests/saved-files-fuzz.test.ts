@@ -130,7 +130,7 @@ for (const path of process.argv.slice(1)) {
 }
 console.log(process.resourceUsage().maxRSS >> 10);`;
 
-it('a few bytes that stand for many are read in little memory', async () => {
+it('highly compressed data is read in little memory', async () => {
   /** Gzip takes its members one after the other. */
   const bomb = (head: string, filler: string, megabytes: number): Buffer =>
     Buffer.concat([

@@ -280,7 +280,7 @@ describe('an AOF', () => {
     );
   });
 
-  it('as a replica gets it gives each command as soon as it is whole', async () => {
+  it('in a replication stream yields each command as soon as it is complete', async () => {
     async function* source(): AsyncGenerator<Buffer> {
       yield bytesOf(`${SET}*1\r\n`);
       throw new Error('it has asked for more');
@@ -309,7 +309,7 @@ describe('a folder with an RDB file and an AOF', () => {
     ['a copy of an AOF that was rewritten since', { base: 9, manifest: 99, aof: 99, rdb: 99 }, AOF],
     ['a single AOF that is in use', { base: -50, aof: 50, rdb: 1 }, AOF],
     ['a copy with a single AOF', { base: -50, aof: 99, rdb: 99 }, REFUSED],
-  ])('is read by the younger one, if that can be told: %s', async (_, times, outcome) => {
+  ])('is read from the newer of the two, if that can be determined: %s', async (_, times, outcome) => {
     const files: Record<string, readonly [Buffer | string, number]> = {
       'dump.rdb': [savedAt(0), times.rdb],
       ...('manifest' in times
@@ -364,7 +364,7 @@ it.each<[Buffer | string, RegExp]>([
   ['<!DOCTYPE html>', /seems to be HTML/],
   ['# Redis configuration\nport 6379\n', /seems to be text that begins "# Redis config/],
   ['\x01\x02\x03', /seems to be binary data that begins 010203/],
-])('a bad file gets its name, the offset and the reason: %#', async (bytes, message) => {
+])('the error for a bad file has its name, the offset and the reason: %#', async (bytes, message) => {
   const path = join(folderWith({ backup: bytes }), 'backup');
   await expect(itemsOf(path)).rejects.toThrow(message);
   await expect(itemsOf(path)).rejects.toThrow(path);

@@ -16,7 +16,7 @@ describe('seeds', () => {
     await cluster.stop();
   });
 
-  it('that cannot be reached yet: commands that block, or are about the whole database, wait for them like any other, and end nobody', async () => {
+  it('that are unreachable make blocking and keyspace commands wait like others, without a crash', async () => {
     const folder = temporaryFolder();
     const [port, bus] = await freePorts(2);
     const seeds = { seeds: '127.0.0.1:1', 'cluster-secret': 'of the tests', 'bus-port': String(bus) };
@@ -52,7 +52,7 @@ describe('seeds', () => {
     folder.remove();
   });
 
-  it('may be left out by a member, but not the secret: everybody who has none could come in', async () => {
+  it('may be omitted by a member, but the cluster secret may not', async () => {
     const folder = temporaryFolder();
     const [port, bus] = await freePorts(2);
     const settings = { 'bus-port': String(bus), seeds: `127.0.0.1:${bus}`, 'cluster-secret': 'of the tests' };

@@ -17,7 +17,7 @@ beforeAll(async () => {
 });
 afterAll(() => Promise.all([ring?.stop(), group?.stop()]));
 
-it('find each other through the node, lead clients to it, and notice when it is down and back', async () => {
+it('real Sentinels find each other through a node, lead clients to it, and notice its death and return', async () => {
   const { ports, processes: sentinels } = group;
   await Promise.all(sentinels.map((sentinel) => sentinel.says(/\+sentinel sentinel/)));
   const client = new Redis({ sentinels: ports.map((port) => ({ host: HOST, port })), name: 'shop' });

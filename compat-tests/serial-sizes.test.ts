@@ -11,7 +11,7 @@ beforeAll(async () => {
 });
 afterAll(() => ring.stop());
 
-describe('what is linearizable and large', () => {
+describe('a large linearizable request', () => {
   it('is refused when its keys do not fit into max-command-memory, and does nothing', {
     timeout: 60_000,
   }, async () => {
@@ -27,7 +27,7 @@ describe('what is linearizable and large', () => {
     client.close();
   });
 
-  it('goes in several rounds when it comes at once, and all of it is there', {
+  it('is applied completely when many arrive at once, in several rounds', {
     timeout: 60_000,
   }, async () => {
     const clients = await Promise.all(Array.from({ length: 5 }, (_, i) => ring.nodes[i % 3].connect()));

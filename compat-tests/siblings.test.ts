@@ -29,7 +29,7 @@ async function siblings(ask: Ask, key: string): Promise<Versions> {
 
 const CONFLICT = '-SIBLINGS 2 concurrent versions, use KV.SIBLINGS';
 
-describe('versions of a node alone', () => {
+describe('versions on a single node', () => {
   let cluster: RingCluster;
   let ask: Ask;
   beforeAll(async () => {
@@ -76,7 +76,7 @@ describe('versions of a node alone', () => {
     expect(await ask('KV.DEL', 'no such key', '')).toBe(0);
   });
 
-  it('what a deleted key had as its context does not undo what came after', async () => {
+  it('the old context of a deleted key does not undo later writes', async () => {
     await ask('KV.PUT', 'r', '', 'one');
     const { context } = await siblings(ask, 'r');
     await ask('DEL', 'r');
@@ -95,7 +95,7 @@ describe('versions of a node alone', () => {
     expect(await ask('GET', 'x')).toBe('1');
   });
 
-  it('KV.MGET answers for each key, KV.GET of none has nothing but a context', async () => {
+  it('KV.MGET answers for each key, and KV.GET of a missing key returns only a context', async () => {
     await ask('SET', 'm1', '1');
     const [one, none] = (await ask('KV.MGET', 'm1', 'm2')) as Reply[][];
     expect(one).toEqual(await ask('KV.GET', 'm1'));
@@ -108,7 +108,7 @@ describe('versions of a node alone', () => {
     expect((await siblings(ask, 'm1')).values).toEqual(['back']);
   });
 
-  it('KV.PUT takes a time, or keeps the one of what it supersedes', async () => {
+  it('KV.PUT sets an expiry, or keeps that of the version that it supersedes', async () => {
     await ask('KV.PUT', 't', '', 'one', 'EX', '100');
     expect(await ask('TTL', 't')).toBe(100);
     await ask('KV.PUT', 't', (await siblings(ask, 't')).context, 'two', 'KEEPTTL');
@@ -121,7 +121,7 @@ describe('versions of a node alone', () => {
     expect(await ask('EXISTS', 'gone')).toBe(0);
   });
 
-  it('with policy siblings are told of to every command that would see the value, and to no other', async () => {
+  it('under the policy siblings give an error to exactly the commands that read the value', async () => {
     const key = 'sib:1';
     const versions = async (): Promise<string> => {
       await ask('DEL', key);
@@ -186,7 +186,7 @@ describe('versions of a node alone', () => {
     expect((await siblings(ask, 'sib:n')).values).toEqual(['101']);
   });
 
-  it('are merged by the policy where digits have only got another expiry', async () => {
+  it('are merged by the policy if a numeric string has only got a new expiry', async () => {
     for (const [i, touch] of [['EXPIRE', '100'], ['PERSIST'], ['GETEX', 'EX', '100']].entries()) {
       const key = `max:digits${i}`;
       await ask('SET', key, '100', 'EX', '50');
@@ -201,7 +201,7 @@ describe('versions of a node alone', () => {
     expect(await ask('GET', 'max:alone')).toBe('100');
   });
 
-  it('are told of inside a transaction to the one command that sees them', async () => {
+  it('give an error only to the command of a transaction that reads them', async () => {
     await ask('KV.PUT', 'sib:t', '', 'a');
     await ask('KV.PUT', 'sib:t', '', 'b');
     await ask('MULTI');
@@ -211,7 +211,7 @@ describe('versions of a node alone', () => {
     expect(await ask('EXEC')).toEqual(['OK', CONFLICT, 2]);
   });
 
-  it('leave nothing of a script that they end, and may be caught by it', async () => {
+  it('abort a script without its writes, unless the script catches the error', async () => {
     await ask('KV.PUT', 'sib:s', '', 'a');
     await ask('KV.PUT', 'sib:s', '', 'b');
     const script = (call: string) =>
@@ -272,7 +272,7 @@ describe('versions of a node alone', () => {
     expect(await ask('INFO', 'ringkv')).toMatch(/siblings_refused_puts:1\r\n/);
   });
 
-  it('are no longer together than one value may be', async () => {
+  it('may not together exceed the longest value', async () => {
     await ask('CONFIG', 'SET', 'proto-max-bulk-len', '1mb');
     const half = 'x'.repeat(600_000);
     await ask('KV.PUT', 'long', '', half);
@@ -345,7 +345,7 @@ describe('versions of a cluster', () => {
   });
   afterAll(() => cluster.stop());
 
-  it('are none where a transaction has only looked at the key before', async () => {
+  it('do not become siblings because a transaction has read the key', async () => {
     await ask('WATCH', 'sib:{u}cart');
     await ask('MULTI');
     await ask('SET', '{u}meta', '1');
@@ -355,25 +355,28 @@ describe('versions of a cluster', () => {
     expect((await siblings(ask, 'sib:{u}cart')).values).toEqual(['soup']);
   });
 
-  it.each(['QUORUM', 'SERIAL'])('are put and deleted by what was seen of them, at %s', async (level) => {
-    const at: Ask = (...argv) => ask('KV.AT', level, ...argv);
-    const key = `of ${level}`;
-    const one = await at('KV.PUT', key, '', 'one');
-    const [value, context, version, count] = (await at('KV.GET', key)) as [string, string, string, number];
-    expect([value, version, count]).toEqual(['one', one, 1]);
-    const two = await at('KV.PUT', key, '', 'two');
-    expect(await at('KV.GET', key)).toEqual(['two', expect.any(String), `${two}+${one}`, 2]);
-    expect(await at('KV.DEL', key, context)).toBe(1);
-    expect(await at('KV.GET', key)).toEqual(['two', expect.any(String), two, 1]);
-    expect(await at('KV.DEL', key, context)).toBe(0);
-    const [, last] = (await at('KV.GET', key)) as string[];
-    expect(await at('KV.DEL', key, last)).toBe(1);
-    expect(await at('EXISTS', key)).toBe(0);
-    expect(await at('KV.PUT', key, last, 'again')).toMatch(/:\d+$/);
-    expect(await at('GET', key)).toBe('again');
-  });
+  it.each(['QUORUM', 'SERIAL'])(
+    'are written and deleted according to the given context, at %s',
+    async (level) => {
+      const at: Ask = (...argv) => ask('KV.AT', level, ...argv);
+      const key = `of ${level}`;
+      const one = await at('KV.PUT', key, '', 'one');
+      const [value, context, version, count] = (await at('KV.GET', key)) as [string, string, string, number];
+      expect([value, version, count]).toEqual(['one', one, 1]);
+      const two = await at('KV.PUT', key, '', 'two');
+      expect(await at('KV.GET', key)).toEqual(['two', expect.any(String), `${two}+${one}`, 2]);
+      expect(await at('KV.DEL', key, context)).toBe(1);
+      expect(await at('KV.GET', key)).toEqual(['two', expect.any(String), two, 1]);
+      expect(await at('KV.DEL', key, context)).toBe(0);
+      const [, last] = (await at('KV.GET', key)) as string[];
+      expect(await at('KV.DEL', key, last)).toBe(1);
+      expect(await at('EXISTS', key)).toBe(0);
+      expect(await at('KV.PUT', key, last, 'again')).toMatch(/:\d+$/);
+      expect(await at('GET', key)).toBe('again');
+    },
+  );
 
-  it('have a name by which CAS swaps them, as long as nobody has put anything beside them', async () => {
+  it('have a version token that CAS accepts until a sibling is added', async () => {
     await ask('KV.PUT', 'c', '', 'one');
     const [, , version] = (await ask('KV.GET', 'c')) as string[];
     await ask('KV.PUT', 'c', '', 'beside');

@@ -62,7 +62,7 @@ async function expectGoodFolder(): Promise<void> {
   expect(await node.process.stop()).toBe(0);
 }
 
-describe('a start that cannot be', () => {
+describe('a start that fails', () => {
   it('says which port is in use', async () => {
     await (await nodeWithData()).process.stop();
     const server = await occupy(port);
@@ -103,7 +103,7 @@ describe('a start that cannot be', () => {
     await expectGoodFolder();
   });
 
-  it('leaves a data folder alone that a process has open which cannot be seen, as in another container', async () => {
+  it('does not touch a data folder that an invisible process has open, as in another container', async () => {
     const node = await nodeWithData();
     const identity = readFileSync(join(dir, 'ringkv.json'), 'utf8');
     writeFileSync(join(dir, 'ringkv.lock'), String(spawnSync('true').pid));
@@ -153,7 +153,7 @@ describe('a start that cannot be', () => {
     ['nodes that are no number', 2, ['--nodes', 'three'], /option '--nodes <n>' argument 'three' is invalid/],
     ['a port of six digits', 2, ['--port', '123456'], /option '--port <port>' argument '123456' is invalid/],
     ['a folder that cannot be made', 1, ['--dir', '/dev/null/x'], /the folder \/dev\/null\/x cannot be used/],
-  ])('says so of a whole cluster with %s', async (_, code, flags, text) => {
+  ])('is reported for a whole cluster with %s', async (_, code, flags, text) => {
     const cluster = new TestProcess(process.execPath, [MAIN, 'cluster', ...flags]);
     expect(await cluster.ended()).toBe(code);
     expect(cluster.output).toMatch(text);
@@ -225,7 +225,7 @@ describe('a member of a cluster', () => {
     ['vnodes', '128', /vnodes is 128, but the data was placed by vnodes 256/],
     ['databases', '15', /databases is 15, but there are 16 on the disk/],
   ])(
-    'does not start with other %s, which would hide data, and serves it with what it had',
+    'refuses other %s, which would hide data, and serves the data with its old setting',
     async (name, value, text) => {
       cluster = await RingCluster.start(3);
       const [node] = cluster.nodes;
@@ -283,7 +283,7 @@ describe('a wrong setting', () => {
     expect(said).toContain(`the config file ${join(folder.path, 'missing')} cannot be read`);
   });
 
-  it('that is on or off is on when its flag has no value', async () => {
+  it('is not assumed for a boolean flag without a value, which means yes', async () => {
     for (const flags of [['--rebuild'], ['--rebuild', 'yes']]) {
       const { code, said } = await startWithFlags('--dir', dir, ...flags);
       expect(code).toBe(2);

@@ -15,7 +15,7 @@ afterAll(async () => {
 const tell = (node: RingNode, ...argv: string[]): Promise<string> =>
   asked(node, (connection) => connection.command(...argv));
 
-it('a node alone whose databases are swapped takes nobody in until they are swapped back', async () => {
+it('a single node with swapped databases accepts no new member until they are swapped back', async () => {
   const [port, otherPort, bus, otherBus, http] = await freePorts(5);
   const shared = { seeds: `127.0.0.1:${bus}`, 'cluster-secret': 'of the tests' };
   const first = new RingNode(port, join(folder.path, '1'), {

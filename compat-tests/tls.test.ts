@@ -78,7 +78,7 @@ describe('a node that speaks TLS only', () => {
     expect(status).toMatchObject({ code: 0, err: '', out: expect.stringMatching(/^1 of 1 nodes up/) });
   });
 
-  it('lets nobody in without TLS, without a certificate, or with one of others', async () => {
+  it('refuses clients without TLS, without a certificate, or with an untrusted one', async () => {
     const port = { host: HOST, port: node.port, rejectUnauthorized: false };
     expect(await ping(dialTls({ ...port, ...shown(ours) }))).toBe('+PONG\r\n');
     expect(await ping(dial(port))).toBe('');
@@ -86,7 +86,7 @@ describe('a node that speaks TLS only', () => {
     expect(await ping(dialTls({ ...port, ...shown(strangers) }))).toBe('');
   });
 
-  it('says who was not let in and why, and nothing of who only tries whether the port is open', async () => {
+  it('logs refused clients with the reason, but not port probes', async () => {
     const port = { host: HOST, port: node.port, rejectUnauthorized: false };
     const told = (): string[] =>
       node.process.output.split('\n').filter((line) => line.includes('could not connect by TLS'));
@@ -106,7 +106,7 @@ describe('a node that speaks TLS only', () => {
     await node.process.says(/"from":"127.0.0.1","reason":"SELF_SIGNED_CERT_IN_CHAIN"/);
   });
 
-  it('is not told of as broken by commands that lack --tls or a certificate', async () => {
+  it('is not reported as broken by commands that lack --tls or a certificate', async () => {
     const status = (...flags: string[]): Promise<unknown> =>
       run(process.execPath, MAIN, 'status', '--port', String(node.port), ...flags);
     expect(await status()).toMatchObject({ code: 1, err: expect.stringMatching(/does the node want --tls/) });
@@ -115,19 +115,19 @@ describe('a node that speaks TLS only', () => {
     });
   });
 
-  it('answers who has ended its side right behind its commands', async () => {
+  it('answers a client that half-closes right after its commands', async () => {
     const port = { host: HOST, port: node.port, ...shown(ours), allowHalfOpen: true };
     const socket = dialTls(port, () => socket.end('PING\r\n'));
     expect(await socket.toArray()).toEqual([Buffer.from('+PONG\r\n')]);
   });
 
-  it('lets all in who come at once, as they do after a restart', async () => {
+  it('accepts many clients at once, as after a restart', async () => {
     const port = { host: HOST, port: node.port, ...shown(ours) };
     const answers = await Promise.all(Array.from({ length: 40 }, () => ping(dialTls(port))));
     expect(answers).toEqual(Array(40).fill('+PONG\r\n'));
   });
 
-  it('answers who had come, but not yet begun with TLS, when it was told to stop', async () => {
+  it('answers a client that had connected but not begun its handshake when the stop began', async () => {
     const socket = dial({ host: HOST, port: node.port });
     await once(socket, 'connect');
     node.process.signal('SIGTERM');
@@ -137,7 +137,7 @@ describe('a node that speaks TLS only', () => {
   });
 });
 
-describe('three nodes that talk by TLS, and with clients as they like', () => {
+describe('three nodes with TLS between them, and optional TLS for clients', () => {
   let cluster: RingCluster;
   beforeAll(async () => {
     const tls = { tls: 'optional', 'tls-auth-clients': 'no', 'tls-cluster': 'yes' };
@@ -145,7 +145,7 @@ describe('three nodes that talk by TLS, and with clients as they like', () => {
   });
   afterAll(() => cluster.stop());
 
-  it('serve both kinds on one port, also who is silent at first', async () => {
+  it('serve plain and TLS clients on one port, including those that are silent at first', async () => {
     const port = { host: HOST, port: cluster.nodes[0].port };
     const { ca } = shown(ours);
     const answers = await Promise.all([
@@ -168,7 +168,7 @@ describe('three nodes that talk by TLS, and with clients as they like', () => {
     await Promise.all([client.quit(), plain.quit()]);
   });
 
-  it('do not talk to a node with a certificate of others', async () => {
+  it('refuse a node with an untrusted certificate', async () => {
     const [port, bus] = await freePorts(2);
     const stranger = spawnRingKV({
       ...{ port: String(port), 'bus-port': String(bus), dir: `${folder.path}/stranger` },
@@ -184,7 +184,7 @@ describe('three nodes that talk by TLS, and with clients as they like', () => {
   });
 });
 
-it('a node does not take somebody in the middle for another node, though the certificate is right', async () => {
+it('a node refuses a man in the middle, even with a valid certificate', async () => {
   const secured = { 'tls-cluster': 'yes', 'cluster-secret': 'of the tests', ...settingsOf(ours) };
   const cluster = await RingCluster.start(2, secured);
   const bus = Number((await busOf(cluster)).split(/[:,]/)[1]);

@@ -23,7 +23,7 @@ function lastLine(port: number, commands: readonly string[][]): Promise<string> 
 }
 
 it.each(BOTH_MODES)(
-  'on %s, replies of a transaction that fill no string are an error where they would have to travel',
+  'on %s, a forwarded transaction whose reply exceeds the longest string gets an error',
   async (layout) => {
     const ring = await startAs(layout);
     try {

@@ -131,7 +131,7 @@ describe.each([
     }, 60_000);
 
   if (runs)
-    it('is told to forget when a wire is cut, and again when it is whole', async () => {
+    it('is told to drop its cache when a connection between nodes is cut, and again when it heals', async () => {
       cluster = await WiredCluster.start(3, { replicas });
       const [reader, other] = cluster.nodes;
       const client = await caching(reader);

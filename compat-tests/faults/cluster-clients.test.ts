@@ -132,7 +132,7 @@ describe('redis-cli and redis-benchmark', { timeout: 120_000 }, () => {
 });
 
 describe('what each connection may expect', { timeout: 120_000 }, () => {
-  it('a plain client is never sent elsewhere, whatever it has looked at, and may name keys of several slots', async () => {
+  it('a plain client is never redirected, and may name keys of several slots', async () => {
     await start();
     const looks = [
       ['CLUSTER', 'NODES'],
@@ -166,7 +166,7 @@ describe('what each connection may expect', { timeout: 120_000 }, () => {
     connection.close();
   });
 
-  it('after READONLY a node alone among the dead still reads what it has', async () => {
+  it('after READONLY the last live node still serves reads of its own copies', async () => {
     await start({ 'request-timeout': '500', 'write-quorum': 'all' });
     const [survivor, ...victims] = cluster.nodes;
     const connection = await survivor.connect();

@@ -23,7 +23,7 @@ describe('a cluster whose wires are cut', () => {
     expect(await cluster.nodes[0].command('GET', 'a')).toBe('$18\r\non the side of two\r\n');
   });
 
-  it('suspects who is not heard although it hears', async () => {
+  it('suspects a node that can receive but not send', async () => {
     cluster = await WiredCluster.start(3);
     cluster.wires.silence([0], [1, 2]);
     for (const node of [1, 2]) await becomes(cluster.nodes[node], ['KV.NODES'], /suspect|down/);
@@ -31,7 +31,7 @@ describe('a cluster whose wires are cut', () => {
     for (const node of [0, 1, 2]) await becomes(cluster.nodes[node], ['KV.NODES'], UP_EVERYWHERE);
   });
 
-  it('has nobody restarted while two have not met again, as when one has a new address that the other does not know', async () => {
+  it('keeps a restarted node unready until it has reached every live member', async () => {
     cluster = await WiredCluster.start(3);
     const [, other, restarted] = cluster.nodes;
     await restarted.process.stop();

@@ -136,7 +136,7 @@ describe.skipIf(!mounted)(`a database on a full disk${note}`, () => {
     await engine.close();
   });
 
-  it('takes the write that it had no room for, torn in its log, for no loss when there is room again', async () => {
+  it('does not report a write that was torn by the full disk as data loss', async () => {
     const lostSome = vi.fn();
     const engine = new RocksEngine(path, options, { failed: () => {}, lostSome, closing: () => () => {} });
     await engine.open();
@@ -173,7 +173,7 @@ describe.skipIf(!mounted)(`a database on a full disk${note}`, () => {
 describe.skipIf(!mounted)(`a full disk${note}`, () => {
   let filled: Filled;
 
-  it('makes writes fail with a word, and reads go on', async () => {
+  it('makes writes fail with a clear error, and reads go on', async () => {
     const [port] = await freePorts(1);
     node = new RingNode(port, join(folder.path, 'data'), { 'cache-size': '1mb' });
     await node.start();

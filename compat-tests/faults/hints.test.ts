@@ -130,7 +130,7 @@ describe('a node that was away', { timeout: 180_000 }, () => {
 });
 
 describe('kill -9', { timeout: 180_000 }, () => {
-  it.each(BOTH_MODES)('of who keeps the hints, before the delivery, loses none (%s)', async (layout) => {
+  it.each(BOTH_MODES)('of the holder of hints before the delivery loses none (%s)', async (layout) => {
     cluster = await startAs(layout, NO_REPAIR);
     const [victim, ...others] = cluster.nodes;
     await victim.process.stop('SIGKILL');
@@ -144,7 +144,7 @@ describe('kill -9', { timeout: 180_000 }, () => {
   });
 
   it.each(BOTH_MODES)(
-    'of who keeps the hints and of who gets them, during the delivery, loses none (%s)',
+    'of the holder and the receiver of hints during the delivery loses none (%s)',
     async (layout) => {
       cluster = await startAs(layout, SLOW);
       const [victim, ...others] = cluster.nodes;

@@ -41,7 +41,7 @@ async function become(reply: string, ...argv: string[]): Promise<void> {
 }
 
 describe('keys that are read far above the rest', () => {
-  it('are shown by every node, whoever was asked for them', async () => {
+  it('are shown by every node, whichever node served the reads', async () => {
     await Promise.all([makeHot(near), makeHot(far)]);
     const other = await cluster.nodes[2].connect();
     const shown = await other.command('KV.HOTKEYS');
@@ -66,7 +66,7 @@ describe('keys that are read far above the rest', () => {
   });
 });
 
-describe('answers to reads of a hot key at ONE', () => {
+describe('cached replies to reads of a hot key at ONE', () => {
   beforeAll(async () => {
     await near.command('KV.CONSISTENCY', 'READ', 'ONE');
     await near.command('SET', hot, 'first');
@@ -88,12 +88,12 @@ describe('answers to reads of a hot key at ONE', () => {
   const hits = async (): Promise<number> =>
     Number(/hot_key_cache_hits:(\d+)/.exec(await near.command('INFO', 'ringkv'))![1]);
 
-  it('serve again for a while, on a node that does not hold it', async () => {
+  it('are reused for a while on a node that does not hold the key', async () => {
     await far.command('SET', hot, 'second');
     await become('$6\r\nsecond\r\n', 'GET', hot);
   });
 
-  it('never serve where more than ONE is asked for, nor clients that cache', async () => {
+  it('are never used above level ONE, or for tracking clients', async () => {
     await keepFor(60_000);
     await far.command('SET', hot, 'third');
     expect(await near.command('GET', hot)).toBe('$6\r\nsecond\r\n');
@@ -109,14 +109,14 @@ describe('answers to reads of a hot key at ONE', () => {
     ['SET', (value: string) => [['SET', hot, value]]],
     ['MSET', (value: string) => [['MSET', hot, value, 'another', 'x']]],
     ['EXEC', (value: string) => [['MULTI'], ['SET', hot, value], ['EXEC']]],
-  ])('end with %s through the same node', async (_, write) => {
+  ])('are invalidated by %s through the same node', async (_, write) => {
     await near.command('SET', hot, 'before');
     await keepFor(60_000);
     await near.pipeline(write('after'));
     expect(await near.command('GET', hot)).toBe('$5\r\nafter\r\n');
   });
 
-  it('end with a flush, and with the expiry of the key', async () => {
+  it('are invalidated by a flush, and by the expiry of the key', async () => {
     await keepFor(60_000);
     expect(await far.command('FLUSHALL')).toBe('+OK\r\n');
     expect(await near.command('GET', hot)).toBe('$-1\r\n');

@@ -12,7 +12,7 @@ afterEach(() => cluster?.stop());
 
 /** riak_kv#679: the node has forgotten writes of its own which others still have. */
 describe.each(BOTH_MODES)('one of %s whose data folder was set back to an old backup', (layout) => {
-  it('goes on under a new incarnation, and covers nothing that was acknowledged', async () => {
+  it('continues under a new incarnation, and hides no acknowledged write', async () => {
     cluster = await startAs(layout);
     const [first, second, third] = await leaderFirst(cluster.nodes);
     const before = await first.connect();

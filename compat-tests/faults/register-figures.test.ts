@@ -27,7 +27,7 @@ async function swap(node: ClusterNode, times: number): Promise<void> {
   connection.close();
 }
 
-describe('the figures of registers', { timeout: 120_000 }, () => {
+describe('the metrics of registers', { timeout: 120_000 }, () => {
   it('count operations, questions and proposals, and show that nothing is left unsettled', async () => {
     // Only the leaders of slots ask for each key.
     cluster = await RingCluster.start(3, { sharding: 'yes' });
@@ -45,7 +45,7 @@ describe('the figures of registers', { timeout: 120_000 }, () => {
   });
 
   it.each(BOTH_MODES)(
-    'show one of %s without its memory, until it has taken over that of the others',
+    'show that one of %s has lost its votes, until it has recovered them',
     async (layout) => {
       cluster = await startAs(layout);
       const [first, , lost] = cluster.nodes;

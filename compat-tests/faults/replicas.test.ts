@@ -9,7 +9,7 @@ const [FIRST, SECOND, THIRD, FOURTH, FIFTH] = numbered(1, 2, 3, 4, 5);
 const REST_MS = 100;
 const TIMEOUT_MS = 600_000;
 
-it('three unsharded nodes under load grow to five as the guide says, and lose nothing with two', {
+it('three unsharded nodes under load grow to five as the guide says, and then survive the loss of two', {
   timeout: TIMEOUT_MS,
 }, async () => {
   const machines = new Machines();

@@ -24,8 +24,8 @@ describe.each(BOTH_MODES)('%s', (layout) => {
     for (const node of to.keys()) await becomes(to[node], ['KV.NODES'], /^(?!.*(suspect|down))/s);
   });
 
-  describe('operations that compare, on real nodes', { timeout: 120_000 }, () => {
-    it('of clients of all nodes that want to be first, exactly one is', async () => {
+  describe('conditional operations on real nodes', { timeout: 120_000 }, () => {
+    it('exactly one of the competing clients of all nodes wins', async () => {
       const tries = to.map((connection, node) =>
         connection.pipeline(
           Array.from({ length: KEYS }, (_, i) => ['SET', `first:${i}`, `node ${node}`, 'NX']),
@@ -78,7 +78,7 @@ describe.each(BOTH_MODES)('%s', (layout) => {
     });
   });
 
-  describe('a node alone behind a cut', { timeout: 120_000 }, () => {
+  describe('a node that is cut off from the others', { timeout: 120_000 }, () => {
     const deeds = (value: string): string[][] => [
       ['SET', 'cut', value, 'NX'],
       ['SET', 'cut', value, 'IFEQ', 'before'],
@@ -106,7 +106,7 @@ describe.each(BOTH_MODES)('%s', (layout) => {
       await becomes(to[0], ['KV.AT', 'SERIAL', 'GET', 'cut'], /from the majority/);
     });
 
-    it('reads at ONE what is old, and the checker of all these runs finds that out', async () => {
+    it('reads stale values at ONE, which the linearizability checker detects', async () => {
       const history = new History(['stale']);
       await to[1].command('SET', 'stale', 'old');
       await becomes(to[0], ['KV.AT', 'ONE', 'GET', 'stale'], /old/);
@@ -122,7 +122,7 @@ describe.each(BOTH_MODES)('%s', (layout) => {
     });
   });
 
-  it('a node that stood still refuses linearizable writes whose time is over: who has read at SERIAL meanwhile knows for good', {
+  it('a paused node refuses linearizable writes past their deadline, so SERIAL reads stay true', {
     timeout: 120_000,
   }, async () => {
     const [, node] = cluster.nodes;

@@ -35,7 +35,7 @@ async function untilSynced(node: TestProcess): Promise<void> {
   await expect.poll(count, { interval: 10, timeout: 2 * HELD_MS }).toBeGreaterThan(before);
 }
 
-it('the nodes of a cluster for trying out end with its terminal', async () => {
+it('the nodes of ringkv cluster stop when its terminal closes', async () => {
   const folder = temporaryFolder();
   // The port for nodes is 10,000 above it.
   const port = Math.min(...(await freePorts(20)));
@@ -54,7 +54,7 @@ it('the nodes of a cluster for trying out end with its terminal', async () => {
 
 describe('a node that stops', { timeout: 60_000 }, () => {
   it.each(BOTH_MODES)(
-    'knows, for clients that work on, what others have written meanwhile (%s)',
+    'shows its remaining clients the writes made through other nodes (%s)',
     async (layout) => {
       cluster = await startAs(layout);
       const [stopping, other] = await leaderFirst(cluster.nodes);
@@ -76,7 +76,7 @@ describe('a node that stops', { timeout: 60_000 }, () => {
     },
   );
 
-  it('does not do so for a SIGHUP, which others take for a wish to read files anew', async () => {
+  it('on other signals keeps running after a SIGHUP', async () => {
     cluster = await RingCluster.start(1);
     const client = await cluster.nodes[0].connect();
     cluster.nodes[0].process.signal('SIGHUP');

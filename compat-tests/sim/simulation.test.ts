@@ -53,7 +53,7 @@ describe('nothing fails', () => {
   );
 
   // Swarm seed 31491: a message or a disk access may take longer than this, which nobody may be blamed for.
-  it('requests that wait for less than the slowest message takes: what is not confirmed may count or not', () => {
+  it('with a timeout below the slowest message, an unconfirmed write may or may not take effect', () => {
     const mix = { incr: 10, get: 1 };
     const report = run({ seed: 1, nodes: 5, seconds: 60, settings: { requestTimeoutMs: 300 }, mix });
     expect(report.violations).toEqual([]);

@@ -7,7 +7,7 @@ const meter = (): (() => number) => busyMeter(() => [{ times }, { times }]);
 
 beforeEach(() => void Object.assign(times, { user: 0, sys: 0, idle: 0 }));
 
-it('tells a thread that never rests, however much time the machine has', async () => {
+it('reports a fully busy thread, even on an idle machine', async () => {
   const busy = meter();
   times.idle += 1000;
   const until = performance.now() + 300;
@@ -16,7 +16,7 @@ it('tells a thread that never rests, however much time the machine has', async (
   expect(busy()).toBeGreaterThan(0.8);
 });
 
-it('tells a machine that is full, however much the thread rests, each time since the last call', async () => {
+it('reports a fully busy machine since the last call, even if the thread is idle', async () => {
   const busy = meter();
   Object.assign(times, { user: 700, sys: 200, idle: 100 });
   await pause(300);

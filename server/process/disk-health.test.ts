@@ -61,7 +61,7 @@ it('says nothing of other failures', () => {
   expect(said).toEqual([]);
 });
 
-it('takes no failure for damage that a full disk may have left', () => {
+it('does not mistake a failure from a full disk for damage', () => {
   look(20, { ...STOPPED, roomBytes: 1e6 });
   look(1, STOPPED);
   // Much has to be merged before writes go on.
@@ -109,7 +109,7 @@ it('ends the node when the database does not close', () => {
   vi.useRealTimers();
 });
 
-it('knows another way out for a node alone', () => {
+it('gives a single node a different remedy', () => {
   make(true).failed(new Error('Corruption: block checksum mismatch'));
   expect(said.pop()).toMatch(/from a backup$/);
 });

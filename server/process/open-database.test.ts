@@ -12,6 +12,6 @@ it.each([
   ['Invalid argument: IO error: While open a file: /data/db/OPTIONS-000006: Too many open files', false],
   ['Corruption: While appending to file: /data/db/MANIFEST-000004: No space left on device', false],
   ['IO error: While lock file: /data/db/LOCK: Resource temporarily unavailable', false],
-])('throws no database away that may be whole: %s', (message, broken) => {
+])('does not discard a database that may be intact: %s', (message, broken) => {
   expect(isBroken(message)).toBe(broken);
 });

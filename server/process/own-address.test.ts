@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { Settings } from '../settings/config/settings.js';
 import { announcedHost } from './own-address.js';
 
-it('is one that other machines reach, if the node listens on such', () => {
+it('a node announces an address that other machines can reach, if it listens on one', () => {
   const announced = (host: string): string =>
     announcedHost(Settings.load({ flags: { host }, env: {} }).values, false);
   expect(announced('127.0.0.1 -::1 10.0.0.5')).toBe('10.0.0.5');

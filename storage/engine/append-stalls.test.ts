@@ -11,7 +11,7 @@ function busyFrom(stallMs: number, everyMs: number): number {
   return -1;
 }
 
-it('a process that loses its core ten times a second goes on appending by itself', () => {
+it('a process that is descheduled ten times a second keeps appending on its main thread', () => {
   expect(busyFrom(6, 100)).toBe(-1);
 });
 

@@ -51,7 +51,7 @@ describe.each([
       expect(await getMany(engine)).toEqual([]);
     });
 
-    it('let the last word on a key in a batch win', async () => {
+    it('let the last write of a key in a batch win', async () => {
       await write(engine, [
         ['put-del', '1'],
         ['put-del', null],
@@ -221,7 +221,7 @@ describe.each([
     await close(iterator);
   });
 
-  it('has figures', () => {
+  it('reports statistics', () => {
     expect(engine.stats().diskBytes).toBeGreaterThanOrEqual(0);
     expect(Object.values(engine.stats().details).every((value) => !Number.isNaN(value))).toBe(true);
   });

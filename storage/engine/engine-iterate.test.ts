@@ -92,7 +92,7 @@ describe.each([
     expect(await all(engine, 'k', 'l', { reverse: true }, 33)).toEqual(expected.reverse());
   });
 
-  it('gives few at once where they are long, and says when they were all', async () => {
+  it('returns long rows a few at a time, and reports the end', async () => {
     const value = 'v'.repeat(1 << 20);
     const keys = Array.from({ length: 20 }, (_, i) => `k${i + 10}`);
     for (const key of keys) await write(engine, [[key, value]]);

@@ -8,7 +8,7 @@ async function open(disk?: MemoryDisk): Promise<MemoryEngine> {
   return engine;
 }
 
-it('after a loss of power holds all that was synced and as many batches more as were lucky', async () => {
+it('after a power loss holds all synced batches, and some of the later ones', async () => {
   const engine = await open();
   await write(engine, [['a', '1']]);
   await write(engine, [['b', '2']], true);
@@ -25,7 +25,7 @@ it('after a loss of power holds all that was synced and as many batches more as 
   expect(await after(99)).toEqual([undefined, '2', '3', '4']);
 });
 
-it('what a loss of power left over is lost by no second one', async () => {
+it('data that survived one power loss survives the next', async () => {
   const first = await open();
   await write(first, [['a', '1']]);
   const second = await open(first.disk(1));
@@ -33,7 +33,7 @@ it('what a loss of power left over is lost by no second one', async () => {
   expect(await getMany(await open(second.disk(0)), 'a')).toEqual(['1']);
 });
 
-it('after the death of the process holds all that was confirmed and as much of what was under way as was lucky', async () => {
+it('after a crash holds all confirmed batches, and some of those under way', async () => {
   const engine = await open();
   await write(engine, [['a', '1']]);
   const batch = engine.batch();

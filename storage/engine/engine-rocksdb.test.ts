@@ -53,7 +53,7 @@ it('does not open a damaged database, and names its folder', async () => {
   await expect(new RocksEngine(folder).open()).rejects.toThrow(`the database in ${folder} does not open: `);
 });
 
-it('closes only when every iterator is closed: the binding would crash the process; none goes on meanwhile', async () => {
+it('closes only after all iterators, which stop meanwhile, since the binding would crash otherwise', async () => {
   const told: string[] = [];
   const engine = new RocksEngine(folder, undefined, {
     failed: () => {},
@@ -78,7 +78,7 @@ it('closes only when every iterator is closed: the binding would crash the proce
   expect(told).toEqual(['closing', 'closed']);
 });
 
-it('walks on with an iterator that had to wait for it once, although others wait again', async () => {
+it('lets an iterator that has waited once continue, even while others wait again', async () => {
   const engine = new RocksEngine(folder);
   await engine.open();
   await write(engine, [
@@ -115,7 +115,7 @@ it('counts its bytes on disk', async () => {
   await engine.close();
 });
 
-it('goes on without a word of its bytes when the disk is gone from under it', async () => {
+it('keeps running without a size figure if its folder disappears', async () => {
   const engine = new RocksEngine(folder);
   await engine.open();
   await rm(folder, { recursive: true });
@@ -124,7 +124,7 @@ it('goes on without a word of its bytes when the disk is gone from under it', as
   await engine.close().catch(() => {});
 });
 
-it('tells of a damaged table: of what it cannot read, and that it cannot merge it', async () => {
+it('reports a damaged table when it cannot read it, and when it cannot compact it', async () => {
   const small = { blockCacheBytes: 1 << 20, memtableBytes: 1 << 18 };
   const failures: string[] = [];
   const key = (i: number): string => `key ${String(i).padStart(6, '0')}`;
@@ -190,7 +190,7 @@ async function damage(log: string): Promise<void> {
 const eventLogs = async (): Promise<string[]> =>
   (await readdir(folder)).filter((name) => name.startsWith('LOG'));
 
-it('knows what is missing from a damaged log, over further opens, until that is taken note of', async () => {
+it('remembers a loss from a damaged log across opens, until it is acknowledged', async () => {
   const { engine, log } = await withLog();
   await damage(log);
   const loss = { reason: 'Corruption: checksum mismatch', isTornTail: false };
@@ -208,7 +208,7 @@ it('knows what is missing from a damaged log, over further opens, until that is 
   await engine.close();
 });
 
-it('tells a torn end from that', async () => {
+it('distinguishes a torn end of the log from damage', async () => {
   const { engine, log } = await withLog();
   await truncate(log, (await readFile(log)).length - 500);
   await engine.open();

@@ -14,7 +14,7 @@ describe.runIf(RTLD_DEEPBIND)('the binary of the package', () => {
       expect(flags(node, { LD_PRELOAD: 'agent.so' })).toBe(RTLD_LAZY | RTLD_DEEPBIND);
   });
 
-  it('goes with another allocator where it needs no such care, and is refused elsewhere', () => {
+  it('works with another allocator where that is safe, and is refused elsewhere', () => {
     const env = { LD_PRELOAD: '/usr/lib/x86_64-linux-gnu/libjemalloc.so.2' };
     expect(flags('20.20.2', env)).toBe(RTLD_LAZY);
     expect(() => flags('24.16.0', env)).toThrow(/LD_PRELOAD=.*libjemalloc.so.2 .*npm run build:rocksdb/);

@@ -26,7 +26,7 @@ it('lets one write through at a time, in order', () => {
   expect(log).toEqual(['a', 'a done', 'b', 'b done']);
 });
 
-it('lets no write, waiting or new, behind one that failed until the log is mended', () => {
+it('blocks all writes after a failed one until the log is repaired', () => {
   const { log, pass, end } = bench();
   pass('a');
   pass('b');

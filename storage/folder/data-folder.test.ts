@@ -73,7 +73,7 @@ describe('a new folder', () => {
     expect((await stat(identityFile())).mode & 0o777).toBe(0o600);
   });
 
-  it('is also one whose making was cut off', async () => {
+  it('is also assumed if an earlier creation was interrupted', async () => {
     await mkdir(dir);
     await writeFile(join(dir, 'ringkv.json.new'), '{"form');
     expect((await openAndStop(true)).incarnation).toBe(0);
@@ -104,7 +104,7 @@ describe('the incarnation', () => {
     await folder.close();
   });
 
-  it('ends at the last that a writer id can carry', async () => {
+  it('stops at the highest value that a writer id can hold', async () => {
     await openAndStop(false);
     await changeIdentity({ incarnation: 0x7ffe });
     expect((await openAndStop(false)).incarnation).toBe(0x7fff);
@@ -114,7 +114,7 @@ describe('the incarnation', () => {
   });
 });
 
-describe('lives that end soon, without a word', () => {
+describe('crashes soon after a start', () => {
   afterEach(() => void vi.useRealTimers());
 
   /** A life of so long with the database open. */
@@ -128,7 +128,7 @@ describe('lives that end soon, without a word', () => {
     return folder.quickEnds;
   }
 
-  it('are counted, however long it takes until the next begins', async () => {
+  it('are counted, however late the next start comes', async () => {
     const seen = [
       await live(1000),
       await live(14_000),
@@ -139,7 +139,7 @@ describe('lives that end soon, without a word', () => {
     expect([...seen, await live(0)]).toEqual([0, 1, 2, 0, 1, 0]);
   });
 
-  it('are no matter of a folder that was rebuilt', async () => {
+  it('are no longer recorded by the old handle of a rebuilt folder', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     const folder = await open();
     await folder.databaseOpened();
@@ -151,7 +151,7 @@ describe('lives that end soon, without a word', () => {
     expect(await readIdentity()).toEqual(identity);
   });
 
-  it('are counted anew once the database was looked at, and not before that is done', async () => {
+  it('are counted from zero only after the database has been checked', async () => {
     await openAndStop(false);
     await openAndStop(false);
     const folder = await open();
@@ -176,8 +176,8 @@ describe('the database', () => {
   });
 });
 
-describe('a folder that cannot be ours is refused, with the folder, the cause and the way out', () => {
-  it('belongs to another node', async () => {
+describe('an unusable folder is refused with its path, the cause and the remedy', () => {
+  it('if it belongs to another node', async () => {
     await openAndStop(true);
     await expect(open(OTHER_ID)).rejects.toThrow(
       `the data folder ${dir} belongs to node ${ID}, not to ${OTHER_ID}: give another --dir or leave out --node-id`,
@@ -185,7 +185,7 @@ describe('a folder that cannot be ours is refused, with the folder, the cause an
     expect((await openAndStop(true)).incarnation).toBe(0);
   });
 
-  it('has a newer format', async () => {
+  it('if it has a newer format', async () => {
     await openAndStop(true);
     await changeIdentity({ format: 6, nodeId: 'of a form not known yet' });
     await expect(open()).rejects.toThrow(
@@ -194,7 +194,7 @@ describe('a folder that cannot be ours is refused, with the folder, the cause an
   });
 
   it.each(['', '{"format":', 'null', '[]', '"text"', '{"format":1}', `{"format":1,"nodeId":"${ID}"}`])(
-    'has a damaged identity: %j',
+    'if it has a damaged identity: %j',
     async (text) => {
       await openAndStop(true);
       await writeFile(identityFile(), text);
@@ -206,7 +206,7 @@ describe('a folder that cannot be ours is refused, with the folder, the cause an
   );
 
   it.each([{ incarnation: -1 }, { incarnation: 0x10000 }, { incarnation: 1.5 }, { nodeId: ID.slice(1) }])(
-    'has an identity that says %j',
+    'if it has an identity that says %j',
     async (change) => {
       await openAndStop(true);
       await changeIdentity(change);
@@ -214,33 +214,33 @@ describe('a folder that cannot be ours is refused, with the folder, the cause an
     },
   );
 
-  it('has lost its identity but holds a database', async () => {
+  it('if it has lost its identity but holds a database', async () => {
     await openAndStop(true);
     await mkdir(join(dir, 'db'));
     await rm(identityFile());
     await expect(open()).rejects.toThrow(/holds a database but its ringkv.json is missing/);
   });
 
-  it('is a new volume', async () => {
+  it('but a new volume with only lost+found is accepted', async () => {
     await mkdir(join(dir, 'lost+found'), { recursive: true });
     await (await open()).close();
   });
 
-  it('holds something else', async () => {
+  it('if it holds unrelated files', async () => {
     await mkdir(dir);
     await writeFile(join(dir, 'letter.txt'), 'dear');
     await expect(open()).rejects.toThrow(/not empty and not a RingKV data folder \(it holds letter.txt\)/);
     expect(await readdir(dir)).toEqual(['letter.txt']);
   });
 
-  it('is a file', async () => {
+  it('if it is a file', async () => {
     await writeFile(dir, '');
     await expect(open()).rejects.toThrow(`the data folder ${dir} cannot be used: it is not a directory`);
     dir = join(dir, 'below');
     await expect(open()).rejects.toThrow(`the data folder ${dir} cannot be used: it is not a directory`);
   });
 
-  it('has an identity that cannot be read', async () => {
+  it('if its identity cannot be read', async () => {
     await mkdir(identityFile(), { recursive: true });
     await expect(open()).rejects.toThrow(`the data folder ${dir} cannot be read: `);
   });
@@ -275,7 +275,7 @@ describe('the lock', () => {
     expect(await readdir(dir)).toEqual(['ringkv.json']);
   });
 
-  it.each(['', 'nonsense', '-1', '0'])('of nobody, %j, is taken over', async (text) => {
+  it.each(['', 'nonsense', '-1', '0'])('without a live owner, %j, is taken over', async (text) => {
     await openAndStop(true);
     await writeFile(join(dir, 'ringkv.lock'), text);
     await openAndStop(true);
@@ -283,7 +283,7 @@ describe('the lock', () => {
 });
 
 describe('a folder whose database is broken', () => {
-  it('knows that there has been one', async () => {
+  it('remembers that it has held a database', async () => {
     const folder = await open();
     await folder.checkDatabase();
     await mkdir(folder.databasePath);
@@ -297,7 +297,7 @@ describe('a folder whose database is broken', () => {
     await again.close();
   });
 
-  it('does not take one for gone that it cannot look at', async () => {
+  it('does not treat an inaccessible database as missing', async () => {
     const folder = await open();
     await folder.databaseOpened();
     await writeFile(folder.databasePath, 'in the way');
@@ -305,7 +305,7 @@ describe('a folder whose database is broken', () => {
     await folder.close();
   });
 
-  it('remembers what was wrong with it, over clean stops and others', async () => {
+  it('remembers the damage across clean and unclean stops', async () => {
     const folder = await open();
     expect(folder.damage).toBeUndefined();
     await Promise.all([folder.markDamaged('a bad block'), folder.markDamaged('another'), folder.markClean()]);
@@ -327,7 +327,7 @@ describe('a folder whose database is broken', () => {
     await expect(openConfigured(OTHER_ID)).rejects.toThrow('belongs to node 2222');
   });
 
-  it('becomes that of a new node; what was there is kept', async () => {
+  it('is given a new node identity, and keeps the old database aside', async () => {
     let ids = 0;
     const rebuilt: string[] = [];
     for (let round = 1; round <= 2; round++) {

@@ -44,7 +44,7 @@ function rows(): number {
 }
 
 describe('the rows of a slot', () => {
-  it('go from the disk, the cache, the counts and the trees, with what the expiry index has of them', () => {
+  it('are dropped from the disk, the cache, the counts, the trees and the expiry index', () => {
     bench.put('a', '1');
     bench.put('b', '2', 1, 5000);
     bench.put('c', null);
@@ -74,7 +74,7 @@ describe('the rows of a slot', () => {
     expect([bench.counts.slot(0, 0), bench.counts.slot(0, 1)]).toEqual([0, 1]);
   });
 
-  it('go some at a time, and a crash in between leaves the rest to be found', () => {
+  it('are dropped in batches, and the rest is found again after a crash', () => {
     for (let i = 0; i < 600; i++) bench.put(`key${i}`, '1');
     bench.settle();
     const [, first] = step(null, () => true);
@@ -90,7 +90,7 @@ describe('the rows of a slot', () => {
     expect([bench.read('a'), bench.read('b')]).toEqual([null, '1']);
   });
 
-  it('go when they are damaged', () => {
+  it('are dropped even if they are damaged', () => {
     bench.put('a', '1');
     bench.settle();
     bench.evict();
@@ -146,7 +146,7 @@ describe('the rows of a slot', () => {
       bench.evict();
     });
 
-    it('are judged as they are now', () => {
+    it('are judged by their current state', () => {
       const { seen, end } = begun();
       bench.put('a', 'new', 2);
       bench.settle();
@@ -154,7 +154,7 @@ describe('the rows of a slot', () => {
       expect([end().dropped, seen]).toEqual([1, ['new']]);
     });
 
-    it('stay if the disk does not tell how they are', () => {
+    it('stay if their current state cannot be read', () => {
       const { seen, end } = begun();
       bench.put('b', '1');
       bench.settle();
@@ -165,7 +165,7 @@ describe('the rows of a slot', () => {
     });
   });
 
-  it('are there again when the disk does not take it', () => {
+  it('reappear if their deletion fails', () => {
     bench.put('a', '1');
     bench.settle();
     bench.writeFailure = new Error('full');

@@ -63,21 +63,21 @@ function failCommit(): void {
 }
 
 describe('hints', () => {
-  it('are walked oldest first, in this life and the next', () => {
+  it('are walked oldest first, also after a restart', () => {
     for (const name of ['c', 'a', 'b']) hints.keep('n2', key(name), 1000);
     hints.keep('n2', key('early', 1), 1001);
     expect(namesOf(hints, 'n2')).toEqual(['c', 'a', 'b', 'early']);
     expect(namesOf(reloaded(), 'n2')).toEqual(['c', 'a', 'b', 'early']);
   });
 
-  it('give back all that names the key', () => {
+  it("return all parts of their key's address", () => {
     hints.keep('n2', key('k', 7), 1000);
     const [hint] = [...reloaded().hintsOf('n2')] as [Hint];
     const { db, slot, hash } = key('k', 7);
     expect([hint.db, hint.slot, hint.hash, hint.key, hint.sinceMs]).toEqual([db, slot, hash, 'k', 1000]);
   });
 
-  it('are one for many writes of a key, with the age of the first', () => {
+  it('are merged for many writes of a key, with the age of the first', () => {
     hints.keep('n2', key('k'), 1000);
     bench.settle();
     const batches = bench.batches.length;
@@ -122,7 +122,7 @@ describe('hints', () => {
 });
 
 describe('the bound', () => {
-  it('refuses what is new, not what is known, and opens again', () => {
+  it('refuses new hints but not known ones, until there is room again', () => {
     maxBytes = 1000;
     let kept = 0;
     while (hints.keep('n2', key(`key${kept}`), 1)) kept++;
@@ -136,7 +136,7 @@ describe('the bound', () => {
     expect(hints.keep('n3', key('other'), 2)).toBe(true);
   });
 
-  it('counts what earlier lives have kept', () => {
+  it('includes the hints from before a restart', () => {
     for (let i = 0; i < 5; i++) hints.keep('n2', key(`key${i}`), 1);
     const next = reloaded();
     expect(next.bytes).toBe(hints.bytes);
@@ -147,7 +147,7 @@ describe('the bound', () => {
 });
 
 describe('the group commit', () => {
-  it('carries a hint together with the record that is handed over when it is kept', () => {
+  it('writes a hint together with its record', () => {
     bench.store.attach({ commitRecord: (entry) => hints.keep('n2', entry, 1) });
     bench.put('k', 'value');
     expect(bench.batches).toEqual([]);
@@ -156,7 +156,7 @@ describe('the group commit', () => {
     expect(rows()).toEqual(['n2 k']);
   });
 
-  it('that comes next carries the hint once more while nobody knows whether the first was written', () => {
+  it('writes a hint again while the outcome of its first write is unknown', () => {
     hints.keep('n2', key('k'), 1);
     bench.endTurn();
     // On its way to the disk. What is acknowledged with the next group must not depend on it.
@@ -192,7 +192,7 @@ describe('the group commit', () => {
     expect(bench.batches.at(-1)).toEqual({ rows: 1, sync: false });
   });
 
-  it('that gathers carries what is secured once more while the one before is under way', () => {
+  it('writes a secured hint again while the previous commit is under way', () => {
     hints.keep('n2', key('k'), 1);
     bench.endTurn();
     expect(hints.secure(key('k'))).toBe(true);
@@ -213,7 +213,7 @@ describe('the group commit', () => {
     expect(rows()).toEqual(['n2 k']);
   });
 
-  it('that fails brings back what was forgotten in it', () => {
+  it('that fails restores the hints that it was to delete', () => {
     hints.keep('n2', key('k'), 1);
     bench.settle();
     hints.forget('n2', key('k'));
@@ -224,7 +224,7 @@ describe('the group commit', () => {
     expect([rows(), hints.bytes]).toEqual([[], 0]);
   });
 
-  it('that fails does not bring back twice what was kept again', () => {
+  it('that fails does not duplicate a hint that was added again', () => {
     hints.keep('n2', key('k'), 1);
     bench.settle();
     hints.forget('n2', key('k'));
@@ -239,7 +239,7 @@ describe('the group commit', () => {
 });
 
 describe('the start', () => {
-  it('keeps what came while the rows were read, behind what is older', () => {
+  it('keeps hints that arrive during the load, after the older ones', () => {
     for (const name of ['b', 'a']) hints.keep('n2', key(name), 1000);
     bench.settle();
     const next = newLife();
@@ -261,7 +261,7 @@ describe('the start', () => {
     expect(namesOf(next, 'n1')).toEqual(namesOf(hints, 'n1'));
   });
 
-  it('takes a row whose value is damaged for a hint all the same', () => {
+  it('treats a row with a damaged value as a hint all the same', () => {
     hints.keep('n2', key('k'), 1);
     bench.settle();
     const iterator = bench.store.iterate(hintRange());

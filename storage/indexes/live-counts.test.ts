@@ -15,7 +15,7 @@ it('is exact when a key is removed before the background count has come to it', 
   expect([counts.total(0), counts.slot(0, 2)]).toEqual([0, 0]);
 });
 
-it('never says less than nothing', () => {
+it('never reports a negative count', () => {
   const counts = new LiveCounts(4, new WriterTable());
   counts.changed(0, 2, 0, RECORD, null, 'k');
   expect([counts.total(0), counts.slot(0, 2)]).toEqual([0, 0]);
@@ -42,7 +42,7 @@ it('knows when keys expire on average, also after a clean stop', () => {
   expect(kept.meanExpiry(0)).toBe(now + 90_000);
 });
 
-it('takes what a build without live bytes has kept, and knows that they are to be measured', () => {
+it('loads counts saved by a build without live bytes, and marks the bytes for measuring', () => {
   const counts = new LiveCounts(4, new WriterTable());
   counts.changed(0, 2, 0, null, RECORD, 'key');
   const saved = counts.save();

@@ -10,6 +10,6 @@ it('slots without much between them are walked over together', () => {
   expect(neighbours([3, 4, 5, 7], rows(1000))).toBe(3);
 });
 
-it('there is always one, unless there are none', () => {
+it('a walk covers at least one slot, unless none is left', () => {
   expect([neighbours([7], rows(1000)), neighbours([], rows(0))]).toEqual([1, 0]);
 });

@@ -45,7 +45,7 @@ it('keeps the damaged bytes of each key, with the time, and once', () => {
   expect(quarantine.rows).toBe(2);
 });
 
-it('lets the oldest go when there is too much, and takes nothing that is larger than all room', () => {
+it('drops the oldest entries at its bound, and refuses an entry larger than the bound', () => {
   maxBytes = 500;
   const bytes = 'x'.repeat(100);
   for (const key of ['a', 'b', 'c', 'd', 'e']) keep(key, bytes);

@@ -104,7 +104,7 @@ describe('a recount', () => {
     expect(bench.said).toEqual(bench.truth);
   });
 
-  it('waits for what is being deleted, but not for long', () => {
+  it('waits a limited time for flushed rows to be deleted', () => {
     const bench = new Bench();
     for (const key of KEYS) bench.put(key, 'x');
     bench.settle();
@@ -216,7 +216,7 @@ describe('the filter of keys', () => {
     }
   }
 
-  it('never takes a key for missing that is on the disk, whatever was evicted, counted again or refused by the disk', () => {
+  it('never reports a stored key as missing, after any eviction, recount or failed write', () => {
     const run = (events: readonly Event[]): void => {
       const bench = new FilterBench();
       bench.recounter.start(undefined);
@@ -227,7 +227,7 @@ describe('the filter of keys', () => {
     fc.assert(fc.property(fc.array(event, { maxLength: 60 }), run), { numRuns: 500 });
   });
 
-  it('spares the disk, after a kill and after a clean stop too', () => {
+  it('avoids disk reads, also after a kill and after a clean stop', () => {
     const first = new FilterBench();
     first.recounter.start(undefined);
     first.settle();
@@ -286,7 +286,7 @@ describe('a flush', () => {
     }
   }
 
-  it('of one database leaves what is known of the others, and what is being counted of them', () => {
+  it('of one database keeps the counts and running recounts of the others', () => {
     const bench = new Bench();
     for (const key of KEYS) bench.put(key, 'x');
     bench.settle();
@@ -331,7 +331,7 @@ describe('a flush', () => {
     expect(bench.recounter.known).toBe(false);
   });
 
-  it('ends what has to be counted of its database, also while that is done', () => {
+  it('cancels a pending or running recount of its database', () => {
     const bench = new FlushBench();
     for (const key of KEYS) bench.put(key, 'x');
     bench.settle();
@@ -346,7 +346,7 @@ describe('a flush', () => {
     expect([bench.recounter.known, bench.said]).toEqual([true, bench.truth]);
   });
 
-  it('and damage that is met after it: what is left is counted', () => {
+  it('is followed by a recount if damage is found afterwards', () => {
     const bench = new FlushBench();
     bench.recounter.start(undefined);
     for (const key of KEYS) bench.put(key, 'x');
@@ -362,7 +362,7 @@ describe('a flush', () => {
     expect(bench.said).toEqual(bench.truth);
   });
 
-  it('while it is not known what is left of a write that failed: what is left is counted', () => {
+  it('is followed by a recount if the outcome of a failed write is unknown', () => {
     const bench = new FlushBench();
     bench.recounter.start(undefined);
     bench.put('key 1', 'x');
@@ -375,7 +375,7 @@ describe('a flush', () => {
     expect(bench.recounter.known).toBe(false);
   });
 
-  it('is never taken for more than it was, whatever else happens', () => {
+  it('never makes the counts omit later keys, in any order of events', () => {
     type Happening = (bench: FlushBench, hlc: number, key: string) => void;
     const put: Happening = (bench, hlc, key) => bench.putLater(key, hlc);
     const answer: Happening = (bench) => bench.answer();
@@ -417,7 +417,7 @@ describe('a flush', () => {
 });
 
 describe('a damaged record', () => {
-  it('is like no other in the trees once it is met, so that they differ from the other replicas', () => {
+  it('gets a unique hash in the Merkle trees, so that they differ from the other replicas', () => {
     const bench = new Bench();
     bench.recounter.start(undefined);
     for (const key of KEYS) bench.put(key, 'x');
@@ -493,7 +493,7 @@ it('a damaged record that is read again and again has its leaf summed once', () 
   expect(bench.recounter.counters.leaves).toBe(1);
 });
 
-describe('a record that came damaged from a disk that holds it sound', () => {
+describe('an intact record that was misread as damaged', () => {
   it('does not count twice once another takes its place', () => {
     const bench = new Bench();
     bench.recounter.start(undefined);
@@ -534,8 +534,8 @@ describe('a record that could not be written, nor read after that', () => {
   });
 });
 
-describe('two who put the trees right at once', () => {
-  it('do it once', () => {
+describe('two concurrent corrections of the Merkle trees', () => {
+  it('take effect only once', () => {
     const bench = new Bench();
     bench.recounter.start(undefined);
     for (const key of KEYS) bench.put(key, 'x');
@@ -552,7 +552,7 @@ describe('two who put the trees right at once', () => {
     expect((bench.said as unknown[]).slice(2)).toEqual((bench.truth as unknown[]).slice(2));
   });
 
-  it('or a whole recount begins anew', () => {
+  it('restart a full recount that is under way', () => {
     const bench = new Bench();
     bench.recounter.start(undefined);
     for (const key of KEYS) bench.put(key, 'x');
@@ -584,7 +584,7 @@ describe('a list of a range', () => {
     expect([...page.hashes]).toEqual(all.hashes.filter((hash) => hash <= page.end));
   });
 
-  it('puts right what the trees say wrongly of it', () => {
+  it('corrects wrong sums of that range in the Merkle trees', () => {
     const bench = new Bench();
     bench.recounter.start(undefined);
     for (const key of KEYS) bench.put(key, 'x');

@@ -57,7 +57,7 @@ function built(from: ReadonlyMap<string, number>): SlotTrees {
 }
 
 describe('trees', () => {
-  it('kept up to date by changes are the trees built from what is there', () => {
+  it('that are updated by changes equal those built from the stored records', () => {
     fc.assert(
       fc.property(changes, (all) => {
         const trees = newTrees();
@@ -100,7 +100,7 @@ describe('trees', () => {
   });
 
   it.each([Buffer.alloc(0), Buffer.from([9]), Buffer.from([1, 0, 0, 0, 0, 1, 0]), Buffer.alloc(40, 1)])(
-    'take nothing from rubbish',
+    'are not loaded from invalid bytes',
     (saved) => {
       const trees = newTrees();
       expect(trees.restore(saved)).toBe(false);
@@ -123,7 +123,7 @@ describe('trees', () => {
     expect(sums.size).toBe(4);
   });
 
-  it('of two versions that change places differ', () => {
+  it('differ if two keys swap their versions', () => {
     const [one, other] = [newTrees(), newTrees()];
     one.changed(0, 0, fnv1a('x'), null, record(1));
     one.changed(0, 0, fnv1a('y'), null, record(2));

@@ -18,11 +18,11 @@ describe('a checked row', () => {
     expect(verifiedContent(checked(Buffer.alloc(0)).subarray(0, 3))).toBeUndefined();
   });
 
-  it('is damaged when something follows', () => {
+  it('is damaged if it has trailing bytes', () => {
     expect(verifiedContent(Buffer.concat([checked(Buffer.from('body')), Buffer.from([1])]))).toBeUndefined();
   });
 
-  it('is damaged when any of its bytes is another', () => {
+  it('is damaged if any byte is changed', () => {
     fc.assert(
       fc.property(fc.uint8Array(), fc.nat(), fc.integer({ min: 1, max: 255 }), (bytes, at, flip) => {
         const row = checked(Buffer.from(bytes));
@@ -32,7 +32,7 @@ describe('a checked row', () => {
     );
   });
 
-  it('is none of what stands where nothing was written', () => {
+  it('is not found in empty or arbitrary bytes', () => {
     expect(verifiedContent(Buffer.alloc(0))).toBeUndefined();
     expect(verifiedContent(Buffer.from('rubbish'))).toBeUndefined();
   });
@@ -41,12 +41,12 @@ describe('a checked row', () => {
 describe('a row of JSON', () => {
   const value = { marks: [1, 2, 3], of: 'somebody' };
 
-  it('is read as it was written, also from before it was checked', () => {
+  it('is read as it was written, also in the older format without a checksum', () => {
     expect(parseJsonRow(jsonRow(value))).toEqual(value);
     expect(parseJsonRow(Buffer.from(JSON.stringify(value)))).toEqual(value);
   });
 
-  it('is damaged when any of its bits is another', () => {
+  it('is damaged if any bit is flipped', () => {
     const row = jsonRow(value);
     for (let bit = 0; bit < 8 * row.length; bit++) {
       const other = Buffer.from(row);

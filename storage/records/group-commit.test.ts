@@ -41,7 +41,7 @@ function onDisk({ key, hash }: RecordEntry): string | null {
   return found;
 }
 
-describe('more than may be handed over in a turn', () => {
+describe('data beyond the write limit of one turn', () => {
   let a: RecordEntry;
   let b: RecordEntry;
   let c: RecordEntry;
@@ -66,7 +66,7 @@ describe('more than may be handed over in a turn', () => {
     expect([log.at(-1), bench.store.committedSeq, bench.store.idle]).toEqual(['end 1', 1, true]);
   });
 
-  it('weighs on back-pressure until it is handed over', () => {
+  it('counts towards back-pressure until it is handed to the engine', () => {
     const weights: number[] = [];
     for (let turn = 0; turn < 3; turn++) {
       weights.push(bench.store.gatheringBytes);
@@ -105,7 +105,7 @@ describe('more than may be handed over in a turn', () => {
     expect(bench.batches.map(({ rows }) => rows)).toEqual([6, 3]);
   });
 
-  it('fails as a whole: what was put again meanwhile stays, the disk is asked for the rest', () => {
+  it('fails as a whole: newer puts stay, and the other keys are read from the disk again', () => {
     bench.endTurn();
     bench.store.put(b, bench.record('2', 2));
     bench.writeFailure = new Error('disk full');
@@ -136,7 +136,7 @@ describe('a record that came encoded', () => {
     expect(onDisk(entry)).toBe(AS_IT_CAME);
   });
 
-  it('has its rows in the indexes, and takes those of the one before out', () => {
+  it('gets its index rows, and removes those of the previous record', () => {
     for (const record of [bench.record('expires', 1, 5000), bench.record(null, 2)]) {
       bench.store.put(entry, record, encoded(entry, record));
       bench.settle();
@@ -156,7 +156,7 @@ describe('a record that came encoded', () => {
     expect(onDisk(entry)).toBe('4');
   });
 
-  it('is encoded for whom else it is to be sent to', () => {
+  it('is encoded for the other peers that need it', () => {
     Object.defineProperty(entry, 'needsBytes', { value: true });
     bench.store.put(entry, bench.record('v'), came('v'));
     bench.endTurn();
@@ -170,7 +170,7 @@ describe('a record that came encoded', () => {
     expect(onDisk(entry)).toBe(long);
   });
 
-  it('does not outlive what is flushed before it is written', () => {
+  it('is dropped by a flush that comes before its write', () => {
     const marked = new StoreBench((_db, record) => (isFlushed ? null : record));
     let isFlushed = false;
     bench = marked;
@@ -183,7 +183,7 @@ describe('a record that came encoded', () => {
   });
 });
 
-describe('what is put quietly', () => {
+describe('a quiet put', () => {
   let entry: RecordEntry;
   beforeEach(() => {
     entry = bench.pinLoaded('k');
@@ -197,7 +197,7 @@ describe('what is put quietly', () => {
     expect(log).toEqual([]);
   });
 
-  it('leaves with what somebody puts who waits for it', () => {
+  it('is written with the next put that has a waiter', () => {
     bench.putNow('other', '2');
     bench.endTurn();
     expect(log).toEqual(['begin 1', 'k=1', 'other=2', 'sent 1']);
@@ -212,7 +212,7 @@ describe('what is put quietly', () => {
       'when much has gathered',
       () => bench.store.quietly(() => bench.store.put(entry, bench.record('x'.repeat(2 << 20)))),
     ],
-  ])('leaves %s', (_when, happens) => {
+  ])('is written %s', (_when, happens) => {
     happens();
     bench.endTurn();
     expect(log[0]).toBe('begin 1');

@@ -15,7 +15,7 @@ function found(filter: KeyFilter, name: string, keys: number): number {
 }
 
 describe('the filter of keys', () => {
-  it('has all that were added, and takes fewer than one in a hundred others for one of them, at any size', () => {
+  it('contains all added keys, with under one percent of false positives at any size', () => {
     for (const keys of [1000, 65_000, 320_000, 400_000]) {
       const filter = filled(keys, 2 ** 30);
       expect(found(filter, 'key', keys)).toBe(keys);

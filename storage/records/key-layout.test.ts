@@ -62,7 +62,7 @@ describe('data keys', () => {
     );
   });
 
-  it('of a place begin at dataKeyFrom: nothing of it lies before, nothing earlier behind', () => {
+  it('of a position sort at or after dataKeyFrom, and all earlier ones before it', () => {
     fc.assert(
       fc.property(place, place, (from, one) => {
         const start = dataKeyFrom(from.slot, from.db, from.hash);
@@ -135,7 +135,7 @@ describe('hint keys', () => {
   });
 });
 
-it('data, meta and expiry rows never lie among each other', () => {
+it('data, meta and expiry rows never interleave', () => {
   fc.assert(
     fc.property(place, time, (one, at) => {
       expect(Buffer.compare(metaKey('a'), dataKeyFrom(SLOTS))).toBe(1);

@@ -26,7 +26,7 @@ describe('a commit that fails', () => {
     expect(bench.read('new')).toBeNull();
   });
 
-  it('is told to those who wait for the group, and counts as over', () => {
+  it('is reported to the waiters of its group, and counts as ended', () => {
     const ends: (string | undefined)[] = [];
     bench.store.attach({ commitEnds: (_seq, error) => ends.push(error?.message) });
     bench.put('k', 'lost', 2);
@@ -52,7 +52,7 @@ describe('a commit that fails', () => {
     expect(bench.read('k')).toBe('well');
   });
 
-  it('does not take with it what was put over it meanwhile', () => {
+  it('does not discard newer puts of its keys', () => {
     const entry = bench.pinLoaded('k');
     bench.store.put(entry, bench.record('lost', 2));
     bench.endTurn();
@@ -118,7 +118,7 @@ describe('a row that is damaged on disk', () => {
     expect(bench.read('k')).toBe('from a replica');
   });
 
-  it('is healed by the word of the others that there is no record', () => {
+  it('is healed when the other replicas report that there is no record', () => {
     const entry = bench.pinLoaded('k');
     bench.store.adoptAbsence(entry);
     expect(entry.loadFailure).toBeNull();

@@ -32,7 +32,7 @@ describe('a put', () => {
     expect(bench.store.counters.committedRecords).toBe(4);
   });
 
-  it('weighs what the last one of its key weighs, however many came before it in the group', () => {
+  it('counts only the size of the last put of its key in the group', () => {
     const entry = bench.pinLoaded('k');
     for (let i = 1; i <= 100; i++) bench.store.put(entry, bench.record('v'.repeat(i), i));
     expect(bench.store.gatheringBytes).toBe(101);
@@ -70,7 +70,7 @@ describe('a put', () => {
     expect(bench.batches.map(({ sync }) => sync)).toEqual([true, false]);
   });
 
-  it('weighs on back-pressure until it is handed to the engine', () => {
+  it('counts towards back-pressure until it is handed to the engine', () => {
     const entry = bench.pinLoaded('key');
     bench.store.put(entry, bench.record('value'));
     expect(bench.store.gatheringBytes).toBe(8);
@@ -78,7 +78,7 @@ describe('a put', () => {
     expect(bench.store.gatheringBytes).toBe(0);
   });
 
-  it('of nothing deletes the row; one with an expiry is indexed by it', async () => {
+  it('of no record deletes the row, and a put with an expiry is indexed by it', async () => {
     bench.put('gone', 'v');
     bench.put('dies', 'v', 1, 5000);
     bench.settle();
@@ -115,7 +115,7 @@ it('a key whose life is prolonged again and again has one row in the index of ex
   expect(await expiries()).toBe(0);
 });
 
-it('a commit is told in order: begin, each record as it is encoded, sent, end', () => {
+it('a commit reports its stages in order: begin, each encoded record, sent, end', () => {
   const log: string[] = [];
   const { store } = bench;
   store.attach({
@@ -166,7 +166,7 @@ describe('a load', () => {
     [256, [512, 512, 176]],
     [200, [400, 400, 400]],
     [1, [...Array(18).fill(64), 48]],
-  ])('bounds a multi-get by a cache of %i MB, and gets to all the same', (megabytes, reads) => {
+  ])('bounds each multi-get for a cache of %i MB, and still loads all keys', (megabytes, reads) => {
     const { store } = bench;
     bench.cacheBytes = megabytes << 20;
     let told = 0;
@@ -249,7 +249,7 @@ describe('sync', () => {
     expect(synced()).toBe(1);
   });
 
-  it('is not the last word on a group that was still being written when it was asked for', () => {
+  it('does not cover a group that was still being written when it was requested', () => {
     bench.put('k', 'v');
     bench.endTurn();
     bench.store.sync(() => {});
@@ -299,7 +299,7 @@ describe('the seal', () => {
     expect(sealed).toBe(true);
   });
 
-  it('waits for what is read, for what is put because of that, and for what is written', () => {
+  it('waits for open reads, the puts that they cause, and open writes', () => {
     const entry = bench.store.pin(0, 0, 'other');
     bench.store.load(entry, { loaded: () => bench.store.put(entry, bench.record('v')) });
     seal();
@@ -312,7 +312,7 @@ describe('the seal', () => {
     expect(bench.store.aheadOfDisk).toEqual([]);
   });
 
-  it('waits for what the disk is asked again after a failed write', () => {
+  it('waits for the reads that follow a failed write', () => {
     bench.writeFailure = new Error('the disk is full');
     bench.put('k', 'lost', 2);
     bench.endTurn();

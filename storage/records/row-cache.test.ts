@@ -19,7 +19,7 @@ function leave(rows: RowCache, key: string, payload: string, db = 0): void {
 }
 
 describe('the row cache', () => {
-  it('finds the newest of what was left, byte by byte', () => {
+  it('returns the newest stored row, byte for byte', () => {
     const text = fc
       .array(fc.integer({ min: 0, max: 255 }), { maxLength: 20 })
       .map((bytes) => String.fromCharCode(...bytes));
@@ -72,7 +72,7 @@ describe('the row cache', () => {
     expect([rows.bytes, isThere(99_999)]).toEqual([0, false]);
   });
 
-  it('never has what was changed since', () => {
+  it('never returns a row that has since changed', () => {
     const bench = new StoreBench();
     bench.rowCacheBytes = MB;
     bench.cacheBytes = 0;

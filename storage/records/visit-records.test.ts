@@ -32,21 +32,21 @@ function visit(keys: Parameters<typeof visitRecords>[1], most = Number.POSITIVE_
   bench.settle();
 }
 
-it('shows them in their order, small ones loaded many at a time', () => {
+it('visits records in order, and loads many small ones at a time', () => {
   const keys = written('k', 600, 10);
   visit(keys);
   expect([seen, shown]).toEqual([600, keys.map(({ key }) => key)]);
   expect(bench.reads.length).toBeLessThan(20);
 });
 
-it('has few long ones in memory at once, and none longer than for its visit', () => {
+it('holds few long records in memory at once, each only during its visit', () => {
   visit(written('k', 100, 100_000));
   expect(seen).toBe(100);
   expect(bench.mostBytes).toBeLessThan(2_000_000);
   expect(bench.store.cachedBytes).toBe(0);
 });
 
-it('takes fewer at once as soon as they are longer', () => {
+it('loads fewer records at once as soon as they get longer', () => {
   const small = written('small', 300, 10);
   const long = written('long', 200, 100_000);
   visit([...small, ...long]);
@@ -62,7 +62,7 @@ it('loads nothing that is cached already', () => {
   expect([seen, bench.reads]).toEqual([100, []]);
 });
 
-it('ends when enough was seen, and with the last of none', () => {
+it('stops when the visitor has seen enough, and ends for an empty list', () => {
   visit(written('k', 100, 10), 3);
   expect([seen, shown, bench.store.cachedRecords]).toEqual([3, ['k0', 'k1', 'k2'], 0]);
   visit([]);

@@ -56,7 +56,7 @@ describe('a counter', () => {
     );
   });
 
-  it('comes back as it was from what is stored, whose text is at its front', () => {
+  it('is decoded unchanged from its stored form, which begins with its text', () => {
     fc.assert(
       fc.property(changes, fc.nat(), fc.nat(1), (all, hlc, expiredAt) => {
         const counter = counted(all, {
@@ -72,7 +72,7 @@ describe('a counter', () => {
     );
   });
 
-  it('shows no more than 64 bits, and knows the rest', () => {
+  it('shows at most 64 bits, but keeps the exact sum', () => {
     const over = counted([
       { writer: WRITERS[0], amount: MAX },
       { writer: WRITERS[1], amount: 2 },
@@ -100,7 +100,7 @@ describe('a counter', () => {
   });
 });
 
-describe('two states of a counter together', () => {
+describe('two merged states of a counter', () => {
   /** What the writers did, in the order they did it; a state knows some first steps of each. */
   const states = fc
     .tuple(changes, fc.array(fc.array(fc.nat(12), { minLength: 4, maxLength: 4 }), { minLength: 3 }))
@@ -120,7 +120,7 @@ describe('two states of a counter together', () => {
       }),
     }));
 
-  it('are every step that either knows, once', () => {
+  it('contain every increment that either has, once', () => {
     fc.assert(
       fc.property(states, ({ states: [a, b] }) => {
         const together = joinCounters(a.counter, b.counter);

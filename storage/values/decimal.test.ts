@@ -14,7 +14,7 @@ it.each([
 });
 
 it.each(['', '-0', '3.0', '03', '.5', '5.', '+1', '1e3', 'inf', '1'.repeat(19), `0.${'1'.repeat(41)}`])(
-  '"%s" is not counted from',
+  '"%s" cannot be the base of a counter',
   (text) => expect(plainDecimal(text)).toBeUndefined(),
 );
 

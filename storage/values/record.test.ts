@@ -62,7 +62,7 @@ function encode(value: KeyRecord, hash = HASH): Buffer {
 const decode = (from: Buffer, hash = HASH) => decodeRecord(hash, writers, from, 0, from.length);
 
 describe('the codec', () => {
-  it('gives back what it was given, in as many bytes as it said', () => {
+  it('decodes what it encoded, in the number of bytes that it predicted', () => {
     fc.assert(
       fc.property(record, (value) => {
         const encoded = encode(value);
@@ -168,7 +168,7 @@ describe('a damaged record', () => {
     );
   });
 
-  it('is CORRUPT, or at least whole, but never an exception, when its checksum was made for the damage', () => {
+  it('with a matching checksum decodes as CORRUPT or as a whole record, and never throws', () => {
     fc.assert(
       fc.property(record, fc.nat(), fc.nat(255), (value, at, byte) => {
         const encoded = encode(value);

@@ -40,7 +40,7 @@ describe('HyperLogLogs that both sides of a partition have added to', () => {
     expect(shown(at(3, left), at(2, '', 0, TOMBSTONE), at(1, right))).toEqual({ 1: 3, 2: 5 });
   });
 
-  it('are left alone where the newest version is none, or another is damaged', () => {
+  it('are not merged if the newest version is no HyperLogLog, or another is damaged', () => {
     expect(shown(at(2, 'text'), at(1, left))).toBe(undefined);
     expect(shown(at(2, '7', 0, COUNTER), at(1, left))).toBe(undefined);
     expect(shown(deleted(2), at(1, left))).toBe(undefined);

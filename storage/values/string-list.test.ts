@@ -13,7 +13,7 @@ const strings = fc.array(
   { maxLength: 8 },
 );
 
-it('comes back as it was, whatever bytes the strings have', () => {
+it('a list of strings is decoded unchanged, whatever bytes they have', () => {
   fc.assert(
     fc.property(strings, (list) => {
       expect(unpackStrings(packStrings(list)!)).toEqual(list);
@@ -21,7 +21,7 @@ it('comes back as it was, whatever bytes the strings have', () => {
   );
 });
 
-it('tells no strings from one empty string', () => {
+it('an empty list differs from a list of one empty string', () => {
   expect(unpackStrings(packStrings([])!)).toEqual([]);
   expect(unpackStrings(packStrings([''])!)).toEqual(['']);
 });

@@ -47,7 +47,7 @@ it('KV.STANDALONE needs a majority, and reaches a member that was cut off', () =
   expect(standalone()).toEqual([true, true, true]);
 });
 
-it('a command that was held from before the node knew of the files is refused', () => {
+it('a command that arrived before the node knew of the files to load is refused', () => {
   const world = formed();
   const [node] = world.nodes;
   const link = new ClientLink(node);

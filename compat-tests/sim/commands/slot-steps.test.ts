@@ -96,7 +96,7 @@ describe('scripts that follow each other on one connection and slot', () => {
     expect(away.instance!.assembly.records.trees.isEmpty(INTERNAL_DB, slotOf(KEY))).toBe(false);
   });
 
-  it('and a script that comes alone to its leader has none', () => {
+  it('need no reply log if each is sent singly to the leader', () => {
     const [world, leader] = cluster();
     for (const add of adds(3)) pipeline(world, leader, [add]);
     expect(leader.instance!.assembly.records.trees.isEmpty(INTERNAL_DB, slotOf(KEY))).toBe(true);

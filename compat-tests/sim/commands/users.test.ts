@@ -36,7 +36,7 @@ describe('the users of a cluster', () => {
     );
   });
 
-  it('are served after a bounded wait when connected nodes do not tell theirs', () => {
+  it('are served after a bounded wait if connected nodes do not send their users', () => {
     const scene = new UserScene(1);
     scene.stop(scene.third);
     scene.dropQuestions();

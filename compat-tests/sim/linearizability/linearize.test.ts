@@ -42,7 +42,7 @@ describe('steps that one connection has sent together', () => {
     expect(kindOf(pipeline('one', null))).toBe('anomaly');
   });
 
-  it('or in any, where they name no connection', () => {
+  it('may take effect in any order if they name no connection', () => {
     expect(kindOf(pipeline(undefined, null))).toBe('linearizable');
   });
 });
@@ -147,7 +147,7 @@ describe('histories that no order explains', () => {
     expect(verdict.kind === 'anomaly' && verdict.why).toContain('none of these can come next');
   });
 
-  it('what was said not to have been applied is seen', () => {
+  it('a read sees a write that was reported as not applied', () => {
     const history = new History([KEY]);
     history.ask('a', set('a'), [KEY]).notApplied();
     history.ask('b', get, [KEY]).answered(read('a'));
@@ -214,8 +214,8 @@ function someOrderExplains(history: History): boolean {
   return go(new Set(events.keys()), NOTHING);
 }
 
-describe('against a search without any cleverness', () => {
-  it('says the same of random histories', () => {
+describe('compared with a brute-force search', () => {
+  it('the checker gives the same verdict on random histories', () => {
     const found = { linearizable: 0, anomaly: 0, undecided: 0 };
     fc.assert(
       fc.property(anyHistory, (history) => {

@@ -6,7 +6,7 @@ import { BESIDE, get, KEY, LONG_MS, Ward } from './ward.test-support.js';
 const compareInVain: Step = { do: 'cas', expected: 'nobody wrote this', value: 'nor this' };
 
 describe('a read at SERIAL, and a compare that fails', () => {
-  it('have their turn beside others who never stop writing another key of the slot', () => {
+  it('are served beside constant writes to another key of the slot', () => {
     const ward = new Ward(1);
     const [first] = ward.replicas;
     ward.do(first, { do: 'set', value: 'a' });
@@ -23,7 +23,7 @@ describe('a read at SERIAL, and a compare that fails', () => {
 
   // A cache in which not even two of the records have room.
   it.each([1 << 20, 1 << 10])(
-    'write nothing while a replica is away that had told all it held (cache of %i bytes)',
+    'write nothing while a replica is down that had reported all its proposals (cache of %i bytes)',
     (cacheBytes) => {
       const ward = new Ward(1, { cacheBytes });
       const { replicas, world } = ward;

@@ -17,7 +17,7 @@ describe('scripts that lock, limit and transfer, and name only some of the keys 
     expect(failed).toBe(0);
   });
 
-  it.each([1, 2])('seed %i: are steps one after the other, whoever leads their slot', (seed) => {
+  it.each([1, 2])('seed %i: are linearizable, whichever node leads their slot', (seed) => {
     const faults = ['partition', 'crash', 'proposer dies in a round', 'proposer cut off in a round', 'pause'];
     const troubles = { faults, everyMs: 1500 };
     const { steps, violations } = simulate({
@@ -32,7 +32,7 @@ describe('scripts that lock, limit and transfer, and name only some of the keys 
     expect(steps).toBeGreaterThan(200);
   });
 
-  it('are found not to be when they do without the register', () => {
+  it('are found not to be linearizable without the register', () => {
     const troubles = { faults: ['partition'], everyMs: 1000 };
     const serial = { ...SCRIPTS, level: DEFAULT };
     const isFound = (seed: number): boolean =>

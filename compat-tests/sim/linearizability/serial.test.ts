@@ -83,7 +83,7 @@ describe('steps at SERIAL', () => {
 });
 
 describe('steps without the register (a checker that cannot fail checks nothing)', () => {
-  it('are found not to be one after another when the network is cut', () => {
+  it('are found not to be linearizable when the network is cut', () => {
     const isFound = (seed: number): boolean =>
       run(seed, DEFAULT, ['partition']).violations.join('\n').includes('is not linearizable');
     expect(Array.from({ length: 20 }, (_, i) => i + 1).find(isFound)).toBeDefined();

@@ -41,7 +41,7 @@ describe('a value in flight is settled by whoever comes next (CASSANDRA-12126, s
   });
 });
 
-describe('a write that rests on what has changed since', () => {
+describe('a write based on a value that has since changed', () => {
   it.each([1, 2, 3])('seed %i: is not carried out later', (seed) => {
     const ward = new Ward(seed);
     const { replicas, world } = ward;
@@ -61,7 +61,7 @@ describe('a write that rests on what has changed since', () => {
   });
 });
 
-describe('an answer that denies what took effect later', () => {
+describe('no reply denies a write that takes effect later', () => {
   it.each([1, 2, 3, 4, 5, 6])(
     'seed %i: a proposer that dies in the middle of its round is not said to have done nothing',
     (seed) => {
@@ -142,27 +142,30 @@ describe('a majority that would forget what was promised', () => {
 });
 
 describe('a node that forgot its own counters (riak_kv#679)', () => {
-  it.each([1, 2])('seed %i: set back to a backup it counts nothing anew and covers nothing', (seed) => {
-    const ward = new Ward(seed);
-    const { replicas, world } = ward;
-    const [first, second] = replicas;
-    const count = (node: SimNode, times: number): void => {
-      for (let i = 0; i < times; i++) expect(ward.do(node, { do: 'incr' }).failure).toBe(null);
-    };
-    count(first, 5);
-    first.takeBackup();
-    count(first, 5);
-    first.crash(true);
-    first.restoreBackup();
-    world.runFor(LONG_MS);
-    count(second, 3);
-    ward.heal();
-    world.runFor(LONG_MS);
-    count(first, 5);
-    expect(ward.read(second)).toBe('18');
-    judge(world);
-    ward.expectSound();
-  });
+  it.each([1, 2])(
+    'seed %i: reuses no counter and hides no write after it is restored from a backup',
+    (seed) => {
+      const ward = new Ward(seed);
+      const { replicas, world } = ward;
+      const [first, second] = replicas;
+      const count = (node: SimNode, times: number): void => {
+        for (let i = 0; i < times; i++) expect(ward.do(node, { do: 'incr' }).failure).toBe(null);
+      };
+      count(first, 5);
+      first.takeBackup();
+      count(first, 5);
+      first.crash(true);
+      first.restoreBackup();
+      world.runFor(LONG_MS);
+      count(second, 3);
+      ward.heal();
+      world.runFor(LONG_MS);
+      count(first, 5);
+      expect(ward.read(second)).toBe('18');
+      judge(world);
+      ward.expectSound();
+    },
+  );
 });
 
 describe('a write missed by a replica that was down (dynomite#190, #552)', () => {

@@ -74,7 +74,7 @@ describe('across a short break', () => {
     expect(subscriber.state).toEqual(['open', ['after']]);
   });
 
-  it('keyspace events go on that only the config of the absent node asks for', () => {
+  it("keyspace events continue even if only the absent node's config enables them", () => {
     const scene = new Scene(1);
     scene.second.instance!.server!.frontend.server.settings.set([['notify-keyspace-events', 'E$']]);
     const subscriber = scene.subscriber(scene.second, 'PSUBSCRIBE __keyevent*');

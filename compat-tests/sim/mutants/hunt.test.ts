@@ -27,11 +27,11 @@ const SLOW = [
 ];
 
 describe('a deliberate mistake in the protocol is found (all of them: npm run simulate -- --mutants)', () => {
-  it('there are enough of them', () => {
+  it('the list of mutants is long enough', () => {
     expect(MUTANTS.size).toBeGreaterThanOrEqual(60);
   });
 
-  it.each([...MUTANTS])('%s can be made, and undone', (_, { make }) => {
+  it.each([...MUTANTS])('the mutant %s can be applied and undone', (_, { make }) => {
     make()();
   });
 

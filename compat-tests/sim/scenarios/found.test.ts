@@ -41,7 +41,7 @@ it.each([
   [3, true],
   [4, true],
 ])(
-  'seed %i, a clean stop in between: %s; a write that only another replica could store is not covered unseen by the next',
+  'seed %i, a clean stop in between: %s; a write that only another replica stored is not silently superseded',
   (seed, stops) => {
     const world = new SimWorld(seed, 3);
     world.form();
@@ -72,7 +72,7 @@ it.each([
 );
 
 // Swarm seed 8002.
-it('what is read from a clock that is far ahead does not drag ours along', () => {
+it('reading a version from a clock that is far ahead does not advance the local clock', () => {
   const world = new SimWorld(1, 3);
   world.form();
   const [first, second, third] = world.replicasOf(KEY);
@@ -109,7 +109,7 @@ it.each([1000, 100_000, 5_000_000])(
   },
 );
 
-it('what a node wrote while its clock was far ahead does not drag it along once that is set right', () => {
+it('versions that a node wrote with a fast clock do not advance its clock after the correction', () => {
   const world = new SimWorld(1, 3);
   world.form();
   const [first] = world.replicasOf(KEY);
@@ -145,7 +145,7 @@ it('a record that was damaged on the disk and sound in the cache is in the tree 
 
 // Swarm seed 102120, where a new disk's node was meant, and one such word was lost.
 it.each([false, true])(
-  'a node that has lost its disk (%s) is used although nobody hears it say that it serves',
+  'a node that has lost its disk (%s) is used even if its announcement of readiness is lost',
   (lost) => {
     const world = new SimWorld(1, 3);
     world.form();
@@ -173,7 +173,7 @@ function without(type: number, frame: Buffer): Buffer {
 // Swarm seed 102675: the node that turned the other away took the refusal for its own, and started again for
 // ever, each time sooner than the other came to be told.
 it.each([1, 2, 3, 4])(
-  'seed %i: a node is told that its folder is old, not whoever finds that out',
+  'seed %i: the node with the old folder takes a new incarnation, not the peers that notice it',
   (seed) => {
     const world = new SimWorld(seed, 3);
     world.form();
@@ -231,7 +231,7 @@ it('trees summed while the disk gave damaged values are not kept over a clean st
 });
 
 // Swarm seeds 301536 and 302358.
-it('trees kept over a clean stop know of what was put while the node stopped', () => {
+it('Merkle trees saved at a clean stop include writes made during the stop', () => {
   const world = new SimWorld(1, 3, { cacheBytes: 1, repairIntervalSeconds: 0 });
   world.form();
   // Until each is known to have what is to be had, and answers reads at ONE by itself.

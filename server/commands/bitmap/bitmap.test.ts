@@ -72,7 +72,7 @@ it.each(['u64', 'i65', 'u0', 'u08', 'U8', 'u', 'ux8'])('has no field type %s', (
   );
 });
 
-it('SETBIT answers the bit before, and grows the value', () => {
+it('SETBIT returns the previous bit, and grows the value', () => {
   expect(run('setbit new 23 1')).toBe(':0\r\n');
   expect(run('setbit new 23 0')).toBe(':1\r\n');
   expect(run('stored new')).toBe('$3\r\n\0\0\0\r\n');

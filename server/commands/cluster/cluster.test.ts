@@ -48,7 +48,7 @@ describe('CLUSTER', () => {
     return topology;
   }
 
-  it('knows slots without a cluster, and nothing else', () => {
+  it('computes slots before the cluster has formed, and answers nothing else', () => {
     expect(run('keyslot', '{a}b')).toBe(':15495\r\n');
     expect(run('keyslot')).toBe("-ERR wrong number of arguments for 'cluster|keyslot' command\r\n");
     expect(run('help')).toMatch(/^\*32\r\n\+CLUSTER <subcommand> /);
@@ -95,7 +95,7 @@ describe('CLUSTER', () => {
     expect(run('shards').startsWith('*4\r\n')).toBe(true);
   });
 
-  it('tells a slot whose replicas are all down with their fallback as its master', () => {
+  it('shows a fallback as the master of a slot whose replicas are all down', () => {
     const topology = new Topology(members(4), 0, 2, 16, true);
     for (const i of [1, 2, 3]) topology.setAlive(i, i === 3);
     desk.topology = topology;
@@ -107,7 +107,7 @@ describe('CLUSTER', () => {
     expect([0, 3]).toContain(range.nodes[0]);
   });
 
-  it('makes the long replies once, until somebody comes or goes or has another address', () => {
+  it('caches its long replies until a member or an address changes', () => {
     const topology = topologyOf(4, 3);
     const map = slotMapOf(topology);
     run('slots');
@@ -152,7 +152,7 @@ describe('CLUSTER', () => {
     expect(run('meet', 'x', '1')).toMatch(/^-ERR CLUSTER MEET is not supported by RingKV: .*--seeds/);
   });
 
-  it('tells slots that cannot be written from lost ones', () => {
+  it('distinguishes unwritable slots from lost ones', () => {
     const topology = topologyOf(3, 2);
     expect(info()).toMatchObject({ cluster_state: 'ok', cluster_known_nodes: '3', cluster_size: '3' });
     topology.setAlive(1, false);
@@ -179,7 +179,7 @@ describe('CLUSTER', () => {
     expect(run('slots')).toContain(ID(2));
   });
 
-  it('reads addresses of both families', () => {
+  it('parses IPv4 and IPv6 addresses', () => {
     expect(endpoint('[::1]:6379')).toEqual({ host: '::1', port: 6379 });
     expect(endpoint('::1:6379')).toEqual({ host: '::1', port: 6379 });
     expect(endpoint('db.example:1')).toEqual({ host: 'db.example', port: 1 });

@@ -26,7 +26,7 @@ describe('AUTH', () => {
     expect(run('auth', 'a', 'b', 'c')).toBe('-ERR syntax error\r\n');
   });
 
-  it('lets in with the password only, and RESET lets out', () => {
+  it('logs in only with the password, and RESET logs out', () => {
     const { client, run } = connected('pw');
     expect(client.authenticated).toBe(false);
     for (const attempt of [['x'], [''], ['pw2'], ['other', 'pw'], ['DEFAULT', 'pw']]) {
@@ -43,14 +43,14 @@ describe('AUTH', () => {
   });
 });
 
-describe('a user of its own', () => {
+describe('a named user', () => {
   const USERS = 'reports "s3 cret" READ one ; plain pässword ; billing pw read serial write all';
   const desk = new TestDesk([...connectionCommands, ...consistencyCommands], {
     requirepass: 'pw',
     user: USERS,
   });
 
-  it('comes in with its password, at its levels', () => {
+  it('logs in with its password, and gets its consistency levels', () => {
     const client = desk.connect();
     const levels = (): string => desk.run(client, 'kv.consistency').replaceAll(/[$*]\d+\r\n/g, '');
     expect(desk.run(client, 'auth', 'reports', 'pw')).toBe(WRONG);

@@ -61,7 +61,7 @@ describe('CLIENT', () => {
     expect(me.closeAfterReply).toBe(true);
   });
 
-  it('neither lists nor kills twice who is on the way out', () => {
+  it('does not list a closing client, or kill it twice', () => {
     other.closeAfterReply = true;
     expect(listed()).toEqual(['1']);
     expect(run('kill', 'id', '2')).toBe(':0\r\n');
@@ -77,7 +77,7 @@ describe('CLIENT', () => {
     expect(me.replyMode).toBe('on');
   });
 
-  it('pauses for a time that a timer can count', () => {
+  it('limits a pause to the range of a timer', () => {
     expect(run('pause', '100')).toBe('+OK\r\n');
     expect(run('pause', '0', 'WRITE')).toBe('+OK\r\n');
     expect(run('pause', '9223372036854775807', 'all')).toBe('+OK\r\n');
@@ -90,7 +90,7 @@ describe('CLIENT', () => {
     expect(desk.pauses).toEqual([]);
   });
 
-  it('answers what there is nothing of', () => {
+  it('gives the default replies for a client without a name, tracking or a blocked command', () => {
     expect(run('unblock', '999', 'error')).toBe(':0\r\n');
     expect(run('getredir')).toBe(':-1\r\n');
     expect(run('getname')).toBe('$-1\r\n');

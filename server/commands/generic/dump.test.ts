@@ -16,12 +16,12 @@ beforeEach(() => {
   bench.run(['stored', 'k', 'v']);
 });
 
-describe('a dump', () => {
-  it.each(['', 'v', ALL_BYTES])('gives back what went in', (payload) => {
+describe('a DUMP payload', () => {
+  it.each(['', 'v', ALL_BYTES])('decodes to the value that was encoded', (payload) => {
     expect(decodeDump(encodeDump(payload), 256)).toEqual({ payload });
   });
 
-  it('shows every flipped byte', () => {
+  it('is rejected if any byte is flipped', () => {
     const dump = encodeDump('value');
     for (let i = 0; i < dump.length; i++) {
       const flipped = String.fromCharCode(dump.charCodeAt(i) ^ 1);
@@ -29,7 +29,7 @@ describe('a dump', () => {
     }
   });
 
-  it('of the days before it had Redis format is still taken', () => {
+  it("in RingKV's old format is still accepted", () => {
     expect(decodeDump('\x01value\xa1\xcb\xdd\x2f', 9)).toEqual({ payload: 'value' });
   });
 });

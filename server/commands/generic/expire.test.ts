@@ -18,7 +18,7 @@ beforeEach(() => {
 });
 
 describe('EXPIRE and its kin', () => {
-  it('sets, tells and removes a time', () => {
+  it('sets, reports and removes an expiry', () => {
     expect(run('expire k 10')).toBe(':1\r\n');
     expect(run('pttl k')).toBe(':10000\r\n');
     expect(run('expiretime k')).toBe(`:${NOW / 1000 + 10}\r\n`);
@@ -69,7 +69,7 @@ describe('EXPIRE and its kin', () => {
   });
 });
 
-describe('keys that are there or not', () => {
+describe('commands on the existence of keys', () => {
   it('counts a key as often as it is named, and deletes it once', () => {
     expect(run('exists k k none')).toBe(':2\r\n');
     expect(run('touch k none')).toBe(':1\r\n');
@@ -78,7 +78,7 @@ describe('keys that are there or not', () => {
     expect(run('type k')).toBe('+none\r\n');
   });
 
-  it('renames with the time to live, over what is there', () => {
+  it('renames a key with its time to live, and overwrites the target', () => {
     run('expire k 10');
     run('stored other x');
     expect(run('renamenx k other')).toBe(':0\r\n');

@@ -88,7 +88,7 @@ describe('the whole keyspace', () => {
     expect(run('flushall foo')).toBe('-ERR syntax error\r\n');
   });
 
-  it('swaps databases that there are', () => {
+  it('swaps only databases that exist', () => {
     expect(run('swapdb 0 1')).toBe('+OK\r\n');
     expect(run('swapdb x 1')).toBe('-ERR invalid first DB index\r\n');
     expect(run('swapdb 0 99999999999')).toBe('-ERR invalid second DB index\r\n');
@@ -96,7 +96,7 @@ describe('the whole keyspace', () => {
   });
 
   it.each(['scan 0', 'keys *', 'dbsize', 'randomkey', 'flushall', 'swapdb 0 1'])(
-    '%s passes on that it cannot be done',
+    '%s reports a failure of the keyspace to its client',
     (line) => {
       keyspace.error = 'NOQUORUM why';
       expect(run(line)).toBe('-NOQUORUM why\r\n');

@@ -74,7 +74,7 @@ describe('CAS key VERSION version new', () => {
     expect([run(`CAS k version ${version} b`), run('GET k')]).toEqual([':1', '$1\r\nb']);
   });
 
-  it('sees a version more', () => {
+  it('needs a version token that covers all siblings', () => {
     const { run } = start(holding(8, 7));
     expect([run(`CAS k VERSION ${version} b`), run(`CAS k VERSION ${other} b`)]).toEqual([':0', ':0']);
     expect(run(`CAS k VERSION ${both} b`)).toBe(':1');

@@ -30,7 +30,7 @@ describe('a context token', () => {
     );
   });
 
-  it('of nothing is empty', () => {
+  it('of an empty context is empty', () => {
     expect(encodeToken([], OF, 'secret', writers)).toBe('');
     expect(decodeToken('', OF, 'secret', writers)).toEqual([]);
   });
@@ -55,7 +55,7 @@ describe('a context token', () => {
     );
   });
 
-  it('teaches a node without a secret no writers', () => {
+  it('cannot add writers to a node without a secret', () => {
     const others = new WriterTable();
     others.index(writers.id(nodes[1]));
     const token = encodeToken([nodes[0], 5, nodes[1], 6], OF, '', writers);
@@ -63,7 +63,7 @@ describe('a context token', () => {
     expect(others.has(writers.id(nodes[0]))).toBe(false);
   });
 
-  it('that is any text is refused', () => {
+  it('is refused if it is arbitrary text', () => {
     fc.assert(
       fc.property(fc.string({ minLength: 1, unit: 'binary' }), (text) => {
         expect(decodeToken(text, OF, '', writers)).toBeUndefined();

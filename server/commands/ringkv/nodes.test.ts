@@ -33,7 +33,7 @@ describe('KV.NODES', () => {
     expect(desk.run(desk.connect(), 'kv.nodes')).toBe('-CLUSTERDOWN The cluster is forming\r\n');
   });
 
-  it('tells the state and version of each member, how sure it is, whose clock is wrong, and whose disk is filling', () => {
+  it("shows each member's state, version, suspicion level, clock fault and filling disk", () => {
     desk.topology = new Topology(MEMBERS, 0, 3, 8);
     desk.views = [
       UP,

@@ -72,14 +72,14 @@ describe('KV.REPAIR', () => {
     expect(asked).toEqual([]);
   });
 
-  it('starts a repair and answers at once how it stands', () => {
+  it('starts a repair and returns its status at once', () => {
     form();
     expect(run()).toContain('$5\r\nstate\r\n$7\r\nrunning\r\n');
     expect(run('ALL')).toContain('$5\r\nstate\r\n$7\r\nrunning\r\n');
     expect(asked.map(({ slot }) => slot)).toEqual([null, null]);
   });
 
-  it('repairs a slot of its own, and names those of one that it has not got', () => {
+  it('repairs a slot that it holds, and names the replicas of one that it does not', () => {
     form();
     const own = desk.topology!.isReplica.indexOf(1);
     const foreign = desk.topology!.isReplica.indexOf(0);
@@ -104,7 +104,7 @@ describe('KV.REPAIR', () => {
     expect(reply).toContain('$15\r\nfurthest-behind\r\n*1\r\n*2\r\n:7\r\n:4\r\n');
   });
 
-  it('says that too much is waiting', () => {
+  it('reports that too many repairs are waiting', () => {
     form();
     desk.repair = { ...desk.repair!, repair: () => false };
     expect(run()).toBe('-OVERLOADED too many repairs are waiting, try again\r\n');

@@ -95,7 +95,7 @@ describe('KV.RING', () => {
     expect(run('kv.ring')).toMatch(/^-CLUSTERDOWN/);
   });
 
-  it('tells who owns how much, what each carries, and how far the change is', () => {
+  it("shows each member's share and load, and the progress of a change", () => {
     form(JOIN);
     const progress = { epoch: JOIN.epoch, done: false, left: 5, total: 9, bytes: 77 };
     desk.views[3] = { ...UP, facts: { id: 'feed', address: 'd:9', ring: progress } };
@@ -154,7 +154,7 @@ describe('KV.RING', () => {
 });
 
 describe('changes of the ring', () => {
-  it('KV.LEAVE takes the node out that is asked, or one that is named', () => {
+  it('KV.LEAVE removes the node that receives it, or the named one', () => {
     form(START);
     expect(run('kv.leave')).toBe('+OK\r\n');
     expect(run('kv.leave', 'b:2')).toBe('+OK\r\n');
@@ -168,7 +168,7 @@ describe('changes of the ring', () => {
     ]);
   });
 
-  it('KV.REMOVE takes out only who is dead, KV.LEAVE only who is not', () => {
+  it('KV.REMOVE takes only dead nodes, and KV.LEAVE only live ones', () => {
     form(START, 'ab');
     expect(run('kv.remove', 'c:2')).toBe('+OK\r\n');
     expect(asked()).toEqual([['a:2', 'b:2']]);
@@ -182,7 +182,7 @@ describe('changes of the ring', () => {
     expect(run('kv.leave', name)).toMatch(/^-ERR no member of the ring has this id or address/);
   });
 
-  it('does not guess between two', () => {
+  it('refuses a name that matches two nodes', () => {
     form(START);
     expect(run('kv.leave', 'cafe')).toBe('-ERR more than one member matches: a:2, b:2, c:2\r\n');
   });
@@ -215,13 +215,13 @@ describe('changes of the ring', () => {
     expect(run('kv.leave', 'b:2')).toMatch(/^\+OK, but 1 members are fewer than 2 replicas/);
   });
 
-  it('asks for nothing when it is so already', () => {
+  it('proposes nothing if the ring is already as requested', () => {
     form(START);
     expect(run('kv.weight', 'b:2', '1')).toBe('+OK\r\n');
     expect(results).toEqual([null]);
   });
 
-  it('adds to a change that only copies so far, and waits for one that is further', () => {
+  it('joins a change that is still copying, and waits for one in a later phase', () => {
     form(JOIN);
     expect(run('kv.leave', 'b:2')).toBe('+OK\r\n');
     expect(asked()).toEqual([['a:2', 'c:2', 'd:2']]);
@@ -265,7 +265,7 @@ describe('changes of the ring', () => {
     expect(results).toEqual([]);
   });
 
-  it('KV.ROLLBACK takes back what is not decided', () => {
+  it('KV.ROLLBACK undoes a change that is not yet final', () => {
     form(JOIN);
     expect(run('kv.rollback')).toBe('+OK\r\n');
     expect(results[0]).toMatchObject({ phase: 'clearing', current: START.current });

@@ -96,7 +96,7 @@ describe('what two sides of a partition do to a stream', () => {
     expect(idsIn(a.run(READ))).toEqual([]);
   });
 
-  it('what one side has acknowledged stays so, though the other has claimed it', () => {
+  it('an entry that one side has acknowledged stays acknowledged, even if the other has claimed it', () => {
     const [a, b] = pair('XADD k 1-1 f v', READ);
     a.run('XACK k g 1-1');
     expect(idsIn(b.run('XCLAIM k g d 0 1-1'))).toEqual(['1-1']);
@@ -104,7 +104,7 @@ describe('what two sides of a partition do to a stream', () => {
     for (const side of [a, b]) expect(idsIn(side.run('XPENDING k g'))).toEqual([]);
   });
 
-  it('what both have delivered, and one has acknowledged, is done', () => {
+  it('an entry that both have delivered and one has acknowledged is not pending', () => {
     const [a, b] = pair('XADD k 1-1 f v', 'XADD k 2-1 f v');
     for (const side of [a, b]) side.run(READ);
     b.run('XACK k g 1-1');
@@ -113,7 +113,7 @@ describe('what two sides of a partition do to a stream', () => {
   });
 
   it.each([['XACK k g 1-1', 'XDEL k 1-1'], ['XACK k g 1-1', 'XTRIM k MINID 2-1'], ['XACKDEL k g IDS 1 1-1']])(
-    'what one side has acknowledged and deleted is done, though the other has delivered it: %s, %s',
+    'an entry that one side acknowledged and deleted is not pending, though the other delivered it: %s, %s',
     (...lines) => {
       const [a, b] = pair('XADD k 1-1 f v', 'XADD k 2-1 f v');
       for (const side of [a, b]) side.run(READ);
@@ -123,7 +123,7 @@ describe('what two sides of a partition do to a stream', () => {
     },
   );
 
-  it('what one side has deleted, and nobody has acknowledged, stays pending as in Redis', () => {
+  it('a deleted entry that no side has acknowledged stays pending, as in Redis', () => {
     const [a, b] = pair('XADD k 1-1 f v');
     for (const side of [a, b]) side.run(READ);
     a.run('XDEL k 1-1');
@@ -131,7 +131,7 @@ describe('what two sides of a partition do to a stream', () => {
     expect(idsIn(a.run('XPENDING k g - + 10'))).toEqual(['1-1']);
   });
 
-  it('of what was delivered together each side acknowledges another, which is deleted as well', () => {
+  it('each side may acknowledge and delete a different entry of one delivery', () => {
     const [a, b] = pair('XADD k 1-1 f v', 'XADD k 2-1 f v', 'XADD k 3-1 f v', READ);
     a.run('XACK k g 1-1');
     b.run('XACK k g 2-1');
@@ -140,7 +140,7 @@ describe('what two sides of a partition do to a stream', () => {
     for (const side of [a, b]) expect([...new Set(idsIn(side.run('XPENDING k g')))]).toEqual(['3-1']);
   });
 
-  it('what a producer sends to both is there twice, and known from then on', () => {
+  it('an entry that a producer sends to both sides exists twice, and later duplicates are recognised', () => {
     const [a, b] = pair();
     const send = 'XADD k IDMP shop order-1 * f v';
     const ids = [a, b].map((side) => idsIn(side.run(send))[0]);
@@ -151,7 +151,7 @@ describe('what two sides of a partition do to a stream', () => {
     expect(a.run('XLEN k')).toBe(':2\r\n');
   });
 
-  it('what producers have sent is remembered for as long as was said, and then forgotten', () => {
+  it('the ids of producers are remembered for the configured time, and then forgotten', () => {
     const [a] = pair('XCFGSET k IDMP-DURATION 10');
     const lengthAt = (now: number, producer: string): string => {
       a.run(`XADD k IDMP ${producer} 1 * f v`, now);
@@ -217,7 +217,7 @@ const steps: fc.Arbitrary<Step[]> = fc.array(
   { maxLength: 40, size: 'max' },
 );
 
-it('whoever hears of whom: every entry is delivered, and none after its acknowledgement is known', () => {
+it('in any order of merges every entry is delivered, and none after its acknowledgement is known', () => {
   fc.assert(
     fc.property(steps, (played) => {
       const sides = Array.from({ length: SIDES }, (_, i) => new Side(i));
@@ -295,7 +295,7 @@ const LOOKS = [
 it.each([
   ['a run of deliveries', 'deliveries one by one', false, false],
   ['a small stream', 'a large one, of which only what differs is merged', true, true],
-])('%s is to clients, and to who merges, the same as %s', (_, __, hasRuns, isLarge) => {
+])('%s gives the same replies and merges as %s', (_, __, hasRuns, isLarge) => {
   const step = fc.oneof(
     { weight: 3, arbitrary: fc.record({ on, line }) },
     { weight: 1, arbitrary: fc.record({ on, from: on }) },

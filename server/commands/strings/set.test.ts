@@ -25,7 +25,7 @@ describe('SET', () => {
     expect(run('GET k')).toBe(bulk('w'));
   });
 
-  it('sets only what IFEQ expects, and creates nothing', () => {
+  it('with IFEQ sets only a matching value, and creates no key', () => {
     const { run } = start();
     expect(run('SET k new IFEQ old')).toBe(NULL);
     expect(run('GET k')).toBe(NULL);
@@ -37,7 +37,7 @@ describe('SET', () => {
     for (const bad of ['NX IFEQ a', 'IFEQ']) expect(run(`SET k v ${bad}`)).toBe(SYNTAX);
   });
 
-  it('sets only what IFNE does not expect, and creates', () => {
+  it('with IFNE sets only a differing value, and creates a missing key', () => {
     const { run } = start();
     expect(run('SET k old IFNE old')).toBe(OK);
     expect(run('SET k new IFNE old GET')).toBe(bulk('old'));

@@ -28,7 +28,7 @@ describe('string ranges', () => {
     expect(run(`GETRANGE k ${range}`)).toBe(bulk(part));
   });
 
-  it('writes into a value, past its end and into none', () => {
+  it('writes into a value, past its end, and into a missing key', () => {
     const { bench, run } = start();
     run('SET k abcdef PX 100');
     expect(run('SETRANGE k 2 XY')).toBe(':6\r\n');
@@ -89,7 +89,7 @@ describe('counters', () => {
 });
 
 describe('LCS', () => {
-  it('tells the text, its length or its stretches', () => {
+  it('returns the common text, its length or its ranges', () => {
     const { run, bench } = start();
     run('MSET key1 ohmytext key2 mynewtext');
     expect(run('LCS key1 key2')).toBe(bulk('mytext'));

@@ -12,7 +12,7 @@ const table = commandTable();
 const KEYS = Array.from({ length: 200 }, (_, i) => `key:${i}`);
 const SLOT = /^MOVED (\d+) (\S+)$/;
 
-describe('where a command of a client belongs', () => {
+describe("the node that should run a client's command", () => {
   let desk: TestDesk;
   let topology: Topology;
   let client: ClientState;
@@ -37,7 +37,7 @@ describe('where a command of a client belongs', () => {
   }
   const moved = (): number => KEYS.filter((key) => ask('GET', key) !== null).length;
 
-  it('is here for a client that knows nothing of slots, with `auto`, and for all with `no`', () => {
+  it('is this one for a plain client with `auto`, and for every client with `no`', () => {
     expect(moved()).toBe(0);
     expect([ask('MGET', 'a', 'b'), ask('DEL', 'a', 'b')]).toEqual([null, null]);
     start('no');
@@ -48,7 +48,7 @@ describe('where a command of a client belongs', () => {
   describe('with `yes`', () => {
     beforeEach(() => start('yes'));
 
-    it('is told by a slow node too, once others have heard that it is slow', () => {
+    it('is named by a slow node too, once the others know that it is slow', () => {
       const before = moved();
       topology.setSlow(new Set([0]));
       expect(moved()).toBe(0);
@@ -70,7 +70,7 @@ describe('where a command of a client belongs', () => {
       }
     });
 
-    it('follows who lives', () => {
+    it('changes as members go down and come up', () => {
       for (const node of [1, 2, 3]) topology.setAlive(node, false);
       for (const key of KEYS)
         expect(ask('GET', key) ?? 'CLUSTERDOWN Hash slot not served').toMatch(/^CLUSTERDOWN/);
@@ -86,7 +86,7 @@ describe('where a command of a client belongs', () => {
       expect(elsewhere.filter((key) => ask('SET', key, 'v') === null)).toEqual([]);
     });
 
-    it('is nowhere for keys of several slots, and here without keys', () => {
+    it('is none for keys of several slots, and this one for a command without keys', () => {
       expect(ask('MGET', 'a', 'b')).toMatch(/^CROSSSLOT/);
       expect(ask('MSET', '{a}1', 'v', '{a}2', 'v') ?? 'here').not.toMatch(/^CROSSSLOT/);
       expect(ask('COPY', 'a', 'b')).toMatch(/^CROSSSLOT/);
@@ -109,7 +109,7 @@ describe('where a command of a client belongs', () => {
     });
   });
 
-  describe('of one that sends every key to its coordinator', () => {
+  describe('for a client that routes every key to its coordinator', () => {
     let away: string;
     beforeEach(() => {
       away = KEYS.find((key) => replicaOf(key) !== 0)!;
@@ -128,13 +128,13 @@ describe('where a command of a client belongs', () => {
       expect(ask('EXEC')).toBeNull();
     });
 
-    it('is here when it comes back, as it could not follow', () => {
+    it('is this one if the client returns without following the redirect', () => {
       const [, another] = KEYS.filter((key) => replicaOf(key) !== 0);
       const sent = [away, away, away, another, away].map((key) => ask('GET', key) !== null);
       expect(sent).toEqual([true, false, true, true, true]);
     });
 
-    it('is here again after RESET, and with `no`', () => {
+    it('is this one again after RESET, and with `no`', () => {
       desk.settings.set([['cluster-redirects', 'no']]);
       expect(ask('SET', away, 'v')).toBeNull();
       desk.settings.set([['cluster-redirects', 'auto']]);
@@ -153,7 +153,7 @@ describe('where a command of a client belongs', () => {
     expect(away.map((key) => SLOT.test(ask('GET', key) ?? ''))).toEqual(away.map(() => true));
   });
 
-  it('is here for a client whose keys are everywhere', () => {
+  it('is this one for a client that does not route by slot', () => {
     for (let i = 0; i < 10_000; i++) expect(ask('SET', `any:${i}`, 'v')).toBeNull();
     expect([client.routing.judged, client.routing.bySlot]).toEqual([true, false]);
   });

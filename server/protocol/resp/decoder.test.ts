@@ -244,7 +244,7 @@ describe('against redis-server', { tags: ['redis'] }, () => {
     raw.close();
   });
 
-  it('a full query buffer ends the connection without a word', async () => {
+  it('a full query buffer closes the connection without a reply', async () => {
     const small = await RedisOracle.start('--client-query-buffer-limit', '1mb');
     const pieces = ['*2\r\n$4\r\nECHO\r\n$2000000\r\n', 'v'.repeat(1_200_000)];
     expect(decode(pieces, { maxQueryBuffer: () => 1024 * 1024 })).toEqual({ commands: [], error: '' });
@@ -275,7 +275,7 @@ describe('against redis-server', { tags: ['redis'] }, () => {
 });
 
 describe('however the stream is cut', () => {
-  it('the result is that of the whole', () => {
+  it('the result equals that of the uncut stream', () => {
     fc.assert(
       fc.property(stream, places, (stream, places) => {
         const whole = decode([stream]);
@@ -347,7 +347,7 @@ describe('chunks handed over before the last one was used up', () => {
 });
 
 describe('limits', () => {
-  it('costs nothing to announce much', () => {
+  it('allocates nothing for an announced length', () => {
     const before = process.memoryUsage();
     const decoders = Array.from({ length: 200 }, (_, i) => {
       const decoder = new RequestDecoder(redisLimits());
@@ -389,7 +389,7 @@ describe('limits', () => {
     expect(decode(['*3\r\n'], { maxMultibulk: 3 }).error).toBeNull();
   });
 
-  it('ends a connection that holds more than the query buffer, without a word', () => {
+  it('closes a connection that exceeds the query buffer, without a reply', () => {
     const argument = `$1000\r\n${'v'.repeat(1000)}\r\n`;
     const stream = `*50\r\n${argument.repeat(20)}`;
     for (const size of [1, 100, 5000]) {
@@ -458,7 +458,7 @@ describe('limits', () => {
 });
 
 // At these sizes a decoder that began anew with each chunk would not end within the test's time.
-describe('work grows with the bytes, however they come', () => {
+describe('decoding takes linear time, however the bytes arrive', () => {
   function feed(header: string, part: Buffer, parts: number): void {
     const decoder = new RequestDecoder(redisLimits());
     decoder.push(Buffer.from(header));

@@ -73,7 +73,7 @@ it('a wrong rule ends the start and is not quoted, unless its user is off', () =
   expect(userOf('app', 'user app off +@nosuch')).toBeUndefined();
 });
 
-it('an ACL file is looked for in dir, must be there, and stands alone', () => {
+it('an ACL file is looked for in dir, must exist, and cannot be combined with user lines', () => {
   writeFileSync(join(folder, 'users.acl'), 'user app on >pw\n');
   const text = `dir ${folder}\naclfile users.acl\nrequirepass pw`;
   expect([userOf('app', text)?.admits('pw'), userOf('default', text)?.isOpen]).toEqual([true, false]);

@@ -13,7 +13,7 @@ describe('a connection that routes by slot', () => {
   it.each([
     [THIRD, 41],
     [HALF, 64],
-  ])('is one whose keys were in so many slots, all of this node', (bits, slots) => {
+  ])('is recognised once it has used enough slots, all of this node', (bits, slots) => {
     const routing = new RoutingDetector();
     seen(routing, upTo(slots - 1), bits);
     expect(routing.judged).toBe(false);
@@ -21,13 +21,13 @@ describe('a connection that routes by slot', () => {
     expect([routing.judged, routing.bySlot]).toEqual([true, true]);
   });
 
-  it('is none with few keys, however often they come', () => {
+  it('is not recognised from a few keys, however often they are used', () => {
     const routing = new RoutingDetector();
     for (let i = 0; i < 1000; i++) seen(routing, upTo(40), THIRD);
     expect(routing.judged).toBe(false);
   });
 
-  it('begins anew after a key of another node, and is none after eight', () => {
+  it('is counted afresh after a key of another node, and ruled out after eight', () => {
     const routing = new RoutingDetector();
     for (let miss = 1; miss <= 8; miss++) {
       seen(routing, upTo(40), THIRD);
@@ -44,7 +44,7 @@ describe('a connection that routes by slot', () => {
     expect(routing.bySlot).toBe(false);
   });
 
-  it('is never a plain client with keys by chance', () => {
+  it('is never confused with a plain client that uses random keys', () => {
     const random = seeded(1);
     for (let client = 0; client < 1000; client++) {
       const routing = new RoutingDetector();

@@ -30,7 +30,7 @@ function report(hot: HotKeys, count = 10): HotReport {
 const namesOf = ({ keys }: HotReport): string[] => keys.map(({ key }) => key);
 
 describe('hot keys', () => {
-  it('are those read often, and a large part of all', () => {
+  it('are those that are read often and make up a large share of all reads', () => {
     const few = read(node(), { a: 3200, b: 1600, c: 32 });
     expect(namesOf(report(few))).toEqual(['a', 'b']);
     expect(namesOf(report(few, 1))).toEqual(['a']);
@@ -51,7 +51,7 @@ describe('hot keys', () => {
     expect(hot.isHot(0, 'a')).toBe(false);
   });
 
-  it('of all nodes are those that all of them read together', () => {
+  it("of the cluster are found from the sum of all nodes' reads", () => {
     const other = read(node(), { a: 1600, b: 48 });
     const third = read(node(), { b: 48 });
     const all = report(read(node([other.tell(), third.tell()]), { a: 1600, b: 16 }));

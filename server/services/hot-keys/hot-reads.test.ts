@@ -27,8 +27,8 @@ function keep(key: string, payload: string, slot = 1): void {
   reads.keep(place(key, slot), record(payload), reads.stampOf(slot), now);
 }
 
-describe('answers of hot keys', () => {
-  it('serve for a while from when they were asked for', () => {
+describe('cached replies for hot keys', () => {
+  it('are valid for a fixed time from the start of their read', () => {
     keep('k', 'v');
     now += 49;
     expect(reads.find(0, 'k')).toEqual(record('v'));
@@ -39,12 +39,12 @@ describe('answers of hot keys', () => {
     expect(reads.hits).toBe(1);
   });
 
-  it('may say that there is nothing', () => {
+  it('include replies for missing keys', () => {
     reads.keep(place('k'), null, reads.stampOf(1), now);
     expect(reads.find(0, 'k')).toBe(null);
   });
 
-  it('end with a write through this node, and so does what a read under way will bring', () => {
+  it('are invalidated by a write through this node, as are reads under way', () => {
     keep('k', 'old');
     const stamp = reads.stampOf(1);
     const keys = new RequestKeys();
@@ -68,7 +68,7 @@ describe('answers of hot keys', () => {
     expect(reads.find(0, 'key:99')).toBe(undefined);
   });
 
-  it('go when their time is up, also where nobody asks', () => {
+  it('are dropped when they expire, even without a read', () => {
     for (let i = 0; i < 10; i++) keep(`key:${i}`, 'v');
     now += 60;
     reads.tick();

@@ -72,7 +72,7 @@ describe('counting reads', () => {
     expect(counts.of(1, 'k')).toBe(0);
   });
 
-  it('does not fall in step with a pipeline', () => {
+  it('does not sample in step with the pattern of a pipeline', () => {
     const counts = new ReadCounts(dice(11));
     for (let second = 0; second < 10; second++) {
       counts.tick(second * 1000);

@@ -3,7 +3,7 @@ import { BackoffLog } from './backoff-log.js';
 
 const DAY_MS = 86_400_000;
 
-describe('a log that is patient', () => {
+describe('a log that backs off repeated warnings', () => {
   let now: number;
   let lines: [text: string, facts: object][];
   let log: BackoffLog;
@@ -15,7 +15,7 @@ describe('a log that is patient', () => {
     log = new BackoffLog({ info: write, warn: write, error: write }, { elapsed: () => now });
   });
 
-  it('says all day that a node is away, in few lines, the last of them not long ago', () => {
+  it('reports an absent node all day in few lines, the last of them recent', () => {
     let saidAt = 0;
     for (; now < DAY_MS; now += 1500) {
       const before = lines.length;
@@ -37,7 +37,7 @@ describe('a log that is patient', () => {
     ]);
   });
 
-  it('counts what a line that is left out stood for itself', () => {
+  it("includes a suppressed line's own count in the total", () => {
     for (const [at, alike] of [
       [0, 0],
       [500, 7],
@@ -49,7 +49,7 @@ describe('a log that is patient', () => {
     expect(lines.at(-1)).toEqual(['turned away', { alike: 10 }]);
   });
 
-  it('says at once what is new: another node, another reason, another text', () => {
+  it('logs a new node, reason or text at once', () => {
     log.error({ address: 'a', reason: 'x' }, 'refused');
     log.error({ address: 'b', reason: 'x' }, 'refused');
     log.error({ address: 'a', reason: 'y' }, 'refused');
@@ -59,7 +59,7 @@ describe('a log that is patient', () => {
     expect(lines).toHaveLength(6);
   });
 
-  it('takes lines for the same that differ in numbers only', () => {
+  it('treats lines that differ only in numbers as the same', () => {
     for (let i = 0; i < 100; i++) {
       log.warn({ hlc: i }, 'refused a version');
       log.warn({ reason: `clock off by ${i * 700} ms, max-clock-drift is 500 ms` }, 'a node refused us');
@@ -82,7 +82,7 @@ describe('a log that is patient', () => {
     expect(lines).toHaveLength(1002);
   });
 
-  it('leaves out nothing of what is no warning', () => {
+  it('suppresses only warnings', () => {
     for (let i = 0; i < 10; i++) log.info({ address: 'a' }, 'member is up');
     expect(lines).toHaveLength(10);
   });

@@ -10,7 +10,7 @@ const REPORT: NodeReport = {
 
 afterEach(() => void vi.useRealTimers());
 
-it('asks all who are up, and goes on without those that do not tell', () => {
+it('collects reports from all live members, and skips those that do not answer', () => {
   vi.useFakeTimers();
   const answers: Record<number, string | null> = {
     1: JSON.stringify({ ...REPORT, clients: 7, ofALaterVersion: true }),

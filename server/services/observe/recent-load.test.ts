@@ -14,7 +14,7 @@ function called(name: string, times: number, usec: number): void {
   row.histogram[bucketOf(usec)] += times;
 }
 
-it('tells what was asked for lately, and forgets what was before', () => {
+it('reports recent requests, and forgets older ones', () => {
   const load = new RecentLoad();
   called('get', 1_000_000, 50_000);
   load.sample(table, 0);

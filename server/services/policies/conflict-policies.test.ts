@@ -28,7 +28,7 @@ function seen(policy: string, all: Version[]) {
 }
 
 describe('the policy of a key', () => {
-  it('is the first that fits; where none does, or lww, the newest version is what clients see', () => {
+  it('is the first that matches; without one, or with lww, clients see the newest version', () => {
     const made = policies('a:keep:* lww a:* union @2 siblings * max');
     const name = (db: number, key: string) => made.of(db, key)?.rule.policy ?? null;
     expect([name(0, 'a:1'), name(0, 'a:keep:1'), name(2, 'a:1'), name(2, 'b'), name(0, 'b')]).toEqual([
@@ -64,11 +64,11 @@ describe('several versions', () => {
     expect(seen('union', versions(['[1]', NOW + 5], '[2]'))?.expireAt).toBe(0);
   });
 
-  it('that cannot be merged are shown as what they are', () => {
+  it('that cannot be merged are shown as siblings', () => {
     expect(() => seen('union', versions('[1]', 'no array'))).toThrow('SIBLINGS 2 ');
   });
 
-  it('are shown, and the failure is told, where an operator merges them badly', () => {
+  it("are shown, and the failure is logged, if the operator's merge function fails", () => {
     const [rule] = parseRules('k module:/x.mjs')!;
     const told: object[] = [];
     const merge: MergeFunction = () => {
@@ -90,7 +90,7 @@ describe('several versions', () => {
     expect(made.counters).toEqual({ merged: 0, conflicts: 1, failedMerges: 1, refusedPuts: 0 });
   });
 
-  it('are told of where merging them has kept the node from everything else', () => {
+  it('are logged if merging them has blocked the node for long', () => {
     const [rule] = parseRules('k module:/x.mjs')!;
     const told: object[] = [];
     let now = 0;

@@ -30,7 +30,7 @@ describe("an operator's module", () => {
     expect(() => wide([])).toThrow('characters above 0xff');
   });
 
-  it('must do so at once: a promise is not waited for, and may fail without ending the node', async () => {
+  it('must return synchronously: a promise is not awaited, and its rejection does not end the node', async () => {
     const late = await load('export const merge = () => Promise.reject(new Error());');
     expect(() => late([])).toThrow('did not return a string');
     await expect(load('export const merge = async () => "";')).rejects.toThrow('is async');

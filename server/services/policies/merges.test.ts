@@ -34,7 +34,7 @@ describe('max and min', () => {
     [['9007199254740992', '9007199254740993'], '9007199254740993', '9007199254740992'],
     [['9223372036854775807', '9223372036854775806'], '9223372036854775807', '9223372036854775806'],
     [['nonsense', '-5', ''], '-5', '-5'],
-  ])('of %j are %s and %s: what is no number is taken only where there is none', (values, max, min) => {
+  ])('of %j are %s and %s: a non-number is chosen only if there is no number', (values, max, min) => {
     expect(largest(values)).toBe(max);
     expect(smallest(values)).toBe(min);
   });
@@ -75,7 +75,7 @@ describe('the union of JSON arrays', () => {
   });
 
   it.each(['', '{}', '"[]"', '1', '[1', '[1]]', '[1,]', 'null'])(
-    'is none with %j, which is no array',
+    'fails for %j, which is not an array',
     (value) => {
       expect(unionOfArrays(['[1]', value])).toBeNull();
     },

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { MemberView } from '../../../cluster/membership/member-view.js';
 import { PolicyWatch } from './policy-watch.js';
 
-it('a member with other conflict policies is told of once, and again should it have them again', () => {
+it('a member with different conflict policies is reported once each time that they begin to differ', () => {
   const said: string[] = [];
   const watch = new PolicyWatch(['cart:* union'], { warn: (_, text) => void said.push(text) });
   const other = new PolicyWatch([''], { warn: () => {} });

@@ -27,7 +27,7 @@ function packedZeros(times: number): Buffer {
 const value = (type: number, ...parts: readonly Buffer[]): Buffer =>
   Buffer.concat([Buffer.from([type]), ...parts]);
 
-it('a dump cannot make more than a collection holds, whatever it promises or has packed', () => {
+it('a dump cannot expand beyond the size limit of a collection, whatever it declares or compresses', () => {
   const long = packedZeros(15_000);
   const texts = [
     value(LIST, packedLength(4_000_000), Buffer.alloc(4_000_000)),
@@ -39,7 +39,7 @@ it('a dump cannot make more than a collection holds, whatever it promises or has
   expect(collectionOf(value(LIST, packedLength(0xffffffff), ...packedString('a')))).toBe('other');
 });
 
-it('a score is a number', () => {
+it('a score that is not a number is refused', () => {
   const nan = Buffer.alloc(8);
   nan.writeDoubleLE(Number.NaN);
   const listpack = Buffer.from([11, 0, 0, 0, 2, 0, 0x81, 97, 2, 0x81, 120, 2, 0xff]);

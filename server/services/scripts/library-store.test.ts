@@ -77,7 +77,7 @@ describe('libraries of functions', () => {
     expect(nodes.codes()).toEqual(['second', 'second', 'second']);
   });
 
-  it('garbled ones are not taken', () => {
+  it('are rejected if they are garbled', () => {
     const { stores } = new Nodes(1);
     for (const text of ['', '{}', '[1]', '[{"name":1}]'])
       stores[0].take(text, (isKept) => expect(isKept).toBe(false));

@@ -9,7 +9,7 @@ function enginesOf(megabytes: number): LuaEngines {
   return new LuaEngines(() => ({ bytes: megabytes << 20 }) as LuaEngine, 256 << 20);
 }
 
-it('only users with the same rights share a Lua', () => {
+it('only users with the same rights share a Lua interpreter', () => {
   const engines = enginesOf(16);
   const used = [ALL_RIGHTS, limited(1), limited(2), limited(1)].map((rights) => engines.of(rights));
   expect(used[3]).toBe(used[1]);
@@ -19,14 +19,17 @@ it('only users with the same rights share a Lua', () => {
 it.each([
   [1, 16],
   [64, 4],
-])('of instances of %i MB %i are kept: those used last, and that for all rights', (megabytes, kept) => {
-  const engines = enginesOf(megabytes);
-  const [unlimited, busy, idle] = [ALL_RIGHTS, limited(0), limited(1)].map((rights) => engines.of(rights));
-  for (let i = 2; i < 40; i++) {
-    engines.of(limited(i));
-    expect(engines.of(limited(0))).toBe(busy);
-  }
-  expect(engines.all).toHaveLength(2 + kept);
-  expect(engines.all).not.toContain(idle);
-  expect(engines.of(ALL_RIGHTS)).toBe(unlimited);
-});
+])(
+  'of interpreters of %i MB, %i are kept: the most recently used, and the unrestricted one',
+  (megabytes, kept) => {
+    const engines = enginesOf(megabytes);
+    const [unlimited, busy, idle] = [ALL_RIGHTS, limited(0), limited(1)].map((rights) => engines.of(rights));
+    for (let i = 2; i < 40; i++) {
+      engines.of(limited(i));
+      expect(engines.of(limited(0))).toBe(busy);
+    }
+    expect(engines.all).toHaveLength(2 + kept);
+    expect(engines.all).not.toContain(idle);
+    expect(engines.of(ALL_RIGHTS)).toBe(unlimited);
+  },
+);

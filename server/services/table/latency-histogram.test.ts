@@ -15,7 +15,7 @@ function exact(times: readonly number[], percent: number): number {
 }
 
 describe('the latency histogram', () => {
-  it('knows every time within 3.2 %, and longer ones later', () => {
+  it('records every duration within 3.2 %, in buckets of rising order', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 2 ** 31 - 1 }), (usec) => {
         expect(Math.abs(usecOf(bucketOf(usec)) - usec)).toBeLessThanOrEqual(usec * 0.032);

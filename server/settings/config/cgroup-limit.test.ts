@@ -34,7 +34,7 @@ it('takes the lowest limit of a group and its parents, and none of their other c
   expect(limitOf(V2, '0::/a/b/c', { ...files, 'a/b/memory.high': '400' })).toBe(400);
 });
 
-it('finds the limit of a container, whose group is the top of what it sees', () => {
+it('finds the limit of a container whose cgroup is the visible root', () => {
   expect(limitOf(V2, '0::/', { 'memory.max': '500' })).toBe(500);
   const files = { 'memory/memory.limit_in_bytes': '500' };
   expect(limitOf(v1('/docker/1f'), '5:cpu:/docker/1f\n4:memory:/docker/1f', files)).toBe(500);
@@ -50,7 +50,7 @@ it('in version 1 obeys parents, also those that it cannot see, and no soft limit
   expect(limitOf(v1('/a/b'), groups, stat)).toBe(600);
 });
 
-it('finds none where there is none, or only that of another group', () => {
+it('finds no limit if none is set, or only for another group', () => {
   expect(limitOf('', '', {})).toBe(Number.POSITIVE_INFINITY);
   expect(limitOf(V2, '0::/a', { 'a/memory.max': 'max' })).toBe(Number.POSITIVE_INFINITY);
   expect(limitOf(v1('/b'), '4:memory:/a', { 'memory/memory.limit_in_bytes': '500' })).toBe(

@@ -7,7 +7,7 @@ import { ConfigReader, rewriteConfigFile } from './config-file.js';
 import { parseLine, printLine } from './config-line.js';
 import { printWords, wordsOf } from './words.js';
 
-it('words are read again as they were written, in a line of a config file and in the text of a setting', () => {
+it("quoted words are read back unchanged from a config line and from a setting's text", () => {
   const some = ['"', "'", ' ', 'a', '#', '\\', '\n', 'ü', '\u0085', '\u00a0', '\ufffd'];
   const words = fc.array(fc.string({ unit: fc.constantFrom(...some) }));
   fc.assert(
@@ -42,13 +42,13 @@ describe('a config file', () => {
       () => {},
     );
 
-  it('keeps what stands in it when settings are written back, each in its place', () => {
+  it('keeps its contents and their order when settings are written back', () => {
     writeFileSync(path, '# mine\r\nport 1\r\nuser a b\r\n\r\nuser c d\r\n');
     rewrite({ user: 'user "q r" "s t"', timeout: 'timeout 5' });
     expect(readFileSync(path, 'utf8')).toBe('# mine\r\nport 1\r\nuser "q r" "s t"\r\n\r\ntimeout 5\r\n');
   });
 
-  it('is read whatever its lines end with, and whichever mark of its encoding it has', () => {
+  it('is read with any line ending and any byte order mark', () => {
     const text = '# für uns\nrequirepass voilà\n\nport 1';
     const lines = [
       ['requirepass', 'voilà'],

@@ -19,7 +19,7 @@ it.each([384, 512, 1024, 4096, 65_536])('caches and buffers together fit into %i
   expect(cacheSize + rowCacheBytes(values) + buffers).toBeLessThan((limit - 256) * MB);
 });
 
-it('the cache grows with the memory, and a setting that is given counts more', () => {
+it('the cache grows with the memory, unless its size is set', () => {
   expect(load({ 'memory-limit': '8gb' }).values.cacheSize).toBe(512 * MB);
   expect(load({ 'cache-size': '1mb', 'memory-limit': '8gb' }).values.cacheSize).toBe(MB);
 });

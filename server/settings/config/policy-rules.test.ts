@@ -46,5 +46,5 @@ describe('the table of conflict policies', () => {
     '@1234 max',
     '"" max',
     '@3cart max',
-  ])('is not: %s', (text) => expect(parseRules(text)).toBeUndefined());
+  ])('is refused if it is: %s', (text) => expect(parseRules(text)).toBeUndefined());
 });

@@ -42,7 +42,7 @@ it.each(['port 2\n', `port 2\n${'timeout 1\n'.repeat(9)}`])(
   },
 );
 
-it('a text that does not pass the check changes nothing, here and there', () => {
+it('a text that fails the check changes no file, whether its folder is writable or not', () => {
   const refuse = (): never => {
     throw new Error('wrong');
   };

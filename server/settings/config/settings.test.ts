@@ -19,7 +19,7 @@ it('a server that others can reach keeps its password, or says that it needs non
   expect([open.set([['requirepass', 'secret']]), open.set([['requirepass', '']])]).toEqual([null, null]);
 });
 
-it('CONFIG GET denies cluster support where everything else does', () => {
+it('CONFIG GET reports no cluster support whenever the other commands do', () => {
   const settings = Settings.load({ flags: { 'cluster-redirects': 'no' }, env: {} });
   expect(settings.get((name) => name === 'cluster-enabled')).toEqual([['cluster-enabled', 'no']]);
 });
@@ -56,7 +56,7 @@ describe('a config file', () => {
     return Settings.load({ flags: { config }, env: {} });
   };
 
-  it('has all that is wrong with it told at once, each with its line', () => {
+  it('has all its errors reported at once, each with its line', () => {
     const wrong = [
       'prot 1',
       'requirepass "a',
@@ -123,7 +123,7 @@ describe('a config file', () => {
     expect(load(text).notes).toEqual([]);
   });
 
-  it('of Redis means here what it means there', () => {
+  it('of Redis has the same meaning as in Redis', () => {
     expect(load('port 0\ntls-port 6380\nbind * -::*\nloglevel notice').values).toMatchObject({
       ...{ port: 6380, tls: 'yes', host: '0.0.0.0 -::', logLevel: 'info' },
     });

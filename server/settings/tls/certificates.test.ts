@@ -50,7 +50,7 @@ function opened(flags: Record<string, string> = {}, now = Date.now() - 100 * DAY
   return { settings, warnings, clock, tls, shown: () => tls.clients!.identity().cert };
 }
 
-it('files that were renewed in their places are taken once they fit and are at rest', () => {
+it('certificate files renewed in place are loaded once they match and have stopped changing', () => {
   const { tls, warnings, shown } = opened();
   const [old, renewed] = [before, after].map(({ cert }) => readFileSync(cert));
   tls.reloadIfChanged();
@@ -66,7 +66,7 @@ it('files that were renewed in their places are taken once they fit and are at r
   expect(warnings).toHaveLength(1);
 });
 
-it('one that has expired is not taken for a renewed one, unless somebody insists', async () => {
+it('an expired certificate is not loaded as a renewal, except on request', async () => {
   const { settings, clock, tls, warnings, shown } = opened();
   const short = await certificates(folder.path, 'short', 1);
   clock.now = Date.now() + 1.5 * DAY_MS;
@@ -78,7 +78,7 @@ it('one that has expired is not taken for a renewed one, unless somebody insists
   expect(shown()).toEqual(readFileSync(short.cert));
 });
 
-it('one for servers alone is not taken where nodes talk by TLS: they could not call each other', () => {
+it('a server-only certificate is refused if nodes need it to dial each other', () => {
   const [cert, key] = ['server-only.crt', 'server-only.key'].map((name) => join(folder.path, name));
   const made = ['-newkey', 'rsa:2048', '-nodes', '-keyout', key, '-out', cert, '-subj', '/CN=a node'];
   const use = ['-addext', 'extendedKeyUsage=serverAuth'];
@@ -91,7 +91,7 @@ it('one for servers alone is not taken where nodes talk by TLS: they could not c
   expect(opened({ 'tls-cluster': 'yes' }).settings.set(files)).toMatch(/server and client authentication/);
 });
 
-it('a separate client certificate is checked, watched for its end, and renewed', () => {
+it('a separate client certificate is checked, watched for expiry, and renewed', () => {
   const files = separateCertificates(folder.path);
   const { settings, tls, clock, warnings } = opened({ ...files, 'tls-cluster': 'yes' });
   const set = (cert: string, key: string) =>
@@ -140,7 +140,7 @@ it('an unusable client certificate stops only a node that needs it', () => {
   expect(settings.set([['tls-client-key-file', after.key]])).toMatch('cannot be read');
 });
 
-it('authorities that are not whole are not taken: nobody would be believed', () => {
+it('an incomplete file of authorities is refused, since no peer would be trusted', () => {
   const { settings, tls, shown } = opened();
   const identity = tls.clients!.identity();
   const ca = readFileSync(after.ca, 'utf8');
@@ -169,7 +169,7 @@ it('CONFIG SET takes certificate and key together, or neither', () => {
   expect(shown()).toEqual(readFileSync(after.cert));
 });
 
-it('whether clients have to show a certificate changes for who comes next', () => {
+it('a change of whether clients need a certificate applies to new connections', () => {
   const { settings, tls } = opened();
   const before = tls.clients!.identity();
   expect(settings.set([['tls-auth-clients', 'no']])).toBeNull();
@@ -178,7 +178,7 @@ it('whether clients have to show a certificate changes for who comes next', () =
   expect(tls.clients!.identity()).not.toBe(before);
 });
 
-it('an end that comes near is told once a day, and seen in the figures', () => {
+it('an approaching expiry is logged once a day, and shown in the metrics', () => {
   const { clock, tls, warnings } = opened();
   const end = clock.now + tls.figures()['tls_server_cert_expires_in_seconds'] * 1000;
   tls.reloadIfChanged();

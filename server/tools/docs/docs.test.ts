@@ -4,7 +4,7 @@ import { commandsPage } from './commands-page.js';
 import { PAGES } from './generate.js';
 
 describe('the reference pages', () => {
-  it.each(Object.entries(PAGES))('%s is what the tables say now (else: npm run docs)', (path, page) => {
+  it.each(Object.entries(PAGES))('%s matches the tables (if not, run npm run docs)', (path, page) => {
     expect(readFileSync(path, 'utf8')).toBe(page());
   });
 

@@ -49,7 +49,7 @@ it.each([
 });
 
 it.each(['$100\r\nshort', `$EOF:${MARK}\r\nshort`])(
-  'does not take a cut copy for whole: %j',
+  'does not accept a truncated copy as complete: %j',
   async (transfer) => {
     const link = await linkTo(`${OPTIONS}+FULLRESYNC abc 70\r\n${transfer}`);
     await link.handshake(undefined, false);
@@ -72,7 +72,7 @@ it('tries a source again that is loading, and repeats no password', async () => 
   await expect(echoing.handshake(undefined, false)).rejects.toThrow(/^(?!.*secret).*refuses the login/);
 });
 
-it('reads the address of a source, and repeats no wrong one', () => {
+it('parses the address of a source, and does not echo an invalid one', () => {
   const env = { RINGKV_SOURCE_PASSWORD: 'set' };
   expect(sourceAddress('redis://[::1]', {}, env)).toEqual({ host: '::1', port: 6379, password: 'set' });
   expect(sourceAddress('rediss://a%20b:p%40@h:1/0', {}, env)).toMatchObject({

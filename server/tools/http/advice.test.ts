@@ -110,7 +110,7 @@ describe('advice', () => {
     expect(adviceOn(alone).map(({ title }) => title)).toEqual(['This node is alone']);
   });
 
-  it('says how to end a change that a dead node holds up, after what is graver', () => {
+  it('says how to end a change that a dead node blocks, after more serious advice', () => {
     const moving = {
       phase: 'copying',
       change: 'd:6379 joining',
@@ -121,7 +121,7 @@ describe('advice', () => {
     expect(titles).toEqual(['d:6379 is down', 'The ring change is waiting for d:6379', 'Slots are moving']);
   });
 
-  it('keeps whatever a node calls itself one word of a shell', () => {
+  it('quotes any node name as one shell word', () => {
     const [{ commands }] = adviceOn(
       cluster([member('a'), member('b'), member("c'$(ls)", { state: 'down' })]),
     );

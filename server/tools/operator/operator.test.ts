@@ -58,7 +58,7 @@ const asking = (port: number): OperatorOptions => ({
 
 const BUSY = '-TRYAGAIN another change of the ring has gone too far';
 
-it('a node that is to leave once more while it leaves has left: it is not asked again when it is gone', async () => {
+it('a repeated leave succeeds once the node has left, without asking it again', async () => {
   const other = await node(() => LEFT);
   B[3] = `127.0.0.1:${other}`;
   let asked = false;
@@ -71,7 +71,7 @@ it('a node that is to leave once more while it leaves has left: it is not asked 
   expect(printed).toMatch(/waits for it to finish, and then continues\na:2 has left\nexit 0$/);
 });
 
-it('nor is anybody else asked again to take out who is gone', async () => {
+it('no other node is asked again to remove a node that has left', async () => {
   let removes = 0;
   const port = await node((command) => {
     if (command === 'KV.RING') return removes === 0 ? LEAVING : LEFT;
@@ -82,7 +82,7 @@ it('nor is anybody else asked again to take out who is gone', async () => {
   expect(printed).toMatch(/a:2 is removed\nexit 0$/);
 });
 
-it('but what the ring does not tell is asked again', async () => {
+it('a request is repeated if the ring does not show its outcome', async () => {
   let asked = 0;
   const port = await node((command) => {
     if (command === 'KV.RING') return asked === 0 ? LEAVING : LEFT;

@@ -88,7 +88,7 @@ describe('ringkv status', () => {
     expect(statusText({ ...STABLE, replicas, members }).split('\n')[1]).toBe(line);
   });
 
-  it("says whose disk has yet to get what is the node's", () => {
+  it('names the nodes whose disks are still filling', () => {
     const text = statusText({ ...STABLE, members: [{ ...ROW, filling: true }] });
     expect(text).toContain('  up, filling (asked)  member');
   });
@@ -108,11 +108,11 @@ describe('ringkv status', () => {
   });
 });
 
-describe('a change that waits for who is down', () => {
+describe('a change that waits for a dead node', () => {
   const down = { ...COPYING, members: [ROW, { ...JOINER, state: 'down' }] };
   const advice = /^the change is stuck without b:2: start.*ringkv rollback/m;
 
-  it('is said to need a person', () => {
+  it('is reported as needing an operator', () => {
     expect(statusText(down)).toMatch(advice);
     expect(ringText(down)).toMatch(advice);
     expect(statusText(down)).toContain('remove or replace');
@@ -120,14 +120,14 @@ describe('a change that waits for who is down', () => {
     expect(statusText({ ...down, change: 'replicas from 3 to 5' })).not.toContain('remove or replace');
   });
 
-  it('is not when it goes on without', () => {
+  it('is not reported so if it can continue without that node', () => {
     expect(statusText({ ...down, waitingFor: ['a:2'] })).not.toMatch(advice);
     expect(statusText(COPYING)).not.toMatch(advice);
   });
 });
 
 describe('ringkv ring', () => {
-  it('tells what each node has still to do, and what nobody knows', () => {
+  it("shows each node's remaining work, and where that is unknown", () => {
     expect(ringText(COPYING).split('\n').slice(5)).toEqual([
       'node      bus  weight  slots   share       keys    disk  to get  to clear  part     done',
       'cafe0123  a:2       1  16384  50.0 %  1,234,567  5.0 MB       0         0  member   -',

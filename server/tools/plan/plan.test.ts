@@ -71,7 +71,7 @@ describe('the plan', () => {
     expect(planned(answers)).toMatch(why);
   });
 
-  it('goes by the figures of bench/RESULTS.md', () => {
+  it('uses the figures of bench/RESULTS.md', () => {
     const results = readFileSync(new URL('../../../bench/RESULTS.md', import.meta.url), 'utf8');
     const costOf = (work: string): number =>
       Number(new RegExp(`^\\| ${work} \\|.*\\(([\\d.]+)\\) \\|[^|]+\\|$`, 'm').exec(results)![1]);

@@ -93,7 +93,7 @@ it('lets no table push out another while all fit', async () => {
   expect(limit()).toBe(1000);
 });
 
-it('tells the bound to a database that has more tables at its start', async () => {
+it('passes the limit of open tables to a database that starts with more', async () => {
   await growTo(BOUND + 1);
   await engine.close();
   await open();
@@ -119,7 +119,7 @@ it('opens an outgrown database anew, once, and reads meanwhile see what they wou
   expect(whenClosing).toHaveBeenCalledTimes(1);
 });
 
-it('waits with that until no walk is under way', async () => {
+it('reopens the database only when no walk is under way', async () => {
   await growTo(BOUND + 1);
   const walk = engine.iterate(ALL);
   await write(engine, [['last', '1']]);
@@ -130,7 +130,7 @@ it('waits with that until no walk is under way', async () => {
   expect(limit()).toBe(LEAST_LIMIT);
 });
 
-it('waits until the log is short', async () => {
+it('reopens the database only when the log is short', async () => {
   await growTo(BOUND + 1);
   await write(engine, [['last', 'x'.repeat(5 << 20)]]);
   expect(limit()).toBe(1000);
@@ -139,7 +139,7 @@ it('waits until the log is short', async () => {
   expect(limit()).toBe(LEAST_LIMIT);
 });
 
-it('waits until a loss from the log has been taken note of', async () => {
+it('reopens the database only when a loss from the log has been acknowledged', async () => {
   await growTo(BOUND);
   for (const key of ['w1', 'w2', 'w3']) await write(engine, [[key, 'x'.repeat(20_000)]], true);
   await engine.close();

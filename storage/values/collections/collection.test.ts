@@ -45,7 +45,7 @@ it('a collection is decoded as it was encoded', () => {
   );
 });
 
-it('an integer that was added to is as old as what it was counted from', () => {
+it('an incremented integer keeps the timestamp of its base value', () => {
   const base = { hlc: 7, writer: writers.id(WRITERS[1]), expiredAt: 0 };
   const counted = (from: typeof base): string => {
     const payload = encodeCounter({ value: 12, base: from, shares: [{ ...from, hlc: 90, total: 2 }] });

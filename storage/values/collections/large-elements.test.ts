@@ -17,7 +17,7 @@ const step = fc.record({
   isCommitted: fc.boolean(),
 });
 
-it('what follows from each change is what all elements add up to', () => {
+it('the summary that each change updates equals the one computed from all elements', () => {
   const property = fc.property(fc.array(step, { size: 'large' }), fc.boolean(), (steps, areByName) => {
     let elements = LargeElements.of([], areByName);
     for (const { written, removed, isCommitted } of steps) {

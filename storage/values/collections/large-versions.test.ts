@@ -9,7 +9,7 @@ import { WriterTable, writerId } from '../writers.js';
 import { LargeVersion } from './collection-version.js';
 import { LargeElements } from './large-elements.js';
 
-it('nobody encodes a large collection to see whether it is there', () => {
+it('checking that a large collection exists does not encode it', () => {
   const writers = new WriterTable();
   const writer = writers.index(writerId('0'.repeat(32), 0));
   const element = { writer, hlc: 1, type: STRING, expireAt: 0, payload: 'job' } as const;

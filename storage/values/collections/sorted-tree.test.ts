@@ -75,7 +75,7 @@ function played(
   return tree;
 }
 
-it('a tree is the ordered set that a plain map says, and tells exactly what a later one differs in', () => {
+it('a tree behaves like a sorted map, and reports its exact differences from a later version', () => {
   fc.assert(
     fc.property(steps, steps, (first, second) => {
       const twin = new Map<number, number>();

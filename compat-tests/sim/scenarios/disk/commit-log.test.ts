@@ -8,11 +8,11 @@ function wrong(rots: boolean): string[] {
 }
 
 describe('a log in front of a database', () => {
-  it('loses nothing that was promised, whatever ends it', () => {
+  it('loses no acknowledged write, however the process ends', () => {
     expect(wrong(false)).toEqual([]);
   });
 
-  it('believes no sync that ran beside one that failed (seed 206)', () => {
+  it('does not trust a sync that overlapped a failed one (seed 206)', () => {
     expect(logRuns(206)).toEqual([]);
   });
 
@@ -28,7 +28,7 @@ describe('a log in front of a database', () => {
     expect(logRuns(181, false, NO_SYNCS)).toEqual([]);
   });
 
-  it('tells what damage costs', () => {
+  it('reports the writes that damage has lost', () => {
     expect(wrong(true)).toEqual([]);
   });
 });

@@ -38,7 +38,7 @@ it.each([3, 5])(
   },
 );
 
-it('a node for whose disk too much waits lets writes wait that others send it to coordinate, and answers reads', () => {
+it('a node with a disk backlog delays forwarded writes, and still answers reads', () => {
   const world = new SimWorld(1, 3);
   const coordinator = formed(world);
   const [key, other] = KEYS;

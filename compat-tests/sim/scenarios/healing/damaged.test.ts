@@ -158,7 +158,7 @@ it('a walk lists a key whose copy is damaged as long as nobody can tell whether 
 });
 
 describe('of two replicas', () => {
-  it('one is told by the other, though that waits to hear what came of a round', () => {
+  it('one recovers the key from the other, even while that one has an undecided round', () => {
     const world = formed(2, { replicas: 2 });
     const [first, second] = replicasOf(world);
     const step = { do: 'set', value: 'chosen' } as const;
@@ -174,7 +174,7 @@ describe('of two replicas', () => {
     expect(world.checker.violations).toEqual([]);
   });
 
-  it('both have lost it: an error for who would read it, until it is overwritten', () => {
+  it('a key that both have lost fails reads until it is overwritten', () => {
     const world = formed(2, { replicas: 2 });
     const [first, second] = replicasOf(world);
     expect(set(world, first, 'lost').failure).toBe(null);
@@ -218,7 +218,7 @@ describe('while slots move', () => {
     }, MOVED_WITHIN_MS);
   };
 
-  it('a replica with damaged copies is no source of them, and the change waits for one that may know more', () => {
+  it('damaged copies are not used as a source, and the change waits for an intact replica', () => {
     const world = formed(3, { syncMode: 'always', maxHintsBytes: 0 });
     const [first, second, third] = world.nodes;
     put(world, first, 'old', ALL);
@@ -240,7 +240,7 @@ describe('while slots move', () => {
     expect(world.checker.violations).toEqual([]);
   });
 
-  it('and the one that may know more is gone for good: the ring goes on without it', () => {
+  it('the change continues if the only intact replica is lost for good', () => {
     const world = formed(3, { syncMode: 'always' });
     const [first, second, third] = world.nodes;
     put(world, first, 'kept', ALL);

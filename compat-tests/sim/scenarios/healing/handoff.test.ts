@@ -57,7 +57,7 @@ describe.each([
   [5, { sloppy: false }],
   [5, { sloppy: true }],
 ])('%i nodes, %o', (nodes, settings) => {
-  it.each([1, 2, 3])('seed %i: what one node missed is there again by hints alone', (seed) => {
+  it.each([1, 2, 3])('seed %i: hints alone restore the writes that one node missed', (seed) => {
     const world = worldOf(seed, nodes, { ...SLOW, ...settings });
     writeKeys(world, 'before');
     world.nodes[0].crash();
@@ -110,7 +110,7 @@ it.each([21, 22, 23])('seed %i: two nodes away at once, and clients go on', (see
   expectHealed(world);
 });
 
-it.each([31, 32])('seed %i: a full disk of the receiver holds them up, no more', (seed) => {
+it.each([31, 32])('seed %i: a full disk on the receiver only delays the hints', (seed) => {
   const world = worldOf(seed, 3, SLOW);
   const [victim] = world.nodes;
   victim.crash();
@@ -134,7 +134,7 @@ it('a member that lost its disk is the same member: it gets what was kept for it
   expectHealed(world);
 });
 
-it('past hint-window replicas drop what they keep; a fallback keeps it for the member, however long that is away', () => {
+it('after hint-window replicas drop their hints, but a fallback keeps its own indefinitely', () => {
   const world = worldOf(51, 5, { sloppy: true, hintWindowSeconds: 60 });
   const [victim] = world.nodes;
   victim.crash();

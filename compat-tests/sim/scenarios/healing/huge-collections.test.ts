@@ -152,7 +152,7 @@ describe.each([
     scene.expectWhole([first]);
   });
 
-  it('is caught up with by a coordinator that has missed many writes, which are all that it is sent', () => {
+  it('is sent only as the missed writes to a coordinator that is far behind', () => {
     const scene = new Scene(settings);
     const [first, second] = scene.replicas;
     first.crash();
@@ -252,34 +252,31 @@ describe.each([
   });
 
   // Seed 1435 of --pages.
-  it.each([0, 0.3, 0.6, 0.99])(
-    'is mended, though nobody reads it, where a log has lost the row at %f',
-    (share) => {
-      const scene = new Scene(settings);
-      const { world, replicas } = scene;
-      const [, , third] = replicas;
-      // Until the replaced pages are deleted.
-      world.runFor(20_000);
-      const rows = third.disk.rowsOfKind('e'.charCodeAt(0));
-      const { engine } = third.instance!.assembly.store.bodies;
-      const batch = engine.batch();
-      batch.del(rows[Math.floor(share * rows.length)]);
-      const hole = (done: () => void) => batch.write(true, () => forgetFacts(engine, done));
-      let isMade = false;
-      third.serve(
-        () => hole(() => (isMade = true)),
-        () => {},
-      );
-      world.runUntil(() => isMade);
-      third.crash();
-      expect(third.disk.rowsOfKind('e'.charCodeAt(0))).toHaveLength(rows.length - 1);
-      third.start();
-      expect(world.runUntil(() => third.instance?.assembly.records.scrub.isDue === false)).toBe(true);
-      world.runFor(1000);
-      expect(brokenBodies(world.nodes)).toEqual([]);
-      expect(third.disk.rowsOfKind('m'.charCodeAt(0))).not.toContainEqual(SCRUB_ROW);
-    },
-  );
+  it.each([0, 0.3, 0.6, 0.99])('is repaired without being read if a log has lost the row at %f', (share) => {
+    const scene = new Scene(settings);
+    const { world, replicas } = scene;
+    const [, , third] = replicas;
+    // Until the replaced pages are deleted.
+    world.runFor(20_000);
+    const rows = third.disk.rowsOfKind('e'.charCodeAt(0));
+    const { engine } = third.instance!.assembly.store.bodies;
+    const batch = engine.batch();
+    batch.del(rows[Math.floor(share * rows.length)]);
+    const hole = (done: () => void) => batch.write(true, () => forgetFacts(engine, done));
+    let isMade = false;
+    third.serve(
+      () => hole(() => (isMade = true)),
+      () => {},
+    );
+    world.runUntil(() => isMade);
+    third.crash();
+    expect(third.disk.rowsOfKind('e'.charCodeAt(0))).toHaveLength(rows.length - 1);
+    third.start();
+    expect(world.runUntil(() => third.instance?.assembly.records.scrub.isDue === false)).toBe(true);
+    world.runFor(1000);
+    expect(brokenBodies(world.nodes)).toEqual([]);
+    expect(third.disk.rowsOfKind('m'.charCodeAt(0))).not.toContainEqual(SCRUB_ROW);
+  });
 });
 
 it('a huge sorted set that is being written to reaches the node that replaces a dead one', () => {

@@ -78,7 +78,7 @@ describe('two replicas that differ in 100 keys', () => {
     expect(bytesFor(40_000)).toBeLessThan(bytes * 1.25);
   });
 
-  it('of which each knows what the other does not exchange both ways', () => {
+  it('exchange records in both directions if each has some newer ones', () => {
     const world = formed(2, 2);
     put(world, world.nodes, keys(0, 500));
     put(world, [world.nodes[0]], keys(1000, 30));
@@ -90,7 +90,7 @@ describe('two replicas that differ in 100 keys', () => {
   });
 });
 
-it('trees that show nothing of what is there are put right by a repair', () => {
+it('a repair corrects Merkle trees that omit stored keys', () => {
   const world = formed(6, 2);
   const [one, other] = world.nodes;
   put(world, world.nodes, keys(0, 20));
@@ -135,7 +135,7 @@ describe('all nodes told to repair at once', () => {
     expect(differingSlots(world)).toEqual([]);
   });
 
-  it('while clients write: nothing is lost, nobody is told nonsense, and all are equal after it', () => {
+  it('lose nothing and give no wrong reply while clients write, and end up equal', () => {
     const world = formed(10, 3);
     put(world, world.nodes.slice(0, 2), keys(0, 300));
     let writes = 0;
@@ -220,7 +220,7 @@ describe('after everything that can go wrong', () => {
     },
   );
 
-  it.each(andIfLong([7], [8]))('seed %i: what the trees say is what is on the disks', (seed) => {
+  it.each(andIfLong([7], [8]))('seed %i: the Merkle trees match the disks', (seed) => {
     const { world } = simulate({ seed, nodes: 3, seconds: 60, troubles: TROUBLES });
     world.runFor(10_000);
     for (const node of world.nodes) {
@@ -241,8 +241,8 @@ describe('after everything that can go wrong', () => {
   });
 });
 
-describe('nobody tells the nodes to', () => {
-  it('they repair at intervals', () => {
+describe('without a command', () => {
+  it('nodes repair at intervals', () => {
     const world = formed(6, 3, { repairIntervalSeconds: 60 });
     put(world, world.nodes, keys(0, 200));
     put(world, [world.nodes[2]], keys(1000, 20));
@@ -250,7 +250,7 @@ describe('nobody tells the nodes to', () => {
     expect(differingSlots(world)).toEqual([]);
   });
 
-  it('they repair soon after one of them was away', () => {
+  it('nodes repair soon after one of them was down', () => {
     const world = formed(7, 3, { repairIntervalSeconds: 3600 });
     const [one, two, three] = world.nodes;
     three.crash();
@@ -263,7 +263,7 @@ describe('nobody tells the nodes to', () => {
     expect(differingSlots(world)).toEqual([]);
   });
 
-  it('and not at all when the interval is 0', () => {
+  it('nodes never repair if the interval is 0', () => {
     const world = formed(8, 3);
     put(world, [world.nodes[2]], keys(0, 20));
     world.nodes[0].crash();

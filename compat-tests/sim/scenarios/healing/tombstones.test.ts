@@ -104,7 +104,7 @@ it('a deleted key is gone from every disk after the grace, not before, and so is
   expect(seen()).toEqual([[], [], [], []]);
 });
 
-it('while a node is down it is kept, however long; the node learns of it when it is back', () => {
+it('a tombstone is kept for as long as a node is down, and reaches it when it returns', () => {
   done('set', 'one');
   const [first, , third] = replicas();
   third.crash();
@@ -157,7 +157,7 @@ describe('after a key was forgotten and written again', () => {
     expect(holders()).toEqual([]);
   });
 
-  it('nor does it hide one that another writer made, while the first was away', () => {
+  it('a late tombstone does not hide a value that another node wrote while the first writer was down', () => {
     const [first, second] = replicas();
     comesLate(oldTombstone, second);
     first.crash();
@@ -201,7 +201,7 @@ describe.each([
     for (let i = 0; i < TIMES; i++) count(world.nodes[0]);
   });
 
-  it('loses no increment to what was left of it, at whatever replica that turns up', () => {
+  it('loses no increment when its old state turns up on any replica', () => {
     for (const node of replicas()) {
       comesLate(late, node);
       expect(shown()).toEqual(['5', '5', '5', '5']);
@@ -211,7 +211,7 @@ describe.each([
   });
 });
 
-it('what a context tells of processes that have ended is forgotten after the grace, unless a node is away that may hold what it is about', () => {
+it('context entries of ended processes are pruned after the grace, unless an absent node may need them', () => {
   const writersAt = ({ instance }: SimNode): number =>
     (instance!.store.peek(0, KEY)!.record as KeyRecord).context.length / 2;
   const contexts = (): number[] => replicas().map(writersAt);

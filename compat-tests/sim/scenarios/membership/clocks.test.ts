@@ -27,7 +27,7 @@ function payloads({ nodes }: SimWorld, key: string): (string | null)[] {
 }
 
 it.each([false, true])(
-  'a clock that is ahead for some seconds sweeps nothing whose time has not come; from the start of its process: %s',
+  'a clock that is briefly ahead sweeps no key early; from the start of its process: %s',
   (startsSo) => {
     const { world, first } = formed();
     world.ask(first, { kind: 'expiring', keys: [KEY], value: 'soup', ttlMs: LONG_MS, level: ALL });
@@ -75,7 +75,7 @@ it.each([false, true])(
   },
 );
 
-it('nothing is made ahead of time in the moment in which a clock is right and what it took along is not', () => {
+it('no version gets a future timestamp just after a fast clock is corrected', () => {
   const { world, first } = formed();
   first.skewMs = LONG_MS;
   world.ask(first, { kind: 'set', keys: [KEY], value: 'one', level: 1 });
@@ -101,7 +101,7 @@ it('a node whose clock was set back coordinates nothing until it is right', () =
   expect(set('three')).toBe(null);
 });
 
-it('a flush through a node whose clock is ahead does not take what is written later', () => {
+it('a flush through a node whose clock is ahead does not delete later writes', () => {
   const { world, first } = formed();
   first.skewMs = LONG_MS;
   expect(world.ask(first, { kind: 'flush', keys: [] }).failure).toMatch(/nothing was flushed/);

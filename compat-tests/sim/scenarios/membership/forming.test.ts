@@ -29,7 +29,7 @@ function expectAnsweredSoon(world: SimWorld, answers: Outcome[], asked: number):
 }
 
 describe('while the cluster forms, node by node', () => {
-  it.each(SEEDS)('seed %i: no request of the first that has formed waits for one that has not', (seed) => {
+  it.each(SEEDS)('seed %i: requests to the first formed node do not wait for an unformed one', (seed) => {
     const world = new SimWorld(seed, 3, { requestTimeoutMs: REQUEST_TIMEOUT_MS });
     world.startAll();
     const ready = (): SimNode | undefined => world.nodes.find(({ instance }) => instance?.node.ready);
@@ -43,7 +43,7 @@ describe('while the cluster forms, node by node', () => {
     expect(world.checker.violations).toEqual([]);
   });
 
-  it.each(SEEDS)('seed %i: all are in the racks that they name, in whichever script', (seed) => {
+  it.each(SEEDS)('seed %i: all nodes are in the racks that they name, in any alphabet', (seed) => {
     const world = new SimWorld(seed, 3);
     const racks = ['Łódź', '東京', 'Genève'];
     world.nodes.forEach((node, i) => {

@@ -24,7 +24,7 @@ function sums(world: GossipWorld, nodes: readonly number[]): Set<string> {
 }
 
 describe('a ring that changes', () => {
-  it('grows: all use and know all, nobody is suspected over it', () => {
+  it('by a join is known to all nodes, and causes no suspicion', () => {
     const world = new GossipWorld('grows', LARGE.length, LOSS, SMALL.length);
     world.runFor(5000);
     expect(usedBy(world, SMALL)).toEqual(SMALL.map(() => SMALL));
@@ -36,7 +36,7 @@ describe('a ring that changes', () => {
     expect([world.falseSuspicions, world.falseDowns]).toEqual([0, 0]);
   });
 
-  it('shrinks: nobody uses or knows who has left, and nobody else is suspected', () => {
+  it('by a leave makes all nodes forget the leaver, and causes no suspicion', () => {
     const world = new GossipWorld('shrinks', LARGE.length, LOSS);
     world.runFor(5000);
     changeRing(world, LARGE, SMALL);
@@ -50,7 +50,7 @@ describe('a ring that changes', () => {
     expect([world.falseSuspicions, world.falseDowns]).toEqual([0, 0]);
   });
 
-  it('does not hear who is no member: neither its news nor its accusations count', () => {
+  it('ignores gossip and accusations from non-members', () => {
     const world = new GossipWorld('deaf to strangers', LARGE.length, 0, SMALL.length);
     world.tellRing(4, LARGE);
     const { generation, version } = world.nodes[1].table.state(1);

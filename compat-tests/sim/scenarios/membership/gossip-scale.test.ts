@@ -24,7 +24,7 @@ describe('gossip among many, one message in a hundred lost', () => {
     expect(keepPeace(nodes, 1, ms)).toEqual({ suspicions: 0, downs: 0 });
   });
 
-  it('and where half of everything is lost somebody is (a count that cannot rise counts nothing)', () => {
+  it('some node is suspected if half of all messages are lost, which shows that the count works', () => {
     const world = new GossipWorld(1, 10, 0.5);
     world.runFor(60_000);
     expect(world.falseSuspicions).toBeGreaterThan(0);

@@ -34,7 +34,7 @@ function uses(node: SimNode, other: SimNode): boolean {
   return topology.alive[topology.members.findIndex(({ busAddress }) => busAddress === other.address)] === 1;
 }
 
-it('a write that a node sent to a stranger to the key, having met nobody else yet, is not left lying there', () => {
+it('a write that a restarted node sends to a non-replica still reaches the replicas', () => {
   // It may take seconds until they dial each other again.
   const world = new SimWorld(1, 5, { sloppy: true, requestTimeoutMs: 20_000 });
   world.form();
@@ -56,25 +56,28 @@ it('a write that a node sent to a stranger to the key, having met nobody else ye
   expect(world.checker.violations).toEqual([]);
 });
 
-it.each([1, 2, 3, 4, 5])('seed %i: a node that starts again knows who lives before it serves', (seed) => {
-  const world = new SimWorld(seed, 5);
-  world.form();
-  const [restarted, ...others] = world.nodes;
-  others[0].crash();
-  restarted.crash();
-  world.runFor(LONG_MS);
-  restarted.start();
-  const seen: boolean[] = [];
-  expect(
-    world.runUntil(() => {
-      seen.push(...others.slice(1).map((other) => uses(restarted, other)));
-      return restarted.instance?.node.ready === true;
-    }, 600),
-  ).toBe(true);
-  // None was used before all could be.
-  expect(seen.slice(-3)).toEqual([true, true, true]);
-  expect(seen.slice(0, -3)).not.toContain(true);
-});
+it.each([1, 2, 3, 4, 5])(
+  'seed %i: a restarted node knows which members are alive before it serves',
+  (seed) => {
+    const world = new SimWorld(seed, 5);
+    world.form();
+    const [restarted, ...others] = world.nodes;
+    others[0].crash();
+    restarted.crash();
+    world.runFor(LONG_MS);
+    restarted.start();
+    const seen: boolean[] = [];
+    expect(
+      world.runUntil(() => {
+        seen.push(...others.slice(1).map((other) => uses(restarted, other)));
+        return restarted.instance?.node.ready === true;
+      }, 600),
+    ).toBe(true);
+    // None was used before all could be.
+    expect(seen.slice(-3)).toEqual([true, true, true]);
+    expect(seen.slice(0, -3)).not.toContain(true);
+  },
+);
 
 it('a member that neither answers nor refuses keeps a node that starts again from serving for a second, no longer', () => {
   const world = new SimWorld(1, 3);

@@ -12,7 +12,7 @@ it.each(Object.keys(SICKNESSES))(
   },
 );
 
-it('which they would not if the slow node were used like the others', () => {
+it('clients would be slowed down if a slow node were used like the others', () => {
   const { seed, violation, without } = hunt('slow node first', 2);
   expect([seed === undefined, violation === '', without]).toEqual([false, false, '']);
 });

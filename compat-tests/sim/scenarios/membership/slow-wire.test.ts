@@ -45,7 +45,7 @@ function swapIn(value: string): void {
 }
 
 it.each([3_000, 15_000])(
-  'what is linearizable and takes %i ms to reach the others is sent to each of them once',
+  'a proposal that takes %i ms to reach the other replicas is sent to each only once',
   (ms) => {
     formed(3);
     world.network.bandwidth = () => 100;
@@ -55,7 +55,7 @@ it.each([3_000, 15_000])(
   },
 );
 
-it('a replica that has got something large leaves it to who leads, while others are still getting it', () => {
+it('a replica leaves a large proposal to the leader while others are still receiving it', () => {
   formed(5);
   const quick = replicas[1].address;
   world.network.bandwidth = (_, to) => (to === quick ? 2000 : 1000);
@@ -64,7 +64,7 @@ it('a replica that has got something large leaves it to who leads, while others 
   expect(read(replicas[0], value)).toBe(4);
 });
 
-it('a large value that has to be written once more before it is told, since a replica is away, is told', () => {
+it('a read of a large value succeeds if an absent replica makes a write-back necessary', () => {
   // With about one seed of six the value travels seven times.
   formed(3, 2);
   const value = 'x'.repeat(300_000);
@@ -77,7 +77,7 @@ it('a large value that has to be written once more before it is told, since a re
   expect(read(replicas[1], value)).toBe(3);
 });
 
-it('a replica that dies while a large value is on its way to it is done without', () => {
+it('a round continues without a replica that dies while it receives a large value', () => {
   formed(3);
   world.network.bandwidth = () => 1000;
   const value = 'x'.repeat(6_000_000);

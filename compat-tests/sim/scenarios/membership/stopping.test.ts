@@ -7,28 +7,31 @@ import { SimWorld } from '../../world/sim-world.js';
 
 const KEY = 'plate';
 
-it.each([1, 2, 3, 4, 5, 6])('seed %i: writes through it know those that the others have taken', (seed) => {
-  const world = new SimWorld(seed, 3);
-  world.form();
-  const [first, , third] = world.replicasOf(KEY);
-  const set = (node: SimNode, value: string): void => {
-    expect(world.ask(node, { kind: 'set', keys: [KEY], value }).failure).toBe(null);
-  };
-  set(first, 'before');
-  world.network.delay = () => 1;
-  first.stop();
-  world.runFor(10);
-  set(third, 'there');
-  set(first, 'here');
-  const { sights } = world.ask(third, { kind: 'get', keys: [KEY] });
-  expect(sights[0].siblings.map(({ value }) => value)).toEqual(['here']);
-  expect(first.instance?.closed).toBe(false);
-  expect(world.runUntil(() => !first.running)).toBe(true);
-  expect(world.checker.violations).toEqual([]);
-});
+it.each([1, 2, 3, 4, 5, 6])(
+  'seed %i: a write through a stopping node supersedes earlier writes through other nodes',
+  (seed) => {
+    const world = new SimWorld(seed, 3);
+    world.form();
+    const [first, , third] = world.replicasOf(KEY);
+    const set = (node: SimNode, value: string): void => {
+      expect(world.ask(node, { kind: 'set', keys: [KEY], value }).failure).toBe(null);
+    };
+    set(first, 'before');
+    world.network.delay = () => 1;
+    first.stop();
+    world.runFor(10);
+    set(third, 'there');
+    set(first, 'here');
+    const { sights } = world.ask(third, { kind: 'get', keys: [KEY] });
+    expect(sights[0].siblings.map(({ value }) => value)).toEqual(['here']);
+    expect(first.instance?.closed).toBe(false);
+    expect(world.runUntil(() => !first.running)).toBe(true);
+    expect(world.checker.violations).toEqual([]);
+  },
+);
 
 it.each([false, true])(
-  'counts are kept over a stop unless a write has failed, and may be there all the same: %s',
+  'key counts are saved at a stop, unless a failed write may have reached the disk: %s',
   (fails) => {
     const world = new SimWorld(1, 1);
     world.form();

@@ -81,7 +81,7 @@ describe('a node that is stopped and goes on (SIGSTOP, a long pause)', () => {
     expect(world.checker.violations).toEqual([]);
   });
 
-  it.each(SEEDS)('seed %i: accuses nobody of its own absence', (seed) => {
+  it.each(SEEDS)('seed %i: does not suspect others because of its own pause', (seed) => {
     const world = formed(seed);
     const [stopped, ...rest] = world.nodes;
     const accused = (): boolean => rest.some((node) => !uses(stopped, node));
@@ -137,7 +137,7 @@ describe('a wire that is cut one way', () => {
     expect(timeUntil(world, () => world.whole)).toBeLessThan(8000);
   });
 
-  it('to all others makes a node suspect everywhere, and nobody dead for it', () => {
+  it('towards all others makes them suspect the node, while it declares none of them dead', () => {
     const world = formed(6);
     const [quiet, ...rest] = world.nodes;
     for (const node of rest) world.network.cut(quiet.address, node.address);
@@ -168,7 +168,7 @@ describe('a split', () => {
 
 describe('a link that flaps', () => {
   it.each(SEEDS)(
-    'seed %i: parts its two ends at times, kills nobody, and keeps nobody from service',
+    'seed %i: separates its two ends at times, but no node is declared dead or stops serving',
     (seed) => {
       const world = formed(seed);
       const [a, b, third] = world.nodes;
@@ -232,7 +232,7 @@ describe('a restarted node', () => {
     }
   });
 
-  it('outdoes its past although its clock was set back', () => {
+  it('supersedes its earlier gossip state even if its clock was set back', () => {
     const world = formed(13);
     const [node, ...rest] = world.nodes;
     const before = view(rest[0], node);

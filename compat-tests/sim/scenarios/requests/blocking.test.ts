@@ -23,13 +23,13 @@ function workers(world: SimWorld, jobs: Jobs): WorkerClient[] {
 }
 
 it.each(blockingMutants.map(({ name }) => name))(
-  'each job goes to the right client, and would not with: %s',
+  'each job goes to the right client, and the scene detects the mutant: %s',
   (name) => {
     expect(hunt(name, 1)).toMatchObject({ seed: 1, without: '' });
   },
 );
 
-describe('while trouble comes', () => {
+describe('under faults', () => {
   it.each([1])('seed %i: no job is lost, and nobody waits while there is one', (seed) => {
     const world = new SimWorld(seed, 4, {}, { losses: 0 });
     world.form();

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { hunt } from '../../mutants/hunt.js';
 
-it('an answer that came with the records is not told before they are safe, as it would be by a node that does not wait for its log', () => {
+it('a forwarding replica answers early only after logging the write, and a mutant that does not is found', () => {
   const { violation, without } = hunt('answer before the log', 10);
   expect([violation, without]).toEqual([expect.stringContaining('is lost'), '']);
 });

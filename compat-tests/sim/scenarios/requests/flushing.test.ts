@@ -82,7 +82,7 @@ describe('a side of a partition that has not heard of a flush', () => {
   it.each([
     ['nothing', 0, null],
     ['what was counted since', 3, '3'],
-  ])('brings no counter back by counting on from it: %s is left', (_, since, left) => {
+  ])('does not revive a counter by incrementing it: %s is left', (_, since, left) => {
     const world = new SimWorld('flush', 3, { readQuorum: 1, writeQuorum: 1 });
     world.form();
     const [here, there, apart] = world.nodes;

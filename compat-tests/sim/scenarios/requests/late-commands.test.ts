@@ -12,7 +12,7 @@ function value(world: SimWorld, node: SimNode): unknown {
 }
 
 it.each([1, 2])(
-  'seed %i: a linearizable write that its node reads too late does not happen after a read has settled that it did not',
+  'seed %i: a linearizable write that its node reads too late is not applied after a read has missed it',
   (seed) => {
     const world = new SimWorld(seed, 5, {});
     world.form();

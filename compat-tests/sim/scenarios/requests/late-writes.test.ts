@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { hunt } from '../../mutants/hunt.js';
 
-it('what a paused node was sent does not undo what was written in its place, as it would if it did not ask who waits', () => {
+it('a write held by a paused node does not undo later writes, and would without the sender check', () => {
   const { seed, violation, without } = hunt('writes for nobody', 1);
   expect([seed, violation, without]).toEqual([1, expect.stringContaining('a newer value'), '']);
 });

@@ -72,7 +72,7 @@ describe('a node that dies under load', () => {
     [3, { sloppy: true }],
     [5, { sloppy: true }],
   ])(
-    '%i nodes, %o: costs a client of another node no SET and no GET, and no second',
+    "%i nodes, %o: fails no SET or GET of another node's client, and delays none by a second",
     async (nodes, settings) => {
       let retried = 0;
       for (let seed = 1; seed <= 5; seed++) {
@@ -133,7 +133,7 @@ describe('a node that dies under load', () => {
 
 describe('a coordinator that was stopped', () => {
   it.each([1, 2, 3, 4, 5, 6])(
-    'seed %i: for longer than a command may wait, but not long enough to be suspected, does not begin it',
+    'seed %i: does not start a command that timed out during a pause too short for suspicion',
     async (seed) => {
       const requestTimeoutMs = 300;
       const world = new SimWorld(seed, 3, { requestTimeoutMs });
@@ -155,7 +155,7 @@ describe('a coordinator that was stopped', () => {
   );
 
   it.each([1, 2, 3, 4, 5, 6])(
-    'seed %i: for long, does not undo what was written in its place meanwhile',
+    'seed %i: does not undo writes that other nodes coordinated during its long pause',
     async (seed) => {
       const world = new SimWorld(seed, 3);
       world.form();

@@ -38,7 +38,7 @@ it('a leader that has caught up asks for no key', () => {
   expect(messagesOf(world) - before).toBe(2);
 });
 
-it('a pipeline that takes longer than request-timeout gets no error while it gets on', () => {
+it('a pipeline that takes longer than request-timeout gets no error while it makes progress', () => {
   const world = cluster(1, 3, { ...UNSHARDED, requestTimeoutMs: 500 });
   const library = `#!lua name=jobs\nredis.register_function('add', function(KEYS, ARGV) ${NEW_JOB} end)`;
   send(world, world.nodes[0], ['FUNCTION', 'LOAD', library]);
@@ -51,7 +51,7 @@ it('a pipeline that takes longer than request-timeout gets no error while it get
   expect(world.queue.now - startMs).toBeGreaterThan(2000);
 });
 
-it('a walk finds what its connection has deleted, though its own node has yet to read that key from its disk', () => {
+it("a walk reflects its connection's deletes, even if its node has yet to read that key from the disk", () => {
   const world = cluster(1, 3, { ...UNSHARDED, cacheBytes: 1 });
   const node = follower(world);
   send(world, node, ['SET', 'cold', '1']);
@@ -61,7 +61,7 @@ it('a walk finds what its connection has deleted, though its own node has yet to
   expect(send(world, node, ['DEL', 'cold'], ['DBSIZE'])).toEqual([1, 100]);
 });
 
-it("steps make Redis's stream ids", () => {
+it('steps generate the same stream ids as Redis', () => {
   const world = cluster(1, 3, UNSHARDED);
   const add = ['XADD', 'events', '*', 'a', '1'];
   const ids = send(world, follower(world), ['MULTI'], add, add, ['EXEC']).at(-1) as string[];

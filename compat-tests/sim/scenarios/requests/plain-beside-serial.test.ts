@@ -8,7 +8,7 @@ const FOR_MS = 1500;
 const PAUSE_MS = 20;
 
 it.each([1, 2, 3])(
-  'seed %i: a key that is swapped all the time never holds again what was swapped away, although others set its time meanwhile',
+  'seed %i: concurrent expiry changes never bring back a value that CAS has replaced',
   (seed) => {
     const world = new SimWorld(seed, 3);
     world.form();

@@ -27,21 +27,18 @@ afterEach(() => {
 it.each([
   [1, false],
   [2, true],
-])(
-  'seed %i, sloppy %s: one record is handed over in a turn, and anything comes in between',
-  (seed, sloppy) => {
-    const { violations, acknowledged, world } = simulate({
-      seed,
-      nodes: 5,
-      seconds: 20,
-      clients: 20,
-      keys: 4,
-      thinkMs: 5,
-      troubles: { faults: FAULTS, everyMs: 1600 },
-      settings: { turnWriteBytes: 1, sloppy, maxHintsBytes: 1 << 20 },
-    });
-    expect(violations).toEqual([]);
-    expect(world.logged).toEqual([]);
-    expect(acknowledged).toBeGreaterThan(100);
-  },
-);
+])('seed %i, sloppy %s: promises hold when only one record is committed per turn', (seed, sloppy) => {
+  const { violations, acknowledged, world } = simulate({
+    seed,
+    nodes: 5,
+    seconds: 20,
+    clients: 20,
+    keys: 4,
+    thinkMs: 5,
+    troubles: { faults: FAULTS, everyMs: 1600 },
+    settings: { turnWriteBytes: 1, sloppy, maxHintsBytes: 1 << 20 },
+  });
+  expect(violations).toEqual([]);
+  expect(world.logged).toEqual([]);
+  expect(acknowledged).toBeGreaterThan(100);
+});

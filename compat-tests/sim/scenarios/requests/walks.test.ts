@@ -107,7 +107,7 @@ describe('walks of the keyspace', () => {
     });
   });
 
-  it('would be found out if a replica that is only becoming one answered', () => {
+  it('are detected as incomplete if a replica answers before it has its data', () => {
     const { seed, without } = hunt('gaining replicas answer walks', 15, SHORT_RUN_SECONDS);
     expect([seed === undefined, without]).toEqual([false, '']);
   });

@@ -71,7 +71,7 @@ it.each([1, 3])('%i unsharded nodes record exactly what a sharded cluster refuse
 });
 
 describe('a further node', () => {
-  it('joins when the cluster has sharded itself, if no client minds', () => {
+  it('joins after the cluster has sharded itself, if no client has used keys across slots', () => {
     const world = cluster(2, 3, AUTO);
     send(world, world.nodes[0], ['MSET', 'a', '1', 'b', '2'], ['SET', 'lock', 'mine', 'NX']);
     const fourth = join(world);
@@ -79,7 +79,7 @@ describe('a further node', () => {
     expect(send(world, fourth, ['MGET', 'a', 'b'], ['SET', 'lock', 'x', 'NX'])).toEqual([['1', '2'], null]);
   });
 
-  it('waits for the operator if a client has minded, also after a restart of all and on a node that is gone', () => {
+  it('waits for the operator after a cross-slot command, even across restarts and the loss of its node', () => {
     const world = cluster(3, 1, AUTO);
     const [first] = world.nodes;
     send(world, first, ['SET', RENAME[1], 'x'], RENAME);
@@ -103,7 +103,7 @@ describe('a further node', () => {
     expect(world.nodes.flatMap(({ instance }) => instance!.assembly.crossSlotUses.all)).toEqual([]);
   });
 
-  it('waits if a client minds just when the cluster begins to shard itself', () => {
+  it('waits if a cross-slot command arrives just as the cluster begins to shard itself', () => {
     const world = cluster(4, 3, AUTO);
     const [first, , last] = world.nodes;
     first.instance!.assembly.autoSharding.makeRoom('newcomer');
@@ -133,7 +133,7 @@ it('a single node takes the mode of its setting at each start, and a cluster kee
   }
 });
 
-it('more founders than replicas are sharded, or say why they do not begin', () => {
+it('more founders than replicas form a sharded cluster, or say why they cannot', () => {
   expect(modes(cluster(7, 4, AUTO))).toBe('sharded');
   const world = new SimWorld(7, 4, { sharding: 'no', servesCommands: true });
   world.startAll();

@@ -38,7 +38,7 @@ function followed() {
 }
 
 describe('the coordinator follows the traffic', () => {
-  it('to the node that all clients use, and on with them; no client notices', () => {
+  it('to the node that all clients use, and again when they move, without an error', () => {
     const { world, nodes, clients, preferred, handovers, forwardsIn } = followed();
     expect(forwardsIn(1000)).toBe(0);
     clients.stopAll();
@@ -92,7 +92,7 @@ describe('the coordinator follows the traffic', () => {
     expect([preferred(), handovers(), [...clients.trouble]]).toEqual([[true, false, false], 1, []]);
   });
 
-  it('away again beside a slow member', () => {
+  it('away again when a member is slow', () => {
     const { world, nodes, clients, preferred } = followed();
     for (const other of nodes.slice(0, 2)) world.network.lag(nodes[2].address, other.address, 450);
     clients.stopAll();

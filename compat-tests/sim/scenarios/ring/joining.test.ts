@@ -103,7 +103,7 @@ it.each([
   expect([ringOf(behind)!.epoch, ringOf(joiner)!.epoch]).toEqual([1, 2]);
 });
 
-it('members that were away find the ring of those that were there, also the new ones among them', () => {
+it('returning members learn the current ring, including its new members', () => {
   const world = formed(1, 5);
   const [away, ...others] = world.nodes;
   away.crash();
@@ -156,7 +156,7 @@ describe('a node that is in the ring no longer', () => {
     }
   }
 
-  it('that was there is told, stops, and the others go on without it', () => {
+  it('is told so while it runs, and stops without disturbing the others', () => {
     const world = formed(1, 4);
     const gone = world.nodes[3];
     takeOut(world, gone.address, world.nodes[0]);
@@ -172,7 +172,7 @@ describe('a node that is in the ring no longer', () => {
     expect(gone.running).toBe(false);
   });
 
-  it('that was away is told when it comes, and does not serve', () => {
+  it('is told so when it returns, and does not serve', () => {
     const world = formed(1, 4);
     const gone = world.nodes[3];
     gone.crash();

@@ -45,7 +45,7 @@ describe('a linearizable request goes on to the next replica', () => {
     expect(world.checker.violations).toEqual([]);
   });
 
-  it.each([1, 2])('seed %i: when the first reaches no other replica, but whoever asks', (seed) => {
+  it.each([1, 2])('seed %i: when the first reaches the sender but no other replica', (seed) => {
     const { world, replicas, others } = formed(seed, 5);
     for (const replica of replicas.slice(1)) world.network.cutBoth(replicas[0].address, replica.address);
     world.runFor(4000);
@@ -55,7 +55,7 @@ describe('a linearizable request goes on to the next replica', () => {
     expect(world.queue.now - began).toBeLessThan(1000);
   });
 
-  it('and plain ones of its slot do not wait behind it when none can', () => {
+  it('and does not delay plain requests of its slot if no replica can lead', () => {
     const { world, replicas, others } = formed(1, 5);
     for (const replica of replicas.slice(1)) replica.crash();
     world.runFor(4000);

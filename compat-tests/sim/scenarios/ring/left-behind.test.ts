@@ -122,7 +122,7 @@ function withMistake<T>(make: () => Undo, run: () => T): T {
 
 const oldObeyed = (): Undo => replace(Topology.prototype, 'isPast', () => () => false);
 
-describe('a coordinator that is left behind', () => {
+describe('a coordinator with an outdated ring', () => {
   function writes(): [string | null, string] {
     const leaving = new Leaving();
     const [first, ...others] = leaving.leavers;
@@ -141,12 +141,12 @@ describe('a coordinator that is left behind', () => {
     expect(writes()).toEqual([expect.stringContaining('NOQUORUM'), 'old']);
   });
 
-  it('if it were obeyed: has writes confirmed that the new replicas never hear of', () => {
+  it('would, without fencing, confirm writes that the new replicas never get', () => {
     expect(withMistake(oldObeyed, writes)).toEqual([null, 'old']);
   });
 });
 
-describe('a leader of rounds that is left behind, with acceptors that have not heard that all was taken over from them', () => {
+describe('a leader and acceptors with an outdated ring, whose votes have moved to new replicas,', () => {
   function steps(): [string | null, string] {
     const leaving = new Leaving();
     const [first, ...others] = leaving.leavers;
@@ -157,16 +157,16 @@ describe('a leader of rounds that is left behind, with acceptors that have not h
     return [leaving.swap(), leaving.swapSeen(leaving.stayers[0])];
   }
 
-  it('has nothing chosen any more', () => {
+  it('can no longer choose a proposal', () => {
     expect(steps()).toEqual([expect.stringContaining('NOQUORUM'), 'old']);
   });
 
-  it('if it were obeyed: the register has two majorities', () => {
+  it('would, without fencing, give the register two majorities', () => {
     expect(withMistake(oldObeyed, steps)).toEqual([null, 'old']);
   });
 });
 
-describe('old replicas that may still take what was begun before', () => {
+describe('old replicas that may still accept writes of the earlier ring', () => {
   function writes(): [boolean, string | null, string] {
     const leaving = new Leaving();
     const [first, ...others] = leaving.leavers;
@@ -181,13 +181,13 @@ describe('old replicas that may still take what was begun before', () => {
     expect(writes()).toEqual([false, null, 'new']);
   });
 
-  it('if they were compared with too early: what they take then is lost', () => {
+  it('would lose those writes if they were compared too early', () => {
     const mistake = (): Undo => replace(Sealing.prototype, 'isSealed', () => () => true);
     expect(withMistake(mistake, writes)).toEqual([true, null, 'old']);
   });
 });
 
-describe('what was chosen, and is in the rows of a dead node only', () => {
+describe('a chosen write that only a dead node has applied', () => {
   function steps(): [string | null, string] {
     const leaving = new Leaving();
     const { world, leavers, stayers } = leaving;
@@ -212,7 +212,7 @@ describe('what was chosen, and is in the rows of a dead node only', () => {
     expect(steps()).toEqual([null, 'new']);
   });
 
-  it('if registers were not taken over: is undone', () => {
+  it('would be undone if the registers were not copied', () => {
     const mistake = (): Undo =>
       replace<unknown, [number, unknown, (isWhole: boolean) => void], void>(
         VoteRecovery.prototype,

@@ -165,7 +165,7 @@ describe.each(IS_LONG ? [1, 2] : [1])(
     );
 
     it.each<Phase>(['copying', 'joint', 'sealed', 'clearing'])(
-      'who joins dies in %s, and comes back',
+      'the joining node dies in %s, and comes back',
       (phase) => {
         const world = formed(seed, 3);
         write(world, 'before');
@@ -186,7 +186,7 @@ describe.each(IS_LONG ? [1, 2] : [1])(
       },
     );
 
-    it('a change that is taken back leaves nothing with who was to join', () => {
+    it('a rolled-back join leaves no data on the joining node', () => {
       const world = formed(seed, 3);
       write(world, 'before');
       const joiner = world.addNode();

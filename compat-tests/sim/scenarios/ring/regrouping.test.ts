@@ -37,7 +37,7 @@ function untilIn(world: SimWorld, phase: string, { instance }: SimNode): void {
 }
 
 it.each([1, 2])(
-  'seed %i: clients count on through changes of the mode, with a pause and no error',
+  'seed %i: clients keep incrementing through changes of the mode, with a pause and no error',
   (seed) => {
     const world = cluster(seed, 3, {});
     const groups = [['INCR', 'plain'], SCRIPT].map((command) =>

@@ -96,7 +96,7 @@ describe.each([1, 5])('a change from 3 to %i replicas', (count) => {
   });
 });
 
-it('a change that costs slots their quorum takes itself back', () => {
+it('a change that costs slots their quorum is rolled back automatically', () => {
   const scene = new Resizing(1, 3, { replicas: 1 });
   const { world } = scene;
   const [only] = world.replicasOf(KEY);
@@ -189,7 +189,7 @@ describe('a change of N is refused', () => {
     expect(new Resizing(1, 3, { readQuorum: 1, writeQuorum: ALL }).begin(5)).toBe(null);
   });
 
-  it('while another is under way, which takes no other change along', () => {
+  it('while another change is under way, and no other change can join it', () => {
     const scene = new Resizing(1, 4);
     const refusals: (string | null)[] = [];
     scene.begin(4);

@@ -65,7 +65,7 @@ function dies(world: SimWorld, node: SimNode): void {
   world.retire(node);
 }
 
-describe('in peace, while clients write and no write fails,', () => {
+describe('without faults, while clients write and no write fails,', () => {
   it('a node joins and gets its share; the others let go of what is no longer theirs', () => {
     const world = filled('joins', 4);
     const before = world.nodes.map(rowsOf);
@@ -182,7 +182,7 @@ describe('a machine that dies while it joins', () => {
     world.runFor(NOTICED_MS);
   }
 
-  it('is replaced, also where a node was alone before, which then starts again', () => {
+  it('is replaced, even if the cluster was a single node that then restarts', () => {
     const world = filled('alone, then replaced', 1);
     const dead = world.addNode();
     diesJoining(world, dead);
@@ -221,7 +221,7 @@ it('a dead machine is removed that had the only copies', () => {
 });
 
 describe('a machine that was removed', () => {
-  it('and lives after all is told so, and ends; what it has does not come back', () => {
+  it('but is still alive is told so and stops, and its data does not return', () => {
     const world = filled('comes back', 4);
     const [, node] = world.nodes;
     node.crash();

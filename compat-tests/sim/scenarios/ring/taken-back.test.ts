@@ -7,7 +7,7 @@ import { cluster } from '../modes.test-support.js';
 const RING_CHANGE_WAIT_MS = 120_000;
 
 it.each<Phase>(['joint', 'sealed'])(
-  'a machine that dies in %s over taking the place of a dead one costs the two others their quorum only for a while',
+  'a replacement that dies in %s costs the two other nodes their quorum only for a while',
   (phase) => {
     const world = new SimWorld('taken back', 3, { vnodes: 16 }, { losses: 2, leastMembers: 3 });
     world.form();

@@ -12,31 +12,34 @@ describe('clients that put and delete with what they have read', () => {
   it.each([
     [1, 'no'],
     [2, 'yes'],
-  ])('seed %i, sloppy %s: just that is replaced, whatever dies or is cut', (seed, sloppy) => {
-    const report = simulate({
-      seed,
-      nodes: 4,
-      seconds: 40,
-      rounds: 2,
-      keys: 4,
-      mix: MIX,
-      settings: { sloppy: sloppy === 'yes' },
-      troubles: { faults: ['crash', 'partition', 'one-way cut', 'partial partition'], everyMs: 1500 },
-    });
-    expect(report.violations).toEqual([]);
-    expect(report.acknowledged).toBeGreaterThan(100);
-  });
+  ])(
+    'seed %i, sloppy %s: replace exactly the versions that they read, under crashes and partitions',
+    (seed, sloppy) => {
+      const report = simulate({
+        seed,
+        nodes: 4,
+        seconds: 40,
+        rounds: 2,
+        keys: 4,
+        mix: MIX,
+        settings: { sloppy: sloppy === 'yes' },
+        troubles: { faults: ['crash', 'partition', 'one-way cut', 'partial partition'], everyMs: 1500 },
+      });
+      expect(report.violations).toEqual([]);
+      expect(report.acknowledged).toBeGreaterThan(100);
+    },
+  );
 
-  it.each(['put over the unseen', 'put over nothing'])('would be found out: %s', (name) => {
+  it.each(['put over the unseen', 'put over nothing'])('are checked well enough to detect: %s', (name) => {
     const { seed, without } = hunt(name, 15, SHORT_RUN_SECONDS);
     expect([seed === undefined, without]).toEqual([false, '']);
   });
 });
 
-describe('two clients that have read the same', () => {
+describe('two clients that have read the same version', () => {
   const KEY = 'plate';
 
-  it('write side by side; who deletes what both wrote leaves what came meanwhile', () => {
+  it('write siblings, and deleting both keeps a version written meanwhile', () => {
     const world = new SimWorld('contexts', 4);
     world.form();
     const [one, other] = world.nodes;

@@ -38,7 +38,7 @@ describe('counters, where both sides of a partition count', () => {
 });
 
 describe('counters that some increment by plain writes and some through the register', () => {
-  it.each(andIfLong([11], [12]))('seed %i: all of it counts', (seed) => {
+  it.each(andIfLong([11], [12]))('seed %i: count every increment', (seed) => {
     const settings = { sloppy: true, readQuorum: QUORUM, writeQuorum: QUORUM };
     const { violations, acknowledged } = simulate({ ...COUNTING, settings, levels: [DEFAULT, SERIAL], seed });
     expect(violations).toEqual([]);
@@ -95,7 +95,7 @@ describe('a side of a partition that knows nothing of the key', () => {
     expect(seen()).toEqual(Array(5).fill('6'));
   });
 
-  it('nor a value', () => {
+  it('loses no value to a linearizable read on the other side', () => {
     splitOff([replicas[0], others[0]]);
     ask(replicas[0], { kind: 'set', value: 'here' });
     expect(ask(replicas[1], { step: { do: 'get' }, level: SERIAL })).toBe(null);
@@ -103,7 +103,7 @@ describe('a side of a partition that knows nothing of the key', () => {
     expect(seen()).toEqual(Array(5).fill('here'));
   });
 
-  it('nor an increment to those that count on from what has been read', () => {
+  it('loses no increment when the other side increments after such a read', () => {
     splitOff([replicas[0], others[0]]);
     count(replicas[0], 5);
     expect(ask(replicas[1], { step: { do: 'get' }, level: SERIAL })).toBe(null);

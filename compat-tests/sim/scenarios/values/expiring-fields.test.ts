@@ -76,7 +76,7 @@ it('an expired field leaves all disks, the others stay, and the hash is gone wit
   }
 });
 
-it('where the coordinator dies before, the next replica does it within two minutes', () => {
+it('if the coordinator dies first, the next replica sweeps the expired field within two minutes', () => {
   const world = begin([]);
   const [first, second, third] = world.replicasOf(KEY);
   first.crash();

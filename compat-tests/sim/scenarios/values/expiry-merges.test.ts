@@ -126,7 +126,7 @@ describe.each([
   const onAll = (...more: readonly string[]): readonly string[] =>
     Array(3).fill([...fields, ...more].sort().join());
 
-  it('healed before the old time, also on nodes that start again', () => {
+  it('if the partition heals before the old expiry, also across restarts', () => {
     const world = new SimWorld(1, 3);
     apart(world, fields);
     heal(world);
@@ -137,7 +137,7 @@ describe.each([
     for (const node of world.nodes) expect(ran(world, node).found!.siblings).toHaveLength(1);
   });
 
-  it('healed after it', () => {
+  it('if the partition heals after the old expiry', () => {
     const world = new SimWorld(1, 3);
     apart(world, fields);
     world.runFor(TTL_MS);

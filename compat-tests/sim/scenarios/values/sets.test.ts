@@ -3,13 +3,13 @@ import { DEFAULT, SERIAL } from '../../../../cluster/ring/levels.js';
 import { playSets } from './play-sets.js';
 
 describe('sets that are changed on both sides of a partition', () => {
-  it.each([1, 2])('seed %i: have whoever joined and was not removed, and nobody who was', (seed) => {
+  it.each([1, 2])('seed %i: hold exactly the members that were added and not removed', (seed) => {
     const { violations, acknowledged } = playSets(seed, { sloppy: true, readQuorum: 1, writeQuorum: 1 });
     expect(violations).toEqual([]);
     expect(acknowledged).toBeGreaterThan(100);
   });
 
-  it('also where some change them through the register', () => {
+  it('stay correct if some clients change them through the register', () => {
     expect(playSets(11, { sloppy: true }, [DEFAULT, SERIAL]).violations).toEqual([]);
   });
 });
