@@ -129,6 +129,27 @@ describe.each([
   });
 });
 
+it('an import takes a string beyond the limit of a request, and such a transaction once memory-limit is raised', {
+  timeout: 180_000,
+}, async () => {
+  const cluster = await RingCluster.start(1, { 'memory-limit': '384mb' });
+  const [node] = cluster.nodes;
+  const move = Move.of(redis, node);
+  onTestFinished(() => move.stop().then(() => cluster.stop()));
+  await write(['SETRANGE', 'copied', `${40 * MB}`, 'end']);
+  const stopped = await move.follow();
+  await write(['INCR', 'count'], ['MULTI'], ['INCR', 'count'], ...pushes(40), ['EXEC']);
+  expect(await stopped.ended()).toBe(1);
+  expect(stopped.output).toMatch(/memory-limit 402653184 .*\. Raise memory-limit on every node/);
+  expect(parseReply(await node.command('GET', 'count'))).toBe('1');
+  await node.process.stop();
+  await node.start({ 'memory-limit': '1gb' });
+  const resumed = await move.follow();
+  expect(resumed.output).toContain('resuming the import');
+  await applied(redis, resumed);
+  await expectCopyOn(node);
+});
+
 describe('the first load of an AOF', () => {
   async function nodeWith(...commands: string[][]): Promise<RingNode> {
     const folder = temporaryFolder();
