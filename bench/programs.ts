@@ -13,9 +13,7 @@ export const BENCHMARKS: Programs = {
   ],
   faults: ['bench/faults/run.ts', 'clients while nodes, links and disks fail'],
   follow: ['bench/moving/follow.ts', 'the lag of three nodes that follow a Redis'],
-  gossip: ['compat-tests/sim/gossip-main.ts', 'failure detection with up to 1,000 simulated nodes'],
   heavy: ['bench/heavy/run.ts', 'other clients beside heavy commands; --walk tries the whole command table'],
-  hints: ['bench/hints.ts', 'hint delivery'],
   housekeeping: [
     'bench/heavy/housekeeping.ts',
     'BullMQ, Bull and Sidekiq clean up 50,000 jobs beside live workers',
@@ -31,6 +29,5 @@ export const BENCHMARKS: Programs = {
   ring: ['bench/ring.ts', 'slot placement with up to 1,000 nodes'],
   serial: ['bench/serial/run.ts', 'linearizability while nodes are killed, stopped and cut off'],
   soak: ['bench/soak.ts', 'the mixed workload on a machine that other processes keep busy'],
-  watching: ['bench/watching.ts', 'the cost of metrics and of the status page'],
   work: ['bench/work/run.ts', 'bytes, rows, messages and syncs of one request, beside three synced Redis'],
 };

@@ -28,8 +28,6 @@ const ENTRANCES = new Set([
   'compat-tests/sim/cli/worker.ts',
   'bench/launch.ts',
   ...Object.values(BENCHMARKS).map(([source]) => source),
-  'bench/micro/decoder.ts',
-  'bench/micro/hot-keys.ts',
   'storage/buffer-latin1.d.ts',
 ]);
 
@@ -116,7 +114,7 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
   [/^server\//, /^(server\/|cluster\/|storage\/|node:|pino|zod$|commander$)/],
   [
     /^bench\//,
-    /^(bench\/|compat-tests\/(harness|programs|workload)\/|compat-tests\/sim\/linearizability\/|cluster\/ring\/|storage\/values\/collections\/element\.ts$|server\/(protocol\/resp|protocol\/formats|tools\/operator|services\/hot-keys)\/|node:|redis-parser$|commander$|ioredis$|redis$)/,
+    /^(bench\/|compat-tests\/(harness|programs|workload)\/|compat-tests\/sim\/linearizability\/|cluster\/ring\/|storage\/values\/collections\/element\.ts$|server\/(protocol\/resp|protocol\/formats|tools\/operator)\/|node:|redis-parser$|commander$|ioredis$|redis$)/,
   ],
   // Examples import only what a user's program would, plus the harness that gives them a cluster to test
   // against.

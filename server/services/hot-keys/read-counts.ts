@@ -46,9 +46,8 @@ class Counter {
 
 /**
  * Estimates how often keys are read, using Space-Saving (Metwally, Agrawal, El Abbadi 2005) on a sample of
- * the reads, with decaying weights. It holds at most `COUNTERS` keys, and a read costs 0.01 to 0.05 µs
- * (`bench/micro/hot-keys.ts`). Reported rates leave out inherited weight, so one of many equally read keys
- * does not look hot.
+ * the reads, with decaying weights. It holds at most `COUNTERS` keys. Reported rates leave out inherited
+ * weight, so one of many equally read keys does not look hot.
  */
 export class ReadCounts {
   /** The number of samples of all keys. It decays like the counters' weights. */

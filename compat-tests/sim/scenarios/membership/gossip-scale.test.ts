@@ -4,7 +4,6 @@ import { keepPeace, knowDeath, roundsAllowed } from './gossip-scale.js';
 
 const HOUR_MS = 3_600_000;
 
-// `npm run bench -- gossip` is the long run.
 describe('gossip among many, one message in a hundred lost', () => {
   it.each([
     [10, 30],
