@@ -20,7 +20,7 @@ import {
   Replica,
   type Request,
 } from '../replication/index.js';
-import { NOBODY, type Topology } from '../ring/index.js';
+import type { Topology } from '../ring/index.js';
 import {
   type CallDone,
   type CallHandlers,
@@ -481,4 +481,4 @@ export class Node {
   };
 }
 
-export { NOBODY, SELF };
+export { SELF };

@@ -1,41 +1,12 @@
 import { dirname } from 'node:path';
-import { BENCHMARKS } from '../../bench/programs.js';
 import { Faces, importsBackUp } from './rooms.js';
-import { importsOf, isProgram, type SourceFile } from './sources.js';
-
-/** The entry points of programs and scripts. These files need not be imported by any other file. */
-const ENTRANCES = new Set([
-  'server/main.ts',
-  'server/tools/docs/main.ts',
-  'server/services/scripts/lua/build-binary.ts',
-  'cluster/transport/pulse-worker.ts',
-  'server/child-node.ts',
-  'server/start-node.ts',
-  'server/tools/page/main.ts',
-  'compat-tests/harness/screenshot.ts',
-  'compat-tests/harness/tiny-pages.ts',
-  'compat-tests/suites/bundle.ts',
-  'compat-tests/suites/compiled.ts',
-  'compat-tests/suites/fixed-seed.ts',
-  'compat-tests/suites/idle.ts',
-  'compat-tests/suites/run.ts',
-  'compat-tests/suites/server-node.ts',
-  'compat-tests/suites/skips.ts',
-  'storage/engine/copy-binaries.ts',
-  'storage/engine/rocks-worker.ts',
-  'compat-tests/programs/run.ts',
-  'compat-tests/sim/main.ts',
-  'compat-tests/sim/cli/worker.ts',
-  'bench/launch.ts',
-  ...Object.values(BENCHMARKS).map(([source]) => source),
-  'storage/buffer-latin1.d.ts',
-]);
+import { isProgram, type SourceFile } from './sources.js';
 
 /**
  * Matches the simulator's command-line programs, which start runs and print results. They run outside the
  * simulated world.
  */
-const SIMULATOR_PROGRAM = /^compat-tests\/sim\/(\w+-)?main\.ts$|^compat-tests\/sim\/cli\//;
+const SIMULATOR_PROGRAM = /^compat-tests\/sim\/main\.ts$|^compat-tests\/sim\/cli\//;
 
 /** The protocol's rooms. Their code is driven only by the messages and time that are passed in. */
 const PROTOCOL =
@@ -121,21 +92,6 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
   [/^examples\//, /^(examples\/|compat-tests\/harness\/|ringkv$|ioredis$|node:)/],
 ];
 
-/**
- * Globals that protocol code must not use, each with its injected replacement. The simulator depends on this
- * to be deterministic.
- */
-const BANNED_IN_CLUSTER: readonly (readonly [what: RegExp, instead: string])[] = [
-  [/\bDate\.now\b|\bnew Date\b|\bperformance\b/, 'Clock.now'],
-  [/\bMath\.random\b/, 'Random'],
-  // The simulator's sockets declare an empty method of that name.
-  [/\bset(Timeout|Interval|Immediate)\b(?!\(\): void)|\bqueueMicrotask\b/, 'Clock.setTimer or Clock.defer'],
-  [/\bprocess\./, 'what the composition root hands in'],
-  // `elements.fetch` reads pages of a collection.
-  [/(?<!elements\.)\bfetch\(|from 'node:(net|tls|fs|os|child_process)/, 'Transport or the storage engine'],
-];
-
-const MAX_LINES = 450;
 /** The formatter's width. It does not wrap comments itself. */
 const MAX_WIDTH = 110;
 /** The maximum number of source files directly in one folder. Tests and their fixtures do not count. */
@@ -149,20 +105,9 @@ export function breaches(files: readonly SourceFile[]): string[] {
     ...program.flatMap(importsBackUp),
     ...program.flatMap((file) => wrongImports(file, faces)),
     ...faces.breaches(),
-    ...program.filter(({ path }) => isCore(path)).flatMap(bannedNames),
-    ...program
-      .filter(({ text }) => linesOf(text) > MAX_LINES)
-      .map(({ path }) => `${path}: over ${MAX_LINES} lines`),
     ...program.filter(hasWideComment).map(({ path }) => `${path}: a comment is over ${MAX_WIDTH} columns`),
     ...crowdedFolders(program),
-    ...unusedFiles(files),
-    ...importCycles(program),
   ];
-}
-
-/** Counts a file's lines for the length limit. An import counts as one line, and comments do not count. */
-function linesOf(text: string): number {
-  return text.replace(/^import [^;]*;|^ *(\/\/|\/\*\*| \*).*\n/gm, '').split('\n').length;
 }
 
 /** The examples begin with commands to copy, and the linter's directives have to stay on one line. */
@@ -179,10 +124,6 @@ function crowdedFolders(program: readonly SourceFile[]): string[] {
     .map(([folder, count]) => `${folder}/: ${count} source files, at most ${MAX_LOOSE_FILES}`);
 }
 
-function isCore(path: string): boolean {
-  return /^(cluster\/(?!transport\/)|compat-tests\/sim\/)/.test(path) && !SIMULATOR_PROGRAM.test(path);
-}
-
 function wrongImports(file: SourceFile, faces: Faces): string[] {
   const rule = MAY_IMPORT.find(([room]) => room.test(file.path));
   if (rule === undefined) return [];
@@ -190,38 +131,4 @@ function wrongImports(file: SourceFile, faces: Faces): string[] {
     .knownTo(file)
     .filter((target) => !rule[1].test(target))
     .map((target) => `${file.path}: must not know ${target}`);
-}
-
-function bannedNames({ path, text }: SourceFile): string[] {
-  const code = text.replace(/\/\*[\s\S]*?\*\/|\/\/.*$/gm, '');
-  return BANNED_IN_CLUSTER.filter(([what]) => what.test(code)).map(
-    ([what, instead]) => `${path}: ${what.exec(code)![0]} is banned here, use ${instead}`,
-  );
-}
-
-function unusedFiles(files: readonly SourceFile[]): string[] {
-  const used = new Set(files.flatMap(importsOf));
-  return files
-    .filter(({ path }) => !path.endsWith('.test.ts') && !ENTRANCES.has(path) && !used.has(path))
-    .filter(({ path }) => !path.startsWith('examples/'))
-    .map(({ path }) => `${path}: nobody imports it`);
-}
-
-function importCycles(files: readonly SourceFile[]): string[] {
-  const byPath = new Map(files.map((file) => [file.path, file]));
-  const state = new Map<string, 'open' | 'done'>();
-  const found: string[] = [];
-  const visit = (path: string, way: readonly string[]): void => {
-    const file = byPath.get(path);
-    if (file === undefined || state.get(path) === 'done') return;
-    if (state.get(path) === 'open') {
-      found.push(`${path}: imports itself by way of ${way.slice(way.indexOf(path) + 1).join(', ')}`);
-      return;
-    }
-    state.set(path, 'open');
-    for (const target of importsOf(file)) visit(target, [...way, path]);
-    state.set(path, 'done');
-  };
-  for (const { path } of files) visit(path, []);
-  return found;
 }

@@ -47,10 +47,6 @@ export function importsIn({ path, text }: SourceFile): Import[] {
   });
 }
 
-export function importsOf(file: SourceFile): string[] {
-  return importsIn(file).map(({ target }) => target);
-}
-
 function resolved(folder: readonly string[], target: string): string {
   const parts = [...folder];
   for (const step of target.split('/')) {

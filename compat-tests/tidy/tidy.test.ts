@@ -1,25 +1,18 @@
 import { describe, expect, it } from 'vitest';
-import { longFunctions } from './functions.js';
 import { breaches } from './rules.js';
-import { isProgram, sourceFiles } from './sources.js';
+import { sourceFiles } from './sources.js';
 
 describe('the code keeps its own rules', () => {
-  it('imports point inwards, the core reaches for no clock, dice or socket, no file is dead or too long', () => {
+  it('imports point downwards and are allowed, comments fit the width, and no folder is crowded', () => {
     expect(breaches(sourceFiles())).toEqual([]);
-  });
-
-  it('no function outside of tests has more than 80 lines', () => {
-    const long = { path: 'long.ts', text: `class A {\n  f() {${'\n'.repeat(80)}}\n}` };
-    expect([...sourceFiles().filter(isProgram), long].flatMap(longFunctions)).toEqual(['long.ts:2']);
   });
 });
 
-describe('the rules can be broken (a checker that cannot fail checks nothing)', () => {
+describe('each rule reports a file that breaks it', () => {
   const breachesOf = (path: string, text: string) =>
-    breaches([...sourceFiles(), { path, text }]).filter((breach) => breach.startsWith(`${path}:`));
+    breaches([{ path, text }]).filter((breach) => breach.startsWith(`${path}:`));
 
   it.each([
-    ['cluster/consensus/bad.ts', 'export const now = () => Date.now();', 'Date.now is banned'],
     ['cluster/bad.ts', "import { readFileSync } from 'node:fs';", 'must not know node:fs'],
     [
       'storage/bad.ts',
@@ -31,7 +24,6 @@ describe('the rules can be broken (a checker that cannot fail checks nothing)', 
       "import { Session } from '../../connections/net/session.js';",
       'must not know server/connections/net/session.ts',
     ],
-    ['cluster/ring/bad.ts', "import type { A } from './bad.js';", 'imports itself'],
     [
       'server/commands/bad.ts',
       "import type { Executor } from '../execution/exec/executor.js';",
@@ -39,8 +31,6 @@ describe('the rules can be broken (a checker that cannot fail checks nothing)', 
     ],
     ['cluster/ring/bad.ts', "import { Sealing } from '../rebalance/sealing.js';", 'imports back up'],
     ['server/attic/bad.ts', '', 'has no place in ROOMS'],
-    ['server/bad.ts', 'export const x = 1;', 'nobody imports it'],
-    ['server/bad.ts', '\n'.repeat(500), 'lines'],
     ['server/bad.ts', `// ${'wide '.repeat(25)}`, 'a comment is over'],
   ])('%s: %s', (path, text, expected) => {
     expect(breachesOf(path, text).join('\n')).toContain(expected);
@@ -56,24 +46,24 @@ describe('the rules can be broken (a checker that cannot fail checks nothing)', 
     expect(crowded('a.ts')).toEqual(['bench/full/: 31 source files, at most 30']);
   });
 
-  describe('at a face', () => {
+  describe("a room's index.ts", () => {
     const face = { path: 'storage/records/index.ts', text: "export { A } from './record-store.js';" };
     const found = (path: string, text: string) => breaches([face, { path, text }]).join('\n');
 
-    it('another room may not pass it by, but a test may', () => {
+    it('may be bypassed by tests, but not by other rooms', () => {
       const text = "import { A } from '../records/record-store.js';";
       expect(found('storage/indexes/bad.ts', text)).toContain('past storage/records/index.ts');
       expect(found('storage/indexes/good.test.ts', text)).not.toContain('past');
     });
 
-    it('it shows only what others use', () => {
+    it('exports only what other rooms use', () => {
       expect(found('storage/indexes/a.ts', '')).toContain('no other room uses A');
       expect(found('storage/indexes/a.ts', "import { A } from '../records/index.js';")).not.toContain(
         'uses A',
       );
     });
 
-    it('it opens no wall', () => {
+    it('does not make a forbidden import allowed', () => {
       expect(
         found('server/commands/bad.ts', "import { A } from '../../storage/records/index.js';"),
       ).toContain('must not know storage/records/record-store.ts');

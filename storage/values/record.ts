@@ -12,7 +12,7 @@ import { WRITER_BYTES, type WriterTable } from './writers.js';
 
 export type { KeyRecord, Version } from './key-record.js';
 export { COUNTER, NEVER_WRITTEN, STRING, TOMBSTONE, type VersionType } from './version-type.js';
-export { isCounted, visible, written } from './visible.js';
+export { visible } from './visible.js';
 
 /**
  * The general form of a record. It caches its two digests (`cluster/versions/version.ts`), which are 0 until

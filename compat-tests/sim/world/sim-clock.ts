@@ -84,6 +84,7 @@ function before(a: Event, b: Event): boolean {
 }
 
 /** The wall-clock time at which every simulation starts, in Unix ms. */
+// biome-ignore lint/style/noRestrictedGlobals: a fixed date reads no clock
 export const WORLD_BEGINS = Date.UTC(2026, 0, 1);
 
 interface Timer {

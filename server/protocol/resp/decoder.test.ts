@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ProtocolError, RequestDecoder, SkippedCommand } from './decoder.js';
-import { DEFAULT_DECODER_LIMITS, type DecoderLimits } from './limits.js';
+import type { DecoderLimits } from './limits.js';
 import { RedisOracle } from './redis-oracle.test-support.js';
 
-const LINE = DEFAULT_DECODER_LIMITS.maxInlineBytes;
+const LINE = 64 * 1024;
 const INT32_MAX = 2 ** 31 - 1;
 
 type Overrides = Partial<DecoderLimits>;
@@ -12,10 +12,10 @@ type Overrides = Partial<DecoderLimits>;
 /** The limits of a fresh Redis 7.0, whose only bound for a multibulk is an int. */
 function redisLimits(overrides: Overrides = {}): DecoderLimits {
   return {
-    ...DEFAULT_DECODER_LIMITS,
+    maxInlineBytes: LINE,
     maxMultibulk: INT32_MAX,
-    maxBulkBytes: () => DEFAULT_DECODER_LIMITS.maxBulkBytes,
-    maxQueryBuffer: () => DEFAULT_DECODER_LIMITS.maxQueryBuffer,
+    maxBulkBytes: () => 512 * 1024 * 1024,
+    maxQueryBuffer: () => 1024 * 1024 * 1024,
     authenticated: () => true,
     ...overrides,
   };

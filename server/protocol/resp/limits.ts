@@ -32,12 +32,3 @@ export const UNAUTHENTICATED_MAX_BULK_BYTES = 16384;
 
 /** The memory of an argument in addition to its bytes: the string's header and its entry in the array. */
 export const ARGUMENT_OVERHEAD_BYTES = 32;
-
-/** The default limits. They are Redis's, except for `maxMultibulk`. */
-export const DEFAULT_DECODER_LIMITS = {
-  maxBulkBytes: 512 * 1024 * 1024,
-  maxInlineBytes: 64 * 1024,
-  /** Redis 7.0 allows 2^31 - 1 arguments. A million limits the heap that one incomplete command can use. */
-  maxMultibulk: 1024 * 1024,
-  maxQueryBuffer: 1024 * 1024 * 1024,
-} as const;

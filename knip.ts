@@ -1,0 +1,23 @@
+import { BENCHMARKS } from './bench/programs.js';
+
+/** Finds files and exports that no entry point and no test reaches. */
+export default {
+  entry: [
+    '**/*.test.ts',
+    '**/{main,launch,*worker}.ts',
+    'server/{child-node,start-node}.ts',
+    'server/services/scripts/lua/build-binary.ts',
+    'storage/engine/copy-binaries.ts',
+    'compat-tests/harness/{screenshot,tiny-pages}.ts',
+    'compat-tests/programs/run.ts',
+    'compat-tests/suites/{bundle,fixed-seed,idle,redis,run,server-node,skips}.ts',
+    ...Object.values(BENCHMARKS).map(([source]) => source),
+    'examples/{*,clients/run}.ts',
+    'vitest.config.ts',
+  ],
+  project: ['{server,cluster,storage,compat-tests,bench,examples}/**/*.ts'],
+  include: ['files', 'exports', 'types'],
+  ignoreExportsUsedInFile: true,
+  // The plugin would run vitest.config.ts, which reads all sources and looks for Redis.
+  vitest: false,
+};
