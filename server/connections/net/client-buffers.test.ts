@@ -65,6 +65,7 @@ describe('input', () => {
 
   it.each([
     ['keeps its turn while it grows', 1 / 16, false, 'paused'],
+    ['keeps its turn if parsing makes it shorter', -1 / MB, true, 'paused'],
     ['keeps its turn while it waits for the node', 0, true, 'paused'],
     ['makes way if it only trickles', 1 / MB, false, 'read'],
   ])('%s', (_, growth, waitsForNode, next) => {

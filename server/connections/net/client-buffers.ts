@@ -54,8 +54,7 @@ export class ClientBuffers {
   noteInput(input: ClientBuffer, bytes: number): void {
     const { ledger } = this;
     if (bytes < COUNTED_INPUT_BYTES) return this.end(input);
-    // Fewer bytes mean that a command has started, and the next one needs a turn of its own.
-    if (bytes < input.bytes || (bytes > input.bytes && input.account === ledger.backlog)) this.end(input);
+    if (bytes > input.bytes && input.account === ledger.backlog) this.end(input);
     this.book(input, input.account ?? ledger.input, bytes);
   }
 

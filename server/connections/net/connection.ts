@@ -108,6 +108,9 @@ export class Connection implements Buffered {
   }
 
   private noteInput(): void {
+    // The input that follows a started command needs a turn of its own.
+    if (this.session.hasLaunched) this.limits.buffers.end(this.input);
+    this.session.hasLaunched = false;
     this.limits.buffers.noteInput(this.input, this.ended ? 0 : this.session.unstartedBytes);
   }
 

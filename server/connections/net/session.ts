@@ -76,6 +76,8 @@ const KEPT_CALLS = 32;
 export class Session implements CallOwner, Applicant {
   admittedBytes = 0;
   admittedReads = 0;
+  /** Set whenever a command starts. The connection resets it. */
+  hasLaunched = false;
   buffers: Applicant['buffers'];
   /** True while no command may start, because the client has too many unread replies. */
   isAheadOfClient = false;
@@ -506,6 +508,7 @@ export class Session implements CallOwner, Applicant {
   }
 
   private launch(call: CommandCall): void {
+    this.hasLaunched = true;
     if (this.underWay === 1) this.group = waitGroupOf(call);
     if (call.refusal !== null) return reject(call, call.refusal);
     if (isOutOfMemory(call, this.client, call.server)) return reject(call, Errors.outOfMemory);

@@ -7,6 +7,7 @@ export { hasTcpPort, quorumsOf } from './conflicts.js';
 export { type EventClass, parseClasses } from './event-classes.js';
 export { IDLE_SETTINGS, ONLY_IN_FILES } from './idle-settings.js';
 export { YES_NO } from './kinds.js';
+export { LIMITS, type LimitRow } from './limits.js';
 export {
   COPIES,
   cacheBytes,

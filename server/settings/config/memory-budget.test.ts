@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { defaultsWithin, rowCacheBytes } from './memory-budget.js';
+import { LIMITS } from './limits.js';
+import { defaultsWithin, ledgerShares } from './memory-budget.js';
 import { Settings } from './settings.js';
 import { SETTINGS, type SettingName } from './table.js';
 
@@ -12,11 +13,13 @@ it('the defaults that the reference shows are those for 2 GB', () => {
     expect(settings.print(name)).toBe(load({ [name]: SETTINGS[name].byDefault }).print(name));
 });
 
-it.each([384, 512, 1024, 4096, 65_536])('caches and buffers together fit into %i MB', (limit) => {
+it.each([384, 512, 2048, 8192, 65_536])('the limits add up to %i MB', (limit) => {
   const { values } = load({ 'memory-limit': `${limit}MB` });
-  const { cacheSize, maxHintsBytes, maxPendingWriteBytes, clientOutputBufferLimit } = values;
-  const buffers = maxHintsBytes + maxPendingWriteBytes + clientOutputBufferLimit.normal.hard;
-  expect(cacheSize + rowCacheBytes(values) + buffers).toBeLessThan((limit - 256) * MB);
+  const sum = LIMITS.node.reduce((all, [, bytes]) => all + bytes(values), 0);
+  expect(Math.ceil(sum / MB)).toBe(limit);
+  // The largest request leaves room for what ordinary commands keep in a full ledger, and for long replies.
+  const { capacity, large, reads, replies } = ledgerShares(values);
+  expect(large + (2 * values.maxPendingWriteBytes + reads) / 8 + replies).toBeLessThan(capacity);
 });
 
 it('the cache grows with the memory, unless its size is set', () => {

@@ -10,7 +10,7 @@ const GB = 2 ** 30;
  * The memory that a busy node uses without any caches: Node.js, compiled code, young objects and RocksDB's
  * threads.
  */
-const BASE_BYTES = 256 * MB;
+export const BASE_BYTES = 256 * MB;
 /**
  * The upper bound for the default of `cache-size`. More decoded records would lengthen garbage collection
  * pauses.
@@ -69,13 +69,17 @@ export function memoryLimitOf({ memoryLimit }: Limit): number {
   return memoryLimit === 'auto' ? MACHINE_BYTES : memoryLimit;
 }
 
+function defaultCacheBytes(limit: number): number {
+  return Math.min((limit - BASE_BYTES) / 6, MOST_CACHE_BYTES, Math.max(128 * MB, limit / 16));
+}
+
 /** Returns the defaults of the settings that scale with the memory limit, which is given in bytes. */
 export function defaultsWithin(limit: number): Partial<Record<SettingName, string>> {
   const spare = limit - BASE_BYTES;
   const size = (bytes: number, most: number): string =>
     `${Math.max(8, Math.floor(Math.min(bytes, most) / MB))}mb`;
   return {
-    'cache-size': size(spare / 6, Math.min(MOST_CACHE_BYTES, Math.max(128 * MB, limit / 16))),
+    'cache-size': size(defaultCacheBytes(limit), MOST_CACHE_BYTES),
     'max-hints-bytes': size(spare / 7, 256 * MB),
     'max-pending-write-bytes': size(spare / 16, 64 * MB),
     'client-output-buffer-limit': size(spare / 3, 256 * MB),
@@ -105,8 +109,10 @@ export function ledgerShares(
 ): Record<'capacity' | 'large' | 'reads' | 'replies' | 'backlog', number> {
   const large = requestBytes(values);
   const quarter = Math.floor(large / 4);
+  const limit = Math.max(LEAST_MEMORY_BYTES, memoryLimitOf(values));
+  const caches = defaultCacheBytes(limit) + rowCacheBytes({ memoryLimit: limit, rowCacheSize: 'auto' });
   return {
-    capacity: large + quarter,
+    capacity: Math.floor(limit - BASE_BYTES - caches),
     large,
     reads: quarter,
     replies: Math.floor(quarter / 2),

@@ -1,5 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { commandsPage } from './commands-page.js';
+import { limitsPage } from './limits-page.js';
 import { settingsPage } from './settings-page.js';
 
 /**
@@ -7,6 +8,7 @@ import { settingsPage } from './settings-page.js';
  */
 export const PAGES: Readonly<Record<string, () => string>> = {
   'docs/commands.md': commandsPage,
+  'docs/limits.md': limitsPage,
   'docs/settings.md': settingsPage,
 };
 

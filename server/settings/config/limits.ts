@@ -1,0 +1,84 @@
+import {
+  BASE_BYTES,
+  COPIES,
+  ledgerShares,
+  loadedStringBytes,
+  luaBytes,
+  requestBytes,
+  rowCacheBytes,
+} from './memory-budget.js';
+import type { SettingValues } from './table.js';
+
+export type LimitRow = readonly [what: string, bytes: (values: SettingValues) => number, atTheLimit: string];
+
+const share =
+  (name: keyof ReturnType<typeof ledgerShares>) =>
+  (values: SettingValues): number =>
+    ledgerShares(values)[name];
+const ofRequest =
+  (copies: number) =>
+  (values: SettingValues): number =>
+    requestBytes(values) / copies;
+
+/** The limits that follow `memory-limit`. `docs/limits.md` is generated from this table. */
+export const LIMITS = {
+  /** These add up to `memory-limit`. */
+  node: [
+    [
+      'Node.js, RocksDB and the links to other nodes',
+      () => BASE_BYTES,
+      'this part is set aside, and not measured',
+    ],
+    ['`cache-size`', ({ cacheSize }) => cacheSize, 'unused records go'],
+    ['`row-cache-size`', rowCacheBytes, 'the oldest rows go'],
+    [
+      'all requests: `ledger_bytes`',
+      share('capacity'),
+      'input, commands and reads keep an eighth of their shares',
+    ],
+  ],
+  /** These share the node's memory for requests. */
+  accounts: [
+    [
+      '`input`: commands that have not started (`max-pending-write-bytes`)',
+      (values) => values.maxPendingWriteBytes,
+      'one long command at a time is read on, as a large request',
+    ],
+    [
+      '`commands`: ordinary commands in progress (the same setting)',
+      (values) => values.maxPendingWriteBytes,
+      'connections take turns; short commands pass',
+    ],
+    ['`reads`: room for the values of short reads', share('reads'), 'reads take turns; pipelines get half'],
+    ['`large`: long requests, those with very many keys, and `KEYS`', share('large'), 'they take turns'],
+    ['`replies`: built whole from large values', share('replies'), 'the next such reply waits'],
+    [
+      '`backlog`: unread replies, and commands whose rest does not come',
+      share('backlog'),
+      'the excess is taken from `large`; if several clients fill it, only short commands start',
+    ],
+  ],
+  request: [
+    ['the arguments of a command with keys, or of a transaction', ofRequest(COPIES.argument), 'an error'],
+    ['the value of a `SET` outside transactions and scripts', ofRequest(COPIES.staged), 'an error'],
+    [
+      'the values that it loads; those that a script writes; replies that are built whole',
+      ofRequest(COPIES.value),
+      'an error',
+    ],
+    ["the memory of a script's Lua", luaBytes, '`not enough memory`'],
+    [
+      "a client's unread replies (`client-output-buffer-limit`)",
+      (values) => values.clientOutputBufferLimit.normal.hard,
+      'the connection is closed',
+    ],
+    ['a string in a file that is loaded at the start', loadedStringBytes, 'the start fails'],
+  ],
+  hints: [
+    [
+      '`max-hints-bytes`',
+      ({ maxHintsBytes }) => maxHintsBytes,
+      'repair brings the writes that a node has missed',
+    ],
+  ],
+} as const satisfies Record<string, readonly LimitRow[]>;
