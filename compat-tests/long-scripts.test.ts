@@ -280,11 +280,13 @@ describe.each(LAYOUTS)('long scripts on %s', (layout) => {
   it('a script does not delay the eviction of other keys', async () => {
     await onAll('CONFIG', 'SET', 'maxmemory-policy', 'volatile-ttl', 'maxmemory', '3mb');
     await caller.command('SET', 'coldest', 'kept', 'EX', '1000');
-    const script = `redis.call('get', KEYS[1]) ${UNTIL_GO} return redis.call('set', KEYS[1], 'new', 'get')`;
+    const script = `local first = redis.call('get', KEYS[1]) ${UNTIL_GO} return {first, redis.call('set', KEYS[1], 'new', 'get')}`;
     const go = await paused(caller, ['EVAL', script, '1', 'coldest']);
     for (let i = 0; i < 100; i++)
       expect(await other.command('SET', `filler${i}`, 'x'.repeat(60_000), 'EX', '2000')).toBe('+OK\r\n');
-    expect(await go()).toEqual(['$4\r\nkept\r\n']);
+    // If the lead moves to the writer's node, the key may be evicted before the script runs anew.
+    const values = count === 1 ? ['$4\r\nkept\r\n'] : ['$4\r\nkept\r\n', '$-1\r\n'];
+    expect((await go())[0]).toBeOneOf(values.map((value) => `*2\r\n${value}${value}`));
     await onAll('CONFIG', 'SET', 'maxmemory', '0');
   });
 
