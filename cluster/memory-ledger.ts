@@ -4,6 +4,17 @@ import type { Clock } from './environment.js';
 const REQUESTS_PER_TURN = 16;
 /** While the ledger is full, each account keeps this part of its share, so that short commands go on. */
 const KEPT_WHEN_FULL = 1 / 8;
+/** Up to this part of their share, a node's large requests need no turn in the cluster. */
+const WITHOUT_TURN = 1 / 8;
+
+/** This node's turn to run large requests, which take memory on the other nodes too. */
+export interface ClusterTurn {
+  /** True if this node has the turn, and another one waits for it. */
+  readonly isWanted: boolean;
+  /** Returns whether this node has the turn. If not, it asks, and calls `letIn` when the turn has come. */
+  take(): boolean;
+  giveBack(): void;
+}
 
 /** A connection or an operation that waits for memory. */
 export interface Waiter {
@@ -53,6 +64,7 @@ export class MemoryLedger {
   longestBacklog = 0;
   /** Called when a large request has left its garbage, before its memory goes to the next one. */
   onGarbage: (bytes: number) => void = () => {};
+  turn: ClusterTurn = { isWanted: false, take: () => true, giveBack: () => {} };
   private readonly withLines = [this.replies, this.large, this.reads, this.commands, this.input];
   /**
    * The waiter that `letIn` is retrying, the account whose line it leads, and what that account has answered.
@@ -73,6 +85,10 @@ export class MemoryLedger {
     return this.withLines.reduce((count, { line }) => count + line.size, 0);
   }
 
+  get needsTurn(): boolean {
+    return this.large.bytes > this.large.share * WITHOUT_TURN;
+  }
+
   /** Whether slow clients have used up their share. One slow client alone never does. */
   get isBackedUp(): boolean {
     return this.backlog.bytes - this.longestBacklog >= this.backlog.share;
@@ -90,7 +106,10 @@ export class MemoryLedger {
   fits(bytes: number, held: number, unread: number): boolean {
     const { large, replies, backlog } = this;
     const others = large.bytes - held + replies.overdraft + Math.max(0, backlog.overdraft - unread);
-    return others <= 0 || others + bytes <= large.share;
+    if (others > 0 && others + bytes > large.share) return false;
+    if (large.bytes - held + bytes <= large.share * WITHOUT_TURN) return true;
+    // While another node waits, only the requests that have begun go on.
+    return this.turn.take() && !(this.turn.isWanted && this.needsTurn && held === 0);
   }
 
   /**
@@ -121,6 +140,7 @@ export class MemoryLedger {
     const release = (): void => {
       account.bytes -= bytes;
       this.onGarbage(bytes);
+      if (account === this.large && !this.needsTurn) this.turn.giveBack();
       this.letIn();
     };
     // The reply is written at the end of a turn, which may itself be deferred after this call.

@@ -12,6 +12,7 @@ const LIMIT_MB = 512;
 /** Slightly less than the limits in `docs/deploying.md`, in MB. */
 const SENT_MB = 33;
 const VALUES_MB = 56;
+const STRING_MB = 40;
 const SET_MB = 127;
 const END = '$7\r\nthe end\r\n';
 
@@ -109,7 +110,7 @@ async function trial(kinds: readonly string[]): Promise<void> {
   await run(
     'filling',
     ports[0],
-    pipelineOf([['SET', 'long', text(VALUES_MB)], ...STORED.map((key) => ['SET', key, PART])]),
+    pipelineOf([['SET', 'long', text(STRING_MB)], ...STORED.map((key) => ['SET', key, PART])]),
   );
   const pipelines = kinds.map((kind) => pipelineOf(KINDS[kind]()));
   const begunMs = performance.now();
@@ -123,7 +124,9 @@ async function trial(kinds: readonly string[]): Promise<void> {
   const shown = peaks.map((peak) => peak || 'dead').join(', ');
   console.log(`${kinds}: ${Math.round((performance.now() - begunMs) / 1000)} s; peaks in MB: ${shown}`);
   for (const error of errors) console.log(`  ${error}`);
-  if (errors.size > 0 || !peaks.every((peak) => peak <= LIMIT_MB)) process.exitCode = 1;
+  // Under a cap the kernel judges. A peak also has the pages of the program, which other processes share.
+  const isWithin = (peak: number): boolean => peak > 0 && (peak <= LIMIT_MB || options.cgroup !== undefined);
+  if (errors.size > 0 || !peaks.every(isWithin)) process.exitCode = 1;
   await stop();
 }
 

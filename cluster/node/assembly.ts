@@ -49,6 +49,7 @@ import { SNAPSHOT_QUERY, Snapshots } from '../snapshot/index.js';
 import { OwnClock, serialWriterId } from '../versions/index.js';
 import { Availability } from './availability.js';
 import { ForgettingParts } from './forgetting-parts.js';
+import { LargeTurns, TURN_QUERY } from './large-turns.js';
 import { LocalStore } from './local-store.js';
 import { Node } from './node.js';
 import type { NodeInputs } from './node-inputs.js';
@@ -432,6 +433,7 @@ export class Assembly {
     /** Handles a peer's query. Returns false if the query is of a kind that it does not handle. */
     answered: (question: number, payload: string, reply: (answer: string) => void) => boolean = () => false,
   ): void {
+    const largeTurns = this.add(new LargeTurns(this.context, this.node, this.node.coordinator.ledger));
     this.node.start({
       forwarded,
       query: (kind, payload, reply, from) => {
@@ -439,6 +441,7 @@ export class Assembly {
         if (kind === LOAD_QUERY) this.loads.answer(reply);
         else if (kind === USERS_QUERY) this.users.answer(payload, reply);
         else if (kind === EVICT_QUERY) this.eviction.deletes.answer(payload, reply);
+        else if (kind === TURN_QUERY) largeTurns.answer(from, payload, reply);
         else if (kind === HANDOVER_QUERY) this.followTraffic.answer(from, payload, reply);
         else if (kind === CATCH_UP_QUERY) this.urgentCopies.answer(from, payload, reply);
         else if (kind === SNAPSHOT_QUERY) this.snapshots.answer(from, payload, reply);

@@ -133,7 +133,7 @@ export class ClientBuffers {
     const isWanted =
       account === backlog
         ? isBackedUp || (backlog.overdraft > 0 && large.line.size > 0)
-        : input.line.size + large.line.size > 0;
+        : input.line.size + large.line.size > 0 || (account === large && this.ledger.turn.isWanted);
     if (isWanted && buffer.ticks >= LAST_TICKS) this.close(buffer);
     else if (buffer.direction === 'output') buffer.connection.wake();
     else if (bytes < BEHIND_BYTES || input.overdraft + backlog.bytes + bytes < backlog.share) {
