@@ -1,4 +1,4 @@
-import type { RecordEntry, RecordStore } from '../../storage/records/index.js';
+import { newContent, type RecordEntry, type RecordStore } from '../../storage/records/index.js';
 import {
   CORRUPT,
   decodeRecord,
@@ -63,6 +63,9 @@ export interface Proposal {
   readonly ballot: Ballot;
   readonly keys: readonly ProposalKey[];
 }
+
+/** A proposal without its records. */
+export type ProposalOutline = Omit<Proposal, 'keys'> & { readonly keys: readonly KeyName[] };
 
 /** Whether two proposals write the same versions, regardless of their ballots. */
 export function sameProposal(a: Proposal, b: Proposal): boolean {
@@ -162,7 +165,7 @@ function encodeKeys(
     if (source !== undefined && changes[i] !== undefined) bytes += sourceBytes(source);
     bytes += KEY_HEAD_BYTES + key.length + (changes[i]?.length ?? encodedBytes(record));
   });
-  const out = Buffer.allocUnsafe(bytes);
+  const out = newContent(bytes);
   let at = out.writeUInt32BE(keys.length, 0);
   keys.forEach(({ db, key, record, writer, hlc, entry, source }, i) => {
     out[at++] = db;

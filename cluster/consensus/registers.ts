@@ -25,7 +25,14 @@ import type { Leader, LeaderHost } from './leader/leader.js';
 import type { LeaderContext } from './leader/leader-world.js';
 import { otherReplicas } from './leader/round-time.js';
 import { SlotLeader } from './leader/slot-leader.js';
-import { encodeProposal, type Proposal, pinKeys, rebased, sameProposal } from './proposal.js';
+import {
+  encodeProposal,
+  type Proposal,
+  type ProposalOutline,
+  pinKeys,
+  rebased,
+  sameProposal,
+} from './proposal.js';
 import { DamagedKeyRecovery } from './recovery/damaged-key-recovery.js';
 import { UnreadableProposals } from './recovery/unreadable-proposals.js';
 import { NOT_REPLICA, TOO_LARGE } from './refusals.js';
@@ -445,7 +452,7 @@ export class Registers implements SerialOperations {
     };
   }
 
-  private spread(proposal: Proposal): void {
+  private spread(proposal: ProposalOutline): void {
     const { store, spread } = this.options;
     // Records that this node's disk has not stored yet are sent once it has stored them.
     this.held.chosen(proposal, true);

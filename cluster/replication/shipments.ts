@@ -1,5 +1,5 @@
 import type { RecordEntry } from '../../storage/records/index.js';
-import { type KeyRecord, payloadBytes } from '../../storage/values/index.js';
+import { type KeyRecord, payloadBytes, dropBuffer } from '../../storage/values/index.js';
 import type { Fallback } from '../ring/index.js';
 import { type IncomingCall, Message, renewed } from '../rpc/index.js';
 import { stateOf } from '../versions/index.js';
@@ -318,6 +318,7 @@ export class Shipments {
       for (const peer of peers) this.send(peer, null, shipment, entry, bytes, isChange);
       for (const place of fallbacks)
         if (place.member !== self) this.send(place.member, place, shipment, entry, bytes, isChange);
+      dropBuffer(bytes);
     });
   }
 
@@ -374,7 +375,7 @@ export class Shipments {
     out.u8(entry.db);
     out.u16(entry.slot);
     out.latin1(entry.key);
-    out.bytes(bytes);
+    out.sharedBytes(bytes);
     if (!out.end()) cutOff.add(peer);
   }
 

@@ -14,3 +14,4 @@ export {
   type TlsFiles,
 } from './socket-listener.js';
 export { TcpTransport, type TcpTransportOptions } from './tcp-transport.js';
+export { queuedBytesFor } from './limits.js';

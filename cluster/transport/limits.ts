@@ -74,3 +74,8 @@ export function limitsWith(changes: Partial<TransportLimits>): TransportLimits {
   }
   return limits;
 }
+
+/** Returns `maxQueuedBytes` for a node with this memory limit: the default, or a tenth if that is less. */
+export function queuedBytesFor(memoryBytes: number): number {
+  return Math.min(DEFAULT_LIMITS.maxQueuedBytes, Math.floor(memoryBytes / 10));
+}

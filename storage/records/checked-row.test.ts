@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { checked, jsonRow, parseJsonRow, verifiedContent } from './checked-row.js';
+import { dropBuffer, LONG_BYTES } from '../values/spare-buffers.js';
+import { checked, jsonRow, newContent, parseJsonRow, verifiedContent } from './checked-row.js';
 
 describe('a checked row', () => {
   it('is read as it was written', () => {
@@ -54,4 +55,12 @@ describe('a row of JSON', () => {
       expect(parseJsonRow(other)).toBe(undefined);
     }
   });
+});
+
+it('long content gets its checksum without a copy, and the row outlives it', () => {
+  const content = newContent(LONG_BYTES + 1).fill(7);
+  const row = checked(content);
+  expect(row.buffer === content.buffer).toBe(true);
+  dropBuffer(content);
+  expect(verifiedContent(row)?.length).toBe(LONG_BYTES + 1);
 });

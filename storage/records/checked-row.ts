@@ -1,11 +1,29 @@
 import zlib from 'node:zlib';
+import { keepBuffer, LONG_BYTES } from '../values/index.js';
 
 export const CRC_BYTES = 4;
 
+/** For each long buffer from `newContent`, the same memory with the room for its checksum. */
+const rows = new WeakMap<Buffer, Buffer>();
+
+/**
+ * Allocates the content of a row. If it is long, `checked` shares its memory (`keepBuffer`) and makes no
+ * copy.
+ */
+export function newContent(bytes: number): Buffer {
+  if (bytes <= LONG_BYTES) return Buffer.allocUnsafe(bytes);
+  const row = Buffer.allocUnsafe(CRC_BYTES + bytes);
+  const content = row.subarray(CRC_BYTES);
+  rows.set(content, row);
+  return content;
+}
+
 /** Prefixes a row's content with its CRC-32, so that damage can be detected. */
 export function checked(body: Buffer): Buffer {
-  const value = Buffer.allocUnsafe(CRC_BYTES + body.length);
-  value.set(body, value.writeUInt32BE(zlib.crc32(body)));
+  const shared = body.length > LONG_BYTES ? rows.get(body) : undefined;
+  const value = shared === undefined ? Buffer.allocUnsafe(CRC_BYTES + body.length) : keepBuffer(shared);
+  value.writeUInt32BE(zlib.crc32(body));
+  if (shared === undefined) value.set(body, CRC_BYTES);
   return value;
 }
 

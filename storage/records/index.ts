@@ -2,7 +2,15 @@
 // one batch.
 
 export { type BodyFormat, bodiesOf } from './bodies.js';
-export { CRC_BYTES, checked, DamagedRow, jsonRow, parseJsonRow, verifiedContent } from './checked-row.js';
+export {
+  CRC_BYTES,
+  checked,
+  DamagedRow,
+  jsonRow,
+  newContent,
+  parseJsonRow,
+  verifiedContent,
+} from './checked-row.js';
 export type { SyncMode } from './commit-host.js';
 export {
   allElements,

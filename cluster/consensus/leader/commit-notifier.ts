@@ -1,5 +1,5 @@
 import type { Vote } from '../acceptor/acceptor.js';
-import { type Proposal, travelMs } from '../proposal.js';
+import { type Proposal, type ProposalOutline, travelMs } from '../proposal.js';
 import type { LeaderWorld } from './leader-world.js';
 import { otherReplicas } from './round-time.js';
 import type { Round } from './rounds.js';
@@ -23,7 +23,8 @@ const MAX_LATE_IF_BUSY = 1024;
 const STRAGGLES_MS = 5000;
 
 interface Told {
-  readonly proposal: Proposal;
+  /** It loses its records when `patienceMs` is set, so that a slow replica does not keep them in memory. */
+  proposal: Proposal | ProposalOutline;
   /** The replicas that have not yet accepted the proposal. */
   readonly late: Set<number>;
   readonly sinceMs: number;
@@ -101,7 +102,11 @@ export class CommitNotifier {
 
   tick(now: number): void {
     for (const [id, told] of this.rounds) {
-      told.patienceMs ??= LATE_MS + travelMs(told.proposal);
+      if (told.patienceMs === undefined) {
+        const whole = told.proposal as Proposal;
+        told.patienceMs = LATE_MS + travelMs(whole);
+        told.proposal = { ...whole, keys: whole.keys.map(({ db, key }) => ({ db, key })) };
+      }
       if (now - told.sinceMs >= told.patienceMs && !this.isAwaited(told)) this.spread(id);
     }
   }

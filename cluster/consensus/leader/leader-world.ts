@@ -3,7 +3,7 @@ import type { Hold, Request, UrgentCopies } from '../../replication/index.js';
 import type { Bounce, Failure } from '../../rpc/index.js';
 import type { HybridClock } from '../../versions/index.js';
 import type { Acceptor } from '../acceptor/acceptor.js';
-import type { Proposal } from '../proposal.js';
+import type { Proposal, ProposalOutline } from '../proposal.js';
 import type { Prepare } from '../register-wire.js';
 import type { SerialNames } from '../serial-names.js';
 import type { Task } from '../task.js';
@@ -74,7 +74,7 @@ export interface LeaderWorld extends LeaderContext {
    * Sends the current records of the proposal's keys to the other replicas, and stores hints for those that
    * do not confirm them.
    */
-  spread(proposal: Proposal): void;
+  spread(proposal: ProposalOutline): void;
   end(task: Task, failure: Failure | null): void;
   /**
    * Gives the task back to be routed anew, or ends it with `failure` if it cannot be. The task has had no

@@ -1,6 +1,7 @@
 import { CHUNKS, ChunkedString } from '../chunked-string.js';
 import type { Context } from '../context.js';
 import type { Stamps, Version } from '../key-record.js';
+import { LONG_BYTES } from '../spare-buffers.js';
 import {
   type CollectionType,
   HASH,
@@ -126,7 +127,11 @@ export function collectionVersion(
   }
   if (type === STRING || (elements.size > LARGE.above && !(elements instanceof LargeElements)))
     return largeVersion({ writer, hlc, type, expireAt, stamps }, collection, writers);
-  const payload = encodeCollection(collection, writers, type);
+  const outline = outlineOf(collection, type);
+  // Do not encode long elements only to decode them into a tree.
+  if (outline.mostBytes > LONG_BYTES)
+    return largeVersion({ writer, hlc, type, expireAt, stamps }, collection, writers);
+  const payload = encodeCollection(collection, writers, type, outline);
   return inLargeForm({ writer, hlc, type, expireAt, payload, stamps }, writers);
 }
 

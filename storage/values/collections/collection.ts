@@ -101,8 +101,8 @@ export function encodeCollection(
   collection: Collection,
   writers: WriterTable,
   ofType?: CollectionType,
+  outline = outlineOf(collection, ofType),
 ): string {
-  const outline = outlineOf(collection, ofType);
   const out = outline.mostBytes <= SCRATCH.length ? SCRATCH : Buffer.allocUnsafe(outline.mostBytes);
   const encoded = out.latin1Slice(0, writeCollection(collection, outline, writers, out, 0));
   dropBuffer(out);
