@@ -31,6 +31,12 @@ describe.each([
     expect(found.join() === expected.join()).toBe(true);
   }
 
+  it('a short string that padding has put into chunks answers as in Redis', async () => {
+    await alike('SET {k}p head PXAT 4000000000000', 'SETRANGE {k}p 70000 x', 'SETBIT {k}q 900000 1');
+    await alike('GET {k}p', 'PEXPIRETIME {k}p', 'APPEND {k}p y', 'BITOP OR {k}r {k}p {k}q', 'BITCOUNT {k}r');
+    await alike('MGET {k}p {k}q', 'BITPOS {k}q 1', 'RENAME {k}q {k}r', 'GETDEL {k}r', 'GETSET {k}p z');
+  });
+
   it('long strings and renamed collections answer as in Redis, also after all nodes are killed', async () => {
     await alike(['SET', '{k}s', LONG, 'PXAT', '4000000000000'], 'STRLEN {k}s', 'PEXPIRETIME {k}s');
     await alike(

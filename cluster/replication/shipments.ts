@@ -1,5 +1,5 @@
 import type { RecordEntry } from '../../storage/records/index.js';
-import { type KeyRecord, payloadBytes, dropBuffer } from '../../storage/values/index.js';
+import { dropBuffer, type KeyRecord, payloadBytes } from '../../storage/values/index.js';
 import type { Fallback } from '../ring/index.js';
 import { type IncomingCall, Message, renewed } from '../rpc/index.js';
 import { stateOf } from '../versions/index.js';

@@ -3,6 +3,7 @@
 export type { Counters } from './counters.js';
 export { hasDuplicateNode } from './duplicate-node.js';
 export { afterLookup } from './host-names.js';
+export { queuedBytesFor } from './limits.js';
 export { isLoopback, listenAddresses } from './listen-address.js';
 export { PulseThread } from './pulse-thread.js';
 export { RateLimitedLog } from './rate-limited-log.js';
@@ -14,4 +15,3 @@ export {
   type TlsFiles,
 } from './socket-listener.js';
 export { TcpTransport, type TcpTransportOptions } from './tcp-transport.js';
-export { queuedBytesFor } from './limits.js';

@@ -1,8 +1,14 @@
 import type { Log } from '../../cluster/environment.js';
 import type { SavedFacts } from '../../cluster/node/index.js';
-import { hasDuplicateNode, PulseThread, TcpTransport, type TcpTransportOptions, queuedBytesFor } from '../../cluster/transport/index.js';
+import {
+  hasDuplicateNode,
+  PulseThread,
+  queuedBytesFor,
+  TcpTransport,
+  type TcpTransportOptions,
+} from '../../cluster/transport/index.js';
 import { onWork } from '../../storage/values/index.js';
-import { SettingError, type SettingValues, memoryLimitOf } from '../settings/config/index.js';
+import { memoryLimitOf, SettingError, type SettingValues } from '../settings/config/index.js';
 import { announcedHost, busPortOf } from './own-address.js';
 import { systemClock, systemRandom } from './system.js';
 

@@ -10,8 +10,10 @@ import { STRING } from './version-type.js';
  */
 export const CHUNKS = {
   bytes: 4096,
-  /** Only a string of more than this many bytes is converted into chunks. */
+  /** A string of more than this many bytes is converted into chunks. */
   above: 512 * 1024,
+  /** So is a shorter one that one command pads with more zeros than this, because chunks leave zeros out. */
+  abovePadding: 64 * 1024,
 };
 
 /** An edit that overwrites a string with `bytes`, starting at `offset`. */

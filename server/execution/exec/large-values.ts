@@ -79,9 +79,14 @@ export abstract class LargeValues extends KeyAccess {
 
   patch(key: string, patches: readonly RangeWrite[], length: number, db = this.db, expireAt?: number): void {
     const value = this.read(key, db);
-    const isLong = Math.max(length, textIn(value).length) > CHUNKS.above && hasChunks(this.server);
-    if (value?.chunks === undefined && !isLong)
+    const oldLength = textIn(value).length;
+    let padding = length - oldLength;
+    for (const patch of patches) padding -= patch[1].length;
+    const isLong = Math.max(length, oldLength) > CHUNKS.above || padding > CHUNKS.abovePadding;
+    if (value?.chunks === undefined && !(isLong && hasChunks(this.server))) {
+      if (padding > 0) this.whole.workingSet.pad(padding);
       return this.write(key, patchedText(value?.payload ?? '', patches, length), expireAt ?? KEEP_EXPIRY, db);
+    }
     const patched = (dot: NewDot): ChunkedString =>
       (value?.chunks ?? ChunkedString.of(value?.payload ?? '', dot)).patched(patches, length, dot);
     if (this.whole !== this || patches.length > FEW_EDITS)

@@ -37,6 +37,7 @@ export class WorkingSet {
   private read = 0;
   private written = 0;
   private replyBytes = 0;
+  private paddingBytes = 0;
   private ofScripts: ScriptValues | undefined;
   /** The bytes written so far, by database and key. */
   private writtenByKey: Map<string, number>[] | undefined;
@@ -56,6 +57,7 @@ export class WorkingSet {
     this.read = 0;
     this.written = 0;
     this.replyBytes = 0;
+    this.paddingBytes = 0;
     this.ofScripts = undefined;
     this.writtenByKey = undefined;
   }
@@ -75,6 +77,12 @@ export class WorkingSet {
   replied(bytes: number): void {
     this.replyBytes += bytes;
     this.expectValues(this.replyBytes);
+  }
+
+  /** Counts zeros that are about to pad a string. Throws a `Refusal` if `memory-limit` allows no more. */
+  pad(bytes: number): void {
+    this.paddingBytes += bytes;
+    this.expectValues(this.paddingBytes);
   }
 
   /**
