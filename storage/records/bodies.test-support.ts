@@ -1,6 +1,6 @@
 import { collectionVersion, LargeVersion } from '../values/collections/collection-version.js';
 import { LargeElements } from '../values/collections/large-elements.js';
-import { childrenOf, type Node } from '../values/collections/tree-nodes.js';
+import { type BTreeNode, childrenOf } from '../values/collections/tree-nodes.js';
 import { type KeyRecord, makeRecord, STRING, type Version } from '../values/record.js';
 import { type CollectionType, liesByName, SET } from '../values/version-type.js';
 import { GRACE } from './reclaimer.js';
@@ -80,7 +80,7 @@ export class BodyBench extends StoreBench {
   }
 }
 
-function nodesIn<K, E extends K>(node: Node<K, E>): number {
+function nodesIn<K, E extends K>(node: BTreeNode<K, E>): number {
   return node.height === 0 ? 1 : childrenOf(node).reduce((sum, child) => sum + nodesIn(child), 1);
 }
 

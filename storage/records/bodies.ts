@@ -1,5 +1,6 @@
 import type { StorageEngine, WriteBatch } from '../engine/index.js';
 import {
+  type BTreeNode,
   type Difference,
   decodeHead,
   emptiedType,
@@ -11,7 +12,6 @@ import {
   LargeVersion,
   liesByName,
   NewRecord,
-  type Node,
   type Origin,
   type PageFormat,
   type Pages,
@@ -395,7 +395,7 @@ export class Bodies implements PageDisk {
    * Reports an unreadable page as damage, but only if the body's last checkpoint contains that page. The
    * pages of an old version may have been deleted on purpose.
    */
-  missing<K, E extends K>(file: PageFile, node: Node<K, E>, format: PageFormat<K, E>): void {
+  missing<K, E extends K>(file: PageFile, node: BTreeNode<K, E>, format: PageFormat<K, E>): void {
     const owner = this.host.ownerOf(file.key);
     if (owner === undefined || bodyWith(owner.body, file.id)?.paged?.has(node, format) !== true) return;
     this.damage.set(file.id, node.page);

@@ -1,12 +1,12 @@
 import { isCorruption, type StorageEngine } from '../engine/index.js';
 import {
+  type BTreeNode,
   type Children,
   childrenIn,
   isSaved,
   itemsIn,
   memoryOfNode,
   NODES,
-  type Node,
   PackedBranch,
   type PageCodec,
   type PageFormat,
@@ -32,7 +32,7 @@ export interface PageDisk {
   readonly writers: WriterTable;
   readonly out: PageWriter;
   /** Reports that the tree node's page is missing or damaged, after two attempts to read it. */
-  missing<K, E extends K>(file: PageFile, node: Node<K, E>, format: PageFormat<K, E>): void;
+  missing<K, E extends K>(file: PageFile, node: BTreeNode<K, E>, format: PageFormat<K, E>): void;
   /** Reports that a fork mark was added to a commit. A disk that is only read needs no such method. */
   marked?(): void;
 }
@@ -55,7 +55,7 @@ export interface TreeWrite<K, E extends K> {
    * Prepares the tree `later`, which was derived from the one being written, for the end of the checkpoint.
    * After `logged`, none of its leaves depends on a page that the checkpoint frees.
    */
-  keep(later: Node<K, E>): void;
+  keep(later: BTreeNode<K, E>): void;
   /** Must be called once all pages are in the log. It makes the new nodes evictable. */
   logged(): void;
 }
@@ -73,7 +73,7 @@ export class PageFile {
    * The cached leaves of both trees, by page number. A packed branch has no child objects, so it looks its
    * children up here.
    */
-  readonly leaves = new Map<number, Node<unknown, unknown>>();
+  readonly leaves = new Map<number, BTreeNode<unknown, unknown>>();
 
   constructor(
     readonly disk: PageDisk,
@@ -143,16 +143,16 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
     return this.file.disk.cache.hasRoom;
   }
 
-  cachedLeaf(page: number): Node<K, E> | undefined {
-    return this.file.leaves.get(page) as Node<K, E> | undefined;
+  cachedLeaf(page: number): BTreeNode<K, E> | undefined {
+    return this.file.leaves.get(page) as BTreeNode<K, E> | undefined;
   }
 
-  unloaded(node: Node<K, E>): void {
+  unloaded(node: BTreeNode<K, E>): void {
     if (this.cachedLeaf(node.page) === node) this.file.leaves.delete(node.page);
   }
 
   /** Decodes a tree's root from its row. Returns undefined if the row is damaged. */
-  root(page: number, value: Buffer | undefined): Node<K, E> | undefined {
+  root(page: number, value: Buffer | undefined): BTreeNode<K, E> | undefined {
     const from = this.file.reader(page, value);
     if (from === undefined) return undefined;
     const node = readPage(from, this);
@@ -164,7 +164,7 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
    * Reads the pages of these evicted nodes, and throws if the first one is unreadable. The others are only
    * read ahead, so their failures are ignored.
    */
-  load(stubs: readonly Node<K, E>[]): void {
+  load(stubs: readonly BTreeNode<K, E>[]): void {
     const [first] = stubs;
     const { disk } = this.file;
     disk.cache.trim();
@@ -179,17 +179,21 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
   /**
    * Plans the pages to write for the nodes of `later` that `saved` lacks. They are numbered from `next` on.
    */
-  plan(saved: Node<K, E> | undefined, later: Node<K, E> | undefined, next: number): TreeWrite<K, E> {
+  plan(
+    saved: BTreeNode<K, E> | undefined,
+    later: BTreeNode<K, E> | undefined,
+    next: number,
+  ): TreeWrite<K, E> {
     const { file } = this;
     const { fresh, freed } = pageChanges(saved, later, file.id);
     // Identify saved nodes by page number, because they may be evicted meanwhile and come back as other
     // objects.
-    const nameOf = (node: Node<K, E>): unknown => (isSaved(node) ? node.page : node);
+    const nameOf = (node: BTreeNode<K, E>): unknown => (isSaved(node) ? node.page : node);
     const numbers = new Map(fresh.map((node, i) => [nameOf(node), next + i]));
-    const pageOf = (node: Node<K, E>): number => numbers.get(nameOf(node)) ?? node.page;
+    const pageOf = (node: BTreeNode<K, E>): number => numbers.get(nameOf(node)) ?? node.page;
     // Packed forms of the written branches. They refer to the new pages, so they replace the nodes' children
     // only once those pages are in the log.
-    const packed = new Map<Node<K, E>, Node<K, E>['parts']>();
+    const packed = new Map<BTreeNode<K, E>, BTreeNode<K, E>['parts']>();
     let done = 0;
     const put = (sink: RowSink): number => {
       if (done === fresh.length) return 0;
@@ -203,8 +207,8 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
       this.out.release();
       return length;
     };
-    let rebased: (readonly [Node<K, E>, Patch<K, E>])[] = [];
-    const keep = (kept: Node<K, E>): void => {
+    let rebased: (readonly [BTreeNode<K, E>, Patch<K, E>])[] = [];
+    const keep = (kept: BTreeNode<K, E>): void => {
       rebased = this.rebased(kept, fresh, next, new Set(freed.map(({ page }) => page)));
     };
     const logged = (): void => {
@@ -222,7 +226,7 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
    * Makes a changed leaf evictable, if it has a patch: edits that rebuild the leaf from a saved page. The
    * caller must ensure that the last checkpoint has that page.
    */
-  release(leaf: Node<K, E>): void {
+  release(leaf: BTreeNode<K, E>): void {
     if (leaf.patch === undefined || leaf.home !== undefined) return;
     leaf.first = this.format.keyOf(leaf.first);
     leaf.home = this;
@@ -236,7 +240,7 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
    * When memory is short, encodes a well-filled leaf that must stay in memory until the next checkpoint. The
    * checkpoint then only copies its bytes.
    */
-  pack(node: Node<K, E>): void {
+  pack(node: BTreeNode<K, E>): void {
     if (Array.isArray(node.parts) && node.size >= NODES.items / 2 && !this.hasRoom) preparePage(node, this);
   }
 
@@ -246,15 +250,15 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
    * later edits apply to that new page. Otherwise the leaf is read and stays in memory.
    */
   private rebased(
-    kept: Node<K, E>,
-    fresh: readonly Node<K, E>[],
+    kept: BTreeNode<K, E>,
+    fresh: readonly BTreeNode<K, E>[],
     first: number,
     freed: ReadonlySet<number>,
-  ): (readonly [Node<K, E>, Patch<K, E>])[] {
+  ): (readonly [BTreeNode<K, E>, Patch<K, E>])[] {
     const written = new Set(fresh);
     const byPage = new Map(fresh.flatMap(({ patch }, i) => (patch ? [[patch.page, i] as const] : [])));
-    const found: (readonly [Node<K, E>, Patch<K, E>])[] = [];
-    const visit = (node: Node<K, E>): void => {
+    const found: (readonly [BTreeNode<K, E>, Patch<K, E>])[] = [];
+    const visit = (node: BTreeNode<K, E>): void => {
       if (isSaved(node) || written.has(node)) return;
       if (node.height > 0)
         for (const slot of childrenIn(node).slots) if (typeof slot !== 'number') visit(slot);
@@ -269,7 +273,7 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
     return found;
   }
 
-  private detach(leaf: Node<K, E>): void {
+  private detach(leaf: BTreeNode<K, E>): void {
     itemsIn(leaf);
     this.file.disk.cache.forget(leaf);
     leaf.home = undefined;
@@ -278,9 +282,9 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
   }
 
   /** Evicts every node of the tree that can be rebuilt from disk, and all cached leaves of the file. */
-  unload(root: Node<K, E>): void {
+  unload(root: BTreeNode<K, E>): void {
     const { cache } = this.file.disk;
-    const visit = (node: Node<K, E>): void => {
+    const visit = (node: BTreeNode<K, E>): void => {
       if (node.parts === undefined) return;
       if (node.height > 0)
         for (const slot of (node.parts as Children<K, E>).slots) if (typeof slot !== 'number') visit(slot);
@@ -291,7 +295,7 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
   }
 
   /** Records that the node has been saved as `page`. Its children must have been recorded first. */
-  private saved(node: Node<K, E>, page: number, packed: Node<K, E>['parts']): void {
+  private saved(node: BTreeNode<K, E>, page: number, packed: BTreeNode<K, E>['parts']): void {
     node.first = this.format.keyOf(node.first);
     // Evict a node that already had a page, because its children in memory may still refer to their old
     // pages.
@@ -303,10 +307,10 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
     node.page = page;
   }
 
-  private own(node: Node<K, E>, page: number): void {
+  private own(node: BTreeNode<K, E>, page: number): void {
     node.home = this;
     node.page = page;
-    if (node.height === 0 && isSaved(node)) this.file.leaves.set(page, node as Node<unknown, unknown>);
+    if (node.height === 0 && isSaved(node)) this.file.leaves.set(page, node as BTreeNode<unknown, unknown>);
     this.file.disk.cache.add(node, memoryOfNode(node, this.format));
   }
 
@@ -314,7 +318,7 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
    * Loads these stubs (nodes whose content is not in memory) with one read; they may belong to different
    * files. A stub with a damaged page stays unloaded. Returns the engine's error, or null.
    */
-  static fill<K, E extends K>({ cache, engine }: PageDisk, stubs: readonly Node<K, E>[]): Error | null {
+  static fill<K, E extends K>({ cache, engine }: PageDisk, stubs: readonly BTreeNode<K, E>[]): Error | null {
     let values: (Buffer | undefined)[];
     try {
       values = engine.getManyNow(TreeFile.keysOf(cache, stubs));
@@ -326,13 +330,13 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
   }
 
   /** Returns the row keys of these unloaded nodes' pages, and counts one read in the statistics. */
-  static keysOf<K, E extends K>({ counters }: PageCache, stubs: readonly Node<K, E>[]): Buffer[] {
+  static keysOf<K, E extends K>({ counters }: PageCache, stubs: readonly BTreeNode<K, E>[]): Buffer[] {
     counters.reads++;
     counters.pagesRead += stubs.length;
     return stubs.map(({ home, page }) => (home as TreeFile<K, E>).file.rowKey(page));
   }
 
-  static take<K, E extends K>(stub: Node<K, E>, value: Buffer | undefined): void {
+  static take<K, E extends K>(stub: BTreeNode<K, E>, value: Buffer | undefined): void {
     const home = stub.home as TreeFile<K, E>;
     const from = home.file.reader(stub.page, value);
     const node = from && readPage(from, home, stub.patch);
@@ -351,7 +355,7 @@ function continues<K, E extends K>({ edits, named }: Patch<K, E>, earlier: Patch
  * Prefetches pages synchronously. Failures are ignored: the code that needs such a page reads it again and
  * reports the error.
  */
-export function loadStubsNow<K, E extends K>(disk: PageDisk, stubs: readonly Node<K, E>[]): void {
+export function loadStubsNow<K, E extends K>(disk: PageDisk, stubs: readonly BTreeNode<K, E>[]): void {
   if (stubs.length === 0) return;
   disk.cache.trim();
   TreeFile.fill(disk, stubs);
@@ -360,7 +364,7 @@ export function loadStubsNow<K, E extends K>(disk: PageDisk, stubs: readonly Nod
 /** Prefetches pages without blocking, and ignores failures. `done` is called in a later turn. */
 export function loadStubs<K, E extends K>(
   { cache, engine }: { readonly cache: PageCache; readonly engine: StorageEngine },
-  stubs: readonly Node<K, E>[],
+  stubs: readonly BTreeNode<K, E>[],
   done: () => void,
 ): void {
   const pages = stubs.map(({ page }) => page);

@@ -1,4 +1,5 @@
 import {
+  type BTreeNode,
   BY_PLACE,
   BY_SCORE,
   type Difference,
@@ -9,7 +10,6 @@ import {
   IN_SCORE_ORDER,
   LargeElements,
   NOTHING_UNSAVED,
-  type Node,
   type PageFormat,
   type Pages,
   type Place,
@@ -373,7 +373,7 @@ export class PagedBody implements Home {
   }
 
   /** Whether the node's page belongs to the last checkpoint. */
-  has<K, E extends K>(node: Node<K, E>, format: PageFormat<K, E>): boolean {
+  has<K, E extends K>(node: BTreeNode<K, E>, format: PageFormat<K, E>): boolean {
     const tree = (format === (IN_SCORE_ORDER as unknown) ? this.savedScores : this.saved?.tree) as
       | SortedTree<K, E>
       | undefined;
@@ -488,7 +488,7 @@ export class PagedBody implements Home {
     elements: LargeElements,
     differences: readonly Difference[],
     journal: Journal,
-    retired: readonly Node<Place, Element>[] = [],
+    retired: readonly BTreeNode<Place, Element>[] = [],
   ): BodyWrite {
     const { next } = this.pages;
     const bytes = this.putJournal(sink, next, differences);

@@ -128,6 +128,7 @@ export {
 } from './collections/stream-layout.js';
 export { NODES } from './collections/tree-edit.js';
 export {
+  type BTreeNode,
   type Children,
   childrenIn,
   childrenOf,
@@ -135,7 +136,6 @@ export {
   isShared,
   itemsIn,
   itemsOf,
-  type Node,
   type Patch,
   readAhead,
   UnreadablePage,

@@ -1,11 +1,11 @@
 import { largeOf, loadStubs, loadStubsNow, type RecordStore } from '../../../storage/records/index.js';
 import {
+  type BTreeNode,
   type Difference,
   type Element,
   type ElementTree,
   isShared,
   type KeyRecord,
-  type Node,
   type Place,
 } from '../../../storage/values/index.js';
 import type { Clock } from '../../environment.js';
@@ -17,7 +17,7 @@ import type { Request } from '../operation.js';
  */
 const MOST_AT_ONCE = 128;
 
-type Stub = Node<Place, Element>;
+type Stub = BTreeNode<Place, Element>;
 
 /** Elements of one collection, at least one of which needs a page that is not in memory. */
 export interface ColdPath {

@@ -1,5 +1,6 @@
 import { PIECES } from '../../../storage/records/index.js';
 import {
+  type BTreeNode,
   byPlace,
   childrenOf,
   type Difference,
@@ -8,13 +9,12 @@ import {
   isShared,
   itemsOf,
   type LargeElements,
-  type Node,
   type Place,
 } from '../../../storage/values/index.js';
 import { bytesOnWire } from './ranges.js';
 
 export type DifferenceIterator = Iterator<Difference | undefined, void>;
-type TreeItem = Node<Place, Element> | Element;
+type TreeItem = BTreeNode<Place, Element> | Element;
 
 /**
  * Yields the differences between two versions of a collection, in order. It also yields undefined for each
@@ -83,7 +83,7 @@ function areEqual(a: TreeItem, b: TreeItem): boolean {
 }
 
 function open(stack: TreeItem[]): void {
-  const node = stack.pop() as Node<Place, Element>;
+  const node = stack.pop() as BTreeNode<Place, Element>;
   const inside: readonly TreeItem[] = node.height === 0 ? itemsOf(node) : childrenOf(node);
   for (let i = inside.length; i-- > 0; ) stack.push(inside[i]);
 }

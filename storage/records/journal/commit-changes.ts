@@ -1,15 +1,15 @@
 import {
+  type BTreeNode,
   type Difference,
   type Element,
   type LargeElements,
-  type Node,
   type Place,
   type Unsaved,
   unsavedWith,
 } from '../../values/index.js';
 import type { TreeFile } from '../page-file.js';
 
-type Leaf = Node<Place, Element>;
+type Leaf = BTreeNode<Place, Element>;
 
 /**
  * New leaves are packed (encoded to save memory) only if a commit creates at least this many tree nodes.

@@ -1,8 +1,8 @@
 import {
+  type BTreeNode,
   type Element,
   type LargeElements,
   NOTHING_UNSAVED,
-  type Node,
   type Ranked,
   ranked,
   type ScoreTree,
@@ -121,8 +121,8 @@ export class ScoreUpkeep {
    */
   private use(tree: ScoreTree): void {
     const { file } = this;
-    const gone: Node<Ranked, Ranked>[] = [];
-    const made: Node<Ranked, Ranked>[] = [];
+    const gone: BTreeNode<Ranked, Ranked>[] = [];
+    const made: BTreeNode<Ranked, Ranked>[] = [];
     this.tree.compareNodes(tree, (node, isOfLater) => (isOfLater ? made : gone).push(node));
     const rest = unsavedWith(this.unsavedInTree, gone, file.format, -1);
     for (const node of made) {

@@ -6,7 +6,7 @@ import { byPlace, type Element, type Place } from './element.js';
 import { SUM, type Sum, signing } from './element-sum.js';
 import { LargeElements } from './large-elements.js';
 import { measured, signed } from './sorted-tree.js';
-import { isShared, type Node, UnreadablePage } from './tree-nodes.js';
+import { type BTreeNode, isShared, UnreadablePage } from './tree-nodes.js';
 
 /**
  * An incremental search. For each element examined it yields a match, or undefined. So several searches can
@@ -44,7 +44,7 @@ export function* within(elements: ElementMap, scope: Scope): Iterable<readonly [
   const { tree } = elements;
   const { mayHold, apartFrom, from } = scope;
   const start = from === undefined ? undefined : elements.placeOf(from);
-  const isWanted = (node: Node<Place, Element>): boolean => {
+  const isWanted = (node: BTreeNode<Place, Element>): boolean => {
     if (mayHold?.(measured(node, SUM)) === false) return false;
     if (start && byPlace(node.first, start) < 0 && !isShared(node, tree.nodeFor(start, node.height)))
       return false;
@@ -59,7 +59,7 @@ export function* within(elements: ElementMap, scope: Scope): Iterable<readonly [
  */
 function holdsAll(
   other: ElementMap,
-  node: Node<Place, Element>,
+  node: BTreeNode<Place, Element>,
   own: LargeElements,
   writers: WriterTable,
 ): boolean {

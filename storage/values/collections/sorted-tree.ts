@@ -13,13 +13,13 @@ import {
   rootOf,
 } from './tree-edit.js';
 import {
+  type BTreeNode,
   type Children,
   childrenIn,
   childrenOf,
   itemsIn,
   itemsOf,
   leaf,
-  type Node,
   readAhead,
 } from './tree-nodes.js';
 
@@ -58,7 +58,7 @@ export type Signing<E, M> = Omit<Measure<E, M>, 'exchanged'>;
  */
 export class SortedTree<K, E extends K> {
   constructor(
-    readonly root: Node<K, E>,
+    readonly root: BTreeNode<K, E>,
     readonly order: Order<K, E>,
   ) {}
 
@@ -81,20 +81,20 @@ export class SortedTree<K, E extends K> {
    * Returns the node at this height whose range contains the key, or the root if the tree is lower. The
    * node's content may not be in memory.
    */
-  nodeFor(key: K, height: number): Node<K, E> {
+  nodeFor(key: K, height: number): BTreeNode<K, E> {
     let node = this.root;
     while (node.height > height) node = this.childOf(node, key);
     return node;
   }
 
   /** Returns the first unloaded node on the path to the key, or undefined if the whole path is in memory. */
-  firstStubFor(key: K): Node<K, E> | undefined {
+  firstStubFor(key: K): BTreeNode<K, E> | undefined {
     let node = this.root;
     while (node.parts !== undefined && node.height > 0) node = this.childOf(node, key);
     return node.parts === undefined ? node : undefined;
   }
 
-  private childOf(node: Node<K, E>, key: K): Node<K, E> {
+  private childOf(node: BTreeNode<K, E>, key: K): BTreeNode<K, E> {
     const children = childrenIn(node);
     return children.at(childFor(children, key, this.order));
   }
@@ -152,7 +152,7 @@ export class SortedTree<K, E extends K> {
    * Iterates over the items, skipping the subtrees that `isWanted` rejects. The nodes passed to it may be
    * unloaded stubs.
    */
-  *itemsIn(isWanted: (node: Node<K, E>) => boolean): Iterable<E> {
+  *itemsIn(isWanted: (node: BTreeNode<K, E>) => boolean): Iterable<E> {
     if (isWanted(this.root)) for (const one of leavesWhere(this.root, isWanted)) yield* itemsOf(one);
   }
 
@@ -161,7 +161,7 @@ export class SortedTree<K, E extends K> {
     let nodes = [this.root];
     let runs = [keys];
     while (nodes.length > 0) {
-      const below: Node<K, E>[] = [];
+      const below: BTreeNode<K, E>[] = [];
       const runsBelow: (readonly K[])[] = [];
       for (let i = 0; i < nodes.length; i++) {
         readAhead(nodes, i, nodes.length);
@@ -210,7 +210,7 @@ export class SortedTree<K, E extends K> {
     return this.shrunkTo(removedAll(this.root, keys, this.order));
   }
 
-  private shrunkTo(left: Node<K, E> | null): SortedTree<K, E> {
+  private shrunkTo(left: BTreeNode<K, E> | null): SortedTree<K, E> {
     if (left === this.root) return this;
     let root = left;
     while (root !== null && root.height > 0 && childrenIn(root).length === 1) root = childrenIn(root).at(0);
@@ -252,7 +252,7 @@ export class SortedTree<K, E extends K> {
   }
 }
 
-export function measured<K, E extends K, M>(node: Node<K, E>, how: Measure<E, M>): M {
+export function measured<K, E extends K, M>(node: BTreeNode<K, E>, how: Measure<E, M>): M {
   if (node.measured !== undefined) return node.measured as M;
   node.measured =
     byExchange(node, how) ??
@@ -263,10 +263,10 @@ export function measured<K, E extends K, M>(node: Node<K, E>, how: Measure<E, M>
   return node.measured as M;
 }
 
-function byExchange<K, E extends K, M>(node: Node<K, E>, how: Measure<E, M>): M | undefined {
+function byExchange<K, E extends K, M>(node: BTreeNode<K, E>, how: Measure<E, M>): M | undefined {
   const { exchange } = node;
   if (exchange === undefined) return undefined;
-  const part = (one: readonly E[] | Node<K, E>): M =>
+  const part = (one: readonly E[] | BTreeNode<K, E>): M =>
     'height' in one ? measured(one, how) : how.ofItems(one);
   const [all, gone, come] = [measured(exchange.before, how), part(exchange.gone), part(exchange.come)];
   const found = how.exchanged(all, gone, come);
@@ -277,7 +277,12 @@ function byExchange<K, E extends K, M>(node: Node<K, E>, how: Measure<E, M>): M 
   return how.exchanged(all, how.join([gone, few]), how.join([come, few]));
 }
 
-export function signed<K, E extends K, M>(node: Node<K, E>, from: number, to: number, how: Signing<E, M>): M {
+export function signed<K, E extends K, M>(
+  node: BTreeNode<K, E>,
+  from: number,
+  to: number,
+  how: Signing<E, M>,
+): M {
   const isWhole = from <= 0 && to >= node.size;
   if (isWhole && node.signed !== undefined) return node.signed as M;
   let sum: M;
@@ -297,7 +302,7 @@ export function signed<K, E extends K, M>(node: Node<K, E>, from: number, to: nu
   return sum;
 }
 
-function firstStubAt<K, E extends K>(root: Node<K, E>, index: number): Node<K, E> | undefined {
+function firstStubAt<K, E extends K>(root: BTreeNode<K, E>, index: number): BTreeNode<K, E> | undefined {
   let node = root;
   for (let left = index; node.parts !== undefined && node.height > 0; ) {
     const children: Children<K, E> = childrenIn(node);
@@ -309,9 +314,9 @@ function firstStubAt<K, E extends K>(root: Node<K, E>, index: number): Node<K, E
 }
 
 function* leavesWhere<K, E extends K>(
-  node: Node<K, E>,
-  isWanted: (node: Node<K, E>) => boolean,
-): Iterable<Node<K, E>> {
+  node: BTreeNode<K, E>,
+  isWanted: (node: BTreeNode<K, E>) => boolean,
+): Iterable<BTreeNode<K, E>> {
   if (node.height === 0) return yield node;
   const children = childrenOf(node).filter(isWanted);
   for (let i = 0; i < children.length; i++) {
@@ -323,7 +328,7 @@ function* leavesWhere<K, E extends K>(
   }
 }
 
-function collect<K, E extends K>(node: Node<K, E>, start: number, end: number, found: E[]): void {
+function collect<K, E extends K>(node: BTreeNode<K, E>, start: number, end: number, found: E[]): void {
   if (start >= end) return;
   if (node.height === 0) {
     for (const item of itemsIn(node).slice(Math.max(0, start), end)) found.push(item);

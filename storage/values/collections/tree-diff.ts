@@ -1,5 +1,6 @@
 import type { Order } from './tree-edit.js';
 import {
+  type BTreeNode,
   Children,
   childrenIn,
   childrenOf,
@@ -7,14 +8,13 @@ import {
   isShared,
   itemsIn,
   itemsOf,
-  type Node,
   readAhead,
 } from './tree-nodes.js';
 
 /** A callback for each node that only one of two compared trees has. */
-export type NodeVisitor<K, E extends K> = (node: Node<K, E>, isOfLater: boolean) => void;
+export type NodeVisitor<K, E extends K> = (node: BTreeNode<K, E>, isOfLater: boolean) => void;
 
-type Pair<K, E extends K> = readonly [old: readonly Node<K, E>[], young: readonly Node<K, E>[]];
+type Pair<K, E extends K> = readonly [old: readonly BTreeNode<K, E>[], young: readonly BTreeNode<K, E>[]];
 
 /** At most this many differing ranges of the two trees wait for their pages to be read together. */
 const PAIRS_AT_ONCE = 128;
@@ -41,7 +41,7 @@ export class TreeDiff<K, E extends K> {
     private readonly visitNode?: NodeVisitor<K, E>,
   ) {}
 
-  ofRoots(old: Node<K, E>, young: Node<K, E>): void {
+  ofRoots(old: BTreeNode<K, E>, young: BTreeNode<K, E>): void {
     if (!isShared(old, young)) this.ofNodes([old], [young]);
     this.ofWaiting();
   }
@@ -50,7 +50,7 @@ export class TreeDiff<K, E extends K> {
    * Compares a differing range, or queues it if it needs a page read. Without batching, each scattered change
    * would cost a read on every level.
    */
-  private ofPair(old: readonly Node<K, E>[], young: readonly Node<K, E>[]): void {
+  private ofPair(old: readonly BTreeNode<K, E>[], young: readonly BTreeNode<K, E>[]): void {
     const isAtHand = this.waiting.length === 0 && !beginsWithStub(old) && !beginsWithStub(young);
     if (isAtHand || this.visit === undefined) this.ofNodes(old, young);
     else if (this.waiting.push([old, young]) === PAIRS_AT_ONCE) this.ofWaiting();
@@ -69,7 +69,7 @@ export class TreeDiff<K, E extends K> {
    * Compares two lists of adjacent nodes that cover the same key range. The nodes within each list have the
    * same height.
    */
-  private ofNodes(old: readonly Node<K, E>[], young: readonly Node<K, E>[]): void {
+  private ofNodes(old: readonly BTreeNode<K, E>[], young: readonly BTreeNode<K, E>[]): void {
     const oldHeight = old.length === 0 ? 0 : old[0].height;
     const youngHeight = young.length === 0 ? 0 : young[0].height;
     if (oldHeight > youngHeight) this.ofNodes(this.below(old, false).slice(), young);
@@ -112,7 +112,7 @@ export class TreeDiff<K, E extends K> {
    * Compares two lists of leaves. For a pair of packed leaves, it decodes only the items between their common
    * prefix and suffix.
    */
-  private ofLeaves(old: readonly Node<K, E>[], young: readonly Node<K, E>[]): void {
+  private ofLeaves(old: readonly BTreeNode<K, E>[], young: readonly BTreeNode<K, E>[]): void {
     for (const one of old) this.visitNode?.(one, false);
     for (const one of young) this.visitNode?.(one, true);
     if (this.visit === undefined) return;
@@ -147,13 +147,13 @@ export class TreeDiff<K, E extends K> {
     return youngLeft - oldLeft;
   }
 
-  private below(branches: readonly Node<K, E>[], isOfLater: boolean): Children<K, E> {
+  private below(branches: readonly BTreeNode<K, E>[], isOfLater: boolean): Children<K, E> {
     for (const one of branches) this.visitNode?.(one, isOfLater);
     return branches.length === 1 ? childrenIn(branches[0]) : Children.of(branches.flatMap(childrenOf));
   }
 }
 
-function allItems<K, E extends K>(leaves: readonly Node<K, E>[]): readonly E[] {
+function allItems<K, E extends K>(leaves: readonly BTreeNode<K, E>[]): readonly E[] {
   const all: E[] = [];
   for (let i = 0; i < leaves.length; i++) {
     readAhead(leaves, i, leaves.length);
@@ -162,6 +162,6 @@ function allItems<K, E extends K>(leaves: readonly Node<K, E>[]): readonly E[] {
   return all;
 }
 
-function beginsWithStub<K, E extends K>(nodes: readonly Node<K, E>[]): boolean {
+function beginsWithStub<K, E extends K>(nodes: readonly BTreeNode<K, E>[]): boolean {
   return nodes.length > 0 && nodes[0].parts === undefined;
 }

@@ -1,4 +1,5 @@
 import {
+  type BTreeNode,
   branch,
   Children,
   childrenIn,
@@ -9,7 +10,6 @@ import {
   itemsOf,
   keyIn,
   leaf,
-  type Node,
   type Slot,
   splicedLeaf,
   withChild,
@@ -117,7 +117,7 @@ export function eachRun<K, E extends K>(
 }
 
 /** Builds branches above these nodes, which have equal height, and returns the single root. */
-export function rootOf<K, E extends K>(nodes: readonly Node<K, E>[]): Node<K, E> {
+export function rootOf<K, E extends K>(nodes: readonly BTreeNode<K, E>[]): BTreeNode<K, E> {
   let level = nodes;
   while (level.length > 1) {
     const height = level[0].height + 1;
@@ -128,10 +128,10 @@ export function rootOf<K, E extends K>(nodes: readonly Node<K, E>[]): Node<K, E>
 
 /** Builds a replacement for the branch `node` from `slots`, which derive from its children. */
 function rebuilt<K, E extends K>(
-  node: Node<K, E>,
+  node: BTreeNode<K, E>,
   { packed }: Children<K, E>,
   slots: readonly Slot<K, E>[],
-): Node<K, E> {
+): BTreeNode<K, E> {
   const isUsed = packed !== undefined && slots.some((slot) => typeof slot === 'number');
   return branch(node.height, Children.of(slots, isUsed ? packed : undefined));
 }
@@ -139,7 +139,7 @@ function rebuilt<K, E extends K>(
 /**
  * If the `old` items were kept encoded, also encodes the new leaves, as far as `pack` finds that worthwhile.
  */
-function packedLike<K, E extends K>(old: Items<K, E>, leaves: Node<K, E>[]): Node<K, E>[] {
+function packedLike<K, E extends K>(old: Items<K, E>, leaves: BTreeNode<K, E>[]): BTreeNode<K, E>[] {
   if (isPacked(old))
     for (const one of leaves) {
       // Leave a one-item leaf decoded. It lies at a growing end of the tree, where objects are faster.
@@ -153,8 +153,8 @@ function packedLike<K, E extends K>(old: Items<K, E>, leaves: Node<K, E>[]): Nod
  * Distributes sorted items over leaves, within the item and byte limits of `NODES`. Always returns at least
  * one leaf.
  */
-export function leavesOf<K, E extends K>(items: readonly E[], order: Order<K, E>): Node<K, E>[] {
-  const leaves: Node<K, E>[] = [];
+export function leavesOf<K, E extends K>(items: readonly E[], order: Order<K, E>): BTreeNode<K, E>[] {
+  const leaves: BTreeNode<K, E>[] = [];
   for (const some of splitEvenly(items, NODES.items)) {
     let start = 0;
     let weight = 0;
@@ -176,10 +176,10 @@ export function leavesOf<K, E extends K>(items: readonly E[], order: Order<K, E>
  * Returns a copy of the node with the item inserted, or several nodes of the same height if it had to split.
  */
 export function inserted<K, E extends K>(
-  node: Node<K, E>,
+  node: BTreeNode<K, E>,
   item: E,
   order: Order<K, E>,
-): readonly Node<K, E>[] {
+): readonly BTreeNode<K, E>[] {
   if (node.height === 0) return insertedInLeaf(node, item, order);
   const children = childrenIn(node);
   const at = childFor(children, item, order);
@@ -191,10 +191,10 @@ export function inserted<K, E extends K>(
 }
 
 function insertedInLeaf<K, E extends K>(
-  node: Node<K, E>,
+  node: BTreeNode<K, E>,
   item: E,
   order: Order<K, E>,
-): readonly Node<K, E>[] {
+): readonly BTreeNode<K, E>[] {
   const old = itemsIn(node);
   const at = firstFrom(old, item, order);
   const gone = itemOf(old, at, item, order);
@@ -213,10 +213,10 @@ function insertedInLeaf<K, E extends K>(
 
 /** Like `inserted`, for many sorted items. */
 export function merged<K, E extends K>(
-  node: Node<K, E>,
+  node: BTreeNode<K, E>,
   items: readonly E[],
   order: Order<K, E>,
-): readonly Node<K, E>[] {
+): readonly BTreeNode<K, E>[] {
   // Use `inserted` for one item, because it updates the sums incrementally without reading the other items.
   if (items.length === 1) return inserted(node, items[0], order);
   if (node.height === 0) return mergedInLeaf(node, items, order);
@@ -224,7 +224,7 @@ export function merged<K, E extends K>(
   const { slots } = children;
   const all: Slot<K, E>[] = [];
   let kept = 0;
-  let only: Node<K, E> | undefined;
+  let only: BTreeNode<K, E> | undefined;
   eachRun(children, items, order, (at, from, to) => {
     const child = children.at(at);
     const made = merged(child, items.slice(from, to), order);
@@ -239,13 +239,13 @@ export function merged<K, E extends K>(
 }
 
 function mergedInLeaf<K, E extends K>(
-  node: Node<K, E>,
+  node: BTreeNode<K, E>,
   items: readonly E[],
   order: Order<K, E>,
-): readonly Node<K, E>[] {
+): readonly BTreeNode<K, E>[] {
   const old = itemsIn(node);
   if (items.length <= FEW_SPLICES) {
-    let made: readonly Node<K, E>[] = [node];
+    let made: readonly BTreeNode<K, E>[] = [node];
     let done = 0;
     while (done < items.length && made.length === 1) made = insertedInLeaf(made[0], items[done++], order);
     if (done === items.length) return made;
@@ -273,7 +273,11 @@ function mergedItems<K, E extends K>(
 }
 
 /** Returns the node without the key's item, or null if it would be empty. */
-export function removed<K, E extends K>(node: Node<K, E>, key: K, order: Order<K, E>): Node<K, E> | null {
+export function removed<K, E extends K>(
+  node: BTreeNode<K, E>,
+  key: K,
+  order: Order<K, E>,
+): BTreeNode<K, E> | null {
   if (node.height === 0) {
     const items = itemsIn(node);
     const at = firstFrom(items, key, order);
@@ -300,15 +304,15 @@ export function removed<K, E extends K>(node: Node<K, E>, key: K, order: Order<K
 
 /** Returns the node without the items of these sorted keys, or null if it would be empty. */
 export function removedAll<K, E extends K>(
-  node: Node<K, E>,
+  node: BTreeNode<K, E>,
   keys: readonly K[],
   order: Order<K, E>,
-): Node<K, E> | null {
+): BTreeNode<K, E> | null {
   if (keys.length === 1) return removed(node, keys[0], order);
   if (node.height === 0) {
     const old = itemsIn(node);
     if (keys.length <= FEW_SPLICES)
-      return keys.reduce<Node<K, E> | null>((left, key) => left && removed(left, key, order), node);
+      return keys.reduce<BTreeNode<K, E> | null>((left, key) => left && removed(left, key, order), node);
     let at = 0;
     const kept = itemsOf(node).filter((item) => {
       while (at < keys.length && order.compare(keys[at], item) < 0) at++;
@@ -338,7 +342,7 @@ export function removedAll<K, E extends K>(
 /**
  * Whether the node is at most a quarter full. Such a node is merged with a neighbour if both fit into one.
  */
-function isSparse<K, E extends K>(node: Node<K, E>): boolean {
+function isSparse<K, E extends K>(node: BTreeNode<K, E>): boolean {
   return widthOf(node) <= mostOf(node) / 4 && node.weight < NODES.leafBytes / 4;
 }
 
@@ -362,19 +366,19 @@ function splitEvenly<T>(parts: readonly T[], most = NODES.most): (readonly T[])[
   return Array.from({ length: count }, (_, i) => parts.slice(startOf(i), startOf(i + 1)));
 }
 
-function widthOf<K, E extends K>(node: Node<K, E>): number {
+function widthOf<K, E extends K>(node: BTreeNode<K, E>): number {
   return node.height === 0 ? node.size : childrenIn(node).length;
 }
 
-function mostOf<K, E extends K>({ height }: Node<K, E>): number {
+function mostOf<K, E extends K>({ height }: BTreeNode<K, E>): number {
   return height === 0 ? NODES.items : NODES.most;
 }
 
-function haveRoom<K, E extends K>(a: Node<K, E>, b: Node<K, E>): boolean {
+function haveRoom<K, E extends K>(a: BTreeNode<K, E>, b: BTreeNode<K, E>): boolean {
   return widthOf(a) + widthOf(b) <= mostOf(a) && a.weight + b.weight <= NODES.leafBytes;
 }
 
-function joined<K, E extends K>(a: Node<K, E>, b: Node<K, E>): Node<K, E> {
+function joined<K, E extends K>(a: BTreeNode<K, E>, b: BTreeNode<K, E>): BTreeNode<K, E> {
   if (a.height === 0) return leaf([...itemsOf(a), ...itemsOf(b)], a.weight + b.weight);
   return branch(a.height, Children.of([...childrenOf(a), ...childrenOf(b)]));
 }

@@ -3,9 +3,9 @@
  * (`measured`) can be updated incrementally.
  */
 interface Exchange<K, E extends K> {
-  readonly before: Node<K, E>;
-  readonly gone: readonly E[] | Node<K, E>;
-  readonly come: readonly E[] | Node<K, E>;
+  readonly before: BTreeNode<K, E>;
+  readonly gone: readonly E[] | BTreeNode<K, E>;
+  readonly come: readonly E[] | BTreeNode<K, E>;
 }
 
 /** Where saved nodes are read from. */
@@ -19,11 +19,11 @@ export interface PageSource<K, E extends K> {
    * Reads the content of these unloaded nodes synchronously, and may evict other saved nodes. Throws
    * `UnreadablePage`.
    */
-  load(stubs: readonly Node<K, E>[]): void;
+  load(stubs: readonly BTreeNode<K, E>[]): void;
   /** Returns the leaf with this page number if it is cached. */
-  cachedLeaf(page: number): Node<K, E> | undefined;
+  cachedLeaf(page: number): BTreeNode<K, E> | undefined;
   /** Called after the node's content has been dropped from memory. */
-  unloaded(node: Node<K, E>): void;
+  unloaded(node: BTreeNode<K, E>): void;
 }
 
 /**
@@ -100,13 +100,13 @@ export interface PackedStubs<K, E extends K> {
    * Returns the leaf at this index: the pinned or cached object if there is one, or else a new node whose
    * items are not loaded.
    */
-  nodeAt(place: number): Node<K, E>;
+  nodeAt(place: number): BTreeNode<K, E>;
   /** Like `nodeAt`, and makes all later calls for this index return the same object. */
-  pin(place: number): Node<K, E>;
+  pin(place: number): BTreeNode<K, E>;
 }
 
 /** A branch's child: either a node, or the index of its entry among those that the branch keeps encoded. */
-export type Slot<K, E extends K> = Node<K, E> | number;
+export type Slot<K, E extends K> = BTreeNode<K, E> | number;
 
 /** One read-ahead loads at most this many pages, and about `BYTES_AT_ONCE` bytes. */
 const PAGES_AT_ONCE = 256;
@@ -120,7 +120,7 @@ const NONE: readonly never[] = [];
  * `childrenIn` then read the page again, like a page fault. A changed leaf can be evicted too, once it is
  * *released*: it is rebuilt from its patch.
  */
-export class Node<K, E extends K> {
+export class BTreeNode<K, E extends K> {
   measured: unknown = undefined;
   signed: unknown = undefined;
   /**
@@ -185,11 +185,11 @@ export class Children<K, E extends K> {
    * Returns the child at this index. Two calls may return different objects for a saved leaf, so compare them
    * with `isShared`.
    */
-  at(index: number): Node<K, E> {
+  at(index: number): BTreeNode<K, E> {
     return this.nodeOf(this.slots[index]);
   }
 
-  nodeOf(slot: Slot<K, E>): Node<K, E> {
+  nodeOf(slot: Slot<K, E>): BTreeNode<K, E> {
     return typeof slot === 'number' ? this.packed!.nodeAt(slot) : slot;
   }
 
@@ -197,7 +197,7 @@ export class Children<K, E extends K> {
    * Returns the child as one object that all versions of the branch share, so that all of them see when it
    * gets a new page.
    */
-  pin(index: number): Node<K, E> {
+  pin(index: number): BTreeNode<K, E> {
     const slot = this.slots[index];
     return typeof slot === 'number' ? this.packed!.pin(slot) : slot;
   }
@@ -214,7 +214,7 @@ export class Children<K, E extends K> {
     return typeof slot === 'number' ? this.packed!.pageAt(slot, body) : pageIn(slot, body);
   }
 
-  slice(start = 0, end = this.length): Node<K, E>[] {
+  slice(start = 0, end = this.length): BTreeNode<K, E>[] {
     return this.slots.slice(start, end).map((slot) => this.nodeOf(slot));
   }
 
@@ -236,30 +236,30 @@ export function isPacked<K, E extends K>(items: Items<K, E>): items is PackedIte
   return !Array.isArray(items);
 }
 
-export function itemsIn<K, E extends K>(leaf: Node<K, E>): Items<K, E> {
+export function itemsIn<K, E extends K>(leaf: BTreeNode<K, E>): Items<K, E> {
   return partsOf(leaf) as Items<K, E>;
 }
 
-export function childrenIn<K, E extends K>(branch: Node<K, E>): Children<K, E> {
+export function childrenIn<K, E extends K>(branch: BTreeNode<K, E>): Children<K, E> {
   return partsOf(branch) as Children<K, E>;
 }
 
-function partsOf<K, E extends K>(node: Node<K, E>): Node<K, E>['parts'] {
+function partsOf<K, E extends K>(node: BTreeNode<K, E>): BTreeNode<K, E>['parts'] {
   if (node.parts === undefined) node.home!.load([node]);
   node.isHot = true;
   return node.parts;
 }
 
 /** All items of a leaf, decoded. */
-export function itemsOf<K, E extends K>(leaf: Node<K, E>): readonly E[] {
+export function itemsOf<K, E extends K>(leaf: BTreeNode<K, E>): readonly E[] {
   const items = itemsIn(leaf);
   return isPacked(items) ? items.slice() : items;
 }
 
 /** All children of a branch, decoded. */
-export function childrenOf<K, E extends K>(branch: Node<K, E>): readonly Node<K, E>[] {
+export function childrenOf<K, E extends K>(branch: BTreeNode<K, E>): readonly BTreeNode<K, E>[] {
   const children = childrenIn(branch);
-  return children.packed === undefined ? (children.slots as readonly Node<K, E>[]) : children.slice();
+  return children.packed === undefined ? (children.slots as readonly BTreeNode<K, E>[]) : children.slice();
 }
 
 export function keyIn<K, E extends K>(items: Items<K, E>, index: number): K {
@@ -270,10 +270,14 @@ export function keyIn<K, E extends K>(items: Items<K, E>, index: number): K {
  * If the node at `start` is not in memory, loads it in one read with some of the unloaded nodes that follow
  * it, up to index `end`.
  */
-export function readAhead<K, E extends K>(nodes: readonly Node<K, E>[], start: number, end: number): void {
+export function readAhead<K, E extends K>(
+  nodes: readonly BTreeNode<K, E>[],
+  start: number,
+  end: number,
+): void {
   const { parts, home } = nodes[start];
   if (parts !== undefined) return;
-  const stubs: Node<K, E>[] = [];
+  const stubs: BTreeNode<K, E>[] = [];
   for (let i = start, bytes = 0; i < end && stubs.length < PAGES_AT_ONCE && bytes < BYTES_AT_ONCE; i++) {
     const node = nodes[i];
     if (node.parts !== undefined || node.home !== home) continue;
@@ -287,17 +291,17 @@ export function readAhead<K, E extends K>(nodes: readonly Node<K, E>[], start: n
  * Whether both objects are the same node. It also compares page numbers, because a reloaded branch has new
  * objects for its children.
  */
-export function isShared<K, E extends K>(a: Node<K, E>, b: Node<K, E>): boolean {
+export function isShared<K, E extends K>(a: BTreeNode<K, E>, b: BTreeNode<K, E>): boolean {
   return a === b || (a.page === b.page && isSaved(a) && isSaved(b) && a.home!.body === b.home!.body);
 }
 
 /** Whether the node has a page on disk that holds exactly its content. */
-export function isSaved<K, E extends K>({ home, patch }: Node<K, E>): boolean {
+export function isSaved<K, E extends K>({ home, patch }: BTreeNode<K, E>): boolean {
   return home !== undefined && patch === undefined;
 }
 
 /** Returns the node's page number in this body, or 0 if it has none there. */
-export function pageIn<K, E extends K>({ home, page, patch }: Node<K, E>, body: number): number {
+export function pageIn<K, E extends K>({ home, page, patch }: BTreeNode<K, E>, body: number): number {
   return home?.body === body && patch === undefined ? page : 0;
 }
 
@@ -305,8 +309,8 @@ export function leaf<K, E extends K>(
   items: Items<K, E>,
   weight: number,
   first = keyIn(items, 0),
-): Node<K, E> {
-  return new Node<K, E>(0, items.length, weight, first, items);
+): BTreeNode<K, E> {
+  return new BTreeNode<K, E>(0, items.length, weight, first, items);
 }
 
 /**
@@ -314,13 +318,13 @@ export function leaf<K, E extends K>(
  * has a page or a patch, the copy usually gets a patch: the edits that rebuild it from the saved page.
  */
 export function splicedLeaf<K, E extends K>(
-  node: Node<K, E>,
+  node: BTreeNode<K, E>,
   items: Items<K, E>,
   at: number,
   removed: number,
   weight: number,
   item?: E,
-): Node<K, E> {
+): BTreeNode<K, E> {
   if (!isPacked(items)) {
     const all = item === undefined ? items.toSpliced(at, removed) : items.toSpliced(at, removed, item);
     return leaf(all, weight, at > 0 ? node.first : undefined);
@@ -337,24 +341,24 @@ export function branch<K, E extends K>(
   height: number,
   children: Children<K, E>,
   first = children.keyAt(0),
-): Node<K, E> {
+): BTreeNode<K, E> {
   let size = 0;
   for (const one of children.sizes) size += one;
-  return new Node(height, size, 0, first, children);
+  return new BTreeNode(height, size, 0, first, children);
 }
 
 /** Returns a copy of the branch `node` in which `come` replaces the child `gone` at index `at`. */
 export function withChild<K, E extends K>(
-  node: Node<K, E>,
+  node: BTreeNode<K, E>,
   { slots, sizes, packed }: Children<K, E>,
   at: number,
-  gone: Node<K, E>,
-  come: Node<K, E>,
-): Node<K, E> {
+  gone: BTreeNode<K, E>,
+  come: BTreeNode<K, E>,
+): BTreeNode<K, E> {
   const nextSizes = come.size === gone.size ? sizes : withPart(sizes, at, come.size);
   const children = new Children(withPart(slots, at, come), nextSizes, packed, at);
   const size = node.size - gone.size + come.size;
-  const next = new Node(node.height, size, 0, at === 0 ? come.first : node.first, children);
+  const next = new BTreeNode(node.height, size, 0, at === 0 ? come.first : node.first, children);
   if (node.measured !== undefined) next.exchange = { before: node, gone, come };
   return next;
 }
@@ -365,11 +369,11 @@ export function withChild<K, E extends K>(
  * `next`.
  */
 export function withItem<K, E extends K>(
-  node: Node<K, E>,
-  next: Node<K, E>,
+  node: BTreeNode<K, E>,
+  next: BTreeNode<K, E>,
   gone: E | undefined,
   come?: E,
-): Node<K, E> {
+): BTreeNode<K, E> {
   if (isNearMeasured(node))
     next.exchange = {
       before: node,
@@ -383,8 +387,8 @@ export function withItem<K, E extends K>(
  * Whether the node, or one of its few latest predecessors, has a known summary. Replaying a few changes is
  * faster than summarising a whole leaf.
  */
-function isNearMeasured<K, E extends K>(node: Node<K, E>): boolean {
-  let one: Node<K, E> | undefined = node;
+function isNearMeasured<K, E extends K>(node: BTreeNode<K, E>): boolean {
+  let one: BTreeNode<K, E> | undefined = node;
   for (let left = MOST_EXCHANGES; left > 0 && one !== undefined; left--, one = one.exchange?.before)
     if (one.measured !== undefined) return true;
   return false;

@@ -2,9 +2,9 @@
 // pages. Decoded, each would take three to five times the memory, in a hundred objects that the garbage
 // collector has to move and mark.
 import {
+  BTreeNode,
   Children,
   type Items,
-  Node,
   type PackedItems,
   type PackedStubs,
   type PageSource,
@@ -271,7 +271,7 @@ function isPackable(size: number, weight: number): boolean {
  * `page | size | weight | stub`.
  */
 export class PackedBranch<K, E extends K> extends Entries<K, E> implements PackedStubs<K, E> {
-  private pinned: Node<K, E>[] | undefined = undefined;
+  private pinned: BTreeNode<K, E>[] | undefined = undefined;
 
   private constructor(
     codec: PageCodec<K, E>,
@@ -341,7 +341,7 @@ export class PackedBranch<K, E extends K> extends Entries<K, E> implements Packe
     return body === this.body ? this.readerAt(place).count() : 0;
   }
 
-  nodeAt(place: number): Node<K, E> {
+  nodeAt(place: number): BTreeNode<K, E> {
     const { codec } = this;
     return (
       this.pinned?.[place] ??
@@ -350,16 +350,20 @@ export class PackedBranch<K, E extends K> extends Entries<K, E> implements Packe
     );
   }
 
-  pin(place: number): Node<K, E> {
+  pin(place: number): BTreeNode<K, E> {
     this.pinned ??= [];
     this.pinned[place] = this.nodeAt(place);
     return this.pinned[place];
   }
 }
 
-function readChild<K, E extends K>(from: PageReader, height: number, codec: PageCodec<K, E>): Node<K, E> {
+function readChild<K, E extends K>(
+  from: PageReader,
+  height: number,
+  codec: PageCodec<K, E>,
+): BTreeNode<K, E> {
   const page = from.count();
-  const child = new Node<K, E>(height, from.count(), from.count(), undefined as K, undefined);
+  const child = new BTreeNode<K, E>(height, from.count(), from.count(), undefined as K, undefined);
   child.page = page;
   child.home = codec;
   codec.format.readStub(child, from);

@@ -10,7 +10,7 @@ import { SUM, type Sum, signing } from '../collections/element-sum.js';
 import { BY_SCORE, type Ranked } from '../collections/score-order.js';
 import { measured, signed } from '../collections/sorted-tree.js';
 import type { Order } from '../collections/tree-edit.js';
-import type { Node } from '../collections/tree-nodes.js';
+import type { BTreeNode } from '../collections/tree-nodes.js';
 import { COUNTER, STRING } from '../version-type.js';
 import { countWork } from '../work.js';
 import type { WriterTable } from '../writers.js';
@@ -35,10 +35,10 @@ export interface PageFormat<K, E extends K> {
   /**
    * Computes and caches the summaries (bytes, checksum, signature) that `writeStub` will store for the node.
    */
-  sum?(node: Node<K, E>, writers: WriterTable): void;
+  sum?(node: BTreeNode<K, E>, writers: WriterTable): void;
   /** Writes what a branch stores about a child besides its size, such as its first key and sums. */
-  writeStub(child: Node<K, E>, out: PageWriter): void;
-  readStub(child: Node<K, E>, from: PageReader): void;
+  writeStub(child: BTreeNode<K, E>, out: PageWriter): void;
+  readStub(child: BTreeNode<K, E>, from: PageReader): void;
   skipStub(from: PageReader): void;
 }
 

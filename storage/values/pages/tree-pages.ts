@@ -1,4 +1,5 @@
 import {
+  BTreeNode,
   branch,
   Children,
   childrenIn,
@@ -7,7 +8,6 @@ import {
   isSaved,
   itemsIn,
   keyIn,
-  Node,
   type Patch,
   readAhead,
 } from '../collections/tree-nodes.js';
@@ -41,7 +41,7 @@ export const NOTHING_UNSAVED: Unsaved = { memory: 0, pageBytes: 0 };
  * is a leaf of small items and memory is short, also encodes its items in memory. Call it before starting to
  * encode the node's row.
  */
-export function preparePage<K, E extends K>(node: Node<K, E>, codec: PageCodec<K, E>): void {
+export function preparePage<K, E extends K>(node: BTreeNode<K, E>, codec: PageCodec<K, E>): void {
   codec.format.sum?.(node, codec.out.writers);
   if (node.height > 0) return;
   const items = itemsIn(node);
@@ -59,9 +59,9 @@ export function preparePage<K, E extends K>(node: Node<K, E>, codec: PageCodec<K
  * `page-formats.ts` defines items and stubs.
  */
 export function writePage<K, E extends K>(
-  node: Node<K, E>,
+  node: BTreeNode<K, E>,
   codec: PageCodec<K, E>,
-  pageOf: (child: Node<K, E>) => number,
+  pageOf: (child: BTreeNode<K, E>) => number,
 ): void {
   const { format, out } = codec;
   out.count(node.height);
@@ -76,9 +76,9 @@ export function writePage<K, E extends K>(
 }
 
 function writeChildren<K, E extends K>(
-  node: Node<K, E>,
+  node: BTreeNode<K, E>,
   { format, out }: PageCodec<K, E>,
-  pageOf: (child: Node<K, E>) => number,
+  pageOf: (child: BTreeNode<K, E>) => number,
 ): void {
   const children = childrenIn(node);
   const packed = children.packed as PackedBranch<K, E> | undefined;
@@ -108,7 +108,7 @@ export function readPage<K, E extends K>(
   from: PageReader,
   codec: PageCodec<K, E>,
   patch?: Patch<K, E>,
-): Node<K, E> {
+): BTreeNode<K, E> {
   const height = from.count();
   const size = from.count();
   const weight = from.count();
@@ -116,14 +116,14 @@ export function readPage<K, E extends K>(
   const items = patch
     ? PackedLeaf.patched(from, size, patch, codec)
     : PackedLeaf.read(from, size, weight, codec);
-  return new Node<K, E>(0, items.length, weight, codec.format.keyOf(keyIn(items, 0)), items);
+  return new BTreeNode<K, E>(0, items.length, weight, codec.format.keyOf(keyIn(items, 0)), items);
 }
 
 /**
  * Estimates the bytes of memory of a loaded node. A leaf's figure includes its own node object, which a
  * parent that is kept encoded does not count.
  */
-export function memoryOfNode<K, E extends K>(node: Node<K, E>, format: PageFormat<K, E>): number {
+export function memoryOfNode<K, E extends K>(node: BTreeNode<K, E>, format: PageFormat<K, E>): number {
   let bytes = memoryOfParts(node, format);
   if (node.height === 0) return bytes;
   for (const slot of (node.parts as Children<K, E>).slots)
@@ -131,7 +131,7 @@ export function memoryOfNode<K, E extends K>(node: Node<K, E>, format: PageForma
   return bytes;
 }
 
-function memoryOfParts<K, E extends K>(node: Node<K, E>, format: PageFormat<K, E>): number {
+function memoryOfParts<K, E extends K>(node: BTreeNode<K, E>, format: PageFormat<K, E>): number {
   if (node.height === 0) {
     const items = node.parts as Items<K, E>;
     return (
@@ -143,7 +143,7 @@ function memoryOfParts<K, E extends K>(node: Node<K, E>, format: PageFormat<K, E
 }
 
 /** Returns the memory that one unsaved node adds to `Unsaved.memory`. */
-function memoryOfUnsaved<K, E extends K>(node: Node<K, E>, format: PageFormat<K, E>): number {
+function memoryOfUnsaved<K, E extends K>(node: BTreeNode<K, E>, format: PageFormat<K, E>): number {
   if (node.home === undefined) return memoryOfParts(node, format);
   return format.childOverhead + PATCH_BYTES + node.patch!.edits.length;
 }
@@ -151,7 +151,7 @@ function memoryOfUnsaved<K, E extends K>(node: Node<K, E>, format: PageFormat<K,
 /** Adds the cost of these nodes to `all`, or subtracts it if `sign` is -1. Saved nodes cost nothing. */
 export function unsavedWith<K, E extends K>(
   all: Unsaved,
-  nodes: readonly Node<K, E>[],
+  nodes: readonly BTreeNode<K, E>[],
   format: PageFormat<K, E>,
   sign = 1,
 ): Unsaved {
@@ -165,7 +165,7 @@ export function unsavedWith<K, E extends K>(
 }
 
 /** Returns the cost of all unsaved nodes in a tree. */
-export function unsavedIn<K, E extends K>(root: Node<K, E>, format: PageFormat<K, E>): Unsaved {
+export function unsavedIn<K, E extends K>(root: BTreeNode<K, E>, format: PageFormat<K, E>): Unsaved {
   const nodes = [root];
   for (const node of nodes)
     if (node.height > 0 && !isSaved(node))
@@ -174,16 +174,16 @@ export function unsavedIn<K, E extends K>(root: Node<K, E>, format: PageFormat<K
 }
 
 /** Returns the bytes of memory of all unsaved nodes in a tree. */
-export function unsavedBytesIn<K, E extends K>(node: Node<K, E>, format: PageFormat<K, E>): number {
+export function unsavedBytesIn<K, E extends K>(node: BTreeNode<K, E>, format: PageFormat<K, E>): number {
   return unsavedIn(node, format).memory;
 }
 
 /** The pages that a checkpoint has to write and to free, to go from the saved tree to a new one. */
 export interface PageChanges<K, E extends K> {
   /** The nodes that need a new page. Children come before their parents. */
-  readonly fresh: readonly Node<K, E>[];
+  readonly fresh: readonly BTreeNode<K, E>[];
   /** The nodes whose pages are no longer needed. */
-  readonly freed: readonly Node<K, E>[];
+  readonly freed: readonly BTreeNode<K, E>[];
 }
 
 /**
@@ -192,12 +192,12 @@ export interface PageChanges<K, E extends K> {
  * has been freed.
  */
 export function pageChanges<K, E extends K>(
-  saved: Node<K, E> | undefined,
-  later: Node<K, E> | undefined,
+  saved: BTreeNode<K, E> | undefined,
+  later: BTreeNode<K, E> | undefined,
   body: number,
 ): PageChanges<K, E> {
-  const fresh: Node<K, E>[] = [];
-  const freed: Node<K, E>[] = [];
+  const fresh: BTreeNode<K, E>[] = [];
+  const freed: BTreeNode<K, E>[] = [];
   let old: Children<K, E>[] = [];
   let young: Children<K, E>[] = [];
   for (let height = Math.max(saved?.height ?? 0, later?.height ?? 0); height >= 0; height--) {
@@ -219,7 +219,7 @@ export function pageChanges<K, E extends K>(
   return { fresh: fresh.reverse(), freed };
 }
 
-function below<K, E extends K>(branches: readonly Node<K, E>[]): Children<K, E>[] {
+function below<K, E extends K>(branches: readonly BTreeNode<K, E>[]): Children<K, E>[] {
   return branches.map((one, i) => {
     readAhead(branches, i, branches.length);
     return childrenIn(one);
