@@ -91,9 +91,15 @@ describe.each([
       ['APPEND', 'text', text(2.5 * MB)],
       ['SETRANGE', 'text', '7', text(2.5 * MB)],
       ['MSETNX', 'a', '1', 'b', text(2.5 * MB), 'c', '2', 'a', '3'],
+      ['MSET', ...members.flatMap((one, i) => [one, `${i}`])],
+      ['DEL', ...members.slice(1, -1)],
+      ...members.map((one) => ['XADD', 'stream', '*', 'field', one]),
+      ['XGROUP', 'CREATE', 'stream', 'group', '0'],
     );
-    const dump = String(parseReply(await redis.command('DUMP', 'list')));
-    await write(['RESTORE', 'restored', LATER, dump, 'ABSTTL']);
+    for (const key of ['list', 'stream', 'b']) {
+      const dump = String(parseReply(await redis.command('DUMP', key)));
+      await write(['RESTORE', `restored ${key}`, LATER, dump, 'ABSTTL']);
+    }
     await applied(redis, importer);
     await allow('auto');
     await expectCopyOn(node);
