@@ -151,7 +151,7 @@ describe('a sorted set that is changed all over, and fits into the cache', () =>
     expectStored(bench);
   });
 
-  it('is whole after a crash in the middle of that, and loads in several turns', () => {
+  it('is whole after a crash during a checkpoint, and loads in several turns', () => {
     change(10);
     expect(paged().isCheckpointing).toBe(true);
     const restarted = new Bench(undefined, bench.diskAfterPowerLoss());
@@ -169,7 +169,7 @@ describe('a sorted set that is changed all over, and fits into the cache', () =>
   });
 });
 
-it('nothing is left of what was deleted, or has become small', () => {
+it('no pages are left of a collection that was deleted, or has become small', () => {
   const bench = new Bench();
   bench.many('deleted', 10_000);
   bench.write('deleted', null);
@@ -182,7 +182,7 @@ it('nothing is left of what was deleted, or has become small', () => {
   expect(bench.rows()).toEqual([]);
 });
 
-it('what is written again while its old rows wait to be dropped keeps its own', () => {
+it('a collection that is recreated while its old rows await deletion keeps its new rows', () => {
   const bench = new Bench();
   bench.many('set');
   bench.write('set', null);
@@ -223,7 +223,7 @@ it('a deleted collection that comes back takes its pages back', () => {
   expect(payloadOf(bench.stored('set'))).toBe(payload);
 });
 
-it.each(['lost', 'garbled', 'misplaced'])('a %s page is damage, and no removal', (how) => {
+it.each(['lost', 'garbled', 'misplaced'])('a %s page counts as damage, not as a removal', (how) => {
   const bench = new Bench();
   bench.many('set');
   const [, , leaf, other] = bench.rowsIn({ from: Buffer.from('e'), to: Buffer.from('f') });
@@ -322,7 +322,7 @@ it.each([
   ['some', 3, true],
   ['all', 2, false],
 ])(
-  'who reads heads alone knows whether a key is there when two versions have removed %s of it',
+  'the head alone shows whether a key exists when two versions have removed %s of it',
   (_, parts, isThere) => {
     const bench = new Bench();
     const removal = (first: number) =>

@@ -46,7 +46,7 @@ describe('the record cache', () => {
     expect(kept(cache)).toBe('l');
   });
 
-  it('keeps what was read since the hand last came by', () => {
+  it('keeps records that were read since the last eviction pass', () => {
     const cache = cacheOf(4);
     for (const entry of make(cache, 'abcde')) entry.hot = false;
     cache.getOrMake(0, 0, 'b');
@@ -58,7 +58,7 @@ describe('the record cache', () => {
     expect(kept(cache)).toBe('bdef');
   });
 
-  it('has to come by twice when everything was read', () => {
+  it('needs two passes if every record was read', () => {
     const cache = cacheOf(2);
     make(cache, 'abc');
     cache.trim();
@@ -77,7 +77,7 @@ describe('the record cache', () => {
     expect(kept(cache)).toBe('ac');
   });
 
-  it('looks at few of many that are in use while they are given up one by one, and comes down to its bound', () => {
+  it('shrinks to its bound with little scanning while many pinned records are released one by one', () => {
     const cache = cacheOf(10);
     const count = 2000;
     let looks = 0;
@@ -101,7 +101,7 @@ describe('the record cache', () => {
     expect(cache.bytes).toBeLessThanOrEqual(10 * ENTRY_BYTES);
   });
 
-  it('goes over all databases, round and round', () => {
+  it('evicts from all databases in turn', () => {
     const cache = cacheOf(2);
     make(cache, 'ab', 3);
     make(cache, 'c', 7);

@@ -67,7 +67,7 @@ describe('scripts in Lua', () => {
     expect(counts.size > 1).toBe(isOfLibrary);
   });
 
-  it('end where a call throws, past every pcall, and others run afterwards', () => {
+  it('abort past every pcall when a call throws, and later scripts still run', () => {
     const run = engineOf();
     const lacking = {
       ...NO_CALLS,
@@ -82,7 +82,7 @@ describe('scripts in Lua', () => {
     expect(run('return 5')).toBe(':5\r\n');
   });
 
-  it('get an error for more memory than there is for them', () => {
+  it('get an error when they exceed their memory limit', () => {
     const run = engineOf();
     const reply = run("local text = 'x' while true do text = text .. text end");
     expect(reply).toMatch(/^-ERR .*not enough memory/);
@@ -112,7 +112,7 @@ describe('scripts in Lua', () => {
     expect(run('local t = {} for i = 1, 3e4 do t[i] = 1 end return #cjson.encode(t)')).toBe(':60001\r\n');
   });
 
-  it('find nothing that another has left', () => {
+  it('see no state that an earlier script has left', () => {
     const run = engineOf();
     for (const change of ['x = 1', 'redis.x = 1', 'string.len = nil', "rawset(_G, 'x', 1)", 'ARGV = nil'])
       expect(run(change)).toContain('Attempt to modify a readonly table');
@@ -193,7 +193,7 @@ describe('a script that pauses', () => {
     ['cjson.decode', "cjson.decode('[' .. ('1,'):rep(1e4) .. '1]')"],
     ['cmsgpack.unpack', "cmsgpack.unpack('\\220\\255\\255' .. ('1'):rep(65535))"],
     ['a copy of a long string', "local text = ('x'):rep(1e5) .. 1"],
-  ])('does so right after %s', (_, body) => {
+  ])('pauses right after %s', (_, body) => {
     const calls = restless();
     engineOf()(`${body} local after = 1`, calls);
     expect(calls.pauses).toBeGreaterThan(0);
