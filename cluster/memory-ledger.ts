@@ -65,7 +65,7 @@ export class MemoryLedger {
   /** Called when a large request has left its garbage, before its memory goes to the next one. */
   onGarbage: (bytes: number) => void = () => {};
   turn: ClusterTurn = { isWanted: false, take: () => true, giveBack: () => {} };
-  private readonly withLines = [this.replies, this.large, this.reads, this.commands, this.input];
+  private readonly withLines = [this.large, this.replies, this.reads, this.commands, this.input];
   /**
    * The waiter that `letIn` is retrying, the account whose line it leads, and what that account has answered.
    */
@@ -100,16 +100,17 @@ export class MemoryLedger {
   }
 
   /**
-   * Whether a large request fits beside the others, and beside the replies that exceed their shares. Its own
-   * connection has `held` bytes of it in `large` already, and `unread` bytes in `backlog`.
+   * Whether a large request fits beside the others, and beside the replies that exceed their share. It has
+   * `held` bytes in `large` already. `isEstimate` means that the bytes are mostly room for unknown values,
+   * which is rarely used, and not worth a turn of the whole cluster.
    */
-  fits(bytes: number, held: number, unread: number): boolean {
-    const { large, replies, backlog } = this;
-    const others = large.bytes - held + replies.overdraft + Math.max(0, backlog.overdraft - unread);
+  fits(bytes: number, held: number, isEstimate = false): boolean {
+    const { large, replies } = this;
+    const others = large.bytes - held + replies.overdraft;
     if (others > 0 && others + bytes > large.share) return false;
     if (large.bytes - held + bytes <= large.share * WITHOUT_TURN) return true;
     // While another node waits, only the requests that have begun go on.
-    return this.turn.take() && !(this.turn.isWanted && this.needsTurn && held === 0);
+    return (isEstimate || this.turn.take()) && !(this.turn.isWanted && this.needsTurn && held === 0);
   }
 
   /**

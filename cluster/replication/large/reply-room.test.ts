@@ -57,7 +57,8 @@ it.each([
     ledger.letIn();
     expect(resumed).toEqual([]);
     queued = 0;
-    ledger.letIn();
+    expect(ledger.waiting).toBe(0);
+    room.tick();
     expect(resumed).toEqual([failure]);
   },
 );

@@ -25,7 +25,8 @@ const isLarge = ({ record }: Operation['places'][number]): boolean => hasLargeVa
 export class ReplyRoom {
   private readonly built = new Map<Operation, number>();
   /**
-   * The waiters whose own clients have much left to read. They stay out of the line, and ask on each tick.
+   * The waiters whose own clients or links have much left to read. They stay out of the line, and ask on each
+   * tick.
    */
   private readonly behind: Waiter[] = [];
   private current: Operation | null = null;
@@ -92,7 +93,8 @@ export class ReplyRoom {
   }
 
   private isBehind({ incoming, isAheadOfClient }: Request): boolean {
-    return incoming === undefined && (isAheadOfClient === true || this.ledger.isBackedUp);
+    if (incoming === undefined) return isAheadOfClient === true || this.ledger.isBackedUp;
+    return this.context.transport.queuedBytes(incoming.from) > this.ledger.replies.share;
   }
 
   /** Resumes an operation that has waited, with a fresh time and deadline. */

@@ -20,7 +20,7 @@ const weight = (bytes: number, readKeys: number, isLarge = false) => ({ bytes, r
 class Pipeline implements Applicant {
   admittedBytes = 0;
   admittedReads = 0;
-  buffers = undefined;
+  input = undefined;
   started = 0;
 
   constructor(
@@ -99,7 +99,7 @@ it('does not take a pause for lag', () => {
 class Client implements Applicant {
   admittedBytes = 0;
   admittedReads = 0;
-  buffers = undefined;
+  input = undefined;
   isRunning = false;
 
   constructor(

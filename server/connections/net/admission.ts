@@ -3,7 +3,7 @@ import { TICK_MS } from '../../../cluster/node-part.js';
 import type { Stats } from '../../services/observe/index.js';
 import { ledgerShares, READ_KEY_BYTES, type SettingValues } from '../../settings/config/index.js';
 import { ByteWindow } from './byte-window.js';
-import type { ClientBuffer, Direction } from './client-buffers.js';
+import type { ClientBuffer } from './client-buffers.js';
 import type { Weight } from './weights.js';
 
 /**
@@ -29,8 +29,8 @@ export interface Applicant extends Waiter {
   /** The memory of the session's ordinary commands in progress, and the keys of its short reads. */
   admittedBytes: number;
   admittedReads: number;
-  /** The bytes that its connection holds. */
-  readonly buffers: Readonly<Record<Direction, ClientBuffer>> | undefined;
+  /** The commands of its connection that have not started. */
+  readonly input: ClientBuffer | undefined;
 }
 
 /**
@@ -69,16 +69,14 @@ export class Admission {
   }
 
   /** Whether the session may start a command of this weight. If not, it is retried when its turn comes. */
-  admits(session: Applicant, { bytes, readKeys, isLarge }: Weight): boolean {
+  admits(session: Applicant, { bytes, readKeys, isLarge, isEstimate }: Weight): boolean {
     const { ledger, hasCommandsLeft } = this;
     if (readKeys > 0 && !this.admitsRead(session)) return false;
     const account = isLarge ? ledger.large : ledger.commands;
-    const { buffers } = session;
-    const held = buffers?.input.account === account ? buffers.input.bytes : 0;
+    const { input } = session;
+    const held = input?.account === account ? input.bytes : 0;
     const { isBackedUp } = ledger;
-    const hasRoom =
-      !isBackedUp &&
-      (isLarge ? ledger.fits(bytes, held, buffers?.output.bytes ?? 0) : ledger.hasRoom(account));
+    const hasRoom = !isBackedUp && (isLarge ? ledger.fits(bytes, held, isEstimate) : ledger.hasRoom(account));
     // A read of several keys could add many unread bytes.
     const passes = !hasRoom && session.admittedBytes + bytes <= SMALL_BYTES && !(readKeys > 2 && isBackedUp);
     const waiting = account.line.size;

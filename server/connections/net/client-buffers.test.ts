@@ -17,6 +17,7 @@ class Client {
   readonly input = new ClientBuffer(this, 'input');
   readonly output = new ClientBuffer(this, 'output');
   waitsForNode = false;
+  client = { subscribed: false };
   state = 'read';
 
   sends(megabytes: number): this {
@@ -31,7 +32,7 @@ class Client {
   }
 
   retry(): void {
-    this.state = buffers.mayRead(this.input, 0) ? 'read' : 'paused';
+    this.state = buffers.mayRead(this.input) ? 'read' : 'paused';
   }
 
   wake(): void {}
@@ -86,7 +87,7 @@ describe('input', () => {
 
   it('grows ahead of a large request that waits for its memory', () => {
     const [client] = sending(30);
-    expect(ledger.admits({ retry: () => {} }, ledger.large, ledger.fits(160 * MB, 0, 0))).toBe(false);
+    expect(ledger.admits({ retry: () => {} }, ledger.large, ledger.fits(160 * MB, 0))).toBe(false);
     expect(client.sends(60).state).toBe('read');
   });
 
@@ -132,16 +133,40 @@ describe('unread replies', () => {
     expect([ledger.isBackedUp, states(clients)]).toEqual([false, 'closed read']);
   });
 
-  it("take room from other clients' large requests", () => {
+  it('of one client leave room for the largest request', () => {
     new Client().isOwed(80);
-    expect([
-      ledger.fits(120 * MB, 0, 0),
-      ledger.fits(121 * MB, 0, 0),
-      ledger.fits(160 * MB, 0, 80 * MB),
-    ]).toEqual([true, false, true]);
+    expect(ledger.fits(160 * MB, 0)).toBe(true);
   });
 
-  it('that other nodes keep sending stay within the ledger', () => {
-    expect(states([1, 2, 3, 4].map(() => new Client().isOwed(50)))).toBe('read read read closed');
-  });
+  it.each([
+    [false, 'closed read read read'],
+    [true, 'read read read read'],
+  ])(
+    'far beyond their share soon cost a client that does not read its connection (subscribers: %s)',
+    (subscribed, due) => {
+      const clients = [40, 40, 40, 50].map((size) =>
+        Object.assign(new Client(), { client: { subscribed } }).isOwed(size),
+      );
+      expect(states(clients)).toBe('read read read read');
+      tick(20);
+      expect(states(clients)).toBe(due);
+    },
+  );
+});
+
+it('commands that were set aside behind blocking ones do not hold themselves back', () => {
+  const clients = Array.from({ length: 55 }, () => new Client());
+  for (const { input } of clients) buffers.noteInput(input, (7 * MB) / 8);
+  ledger.input.line.add(new Client());
+  for (let i = 0; i < 25; i++) buffers.tick();
+  expect(ledger.isBackedUp).toBe(true);
+  for (const client of clients) client.waitsForNode = true;
+  tick(1);
+  expect(ledger.isBackedUp).toBe(false);
+});
+
+it('a client with a short unfinished command is not closed for the backlog of others', () => {
+  const clients = [new Client().sends(1 / 64), new Client().isOwed(45), new Client().isOwed(50)];
+  tick(1000);
+  expect(states(clients)).toBe('read closed read');
 });

@@ -16,6 +16,7 @@ const LAST_TICKS = 400;
 export interface Buffered extends Waiter {
   /** True while the next command waits for this node, and not for the client or for a blocking command. */
   readonly waitsForNode: boolean;
+  readonly client: { readonly subscribed: boolean };
   wake(): void;
   closeAtLimit(direction: Direction): void;
 }
@@ -54,8 +55,12 @@ export class ClientBuffers {
   noteInput(input: ClientBuffer, bytes: number): void {
     const { ledger } = this;
     if (bytes < COUNTED_INPUT_BYTES) return this.end(input);
-    if (bytes > input.bytes && input.account === ledger.backlog) this.end(input);
+    const hasGrown = bytes > input.bytes;
+    if (hasGrown && input.account === ledger.backlog) this.end(input);
     this.book(input, input.account ?? ledger.input, bytes);
+    // A socket's first bytes arrive without asking, and Node.js holds as many again. Like Redis at
+    // `maxmemory-clients`, the node rather loses a client than its memory.
+    if (hasGrown && input !== this.chosen && ledger.input.overdraft > ledger.capacity / 2) this.close(input);
   }
 
   /** Records the bytes of unread replies. `hasRead` means that the client has just read some. */
@@ -69,7 +74,7 @@ export class ClientBuffers {
   }
 
   /** Whether more of an unfinished command may be read. If not, the connection waits for its turn. */
-  mayRead(input: ClientBuffer, unread: number): boolean {
+  mayRead(input: ClientBuffer): boolean {
     const { ledger } = this;
     const { connection, bytes, account } = input;
     if (bytes < UPLOAD_BYTES || account === ledger.backlog) return true;
@@ -77,7 +82,7 @@ export class ClientBuffers {
     if (!isLarge && ledger.admits(connection, ledger.input)) return true;
     if (ledger.input.first === connection && !ledger.hasRoom(ledger.input)) this.chosen ??= input;
     if (this.chosen !== input) return false;
-    const fits = ledger.fits(bytes, isLarge ? bytes : 0, unread);
+    const fits = ledger.fits(bytes, isLarge ? bytes : 0);
     if (!ledger.admits(connection, ledger.large, fits, isLarge)) return false;
     ledger.input.line.delete(connection);
     this.book(input, ledger.large, bytes);
@@ -117,6 +122,8 @@ export class ClientBuffers {
       if (buffer.direction === 'input' && this.isUploading(buffer)) {
         buffer.checkedBytes = buffer.bytes;
         buffer.ticks = 0;
+        // A command that waits for the node must not be held back by its own bytes.
+        if (buffer.account === ledger.backlog) this.book(buffer, ledger.input, buffer.bytes);
       } else if (++buffer.ticks >= STALL_TICKS) this.stalled(buffer);
     }
   }
@@ -128,34 +135,36 @@ export class ClientBuffers {
   }
 
   private stalled(buffer: ClientBuffer): void {
-    const { input, large, backlog, isBackedUp } = this.ledger;
-    const { account, bytes } = buffer;
+    const { input, large, backlog, longestBacklog, capacity, isBackedUp, turn } = this.ledger;
+    const { account, bytes, direction, connection } = buffer;
+    const isShort = bytes < BEHIND_BYTES;
+    if (this.chosen === buffer && isShort) this.chosen = null;
+    if (account === input && isShort && input.line.size === 0) return;
     const isWanted =
       account === backlog
-        ? isBackedUp || (backlog.overdraft > 0 && large.line.size > 0)
-        : input.line.size + large.line.size > 0 || (account === large && this.ledger.turn.isWanted);
-    if (isWanted && buffer.ticks >= LAST_TICKS) this.close(buffer);
-    else if (buffer.direction === 'output') buffer.connection.wake();
-    else if (bytes < BEHIND_BYTES || input.overdraft + backlog.bytes + bytes < backlog.share) {
+        ? isBackedUp
+        : !isShort && (input.line.size + large.line.size > 0 || (account === large && turn.isWanted));
+    // Replies from other nodes arrive without asking. Subscribers share the memory of their messages.
+    const isUrgent =
+      direction === 'output' &&
+      backlog.bytes - longestBacklog > capacity / 2 &&
+      !connection.client.subscribed;
+    if (isUrgent || (isWanted && buffer.ticks >= LAST_TICKS)) this.close(buffer);
+    else if (direction === 'output') connection.wake();
+    else if (account !== backlog && (isShort || input.overdraft + backlog.bytes + bytes < backlog.share)) {
       if (this.chosen === buffer) this.chosen = null;
       this.book(buffer, backlog, bytes);
     }
+    // The last ticks of a short command count only while its memory is wanted.
+    if (isShort && !isWanted) buffer.ticks = STALL_TICKS;
   }
 
   private book(buffer: ClientBuffer, account: Account, bytes: number): void {
-    const { input, backlog, longestBacklog, capacity } = this.ledger;
-    const hasGrown = bytes > buffer.bytes;
     if (buffer.account === null) this.counted.add(buffer);
     else buffer.account.bytes -= buffer.bytes;
     account.bytes += bytes;
     buffer.account = account;
     buffer.bytes = bytes;
-    // A socket's first bytes, and replies from other nodes, arrive without asking. Like Redis at
-    // `maxmemory-clients`, the node then rather loses a client than its memory. A paused socket holds as
-    // much again inside Node.js.
-    const unasked =
-      account === input ? input.overdraft : account === backlog ? backlog.bytes - longestBacklog : 0;
-    if (hasGrown && unasked > capacity / 2) this.close(buffer);
   }
 
   private close(buffer: ClientBuffer): void {

@@ -80,7 +80,7 @@ export class Connection implements Buffered {
     private readonly limits: ConnectionLimits,
   ) {
     this.outbox = new Outbox(socket, limits.defer);
-    session.buffers = this;
+    session.input = this.input;
   }
 
   /** Handles a chunk of bytes from the socket. */
@@ -115,7 +115,7 @@ export class Connection implements Buffered {
   }
 
   private mayRead(): boolean {
-    return this.limits.buffers.mayRead(this.input, this.output.bytes);
+    return this.limits.buffers.mayRead(this.input);
   }
 
   /** Resumes reading if the next command needs more input, and there is room for it. */

@@ -78,7 +78,7 @@ export class Session implements CallOwner, Applicant {
   admittedReads = 0;
   /** Set whenever a command starts. The connection resets it. */
   hasLaunched = false;
-  buffers: Applicant['buffers'];
+  input: Applicant['input'];
   /** True while no command may start, because the client has too many unread replies. */
   isAheadOfClient = false;
   private queue: CommandCall[] = [];

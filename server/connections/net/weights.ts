@@ -7,7 +7,7 @@ import {
   type Executor,
   mayReplyAtLength,
 } from '../../execution/exec/index.js';
-import { COPIES, requestBytes, unmeasuredKeys } from '../../settings/config/index.js';
+import { COPIES, LONG_RECORD_BYTES, requestBytes, unmeasuredKeys } from '../../settings/config/index.js';
 import { isListing } from './call-traits.js';
 
 /** The memory that a running command allocates, and the extra for each argument. */
@@ -31,6 +31,8 @@ export class Weight {
   /** The number of its keys, if it is a short read. */
   readKeys = 0;
   isLarge = false;
+  /** True if nearly all of the `bytes` are room for values of unknown length. */
+  isEstimate = false;
   /** The length of the session's last reply, which is the estimate for the next one. */
   replyBytes = 0;
 
@@ -62,15 +64,18 @@ export class Weight {
       if (queued !== null || !row.oneKey || row.isWrite || call.serial)
         bytes += COPIES.value * longStringBytes(command, call.physical, executor);
     }
+    const { share } = executor.coordinator.ledger.large;
+    this.isEstimate = bytes < share / 8;
     if (isListing(call)) bytes += 2 * (values.clientOutputBufferLimit.normal.hard || UNLIMITED_LISTING_BYTES);
     if (keys > SHORT_READ_KEYS) {
-      // The lengths of the values are unknown. So many keys take a whole share that it suffices if all are
-      // long.
+      // The lengths of the values are unknown, so all admitted commands must fit even if every value is long.
       const most = unmeasuredKeys(values);
-      bytes += keys > most ? requestBytes(values) : (values.maxPendingWriteBytes * readKeys) / most;
+      bytes +=
+        keys > most
+          ? keys * COPIES.value * LONG_RECORD_BYTES
+          : (values.maxPendingWriteBytes * readKeys) / most;
     }
-    this.isLarge =
-      bytes > Math.min(2 * values.maxPendingWriteBytes, executor.coordinator.ledger.large.share / 4);
+    this.isLarge = bytes > Math.min(2 * values.maxPendingWriteBytes, share / 4);
     this.bytes = Math.ceil(this.isLarge ? Math.min(bytes, requestBytes(values)) : bytes);
     this.readKeys = keys > SHORT_READ_KEYS || this.isLarge ? 0 : readKeys;
     if (!this.isLarge) this.bytes += Math.min(this.replyBytes, values.maxPendingWriteBytes);

@@ -14,6 +14,7 @@ export {
   commandBytes,
   heapGrowthWithin,
   heapRoomBytes,
+  LONG_RECORD_BYTES,
   ledgerShares,
   loadedStringBytes,
   luaBytes,

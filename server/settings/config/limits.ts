@@ -55,7 +55,7 @@ export const LIMITS = {
     [
       '`backlog`: unread replies, and commands whose rest does not come',
       share('backlog'),
-      'the excess is taken from `large`; if several clients fill it, only short commands start',
+      'only short commands start; the client that is furthest behind does not count',
     ],
   ],
   request: [

@@ -35,7 +35,7 @@ const BASE_HEAP_BYTES = 64 * MB;
 export const SMALL_STEP_KEYS = 20_000;
 
 /** The longest value that is not stored in parts, and so is loaded with its key. */
-const LONG_RECORD_BYTES = 256 * 1024;
+export const LONG_RECORD_BYTES = 256 * 1024;
 /** The room that a short read reserves for each key. Values fill the heap's pages only to two thirds. */
 export const READ_KEY_BYTES = LONG_RECORD_BYTES * 1.5;
 
