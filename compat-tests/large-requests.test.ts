@@ -182,3 +182,42 @@ describe.each([1, 3])('%i nodes with memory-limit 384mb', (count) => {
     for (const one of clients) one.close();
   });
 });
+
+describe.each([
+  ['512mb', 12],
+  ['1gb', 40],
+])('three nodes with memory-limit %s', (limit, megabytes) => {
+  let ring: RingCluster;
+  const value = 'v'.repeat(megabytes << 20);
+  const parts = names(megabytes, 'part').map((key) => ['SET', key, value.slice(0, 1 << 20)]);
+  const send = async (...commands: string[][]) => (await ring.nodes[1].connect()).pipeline(commands);
+  beforeAll(async () => {
+    ring = await RingCluster.start(3, { 'memory-limit': limit, sharding: 'no' });
+  });
+  afterAll(() => ring.stop());
+
+  it(`serve HSET, RPUSH, EVAL and MULTI of ${megabytes} MB`, SLOW, async () => {
+    expect(await send(['HSET', 'h', 'f', value], ['RPUSH', 'l', value])).toEqual([':1\r\n', ':1\r\n']);
+    expect(await send(['EVAL', "return redis.call('set', KEYS[1], ARGV[1])", '1', 's', value])).toEqual([
+      '+OK\r\n',
+    ]);
+    expect((await send(['MULTI'], ...parts, ['EXEC'])).at(-1)).toBe(
+      `*${megabytes}\r\n${'+OK\r\n'.repeat(megabytes)}`,
+    );
+    expect(await send(['HSTRLEN', 'h', 'f'], ['STRLEN', 's'])).toEqual(Array(2).fill(`:${value.length}\r\n`));
+  });
+
+  it('serve a script or a pipeline that reads a long string, cached or not', SLOW, async () => {
+    const length = (limit === '1gb' ? 50 : 30) << 20;
+    const read =
+      limit === '1gb' ? ['EVAL', "return redis.call('get', KEYS[1])", '1', 'long'] : ['GET', 'long'];
+    await send(['SETRANGE', 'long', `${length - 1}`, 'x']);
+    await ring.nodes[1].process.stop();
+    await ring.nodes[1].start();
+    await ring.nodes[1].serves();
+    for (const count of [1, 2]) {
+      const [first, reply] = await send(['INCR', 'n'], read, ['PING']);
+      expect([first, reply.slice(0, 9), reply.length]).toEqual([`:${count}\r\n`, `$${length}`, length + 13]);
+    }
+  });
+});

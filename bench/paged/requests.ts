@@ -9,10 +9,11 @@ import { capNodes } from './cap.js';
 
 const MB = 2 ** 20;
 const LIMIT_MB = 512;
-/** Slightly less than the limits in `docs/deploying.md`, in MB. */
-const SENT_MB = 33;
+/** Slightly less than the limits in `docs/limits.md`, in MB. */
+const SENT_MB = 17;
 const VALUES_MB = 56;
 const STRING_MB = 40;
+const INTO_LUA_MB = 18;
 const SET_MB = 127;
 const END = '$7\r\nthe end\r\n';
 
@@ -52,14 +53,16 @@ const KINDS: Readonly<Record<string, () => Words[]>> = {
     ['SADD', 'members', ...names(isAlone ? 480_000 : 300_000, '')],
     ['DEL', 'members'],
   ],
-  commands: () => multi(names(isAlone ? 210_000 : 80_000, '{a}'), 'v'),
+  commands: () => multi(names(isAlone ? 210_000 : 78_000, '{a}'), 'v'),
   mget: () => [['MGET', ...STORED]],
   get: () => [
     ['GET', 'long'],
     ['STRLEN', 'long'],
   ],
   getex: () => [['GETEX', 'long']],
-  'script-reads': () => [['EVAL', "return redis.call('get', KEYS[1])", '1', 'long']],
+  'script-reads': () => [
+    ['EVAL', "return redis.call('getrange', KEYS[1], 1, ARGV[1])", '1', 'long', `${INTO_LUA_MB * MB}`],
+  ],
   'script-writes': () => [
     [
       'EVAL',

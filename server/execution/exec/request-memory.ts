@@ -4,7 +4,13 @@ import { Refusal } from '../../protocol/resp/index.js';
 import { hasPeers, type ServerContext } from '../../services/call/index.js';
 import type { ClientState, RequestSize } from '../../services/client/index.js';
 import type { CommandRow } from '../../services/table/index.js';
-import { COPIES, heapRoomBytes, memoryLimitOf, requestBytes } from '../../settings/config/index.js';
+import {
+  COPIES,
+  FIRST_ARGUMENTS,
+  heapRoomBytes,
+  memoryLimitOf,
+  requestBytes,
+} from '../../settings/config/index.js';
 
 /** The heap bytes for a key, and for an element or score. A cluster also encodes, sends and decodes each. */
 const ON_ONE_NODE = { key: 650, element: 300 };
@@ -38,7 +44,7 @@ export function commandMemory(
   // If the keys go up to the last arguments, as in MGET, `objectsOf` has charged for them.
   const keys = row.hasKeys && !row.oneKey && row.spec.keys.last >= 0 ? row.keysOf(argv, 0).length : 0;
   const objects = objectsOf(server, row, argv.length, isQueued, keys);
-  return sum(before, bytes, objects, (bytes - staged) * copiesOf(row) + staged * COPIES.staged);
+  return sum(before, row, objects, bytes, staged);
 }
 
 /** Like `commandMemory`, for a command of which only the name and the sizes are known. */
@@ -50,20 +56,25 @@ export function unreadMemory(
   bytes: number,
 ): RequestSize {
   const row = server.table.names.find([name]) ?? server.table.none;
-  const copies = transaction.active || row.spec.valueAt === undefined ? copiesOf(row) : COPIES.staged;
-  return sum(transaction.memory, bytes, objectsOf(server, row, count, transaction.active), bytes * copies);
+  const staged = transaction.active || row.spec.valueAt === undefined ? 0 : bytes;
+  return sum(transaction.memory, row, objectsOf(server, row, count, transaction.active), bytes, staged);
 }
 
-/** Returns the most bytes that the client's next command may have, or -1 if it has too many arguments. */
+/**
+ * Returns a length above which the client's next command is certainly refused, and need not be kept, or -1 if
+ * it has too many arguments.
+ */
 export function mostArgumentBytes(
   server: ServerContext,
   client: ClientState,
   name: string,
   count: number,
 ): number {
-  const [empty, one] = [0, 1].map((bytes) => unreadMemory(server, client, name, count, bytes));
+  const [empty, long, longer] = [0, 2 ** 30, 2 ** 31].map((bytes) =>
+    unreadMemory(server, client, name, count, bytes),
+  );
   if (argumentsRefusal(server, client, empty) !== null) return -1;
-  return Math.round((mostBytes(server, client) - empty.needed) / (one.needed - empty.needed));
+  return Math.ceil((2 ** 30 * (mostBytes(server, client) - empty.needed)) / (longer.needed - long.needed));
 }
 
 /** Returns the error line if arguments of this size do not fit into memory, and otherwise null. */
@@ -101,7 +112,17 @@ const factorOf = ({ isLoader, followRun }: ClientState): number =>
 const mostBytes = ({ settings }: ServerContext, client: ClientState): number =>
   requestBytes(settings.values) * factorOf(client);
 
-function sum(before: RequestSize, bytes: number, objects: number, copies: number): RequestSize {
+function sum(
+  before: RequestSize,
+  row: CommandRow,
+  objects: number,
+  bytes: number,
+  staged: number,
+): RequestSize {
+  const whole = bytes - staged;
+  const first = Math.max(0, Math.min(whole, FIRST_ARGUMENTS.bytes - before.bytes));
+  const each = carriesKeys(row) ? COPIES.argument : COPIES.value;
+  const copies = whole * each + first * FIRST_ARGUMENTS.copies + staged * COPIES.staged;
   return {
     bytes: before.bytes + bytes,
     objects: before.objects + objects,
@@ -122,8 +143,6 @@ function objectsOf(
   const each = isOnlyHeld ? HELD_ARGUMENT : last < 0 ? key / step : element;
   return (keys + Number(isQueued)) * key + Math.max(0, count - FREE_ARGUMENTS) * each;
 }
-
-const copiesOf = (row: CommandRow): number => (carriesKeys(row) ? COPIES.argument : COPIES.value);
 
 /** Whether the command may have keys, either itself or through a subcommand or the command inside KV.AT. */
 function carriesKeys({ hasKeys, subcommands, spec }: CommandRow): boolean {

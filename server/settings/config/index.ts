@@ -12,6 +12,7 @@ export {
   COPIES,
   cacheBytes,
   commandBytes,
+  FIRST_ARGUMENTS,
   heapGrowthWithin,
   heapRoomBytes,
   LONG_RECORD_BYTES,

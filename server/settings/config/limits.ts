@@ -1,6 +1,7 @@
 import {
   BASE_BYTES,
   COPIES,
+  FIRST_ARGUMENTS,
   ledgerShares,
   loadedStringBytes,
   luaBytes,
@@ -19,6 +20,12 @@ const ofRequest =
   (copies: number) =>
   (values: SettingValues): number =>
     requestBytes(values) / copies;
+
+function mostArguments(values: SettingValues): number {
+  const { bytes, copies } = FIRST_ARGUMENTS;
+  const most = requestBytes(values);
+  return Math.max(most / (COPIES.argument + copies), (most - bytes * copies) / COPIES.argument);
+}
 
 /** The limits that follow `memory-limit`. `docs/limits.md` is generated from this table. */
 export const LIMITS = {
@@ -59,13 +66,14 @@ export const LIMITS = {
     ],
   ],
   request: [
-    ['the arguments of a command with keys, or of a transaction', ofRequest(COPIES.argument), 'an error'],
+    ['the arguments of a command with keys, or of a transaction', mostArguments, 'an error'],
     ['the value of a `SET` outside transactions and scripts', ofRequest(COPIES.staged), 'an error'],
     [
       'the values that it loads; those that a script writes; replies that are built whole',
       ofRequest(COPIES.value),
       'an error',
     ],
+    ['the reply to one command of a script', ofRequest(COPIES.intoLua), 'an error'],
     ["the memory of a script's Lua", luaBytes, '`not enough memory`'],
     [
       "a client's unread replies (`client-output-buffer-limit`)",
