@@ -24,7 +24,7 @@ export const ClusterLevel = {
   Progress: 8,
   /**
    * From this level, only memory limits how many keys a step (an operation that runs through a register) may
-   * touch, and how many elements it may store (`server/execution/exec/step-memory.ts`).
+   * touch, and how many elements it may store (`server/execution/exec/working-set.ts`).
    */
   LargeSteps: 8,
   /**

@@ -9,7 +9,7 @@ import { Holds } from '../../../cluster/replication/holds/holds.js';
 import { Suspension } from '../../../cluster/replication/holds/suspension.js';
 import { CommandCall } from '../../../server/execution/exec/command-call.js';
 import { ScriptPace } from '../../../server/execution/exec/scripts/script-pace.js';
-import type { AttemptEnd } from '../../../server/execution/exec/transactions/attempt.js';
+import type { AttemptEnd } from '../../../server/execution/exec/transactions/exec-attempt.js';
 import { LongAttempt } from '../../../server/execution/exec/transactions/long-attempt.js';
 import { LongScripts } from '../../../server/services/scripts/long-scripts.js';
 import { inScene, type Mutant, replace, replaceGetter, type Undo } from '../mutants/mutant.js';

@@ -1,5 +1,5 @@
-import { LONG_REPLY } from '../../../server/execution/exec/command-frame.js';
-import { FORWARDED_REPLY } from '../../../server/execution/exec/long-parts.js';
+import { LONG_REPLY } from '../../../server/execution/exec/command-call.js';
+import { FORWARDED_REPLY } from '../../../server/execution/exec/forwarded-reply.js';
 import { TEXT_SLICE } from '../../../server/services/table/index.js';
 import { PIECES } from '../../../storage/records/index.js';
 import { useTinyPages } from '../../../storage/records/tiny-pages.js';

@@ -5,9 +5,8 @@ import { ReplyRoom } from '../../../cluster/replication/large/reply-room.js';
 import { NO_DOTS } from '../../../cluster/versions/index.js';
 import { Weight } from '../../../server/connections/net/weights.js';
 import { CommandCall } from '../../../server/execution/exec/command-call.js';
-import { CommandFrame } from '../../../server/execution/exec/command-frame.js';
 import { ForwardedRead } from '../../../server/execution/exec/forwarded-read.js';
-import { LargeValues } from '../../../server/execution/exec/large-values.js';
+import { KeyAccess } from '../../../server/execution/exec/key-access.js';
 import { Forwarded } from '../../../server/execution/exec/router.js';
 import { Bodies } from '../../../storage/records/bodies.js';
 import { ChunkedString } from '../../../storage/values/chunked-string.js';
@@ -90,7 +89,7 @@ export const valueMutants: readonly Mutant[] = [
     (seed) => largeValues(seed, { nodes: 1 }),
     () =>
       replace<{ stagedValue: unknown }, unknown[], void>(
-        LargeValues.prototype,
+        KeyAccess.prototype,
         'write',
         (write) =>
           function (...args) {
@@ -120,7 +119,14 @@ export const valueMutants: readonly Mutant[] = [
     replace(ForwardedRead.prototype, 'answered', () => Forwarded.prototype.answered),
   ),
   inScene('long part forwarded', 'a replica builds any forwarded reply whole', longPartsOfOutsider, () =>
-    replace(CommandCall.prototype, 'replyFromText', () => CommandFrame.prototype.replyFromText),
+    replace<CommandCall, [number, Iterator<void>, boolean], void>(
+      CommandCall.prototype,
+      'replyFromText',
+      (reply) =>
+        function (bytes, slices, isShort) {
+          reply.call(this, bytes, slices, isShort || this.incoming !== undefined);
+        },
+    ),
   ),
   inScene('reply without room', 'a whole reply is built although memory is full', repliesWithoutRoom, () =>
     replace(ReplyRoom.prototype, 'delays', () => () => false),

@@ -27,6 +27,7 @@ export const bitCommands: readonly CommandSpec[] = [
     arity: 4,
     flags: ['write', 'denyoom'],
     keys: ONE_KEY,
+    pads: true,
     since: '2.2.0',
     group: 'bitmap',
     summary: 'Writes one bit of a string',

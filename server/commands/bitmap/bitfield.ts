@@ -11,6 +11,7 @@ export const bitfieldCommands: readonly CommandSpec[] = [
     arity: -2,
     flags: ['write', 'denyoom'],
     keys: ONE_KEY,
+    pads: true,
     since: '3.2.0',
     group: 'bitmap',
     summary: 'Reads, writes and adds to integers of any width within a string',

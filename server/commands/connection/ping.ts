@@ -10,6 +10,7 @@ const ping: ServerCommandSpec = {
   arity: -1,
   flags: ['fast'],
   keys: NO_KEYS,
+  whileSubscribed: true,
   since: '1.0.0',
   group: 'connection',
   summary: 'Answers PONG, or the given text',
@@ -45,6 +46,8 @@ const echo = fastRow({
 const quit = handshakeRow({
   name: 'quit',
   arity: -1,
+  whileSubscribed: true,
+  isNeverQueued: true,
   since: '1.0.0',
   summary: 'Answers OK and hangs up',
   complexity: 'O(1)',
@@ -82,6 +85,8 @@ const INT_RANGE = 'ERR value is out of range, value must between -2147483648 and
 const reset = handshakeRow({
   name: 'reset',
   arity: 1,
+  whileSubscribed: true,
+  isNeverQueued: true,
   since: '6.2.0',
   summary: 'Makes this connection like a new one',
   complexity: 'O(1)',

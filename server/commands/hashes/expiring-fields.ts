@@ -101,6 +101,7 @@ export const expiringFieldCommands: readonly CommandSpec[] = [
   {
     name: 'hgetex',
     arity: -5,
+    returnsValues: true,
     expiryPlaces: (argv) => expiryPlaces(argv, GETEX),
     flags: ['write', 'fast'],
     keys: ONE_KEY,
@@ -182,6 +183,7 @@ export const expiringFieldCommands: readonly CommandSpec[] = [
     arity: -5,
     flags: ['write', 'fast'],
     keys: ONE_KEY,
+    returnsValues: true,
     serial: true,
     since: '8.0.0',
     group: 'hash',

@@ -89,6 +89,7 @@ export const hyperloglogCommands: readonly CommandSpec[] = [
     arity: -2,
     flags: ['readonly'],
     keys: ALL_KEYS,
+    pausesAsWrite: true,
     summary: 'Estimates how many different elements HyperLogLogs have counted together',
     complexity: 'O(N) for N keys',
     syntax: 'PFCOUNT key [key ...]',

@@ -55,6 +55,7 @@ const at: ServerCommandSpec = {
   arity: -3,
   flags: ['noscript', 'no_multi'],
   keys: NO_KEYS,
+  carries: 'arguments',
   since: '0.1.0',
   group: 'ringkv',
   summary: 'Run one command at a consistency level of its own',

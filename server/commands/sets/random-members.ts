@@ -26,6 +26,7 @@ export const randomMemberCommands: readonly CommandSpec[] = [
     arity: -2,
     flags: ['write', 'fast'],
     keys: ONE_KEY,
+    returnsValues: (argv) => argv.length > 2,
     since: '1.0.0',
     group: 'set',
     summary: 'Takes random members out of a set',

@@ -207,6 +207,7 @@ export const xreadgroupCommand: ServerCommandSpec = readingRow(
     arity: -7,
     flags: ['write', 'blocking', 'movablekeys'],
     keys: { first: 0, last: 0, step: 0 },
+    returnsValues: true,
     keysOf: streamKeys,
     since: '5.0.0',
     group: 'stream',

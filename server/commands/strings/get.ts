@@ -62,6 +62,7 @@ export const getCommands: readonly CommandSpec[] = [
   },
   {
     name: 'getex',
+    returnsValues: true,
     expiryPlaces: (argv) => expiryPlacesFrom(2, argv),
     arity: -2,
     flags: ['write', 'fast'],
@@ -91,6 +92,7 @@ export const getCommands: readonly CommandSpec[] = [
     arity: 2,
     flags: ['write', 'fast'],
     keys: ONE_KEY,
+    returnsValues: true,
     serial: true,
     since: '6.2.0',
     group: 'string',
@@ -108,6 +110,7 @@ export const getCommands: readonly CommandSpec[] = [
     arity: -2,
     flags: ['readonly', 'fast'],
     keys: ALL_KEYS,
+    gathers: 'list',
     since: '1.0.0',
     group: 'string',
     summary: 'Reads several strings',

@@ -1,8 +1,10 @@
 import { slotOf } from '../../../cluster/ring/index.js';
+import { hasSlotSteps } from '../../../cluster/rpc/index.js';
 import { argumentBytes, type CommandCall, type Executor } from '../../execution/exec/index.js';
-import { countedKeys } from '../../services/table/index.js';
-import { SUBSCRIBING } from './command-checks.js';
+import { hasPeers } from '../../services/call/index.js';
+import { countedKeys, type WaitGroup } from '../../services/table/index.js';
 import type { Hold } from './pending-slots.js';
+import { carriedBy } from './write-checks.js';
 
 /**
  * Whether the call's reply may contain data from these slots. Always true for a script, which can read
@@ -15,7 +17,7 @@ export function mayReadSlots(call: CommandCall, slots: ReadonlySet<number>): boo
 }
 
 export function usesKeys({ row }: CommandCall): boolean {
-  return row.hasKeys || row.isWrite || row.spec.name === 'exec' || row.spec.name === 'kv.at';
+  return row.hasKeys || row.isWrite || row.spec.carries !== undefined;
 }
 
 /**
@@ -25,8 +27,29 @@ export function usesKeys({ row }: CommandCall): boolean {
 export function countsForAdmission(call: CommandCall): boolean {
   const { row, argv, server } = call;
   if (row.fetchesKeys || isListing(call)) return true;
-  const inner = row.spec.name === 'kv.at' ? server.table.find(argv.slice(2)) : row;
+  const inner = row.spec.carries === 'arguments' ? server.table.find(argv.slice(2)) : row;
   return usesKeys(call) && inner?.spec.flags.includes('blocking') !== true;
+}
+
+/**
+ * Whether a script or SORT must be assumed to touch keys in any slot, so that no later command of its
+ * connection may overtake it. Returns false only for a script with declared keys in a sharded cluster. There
+ * only a plain read-only script can reach other slots, and it need not hold back reads (see `Hold`).
+ */
+export function mayTouchAnything({ argv, row, server }: CommandCall): boolean {
+  if (!row.isScript || countedKeys(2, argv).length === 0) return true;
+  return !hasPeers(server) || server.topology()!.unsharded;
+}
+
+/**
+ * Returns the slot whose register could run this script as a step, or undefined if there is none. This works
+ * before the call's keys are added.
+ */
+export function slotForSteps({ argv, row, serial, server }: CommandCall): number | undefined {
+  if (!serial || !row.isScript || !row.isWrite || !(Number(argv[2]) > 0) || argv.length < 4) return undefined;
+  const slot = slotOf(argv[3]);
+  const topology = server.topology();
+  return topology !== null && hasSlotSteps(topology, slot) ? slot : undefined;
 }
 
 export function holdOf(call: CommandCall): Hold {
@@ -39,12 +62,9 @@ export function holdOf(call: CommandCall): Hold {
 }
 
 /** Whether the command may write, including through the commands inside an EXEC or KV.AT. */
-export function mayWrite({ row, argv, client, server }: CommandCall): boolean {
-  if (row.isWrite || !row.alone) return row.isWrite;
-  if (row.spec.name === 'exec') return client.transaction.writes;
-  if (row.spec.name !== 'kv.at') return false;
-  const inner = server.table.resolve(argv.slice(2));
-  return typeof inner !== 'string' && inner.isWrite;
+export function mayWrite(call: CommandCall): boolean {
+  if (!call.row.alone || call.row.spec.carries === undefined) return call.row.isWrite;
+  return carriedBy(call, call.client, call.server).some(({ row }) => row.isWrite);
 }
 
 /**
@@ -79,24 +99,11 @@ export function isListing({ row }: CommandCall): boolean {
   return row.alone && row.spec.name === 'keys';
 }
 
-/**
- * Commands that otherwise run alone may wait for other nodes together, if they are of one group. Either each
- * takes effect on this node when it starts, or their order makes no difference.
- */
-export type WaitGroup = 'subscriptions' | 'watches' | 'script loads' | 'script lookups';
-
-const GROUPS: ReadonlyMap<string, WaitGroup> = new Map<string, WaitGroup>([
-  ...[...SUBSCRIBING].map((name) => [name, 'subscriptions'] as const),
-  ['watch', 'watches'],
-  ['script|load', 'script loads'],
-  ['script|exists', 'script lookups'],
-]);
-
 /** A longer command waits by itself, so that a pipeline's arguments are not all in memory at once. */
 const MOST_SHARING_BYTES = 32 * 1024;
 
 export function waitGroupOf({ row, argv }: CommandCall): WaitGroup | undefined {
-  const group = row.alone ? GROUPS.get(row.spec.name) : undefined;
+  const group = row.alone ? row.spec.waitGroup : undefined;
   return group !== undefined && argumentBytes(argv) <= MOST_SHARING_BYTES ? group : undefined;
 }
 

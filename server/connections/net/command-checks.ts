@@ -6,17 +6,6 @@ import type { ClientState } from '../../services/client/index.js';
 import type { CommandRow } from '../../services/table/index.js';
 import { isOutOfMemory, lacksReplicas } from './write-checks.js';
 
-/**
- * The commands that subscribe or unsubscribe. Their replies are Pub/Sub messages, which CLIENT REPLY does not
- * turn off.
- */
-export const SUBSCRIBING: ReadonlySet<string> = new Set([
-  ...['subscribe', 'psubscribe', 'ssubscribe'],
-  ...['unsubscribe', 'punsubscribe', 'sunsubscribe'],
-]);
-/** The commands that a subscribed RESP2 connection may still send. */
-const ALLOWED_SUBSCRIBED = new Set([...SUBSCRIBING, 'ping', 'quit', 'reset']);
-
 /** Returns the error line if the client may not run this command in its current state, and otherwise null. */
 export function objectionTo(
   row: CommandRow,
@@ -35,7 +24,7 @@ export function objectionTo(
   // Check memory here only for a command that is being queued. Other commands are checked when they start.
   if (client.transaction.takes(row) && isOutOfMemory({ row, argv }, client, server))
     return Errors.outOfMemory;
-  if (client.subscribed && client.resp === 2 && !ALLOWED_SUBSCRIBED.has(row.spec.name))
+  if (client.subscribed && client.resp === 2 && !row.subscribes && !row.spec.whileSubscribed)
     return Errors.onlySubscribed(row.spec.name);
   if (server.origin.isLoading && !row.spec.flags.includes('loading')) return LOADING_FILES;
   if (lacksReplicas({ row, argv }, client, server)) return NO_REPLICAS;

@@ -69,7 +69,7 @@ export function endStream(call: CommandCall, client: ClientState, owner: CallOwn
  */
 export function redirect(call: CommandCall, line: string): void {
   const { transaction } = call.client;
-  if (call.row.spec.name === 'exec') transaction.discard();
+  if (call.row.spec.carries === 'queue') transaction.discard();
   else transaction.spoil();
   call.row.rejectedCalls++;
   call.inStats = false;

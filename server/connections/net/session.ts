@@ -1,12 +1,5 @@
 import { slotOf } from '../../../cluster/ring/index.js';
-import {
-  type CallOwner,
-  type CommandCall,
-  type Executor,
-  mayTouchAnything,
-  runsAlone,
-  slotForSteps,
-} from '../../execution/exec/index.js';
+import { type CallOwner, type CommandCall, type Executor, runsAlone } from '../../execution/exec/index.js';
 import {
   Errors,
   ProtocolError,
@@ -17,6 +10,7 @@ import {
 } from '../../protocol/resp/index.js';
 import type { User } from '../../services/acl/index.js';
 import type { ClientState } from '../../services/client/index.js';
+import type { WaitGroup } from '../../services/table/index.js';
 import type { Admission, Applicant } from './admission.js';
 import {
   countsForAdmission,
@@ -27,12 +21,13 @@ import {
   mayBeDiverted,
   mayJoin,
   mayReadSlots,
+  mayTouchAnything,
   mayWrite,
+  slotForSteps,
   usesKeys,
-  type WaitGroup,
   waitGroupOf,
 } from './call-traits.js';
-import { isWebBrowser, objectionTo, SUBSCRIBING } from './command-checks.js';
+import { isWebBrowser, objectionTo } from './command-checks.js';
 import { LongReplies, type SendPart } from './long-replies.js';
 import { explainOutage } from './outage.js';
 import { PendingSlots } from './pending-slots.js';
@@ -535,7 +530,7 @@ export class Session implements CallOwner, Applicant {
   private emit(call: CommandCall): void {
     const { client } = this;
     explainOutage(call.reply, client, call.server);
-    if (client.replyMode === 'on' || SUBSCRIBING.has(call.row.spec.name)) this.send(call.reply);
+    if (client.replyMode === 'on' || call.row.subscribes) this.send(call.reply);
     else call.reply.take();
     if (client.replyMode === 'skip') client.replyMode = 'on';
     else if (client.replyMode === 'skip-next') client.replyMode = 'skip';

@@ -5,7 +5,6 @@ import {
   type CommandCall,
   commandMemory,
   type Executor,
-  mayReplyAtLength,
 } from '../../execution/exec/index.js';
 import { COPIES, LONG_RECORD_BYTES, requestBytes, unmeasuredKeys } from '../../settings/config/index.js';
 import { isListing } from './call-traits.js';
@@ -102,7 +101,7 @@ function longStringBytes(
   physical: readonly number[],
   executor: Executor,
 ): number {
-  if (row.spec.group !== 'string' || row.spec.hasShortReply || !mayReplyAtLength(row, argv)) return 0;
+  if (row.spec.group !== 'string' || row.spec.hasShortReply || !row.mayReplyAtLength(argv)) return 0;
   const { store } = executor.coordinator;
   let bytes = 0;
   for (let i = row.oneKey ? 1 : argv.length - 1; i > 0; i--)

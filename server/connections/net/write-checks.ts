@@ -17,9 +17,6 @@ interface Command {
   readonly argv: readonly string[];
 }
 
-/** Commands that are not writes, but that Redis sends to its replicas. CLIENT PAUSE WRITE holds them too. */
-const REPLICATED: ReadonlySet<string> = new Set(['publish', 'spublish', 'pfcount']);
-
 /**
  * Whether `maxmemory` refuses the command. It does so as soon as any one node of the cluster is full, because
  * a script or a cross-slot transaction may write to any node.
@@ -51,25 +48,26 @@ export function lacksReplicas(command: Command, client: ClientState, server: Ser
 /** Whether CLIENT PAUSE WRITE holds the command. */
 export function mayReplicate(command: Command, client: ClientState, server: ServerContext): boolean {
   return carriedBy(command, client, server).some(
-    (one) => mayWrite(one, server) || REPLICATED.has(one.row.spec.name),
+    (one) => mayWrite(one, server) || one.row.spec.publishes || one.row.spec.pausesAsWrite,
   );
 }
 
 /** Returns the commands inside an EXEC or KV.AT, or else the command itself. */
-function carriedBy(command: Command, client: ClientState, { table }: ServerContext): readonly Command[] {
-  const { name } = command.row.spec;
-  if (name === 'exec') return client.transaction.commands;
-  if (name !== 'kv.at') return [command];
+export function carriedBy(
+  command: Command,
+  client: ClientState,
+  { table }: ServerContext,
+): readonly Command[] {
+  const { carries } = command.row.spec;
+  if (carries === 'queue') return client.transaction.commands;
+  if (carries === undefined) return [command];
   const argv = command.argv.slice(2);
   const row = table.find(argv);
   return row?.arityFits(argv.length) ? [{ row, argv }] : [];
 }
 
 function mayWrite(command: Command, server: ServerContext): boolean {
-  const { isWrite, isScript, spec } = command.row;
-  return isScript
-    ? isWrite && !flagsOf(command, server)?.has('no-writes')
-    : isWrite || spec.flags.includes('write');
+  return command.row.isWrite && !(command.row.isScript && flagsOf(command, server)?.has('no-writes'));
 }
 
 function flagsOf({ row, argv }: Command, { scripts }: ServerContext): ReadonlySet<string> | null {

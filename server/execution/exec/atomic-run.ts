@@ -1,12 +1,5 @@
-import {
-  NotAtHand,
-  type Operation,
-  type Request,
-  RequestKeys,
-  type Route,
-} from '../../../cluster/replication/index.js';
-import { DEFAULT, type Level, slotOf } from '../../../cluster/ring/index.js';
-import type { Failure } from '../../../cluster/rpc/index.js';
+import { NotAtHand, type Operation } from '../../../cluster/replication/index.js';
+import { slotOf } from '../../../cluster/ring/index.js';
 import { expiriesOf, type KeyRecord, visible } from '../../../storage/values/index.js';
 import { CommandError, type ReplyBytes } from '../../protocol/resp/index.js';
 import { ALL_RIGHTS, type Rights } from '../../services/acl/index.js';
@@ -16,19 +9,11 @@ import type { KeyRef } from '../../services/table/index.js';
 import { SMALL_STEP_KEYS } from '../../settings/config/index.js';
 import type { RemoteSettings } from './call-codec.js';
 import { type CallOwner, type CommandCall, NO_OWNER } from './command-call.js';
-import { CommandFrame, mayReplyAtLength } from './command-frame.js';
 import type { ExecHost } from './exec-host.js';
 import { haveDatabases, type Whole } from './key-access.js';
+import { Routable } from './routable.js';
 import type { ScriptCaller } from './scripts/script-caller.js';
 import { ScriptTrace } from './scripts/script-trace.js';
-import {
-  LoadedValues,
-  loadedBytes,
-  registerRefusal,
-  sizeRefusal,
-  stepBytes,
-  valuesRefusal,
-} from './step-memory.js';
 import { fingerprint, isChanged } from './transactions/watch-read.js';
 import { WorkingSet } from './working-set.js';
 
@@ -47,26 +32,14 @@ export interface RunInput {
 }
 
 const hasKeys = ({ row }: QueuedCommand): boolean => row.hasKeys;
-const keysOf = ({ row, argv, db }: QueuedCommand): KeyRef[] => row.keysOf(argv, db);
+const ownKeys = ({ row, argv, db }: QueuedCommand): KeyRef[] => row.keysOf(argv, db);
 
 /**
  * Several commands that run atomically on one set of records: a transaction, a script or a SORT. This class
  * runs a command on those records, and adds the keys that were not declared. `ExecRun` routes the request.
  */
-export abstract class AtomicRun implements Request, Whole {
-  readonly keys = new RequestKeys();
-  isWrite = false;
-  serial = false;
-  isJoint = false;
-  readLevel: Level = DEFAULT;
-  writeLevel: Level = DEFAULT;
-  deadline = 0;
-  hold: Route['hold'];
-  incoming: Route['incoming'];
-  moved: Route['moved'];
-  step: Route['step'];
+export abstract class AtomicRun extends Routable implements Whole {
   workingSet: WorkingSet;
-  notices: (() => void)[] | null = null;
   /** How many of the `notices` are sent before the reply: those up to a script's last PUBLISH. */
   protected noticesBeforeReply = 0;
   /** One trace for each script that this run has started. */
@@ -75,32 +48,24 @@ export abstract class AtomicRun implements Request, Whole {
   /** The keys whose records were not at hand when a command last needed them. */
   wanted: readonly KeyRef[] = NO_KEYS;
   protected operation: Operation | null = null;
-  /** The total size of the values that scripts have loaded. */
-  private reached: LoadedValues | undefined;
   /** In a long script, the time by which each key's expiry is judged: that of its first use, in Unix ms. */
   private keyTimes: number[] | undefined;
-  /** The number of keys measured so far. Their names and stored values take `measuredBytes`. */
-  private measuredKeys = 0;
-  private measuredBytes = 0;
 
   constructor(
     readonly executor: ExecHost,
     readonly input: RunInput,
-    public now: number,
     readonly physical: readonly number[],
     readonly needs: ScriptNeeds,
   ) {
+    super();
     this.workingSet = new WorkingSet(executor.server, !this.isTried);
     this.withKeys = input.queued.every(hasKeys) ? input.queued : input.queued.filter(hasKeys);
   }
 
-  abstract run(operation: Operation): void;
-  abstract finish(failure: Failure | null): void;
-
   /** The watched keys, and the keys that the commands name in their arguments. */
   get declared(): KeyRef[] {
     const { withKeys, physical, input } = this;
-    const named = withKeys.length === 1 ? keysOf(withKeys[0]) : withKeys.flatMap(keysOf);
+    const named = withKeys.length === 1 ? ownKeys(withKeys[0]) : withKeys.flatMap(ownKeys);
     const refs = input.watches.length === 0 ? named : [...input.watches, ...named];
     return haveDatabases(refs, physical) ? refs : refs.filter(({ db }) => physical[db] !== undefined);
   }
@@ -121,7 +86,7 @@ export abstract class AtomicRun implements Request, Whole {
   }
 
   get mayBuildLongReply(): boolean {
-    return this.withKeys.some(({ row, argv }) => mayReplyAtLength(row, argv));
+    return this.withKeys.some(({ row, argv }) => row.mayReplyAtLength(argv));
   }
 
   get builtBytes(): number {
@@ -130,11 +95,6 @@ export abstract class AtomicRun implements Request, Whole {
 
   get isTried(): boolean {
     return this.input.settings.stage === 'tried';
-  }
-
-  /** Whether the request has to run on the coordinator of its keys. */
-  get isCoordinated(): boolean {
-    return !this.executor.node.topology.alone && (this.isWrite || (this.serial && !this.isJoint));
   }
 
   /**
@@ -159,14 +119,9 @@ export abstract class AtomicRun implements Request, Whole {
   }
 
   /** Forgets what an earlier attempt has done. */
-  protected beginAttempt(): void {
-    this.dropEffects();
-    this.wanted = NO_KEYS;
-    this.reached = undefined;
-    this.keyTimes = undefined;
-  }
-
   protected dropEffects(): void {
+    this.wanted = NO_KEYS;
+    this.keyTimes = undefined;
     this.notices = null;
     this.noticesBeforeReply = 0;
     this.traces.length = 0;
@@ -199,16 +154,14 @@ export abstract class AtomicRun implements Request, Whole {
 
   /** Counts a script's write command. Throws a `Refusal` if the written values no longer fit into memory. */
   scriptWrote(argv: readonly string[]): void {
-    const values = this.workingSet.scriptValues;
-    values?.wrote(argv, this.operation!);
-    if (this.notices !== null) values?.notified(this.notices.length, this.operation!);
+    this.workingSet.scripted(argv, true, this.operation!);
   }
 
   /** Adds a script's PUBLISH to `notices`. Throws a `Refusal` if the messages no longer fit into memory. */
   deferPublish(command: QueuedCommand): void {
     this.notices ??= [];
     this.noticesBeforeReply = this.notices.push(() => this.newCall(command).runWithoutKeys());
-    this.workingSet.scriptValues?.deferred(command.argv[2], this.operation!);
+    this.workingSet.scripted(command.argv, false, this.operation!);
   }
 
   /** Starts a command without keys. Its reply may come later. */
@@ -227,9 +180,8 @@ export abstract class AtomicRun implements Request, Whole {
     return call;
   }
 
-  takeFrame(command: QueuedCommand): CommandFrame {
-    const { frames, server, coordinator } = this.executor;
-    const frame = frames.pop() ?? new CommandFrame(server, coordinator);
+  takeFrame(command: QueuedCommand): CommandCall {
+    const frame = this.executor.frames.pop() ?? this.executor.newCall();
     frame.load(command.argv, command.row, this.input.client, this.now);
     frame.physical = this.physical;
     this.applySettings(frame, command);
@@ -237,18 +189,18 @@ export abstract class AtomicRun implements Request, Whole {
   }
 
   /** Returns the frame's reply, and puts the frame back into the pool. */
-  endFrame(frame: CommandFrame): ReplyBytes {
+  endFrame(frame: CommandCall): ReplyBytes {
     frame.letGo();
     this.executor.frames.push(frame);
     return frame.reply.take();
   }
 
-  private applySettings(frame: CommandFrame, { row, db, isOfScript }: QueuedCommand): void {
+  private applySettings(frame: CommandCall, { row, db, isOfScript }: QueuedCommand): void {
     const { client, settings, caller } = this.input;
     frame.db = db;
     frame.writeLevel = settings.writeLevel;
     frame.noTouch = client.noTouch || settings.noTouch === true;
-    frame.isFollower = settings.isFollower === true;
+    frame.isFollower = this.isFollower;
     frame.reply.resp = settings.resp;
     const reads = caller?.reads ?? (isOfScript || client.tracking?.remembers ? 'remembered' : 'ignored');
     frame.remembered = row.isRead && (isOfScript ? reads === 'remembered' : reads !== 'ignored');
@@ -322,8 +274,7 @@ export abstract class AtomicRun implements Request, Whole {
   private reach(refs: readonly KeyRef[]): void {
     const operation = this.operation!;
     const { store } = this.executor.coordinator;
-    if (this.input.settings.isFollower !== true) this.expectValues(operation);
-    this.expectKeys(refs.length);
+    this.workingSet.reach(this, operation, refs.length);
     // Fetch only the first keys of a very long list at first. The size of their values predicts whether the
     // rest will fit.
     const isSample = refs.length > SMALL_STEP_KEYS && this.keys.count < SMALL_STEP_KEYS;
@@ -347,40 +298,6 @@ export abstract class AtomicRun implements Request, Whole {
     this.wanted = NO_KEYS;
   }
 
-  /** Throws a `Refusal` if the values that a script has loaded no longer fit into memory. */
-  private expectValues({ places }: Operation): void {
-    this.reached ??= new LoadedValues();
-    const refusal = valuesRefusal(this.executor.server, this.reached.sumOf(places));
-    if (refusal !== null) throw refusal;
-  }
-
-  /**
-   * Throws a `Refusal` unless `more` further keys fit into memory. Their size is estimated from the keys
-   * already loaded. A total of up to `SMALL_STEP_KEYS` keys is not checked.
-   */
-  private expectKeys(more: number): void {
-    const { places, overlay } = this.operation!;
-    const count = places.length + more;
-    if (count <= SMALL_STEP_KEYS) return;
-    for (; this.measuredKeys < places.length; this.measuredKeys++) {
-      const { key, record } = places[this.measuredKeys];
-      this.measuredBytes += key.length + loadedBytes(record);
-    }
-    const textBytes = (this.measuredBytes * count) / Math.max(places.length, SMALL_STEP_KEYS);
-    // A slot's register proposes the keys that were read too. A command with very many keys
-    // may write them all.
-    const isAll = more > SMALL_STEP_KEYS || (this.serial && !this.executor.node.topology.unsharded);
-    const proposed = isAll ? count : this.serial ? (overlay?.size ?? 0) : 0;
-    const refusal = (this.serial ? registerRefusal : sizeRefusal)(
-      this.executor.server,
-      count,
-      textBytes,
-      proposed,
-    );
-    if (refusal !== null) throw refusal;
-    this.workingSet.ofKeys = stepBytes(count, textBytes, proposed);
-  }
-
   private indexOf({ db, key }: KeyRef): number {
     return this.keys.indexOf(this.physical[db], key);
   }
@@ -390,7 +307,8 @@ export abstract class AtomicRun implements Request, Whole {
    * must be in one slot.
    */
   private isInOtherSlot({ key }: KeyRef): boolean {
-    const isBound = this.keys.count > 0 && this.isCoordinated && !this.executor.node.topology.unsharded;
-    return isBound && slotOf(key) !== this.keys.slot;
+    if (this.keys.count === 0 || !(this.isWrite || (this.serial && !this.isJoint))) return false;
+    const { alone, unsharded } = this.executor.node.topology;
+    return !alone && !unsharded && slotOf(key) !== this.keys.slot;
   }
 }

@@ -7,7 +7,7 @@ import { ClientState } from '../../services/client/client.js';
 import { CommandTable } from '../../services/table/table.js';
 import { Executor } from './executor.js';
 
-it('a handler that throws costs its client an error, and nobody else anything', () => {
+it('a handler that throws gives its client an error reply and is logged', () => {
   const broken: ServerCommandSpec = {
     ...BARE,
     name: 'broken',

@@ -1,15 +1,23 @@
 import {
   hasLargeValue,
+  NotAtHand,
   type Operation,
-  type Route,
   type WriteOrder,
 } from '../../../cluster/replication/index.js';
-import { DEFAULT, type Level, ONE, SERIAL } from '../../../cluster/ring/index.js';
-import { Failure, TOO_LONG } from '../../../cluster/rpc/index.js';
+import { ONE, SERIAL } from '../../../cluster/ring/index.js';
+import { Failure, type Lanes, TOO_LONG } from '../../../cluster/rpc/index.js';
 import { largeOf } from '../../../storage/records/index.js';
 import type { KeyRecord, TextParts } from '../../../storage/values/index.js';
-import type { ReplyBytes } from '../../protocol/resp/index.js';
-import { hasPeers, type LateReply, MARKS_DB, withInternal } from '../../services/call/index.js';
+import { STAGED_VALUE_LOST } from '../../commands/index.js';
+import { CommandError, Refusal, type ReplyBytes, ReplyWriter } from '../../protocol/resp/index.js';
+import {
+  hasPeers,
+  type LateReply,
+  MARKS_DB,
+  runCommand,
+  type ServerCall,
+  withInternal,
+} from '../../services/call/index.js';
 import type { ClientState } from '../../services/client/index.js';
 import {
   bytesIn,
@@ -17,16 +25,25 @@ import {
   type Elements,
   isSerial,
   type Levels,
+  type Meter,
   namedElements,
   TEXT_SLICE,
+  textIn,
 } from '../../services/table/index.js';
 import { encodeCommand, encodeReply, type RemoteSettings } from './call-codec.js';
-import { CommandFrame, LONG_REPLY, mayReplyAtLength } from './command-frame.js';
 import { restsOnExpiry } from './expired-read.js';
+import { declineIfLong } from './forwarded-reply.js';
 import { retryAsPlainRead } from './joint.js';
-import { declineIfLong } from './long-parts.js';
+import { KeyAccess } from './key-access.js';
 import type { Routable } from './routable.js';
-import { NOT_BEGUN } from './staging.js';
+import { NOT_BEGUN, STAGE_FIRST } from './staging.js';
+import { withPagesExplained } from './working-set.js';
+
+/** A reply with more elements or bytes than this is sent in slices, if the connection allows that. */
+export const LONG_REPLY = { elements: 10_000, bytes: 4 << 20 };
+/** A reply that is built in one piece is in memory twice, because sending copies it. */
+const REPLY_COPIES = 2;
+const NOTHING: readonly string[] = [];
 
 /**
  * Is notified of a call's progress. An owner is a session, a fan-out, a transaction or a forwarded request.
@@ -54,25 +71,27 @@ export function replyingTo(done: (reply: ReplyBytes) => void): CallOwner {
 }
 
 /**
- * A client's command while it is routed and run. It extends the handler's frame with the state that the
- * router and the coordinator need.
+ * One command: its arguments, the run of its handler, and its reply. Calls are reused. A command inside a
+ * transaction or script needs only `load` and `execute`; one that is routed by itself begins with `init`.
  */
-export class CommandCall extends CommandFrame implements Routable {
-  serial = false;
-  overwrites = false;
-  readLevel: Level = DEFAULT;
-  deadline = 0;
-  hold: Route['hold'];
-  incoming: Route['incoming'];
-  moved: Route['moved'];
-  step: Route['step'];
-  onForward: Routable['onForward'];
+export class CommandCall extends KeyAccess implements ServerCall {
+  readonly reply = new ReplyWriter();
+  argv: readonly string[] = [];
+  client!: ClientState;
+  /** True if CLIENT TRACKING must remember the keys that the command reads. */
+  remembered = false;
+  /** True if the command must not update its keys' access statistics (CLIENT NO-TOUCH). */
+  noTouch = false;
   /**
-   * True if `promote` has sent the call through a register although its consistency level does not require
-   * that.
+   * True if the command is part of a long `SET`, and so may use the internal database. See
+   * `pieces/long-set.ts`.
    */
-  isPromoted = false;
-  isJoint = false;
+  isStaged = false;
+  /**
+   * True if the handler's last run threw `STAGE_FIRST`: its new collection has to be written to disk first.
+   */
+  private mustStage = false;
+  overwrites = false;
   /** True if other commands of the same connection may be in progress at the same time. */
   isPipelined = false;
   /**
@@ -99,8 +118,6 @@ export class CommandCall extends CommandFrame implements Routable {
   admittedReads = 0;
   /** True if the `admittedBytes` are in the ledger's account of large requests. */
   isLarge = false;
-  /** True if an earlier attempt on another node may have been applied. */
-  doubtful = false;
   /**
    * When this read of a hot key began, by `Clock.elapsed`, or 0 if its record is not to be cached. `hotStamp`
    * is the hot-key cache's change counter for the slot at that time. The record is cached only if the counter
@@ -140,6 +157,19 @@ export class CommandCall extends CommandFrame implements Routable {
   private mustAskLeader = false;
   private isLate = false;
 
+  load(argv: readonly string[], row: CommandRow, client: ClientState, now: number): void {
+    this.argv = argv;
+    this.row = row;
+    this.client = client;
+    this.now = now;
+    this.isWrite = row.isWrite;
+    this.whole = this;
+    this.operationIndexes = null;
+    this.notices = null;
+    this.isStaged = false;
+    this.keys.clear();
+  }
+
   init(argv: readonly string[], row: CommandRow, client: ClientState, owner: CallOwner, now: number): void {
     this.load(argv, row, client, now);
     this.owner = owner;
@@ -161,8 +191,11 @@ export class CommandCall extends CommandFrame implements Routable {
     this.leaveRoute();
   }
 
-  override letGo(): void {
-    super.letGo();
+  /** Drops the references to the arguments and keys, so that an unused call does not keep them in memory. */
+  letGo(): void {
+    this.argv = NOTHING;
+    this.keys.letGo();
+    this.whole = this;
     this.leaveRoute();
   }
 
@@ -236,29 +269,32 @@ export class CommandCall extends CommandFrame implements Routable {
     this.isJoint = false;
   }
 
-  /**
-   * Sends the call through a register. `isJoint` means that this is only to access its keys at one moment
-   * (see `joint.ts`).
-   */
-  promote(isJoint = false): void {
-    this.isJoint = isJoint;
-    this.isPromoted = !this.serial;
-    this.serial = true;
-  }
-
-  override replyInSlices(elements: Elements, count: number, slices: Iterator<void>): void {
+  replyInSlices(elements: Elements, count: number, slices: Iterator<void>): void {
     const bytes = bytesIn(elements, count);
     const isLong = count > LONG_REPLY.elements || bytes > LONG_REPLY.bytes;
     if (isLong && this.incoming !== undefined) declineIfLong(this, bytes, bytesIn(elements, elements.size));
-    if (isLong && this.mayReplyLater) this.replyLater(bytes, slices);
-    else super.replyInSlices(elements, count, slices);
+    if (isLong && this.keys.count === 1 && this.replyLater(bytes, slices)) return;
+    if (count > LONG_REPLY.elements) elements.meter?.expect(REPLY_COPIES * bytes);
+    this.replyWhole(slices, elements.meter, false);
   }
 
-  override replyFromText(bytes: number, slices: Iterator<void>, isShort = false): void {
+  replyFromText(bytes: number, slices: Iterator<void>, isShort = false): void {
     if (!isShort && this.incoming !== undefined)
       declineIfLong(this, bytes, largeOf(this.record(0))?.chunks?.length ?? bytes);
-    if (bytes > TEXT_SLICE.bytes && this.mayReplyLater) this.replyLater(isShort ? 0 : bytes, slices);
-    else super.replyFromText(bytes, slices);
+    if (bytes > TEXT_SLICE.bytes && this.keys.count === 1 && this.replyLater(isShort ? 0 : bytes, slices))
+      return;
+    const meter = bytes > LONG_REPLY.bytes ? this.whole.workingSet.meterOf(this.argv[1]) : undefined;
+    this.replyWhole(slices, meter, true);
+  }
+
+  private replyWhole(slices: Iterator<void>, meter: Meter | undefined, isText: boolean): void {
+    const { reply } = this;
+    for (let isDone = false; !isDone; ) {
+      const { length } = reply;
+      isDone = slices.next().done === true;
+      meter?.take(REPLY_COPIES * (reply.length - length));
+      if (isText) this.countInRegister(reply.length - length);
+    }
   }
 
   replyLater(bytes: number, slices: Iterator<void>): boolean {
@@ -266,10 +302,6 @@ export class CommandCall extends CommandFrame implements Routable {
     const all = Array.from({ length: this.keys.count }, (_, i) => this.record(i));
     this.restOfReply = { slices, records: all.filter(hasLargeValue), bytes };
     return true;
-  }
-
-  private get mayReplyLater(): boolean {
-    return this.maySlice && this.keys.count === 1;
   }
 
   /**
@@ -281,7 +313,7 @@ export class CommandCall extends CommandFrame implements Routable {
   }
 
   get mayBuildLongReply(): boolean {
-    return !this.mayReplyLater && mayReplyAtLength(this.row, this.argv);
+    return !(this.maySlice && this.keys.count === 1) && this.row.mayReplyAtLength(this.argv);
   }
 
   get isAheadOfClient(): boolean {
@@ -289,10 +321,11 @@ export class CommandCall extends CommandFrame implements Routable {
   }
 
   get builtBytes(): number {
-    return this.workingSet.builtFor(this.reply.length);
+    return this.ownWorkingSet?.builtFor(this.reply.length) ?? 0;
   }
 
-  override later(): LateReply {
+  later(): LateReply {
+    if (this.isInner && this.keys.count > 0) throw new Error('a command with keys must answer at once');
     this.isLate = true;
     return { reply: this.reply, done: () => this.finish(null) };
   }
@@ -323,8 +356,26 @@ export class CommandCall extends CommandFrame implements Routable {
     return isPlain && this.keys.count === 1 ? this.client.order : undefined;
   }
 
+  /** The connection's lanes, if its later commands may be sent before this one is answered. */
+  get lanes(): Lanes | undefined {
+    const isStep = this.slotHold === 'step' || this.isSlotStep;
+    return isStep || (!this.row.reaches && this.order !== undefined) ? this.client.lanes : undefined;
+  }
+
   get elementNames(): readonly string[] | undefined {
     return namedElements(this.row.spec, this.argv);
+  }
+
+  /** Drops a write's keys from the hot-key cache, at once and again when the write has finished. */
+  dropHotReads(): void {
+    this.endsHotReads = this.server.hotReads.on;
+    if (this.endsHotReads) this.server.hotReads.written(this.keys);
+  }
+
+  /** Tells CLIENT TRACKING which keys the call is about to read. See `Tracking.expect`. */
+  expectChanges(): void {
+    const { server, client, keys } = this;
+    for (let i = 0; i < keys.count; i++) server.tracking.expect(client, keys.at(i).key, keys.at(i).slot);
   }
 
   readAtOnce(record: KeyRecord | null): void {
@@ -337,7 +388,7 @@ export class CommandCall extends CommandFrame implements Routable {
     return this.reply.short;
   }
 
-  wholeAnswer(): string {
+  override wholeAnswer(): string {
     if (this.reply.short !== null) return this.reply.short;
     const reply = this.reply.take();
     const answer = encodeReply(reply);
@@ -430,5 +481,99 @@ export class CommandCall extends CommandFrame implements Routable {
     if (this.hasRun) return;
     this.hasRun = true;
     this.owner.ran(this);
+  }
+
+  execute(operation: Operation | null): void {
+    this.operation = operation;
+    if (this.client.tracking === null) this.runHandler();
+    else this.runTracked();
+  }
+
+  private runTracked(): void {
+    const { client } = this;
+    const { tracking } = this.server;
+    tracking.writing(client, () => this.runHandler());
+    if (!this.remembered) return;
+    const { draftReads } = this.whole;
+    for (let i = 0; i < this.keys.count; i++) {
+      if (draftReads === undefined) tracking.remember(client, this.keys.at(i).key, this.keys.at(i).slot);
+      else draftReads.add(this.operationIndex(i));
+    }
+  }
+
+  private runHandler(): void {
+    if (this.whole === this) this.ownWorkingSet?.clear();
+    try {
+      if (!this.needsDraft) return this.handle();
+      const lacking = this.operation!.runAsDraft(() => this.handle());
+      if (lacking instanceof NotAtHand) throw lacking;
+    } catch (thrown) {
+      if (thrown instanceof NotAtHand) throw thrown;
+      // The error can become a reply only if the command has left no partial write. Handlers read before they
+      // write, so that is the usual case.
+      if (this.operationIndexes === null && this.operation?.wrote) throw thrown;
+      this.reply.take();
+      this.mustStage = thrown === STAGE_FIRST;
+      if (this.mustStage) return;
+      const error = withPagesExplained(thrown);
+      const told = error instanceof CommandError ? error : this.failed(error as Error);
+      if (told instanceof Refusal && this.operation?.isDraft) throw told;
+      this.reply.error(told.message);
+    }
+  }
+
+  private handle(): void {
+    const { keyEvents, memory } = this.server;
+    if (memory.uses.isOn && this.row.usesKeys) this.noteUses();
+    if (this.isStaged) this.handleStaged();
+    else if (keyEvents.isOn && this.keys.count > 0) keyEvents.run(this);
+    else runCommand(this);
+  }
+
+  /**
+   * Runs a part of a long `SET`. In the final part, the value argument is the name of the internal key that
+   * holds the value. That name ends with the value's expected length.
+   */
+  private handleStaged(): void {
+    const { valueAt } = this.row.spec;
+    if (valueAt === undefined) return runCommand(this);
+    const name = this.argv[valueAt];
+    const value = this.read(name, MARKS_DB);
+    if (!name.endsWith(` ${textIn(value).length}`)) return this.reply.error(STAGED_VALUE_LOST);
+    this.stagedValue = value;
+    try {
+      if (this.server.keyEvents.isOn) this.server.keyEvents.run(this);
+      else runCommand(this);
+    } finally {
+      this.stagedValue = undefined;
+    }
+    this.remove(name, MARKS_DB);
+  }
+
+  /**
+   * Whether the command's writes must be held back as drafts until it has succeeded. A write to a large value
+   * can fail after its first change, on an unreadable page or for lack of memory.
+   */
+  private get needsDraft(): boolean {
+    if (!this.isWrite || this.operation === null || this.operation.isDraft) return false;
+    for (let i = 0; i < this.keys.count; i++) if (hasLargeValue(this.record(i))) return true;
+    return false;
+  }
+
+  private noteUses(): void {
+    const { keys, server, now } = this;
+    if (this.noTouch && this.row.spec.name !== 'touch') return;
+    for (let i = 0; i < keys.count; i++)
+      server.memory.uses.touch(keys.at(i), this.record(i), this.isWrite, now);
+  }
+
+  /**
+   * Logs an unexpected exception of a handler, and turns it into an error reply. The usual cause is a string
+   * longer than JavaScript allows.
+   */
+  private failed(error: Error): CommandError {
+    this.server.failed(this.row.spec.name, error);
+    const reason = `ERR ${this.row.spec.name} failed: ${error.message}`;
+    return this.operation?.isDraft ? new Refusal(reason) : new CommandError(reason);
   }
 }

@@ -5,7 +5,6 @@ import type { ReplyBytes } from '../../protocol/resp/index.js';
 import type { ServerContext } from '../../services/call/index.js';
 import type { CommandRow } from '../../services/table/index.js';
 import type { CommandCall } from './command-call.js';
-import type { CommandFrame } from './command-frame.js';
 
 /** The part of the `Executor` that running commands use. */
 export interface ExecHost {
@@ -14,8 +13,8 @@ export interface ExecHost {
   readonly coordinator: Coordinator;
   readonly work: LongWork;
   readonly writeWork: Pick<LongWork, 'soon'>;
-  /** A pool of unused frames, which transactions and scripts reuse. */
-  readonly frames: CommandFrame[];
+  /** A pool of *frames*: the calls in which transactions and scripts run their commands with keys. */
+  readonly frames: CommandCall[];
   /** Makes this node the leader of an unsharded cluster. */
   takeLead(): void;
   newCall(): CommandCall;
@@ -30,6 +29,8 @@ export interface ExecHost {
     row?: CommandRow,
   ): CommandCall;
   isStep(call: CommandCall): boolean;
+  objection(call: CommandCall): string | null;
+  start(call: CommandCall): void;
   admit(call: CommandCall): void;
   startAdmitted(call: CommandCall): void;
 }

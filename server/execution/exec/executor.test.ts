@@ -3,7 +3,7 @@ import type { Node } from '../../../cluster/node/node.js';
 import { SessionBench } from '../../connections/net/session.test-support.js';
 import { Executor } from './executor.js';
 
-it('what KV.AT runs tells the node the time as well: after a sleep its copies have to be verified', () => {
+it('a command inside KV.AT passes its start time to the check for a suspended node', () => {
   const bench = new SessionBench();
   const times: number[] = [];
   const refusal = (elapsedMs: number): string => {

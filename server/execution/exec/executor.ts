@@ -2,27 +2,23 @@ import type { Clock } from '../../../cluster/environment.js';
 import { LongWork } from '../../../cluster/long-work.js';
 import type { Node } from '../../../cluster/node/index.js';
 import type { Coordinator } from '../../../cluster/replication/index.js';
-import { DEFAULT, type Level, ONE, parseLevel, replicasNeeded, slotOf } from '../../../cluster/ring/index.js';
-import type { Lanes } from '../../../cluster/rpc/index.js';
+import { DEFAULT, type Level, ONE, parseLevel, replicasNeeded } from '../../../cluster/ring/index.js';
 import type { ReplyBytes } from '../../protocol/resp/index.js';
 import { LOADING_FILES, type ServerContext } from '../../services/call/index.js';
 import type { ClientState } from '../../services/client/index.js';
-import type { KeyRef } from '../../services/table/index.js';
 import { Redirects } from '../node/index.js';
 import { CommandCall, replyingTo } from './command-call.js';
-import type { CommandFrame } from './command-frame.js';
 import type { ExecHost } from './exec-host.js';
 import { ForwardedRead } from './forwarded-read.js';
-import { isJoint } from './joint.js';
-import { haveDatabases } from './key-access.js';
-import { measure, needsMeasuring } from './large-steps.js';
+import { measure } from './large-steps.js';
 import { Fanout } from './pieces/fanout.js';
 import { canBeCut, isLong, LongCommand } from './pieces/long-command.js';
-import { isLongSet, LongSet } from './pieces/long-set.js';
+import { LongSet } from './pieces/long-set.js';
 import { LongStore } from './pieces/long-store.js';
 import { becomesStep, route } from './router.js';
-import { startScript } from './scripts/script-request.js';
-import { registerRefusal } from './step-memory.js';
+import { startScript } from './transactions/start-run.js';
+import { wayOfCommand } from './ways.js';
+import { keysRefusal } from './working-set.js';
 
 /**
  * A command whose keys and values need more bytes than this is split into pieces if possible, because a
@@ -33,13 +29,13 @@ const MOST_MESSAGE_BYTES = 480 << 20;
 const MESSAGE_KEY_BYTES = 200;
 
 /**
- * Decides where a validated command runs: on this node, on its keys' coordinator, or in parts on several
- * nodes.
+ * Starts a validated command in the way that `ways.ts` chooses: on this node, on its keys' coordinator, or in
+ * parts on several nodes.
  */
 export class Executor implements ExecHost {
   readonly redirects: Redirects;
   readonly work: LongWork;
-  readonly frames: CommandFrame[] = [];
+  readonly frames: CommandCall[] = [];
   /**
    * Schedules the pieces of long writes. Unlike `work`, it delays a piece while RocksDB is falling behind.
    */
@@ -153,35 +149,43 @@ export class Executor implements ExecHost {
     else call.fail(refusal);
   }
 
-  /** Routes a call with keys that has already passed `objection`, or a part of such a call. */
+  /** Starts a call with keys that has already passed `objection`, or a part of such a call. */
   startAdmitted(call: CommandCall): void {
-    const { row } = call;
-    if (isLongSet(call)) return new LongSet(this, call).start();
-    if (this.isStep(call)) call.promote();
-    if (row.oneKey) call.takeOwnKeys();
-    else if (row.reaches)
-      return startScript(
-        this,
-        call,
-        call.slotHold === 'step' || call.isSlotStep ? call.client.lanes : undefined,
-      );
-    else if (isLong(call) && !this.isLongJoint(call)) return this.split(call);
-    else if (!this.takeKeys(call)) return;
-    if (call.client.readonlyMode) this.readHere(call);
-    if (!row.isWrite) this.countReads(call);
-    const { topology } = this.node;
-    if (this.server.hotReads.on && !topology.alone && this.answerFromHotCache(call)) return;
-    if (call.remembered && !topology.alone) this.expectChanges(call);
-    const { keys } = call;
-    if (keys.count > 1 && keys.inOneSlot && isJoint(this.node, call, keys.slot, keys.count))
-      call.promote(true);
-    if (!call.serial && !call.isWrite && keys.count === 1 && becomesStep(this, call, true))
-      call.askLeader = this.askLeader;
-    const isCut = !topology.alone && row.isWrite && !call.serial && row.spec.fanout !== undefined;
-    if (isCut && call.keys.count > 1) this.split(call);
-    else if (this.mustForwardRead(call)) this.node.forwarder.start(new ForwardedRead(this, call));
-    else if (needsMeasuring(this, call)) this.startLarge(call);
-    else route(this, call, this.lanesOf(call));
+    const way = wayOfCommand(this, call);
+    if (call.keys.count > 0 && this.announce(call)) return;
+    switch (way) {
+      case 'whole':
+        return route(this, call, call.lanes);
+      case 'measured':
+        return this.startLarge(call);
+      case 'at a replica':
+        return this.node.forwarder.start(new ForwardedRead(this, call));
+      case 'in pieces':
+        return this.split(call);
+      case 'staged':
+        return new LongSet(this, call).start();
+      case 'as a run':
+        return startScript(this, call);
+      case 'without keys':
+        return call.runWithoutKeys();
+    }
+  }
+
+  /**
+   * Shows the call's keys to the hot-key cache and to CLIENT TRACKING. Returns true if the cache has answered
+   * the call.
+   */
+  private announce(call: CommandCall): boolean {
+    const { db, keys, isWrite } = call;
+    if (!isWrite) for (let i = 0; i < keys.count; i++) this.server.hotKeys.counts.read(db, keys.at(i).key);
+    if (this.node.topology.alone) return false;
+    if (isWrite) call.dropHotReads();
+    else if (keys.count === 1 && !call.serial) {
+      if (this.server.hotReads.on && this.answerFromHotCache(call)) return true;
+      if (becomesStep(this, call, true)) call.askLeader = this.askLeader;
+    }
+    if (call.remembered) call.expectChanges();
+    return false;
   }
 
   /**
@@ -190,8 +194,6 @@ export class Executor implements ExecHost {
    */
   private startLarge(call: CommandCall): void {
     const mayCut = (call.isPromoted || !call.serial) && canBeCut(call);
-    // This node can measure only its own copies. A read in pieces measures the values as they arrive.
-    if (mayCut && !call.serial && !this.isReplicaOfAll(call)) return this.split(call);
     measure(this, call, [call], (failure, textBytes) => {
       const isTooLong = textBytes + call.keys.count * MESSAGE_KEY_BYTES > MOST_MESSAGE_BYTES;
       if (failure === null && !(mayCut && isTooLong)) return route(this, call);
@@ -200,12 +202,6 @@ export class Executor implements ExecHost {
       call.isPromoted = false;
       this.split(call);
     });
-  }
-
-  private isReplicaOfAll({ keys }: CommandCall): boolean {
-    const { isReplica } = this.node.topology;
-    for (let i = 0; i < keys.count; i++) if (isReplica[keys.at(i).slot] !== 1) return false;
-    return true;
   }
 
   /**
@@ -218,7 +214,7 @@ export class Executor implements ExecHost {
     if (call.serial) return true;
     if (!call.isWrite && client.readonlyMode && call.readLevel === DEFAULT) return false;
     // A command with too many keys for one step is split into pieces instead, if it can be.
-    if (isLong(call) && registerRefusal(this.server, (argv.length - 1) / row.spec.keys.step, 0) !== null)
+    if (isLong(call) && keysRefusal(this.server, true, (argv.length - 1) / row.spec.keys.step) !== null)
       return false;
     // A read can become a step only if it is pipelined, is a script or SORT, or has several keys. Being
     // pipelined counts only if the read's level is exactly a majority: a read at ALL must ask every replica.
@@ -229,50 +225,22 @@ export class Executor implements ExecHost {
     return becomesStep(this, call, isTogether);
   }
 
-  /**
-   * Whether a command with very many keys can be joint: go through one slot's register, so that all keys are
-   * accessed at one moment. The command's arguments must be only keys, each with the same number of values.
-   */
-  private isLongJoint(call: CommandCall): boolean {
-    const { argv } = call;
-    const width = call.row.spec.keys.step;
-    const slot = slotOf(argv[1]);
-    return (
-      isJoint(this.node, call, slot, (argv.length - 1) / width) &&
-      argv.every((key, i) => i === 0 || (i - 1) % width !== 0 || slotOf(key) === slot)
-    );
-  }
-
   private split(call: CommandCall): void {
     const isFanout = call.isWrite && !this.node.topology.alone;
-    (isFanout ? new Fanout(this, call) : new LongCommand(this, call)).start();
-  }
-
-  private lanesOf(call: CommandCall): Lanes | undefined {
-    return call.order !== undefined || call.slotHold === 'step' ? call.client.lanes : undefined;
-  }
-
-  private countReads({ db, keys }: CommandCall): void {
-    const { counts } = this.server.hotKeys;
-    for (let i = 0; i < keys.count; i++) counts.read(db, keys.at(i).key);
+    (isFanout ? new Fanout(this, call, false) : new LongCommand(this, call)).start();
   }
 
   /**
    * Answers a read from the hot-key cache, and returns whether it did. The cache serves single-key reads at
-   * ONE of hot keys that this node is not a replica of. For a write, this method drops its keys from the
-   * cache.
+   * ONE of hot keys that this node is not a replica of.
    */
   private answerFromHotCache(call: CommandCall): boolean {
-    const { hotKeys, hotReads } = this.server;
-    if (call.isWrite) {
-      hotReads.written(call.keys);
-      call.endsHotReads = true;
-      return false;
-    }
+    const { hotKeys, hotReads, settings } = this.server;
     const place = call.keys.at(0);
-    if (call.keys.count !== 1 || !hotKeys.isHot(call.db, place.key)) return false;
-    if (call.serial || call.remembered || this.node.topology.isReplica[place.slot] === 1) return false;
-    if (this.readLevel(call) !== ONE) return false;
+    if (!hotKeys.isHot(call.db, place.key)) return false;
+    if (call.remembered || this.node.topology.isReplica[place.slot] === 1) return false;
+    if ((call.readLevel === DEFAULT ? parseLevel(settings.values.readQuorum) : call.readLevel) !== ONE)
+      return false;
     const record = hotReads.find(place.db, place.key);
     if (record === undefined) {
       call.hotSince = hotReads.nowMs;
@@ -281,50 +249,5 @@ export class Executor implements ExecHost {
     }
     call.readAtOnce(record);
     return true;
-  }
-
-  private readLevel({ readLevel }: CommandCall): Level {
-    return readLevel === DEFAULT
-      ? (parseLevel(this.server.settings.values.readQuorum) ?? DEFAULT)
-      : readLevel;
-  }
-
-  private expectChanges({ client, keys }: CommandCall): void {
-    const { tracking } = this.server;
-    for (let i = 0; i < keys.count; i++) tracking.expect(client, keys.at(i).key, keys.at(i).slot);
-  }
-
-  private takeKeys(call: CommandCall): boolean {
-    const keys: readonly KeyRef[] = call.row.keysOf(call.argv, call.db);
-    if (!haveDatabases(keys, call.physical)) {
-      call.runWithoutKeys();
-      return false;
-    }
-    call.takeKeys(keys);
-    return true;
-  }
-
-  /**
-   * After READONLY, a replica answers reads from its own copy, as in Redis. A level that the client has
-   * chosen takes precedence.
-   */
-  private readHere(call: CommandCall): void {
-    if (call.isWrite || call.serial || call.readLevel !== DEFAULT) return;
-    const { topology } = this.node;
-    for (let i = 0; i < call.keys.count; i++) if (!topology.isSource(call.keys.at(i).slot)) return;
-    call.readLevel = ONE;
-  }
-
-  /**
-   * Whether a plain read that may need only a part of a large value must be forwarded, because this node is
-   * no replica of the key or is still catching up. Reading here would transfer the whole value.
-   */
-  private mustForwardRead({ row, keys, serial }: CommandCall): boolean {
-    // OBJECT FREQ needs a replica too, because only replicas count a key's accesses.
-    const needsReplica =
-      row.readsParts || (this.server.memory.uses.areCounted && row.spec.name === 'object|freq');
-    if (!needsReplica || serial || !keys.inOneSlot) return false;
-    const { topology, replica } = this.node;
-    return !topology.answersAlone(keys.slot) || replica.bases.copies.isBehind(keys.at(0).key);
   }
 }

@@ -6,7 +6,7 @@ import {
   SingleRecord,
   TOMBSTONE,
 } from '../../../storage/values/index.js';
-import { type CommandFrame, mayReplyAtLength } from './command-frame.js';
+import type { ServerCall } from '../../services/call/index.js';
 
 /**
  * Whether the reply to a read of this record would rest on an expiry. In an unsharded cluster only the leader
@@ -15,12 +15,12 @@ import { type CommandFrame, mayReplyAtLength } from './command-frame.js';
  *
  * The exception is a long reply from a large hash with expired fields, which a step cannot send in slices.
  */
-export function restsOnExpiry({ row, argv, now }: CommandFrame, record: KeyRecord | null): boolean {
+export function restsOnExpiry({ row, argv, now }: ServerCall, record: KeyRecord | null): boolean {
   if (record === null) return false;
   if (record instanceof SingleRecord) return hasExpired(record, now) || haveFieldsExpired(record, now);
   const { siblings } = record;
   if (siblings.every((version) => version.type === TOMBSTONE || hasExpired(version, now)))
     return siblings.some((version) => hasExpired(version, now));
-  if (hasLargeValue(record) && mayReplyAtLength(row, argv)) return false;
+  if (hasLargeValue(record) && row.mayReplyAtLength(argv)) return false;
   return siblings.some((version) => haveFieldsExpired(version, now));
 }

@@ -3,7 +3,6 @@
 
 export { BlockingCommands } from './blocking/blocking-commands.js';
 export type { CallOwner, CommandCall } from './command-call.js';
-export { mayReplyAtLength } from './command-frame.js';
 export { Executor } from './executor.js';
 export { runsAlone } from './pieces/long-command.js';
 export { RemoteCommands } from './remote-commands.js';
@@ -15,5 +14,4 @@ export {
   tooLargeLine,
   unreadMemory,
 } from './request-memory.js';
-export { mayTouchAnything, slotForSteps } from './scripts/script-request.js';
 export { Transaction } from './transactions/transaction.js';

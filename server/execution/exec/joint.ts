@@ -26,6 +26,13 @@ export function isJoint(node: Node, request: Request, slot: number, count: numbe
   return node.coordinator.aboveMajority(request, slot) === 0;
 }
 
+/** Makes the request joint, if it has several keys of one slot and `isJoint` allows it. */
+export function promoteIfJoint(node: Node, request: Routable): void {
+  const { keys } = request;
+  if (keys.count > 1 && keys.inOneSlot && isJoint(node, request, keys.slot, keys.count))
+    request.promote(true);
+}
+
 /**
  * Retries a failed joint read as one quorum read per key, which needs no leader and no votes. Returns false
  * if the request is not retried, and so fails.
@@ -36,15 +43,8 @@ export function retryAsPlainRead(coordinator: Coordinator, request: Routable, fa
   return true;
 }
 
-/**
- * Turns a joint write that was not applied into a plain write. Returns true if it did, and the caller must
- * then route the write again.
- */
-export function demoteToPlainWrite(request: Routable, failure: Failure): boolean {
-  return request.isWrite && failure.isNotApplied && demoteToPlain(request, failure);
-}
-
-function demoteToPlain(request: Routable, failure: Failure): boolean {
+/** Turns a failed joint request into a plain one. If it returns true, the caller starts the request again. */
+export function demoteToPlain(request: Routable, failure: Failure): boolean {
   if (!request.isJoint || failure.code === 'OVERLOADED') return false;
   request.isJoint = false;
   request.serial = false;

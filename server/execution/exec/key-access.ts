@@ -1,11 +1,14 @@
-import { type Coordinator, type Operation, RequestKeys } from '../../../cluster/replication/index.js';
+import type { Coordinator, Operation } from '../../../cluster/replication/index.js';
 import { slotOf } from '../../../cluster/ring/index.js';
 import {
   type Addition,
   begun,
   begunWith,
+  type Changes,
   type Content,
+  chunked,
   edited,
+  inherited,
   KEEP_EXPIRY,
   keptUntil,
   type NewDot,
@@ -15,16 +18,20 @@ import {
 } from '../../../cluster/versions/index.js';
 import { PIECES } from '../../../storage/records/index.js';
 import {
+  CHUNKS,
+  ChunkedString,
   type CollectionType,
   type Context,
   chunksOf,
   collectionOf,
-  ELEMENT_OVERHEAD,
   type ElementMap,
   isCollection,
   type KeyRecord,
   LargeElements,
+  LargeVersion,
   NEVER_WRITTEN,
+  patchedText,
+  type RangeWrite,
   SORTED_SET,
   STREAM,
   STRING,
@@ -38,7 +45,7 @@ import {
   written,
 } from '../../../storage/values/index.js';
 import { wrongType } from '../../protocol/resp/index.js';
-import { allowed, type ServerContext } from '../../services/call/index.js';
+import { allowed, MARKS_DB, type ServerContext } from '../../services/call/index.js';
 import { type ConflictPolicy, isLive } from '../../services/policies/index.js';
 import {
   CollectionView,
@@ -51,10 +58,13 @@ import {
   type NewElement,
   NO_ELEMENTS,
   type Staged,
+  textIn,
   type Value,
 } from '../../services/table/index.js';
 import type { DraftReads } from '../../services/tracking/index.js';
 import { COPIES } from '../../settings/config/index.js';
+import { hasChunks, LongValue } from './long-value.js';
+import { Routable } from './routable.js';
 import type { Staging } from './staging.js';
 import { WorkingSet } from './working-set.js';
 
@@ -62,7 +72,7 @@ import { WorkingSet } from './working-set.js';
  * Outside transactions and scripts, an edit of at most this many elements or string ranges is not counted
  * against `max-command-memory`, because it needs so little.
  */
-export const FEW_EDITS = 64;
+const FEW_EDITS = 64;
 
 /**
  * The atomic unit that a command runs in: its transaction or script (an `AtomicRun`), or else the command
@@ -89,13 +99,9 @@ export interface Whole {
 }
 
 /** Holds a command's keys, and gives its handler the methods to read and change their records. */
-export abstract class KeyAccess implements Whole {
-  readonly keys = new RequestKeys();
-  readonly workingSet: WorkingSet;
-  isWrite = false;
-  now = 0;
-  /** True if the command comes from `ringkv import --follow`, which replays the writes of a live Redis. */
-  isFollower = false;
+export abstract class KeyAccess extends Routable implements Whole {
+  /** Undefined until a command has something to count. Most commands have nothing. */
+  protected ownWorkingSet: WorkingSet | undefined;
   db = 0;
   row!: CommandRow;
   /** Maps database numbers to stored databases, as of the start of the command. */
@@ -110,23 +116,28 @@ export abstract class KeyAccess implements Whole {
    * null.
    */
   protected operationIndexes: number[] | null = null;
-  /** Callbacks that publish this run's notifications. They are called once its outcome is certain. */
-  notices: (() => void)[] | null = null;
   /** Lets the command write a long new collection to disk before the command ends. */
   staging: Staging | undefined;
+  /** The value of a long `SET`, read from its internal key. It replaces the value argument. */
+  protected stagedValue: Value | undefined;
 
   constructor(
     readonly server: ServerContext,
     protected readonly coordinator: Coordinator,
   ) {
-    this.workingSet = new WorkingSet(server);
+    super();
+  }
+
+  get workingSet(): WorkingSet {
+    this.ownWorkingSet ??= new WorkingSet(this.server);
+    return this.ownWorkingSet;
   }
 
   get expiredUpTo(): number {
     return this.isFollower ? 0 : this.now;
   }
 
-  protected get writers(): WriterTable {
+  private get writers(): WriterTable {
     return this.coordinator.writers;
   }
 
@@ -148,6 +159,22 @@ export abstract class KeyAccess implements Whole {
     this.takeKeys(refs);
     this.operationIndexes = this.operationIndexes!.concat(places);
     return true;
+  }
+
+  get isInner(): boolean {
+    return this.whole !== this;
+  }
+
+  whenCertain(tell: () => void): void {
+    const { whole } = this;
+    whole.notices ??= [];
+    whole.notices.push(tell);
+  }
+
+  restoreUse(key: string, idleMs: number | undefined, frequency: number | undefined): void {
+    const { uses } = this.server.memory;
+    const stored = { db: this.physical[this.db], slot: slotOf(key), key };
+    if (uses.isOn) this.whenCertain(() => uses.restore(stored, idleMs, frequency));
   }
 
   get isInStep(): boolean {
@@ -176,7 +203,8 @@ export abstract class KeyAccess implements Whole {
             this.wholeText(key, one),
           );
     this.countRead(value !== undefined);
-    return value;
+    if (!(value instanceof LargeVersion) || value.chunks === undefined) return value;
+    return new LongValue(value.chunks, value.expireAt, () => this.wholeText(key, value)!);
   }
 
   typeOf(key: string): VersionType {
@@ -206,12 +234,9 @@ export abstract class KeyAccess implements Whole {
     return textOf(version);
   }
 
-  /**
-   * Counts bytes of a long string that a lone command handles whole in a register, where they are copied as
-   * often as the replies of a transaction. Throws a `Refusal` if they do not fit into `memory-limit`.
-   */
+  /** Counts bytes of a long string that a lone command handles whole in a register, which copies them. */
   protected countInRegister(bytes: number): void {
-    if (this.whole === this && this.operation?.request.serial) this.workingSet.replied(bytes);
+    if (this.whole === this && this.serial) this.workingSet.replied(bytes);
   }
 
   exists(key: string, db = this.db): boolean {
@@ -232,11 +257,74 @@ export abstract class KeyAccess implements Whole {
   }
 
   write(key: string, payload: string, expireAt: number, db = this.db): void {
-    if (expireAt !== KEEP_EXPIRY) return this.writeAt(this.placeOf(key, db), STRING, payload, expireAt);
-    const until = this.readAny(key, db)?.expireAt ?? 0;
+    const chunks = this.stagedValue?.chunks;
+    const keeps = expireAt === KEEP_EXPIRY;
+    const until = keeps ? (this.readAny(key, db)?.expireAt ?? 0) : expireAt;
+    if (chunks !== undefined) return this.writeChunks(key, db, () => chunks, until, keeps ? 'value' : 'all');
+    const text = this.stagedValue?.payload ?? payload;
+    if (!keeps) return this.writeAt(this.placeOf(key, db), STRING, text, until);
     this.changeAt(this.placeOf(key, db), (record, dot) =>
-      rewritten(record, this.expiredUpTo, dot, payload, until, this.writers),
+      rewritten(record, this.expiredUpTo, dot, text, until, this.writers),
     );
+  }
+
+  patch(key: string, patches: readonly RangeWrite[], length: number, db = this.db, expireAt?: number): void {
+    const value = this.read(key, db);
+    const oldLength = textIn(value).length;
+    let padding = length - oldLength;
+    for (const patch of patches) padding -= patch[1].length;
+    const isLong = Math.max(length, oldLength) > CHUNKS.above || padding > CHUNKS.abovePadding;
+    if (value?.chunks === undefined && !(isLong && hasChunks(this.server))) {
+      if (padding > 0) this.whole.workingSet.pad(padding);
+      return this.write(key, patchedText(value?.payload ?? '', patches, length), expireAt ?? KEEP_EXPIRY, db);
+    }
+    const patched = (dot: NewDot): ChunkedString =>
+      (value?.chunks ?? ChunkedString.of(value?.payload ?? '', dot)).patched(patches, length, dot);
+    if (this.whole !== this || patches.length > FEW_EDITS)
+      this.whole.workingSet.patch(db, key, patches, value?.chunks?.length ?? length);
+    this.writeChunks(key, db, patched, expireAt ?? value?.expireAt ?? 0, expireAt ? 'all' : 'value');
+  }
+
+  stagePiece(name: string, piece: RangeWrite, expireAt: number): void {
+    this.patch(name, [piece], piece[0] + piece[1].length, MARKS_DB, expireAt);
+  }
+
+  private writeChunks(
+    key: string,
+    db: number,
+    chunksBy: (dot: NewDot) => ChunkedString,
+    expireAt: number,
+    changes: Changes,
+  ): void {
+    this.changeAt(this.placeOf(key, db), (record, dot) => {
+      const chunks = new ChunkedString(chunksBy(dot).elements.copy());
+      return chunked(record, this.expiredUpTo, dot, chunks, expireAt, changes, this.writers);
+    });
+  }
+
+  move(key: string, value: Value): void {
+    const { chunks, expireAt } = value;
+    if (chunks !== undefined) return this.writeChunks(key, this.db, () => chunks, expireAt, 'all');
+    if (!(value instanceof LargeVersion) || !this.mayInherit(value)) return this.put(key, value, expireAt);
+    const index = this.placeOf(key);
+    const dot = this.coordinator.nextDot(this.operation!, this.operationIndex(index));
+    // Copy instead of moving if an element is not older than the new version, as after the clock was set
+    // back.
+    if (value.collection.elements.sum.newest >= dot.hlc) return this.put(key, value, expireAt);
+    const contentOf = (record: KeyRecord | null): Content =>
+      inherited(record, dot, value, expireAt, this.writers);
+    this.coordinator.change(this.operation!, this.operationIndex(index), contentOf, dot);
+  }
+
+  /**
+   * Whether a large collection may be moved to another key without copying. That needs a single node, or the
+   * register of an unsharded cluster: otherwise other nodes may write the target meanwhile, and the move
+   * would drop their elements. Streams are excluded, because their merge rules do not support moves.
+   */
+  private mayInherit({ type }: LargeVersion): boolean {
+    const topology = this.server.topology()!;
+    const isOrdered = topology.alone || (topology.unsharded && this.operation!.request.serial);
+    return isOrdered && type !== STREAM && hasChunks(this.server);
   }
 
   increment(key: string, amount: Addition, db = this.db): void {
@@ -306,11 +394,9 @@ export abstract class KeyAccess implements Whole {
 
   /**
    * Whether the command may stop, write its long new collection to disk in pieces (`LongStore`), and then run
-   * again. Only `CommandCall` allows that, on a single node and outside transactions and scripts.
+   * again. That is allowed only on a single node and outside transactions and scripts.
    */
-  protected get mayStageOnDisk(): boolean {
-    return false;
-  }
+  protected abstract get mayStageOnDisk(): boolean;
 
   private stage(
     key: string,
@@ -345,7 +431,7 @@ export abstract class KeyAccess implements Whole {
       return this.coordinator.change(this.operation!, index, contentOf, elements.dot);
     }
     if (Array.isArray(elements)) this.expectStored(key, elements.length);
-    const all = counted(this.whole.workingSet, db, key, elements, (count) => this.expectStored(key, count));
+    const all = this.whole.workingSet.storing(db, key, elements, this.isFollower);
     this.changeAt(index, (record, dot) =>
       this.allowed(key, begun(record, dot, type, all, expireAt, this.writers)),
     );
@@ -401,7 +487,7 @@ export abstract class KeyAccess implements Whole {
     this.coordinator.write(this.operation!, this.operationIndex(index), type, payload, expireAt, over);
   }
 
-  protected changeAt(index: number, contentOf: (record: KeyRecord | null, dot: NewDot) => Content): void {
+  private changeAt(index: number, contentOf: (record: KeyRecord | null, dot: NewDot) => Content): void {
     this.coordinator.change(this.operation!, this.operationIndex(index), contentOf);
   }
 
@@ -426,18 +512,12 @@ export abstract class KeyAccess implements Whole {
     this.keys.add(this.physical[this.db], slotOf(key), key);
   }
 
-  protected placeOf(key: string, db = this.db): number {
+  private placeOf(key: string, db = this.db): number {
     const index = this.keys.indexOf(this.physical[db], key);
     if (index === -1) throw new Error(`${this.row.spec.name} touches a key that its row does not name`);
     return index;
   }
 }
-
-/**
- * New elements are added to the working set in batches of this many bytes. Counting each one would cost more
- * than creating it.
- */
-const UNCOUNTED_BYTES = 16 * 1024;
 
 function isLongToStore(elements: number, bytes: number): boolean {
   return elements > PIECES.storedAtOnce || bytes > PIECES.storedBytes;
@@ -445,28 +525,6 @@ function isLongToStore(elements: number, bytes: number): boolean {
 
 function* textsOf(elements: ElementMap): Iterable<NewElement> {
   for (const [name, one] of elements) yield [name, textOf(one)!, one.expireAt];
-}
-
-function* counted(
-  workingSet: WorkingSet,
-  db: number,
-  key: string,
-  elements: Iterable<NewElement>,
-  expect: (count: number) => void,
-): Iterable<NewElement> {
-  let bytes = 0;
-  let told = 0;
-  let count = 0;
-  for (const element of elements) {
-    expect(++count);
-    bytes += element[0].length + element[1].length + ELEMENT_OVERHEAD;
-    if (bytes - told > UNCOUNTED_BYTES) {
-      workingSet.wrote(db, key, bytes);
-      told = bytes;
-    }
-    yield element;
-  }
-  workingSet.wrote(db, key, bytes);
 }
 
 /**

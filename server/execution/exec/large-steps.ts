@@ -9,8 +9,10 @@ import { Failure } from '../../../cluster/rpc/index.js';
 import { loadAll, type RecordEntry } from '../../../storage/records/index.js';
 import { SMALL_STEP_KEYS, unmeasuredKeys } from '../../settings/config/index.js';
 import type { ExecHost } from './exec-host.js';
+import { loadedBytes } from './record-bytes.js';
 import { argumentBytes } from './request-memory.js';
-import { loadedBytes, registerRefusal, valuesRefusal } from './step-memory.js';
+import type { Routable } from './routable.js';
+import { keysRefusal, stepBytes, valuesRefusal } from './working-set.js';
 
 /** The most records that are loaded at once to measure a step. */
 const KEYS_AT_ONCE = 512;
@@ -25,7 +27,7 @@ export type Commands = readonly { readonly argv: readonly string[] }[];
  */
 export function needsMeasuring(
   { server }: ExecHost,
-  { keys, serial, hold, isFollower }: Request & { readonly isFollower?: boolean },
+  { keys, serial, hold, isFollower }: Routable,
   isFollowed = false,
 ): boolean {
   if (serial && keys.count > SMALL_STEP_KEYS) return true;
@@ -43,8 +45,9 @@ export function measure(
   const sent = commands.reduce((sum, { argv }) => sum + argumentBytes(argv, STRING_BYTES), 0);
   const atOnce = Math.min(KEYS_AT_ONCE, unmeasuredKeys(server.settings.values));
   const goOn = (from: number, stored: number): void => {
+    const needed = stepBytes(keys.count, sent + stored);
     const refusal =
-      (serial ? registerRefusal(server, keys.count, sent + stored) : null) ?? valuesRefusal(server, stored);
+      (serial ? keysRefusal(server, true, keys.count, needed) : null) ?? valuesRefusal(server, stored);
     if (refusal !== null || from >= keys.count)
       return done(refusal && Failure.parse(refusal.message), sent + stored);
     const entries: RecordEntry[] = [];

@@ -52,11 +52,10 @@ export class RemoteCommands implements CallOwner {
       const input = { client: this.clientOf(incoming.from), settings, queued, watches, caller };
       const run = new ExecRun(this.executor, input, server.nowMs(), done);
       run.serial ||= incoming.step !== undefined;
-      if (settings.stage === 'joint') run.makeJoint();
+      if (settings.stage === 'joint') run.promote(true);
       return node.takeForwarded(run, incoming, () => run.start());
     }
-    const refs = request.keys.map((key) => ({ db: settings.db, key }));
-    const read = new WatchRead(this.executor, settings, refs, server.nowMs(), done);
+    const read = new WatchRead(this.executor, settings, request.keys, server.nowMs(), done);
     node.takeForwarded(read, incoming, () => coordinator.begin(read));
   }
 

@@ -1,24 +1,61 @@
-import type { Request } from '../../../cluster/replication/index.js';
-import type { ForwardedRequest } from '../../../cluster/rpc/index.js';
+import { type Operation, type Request, RequestKeys, type Route } from '../../../cluster/replication/index.js';
+import { DEFAULT, type Level } from '../../../cluster/ring/index.js';
+import type { Failure, ForwardedRequest } from '../../../cluster/rpc/index.js';
 import type { TextParts } from '../../../storage/values/index.js';
 
-/** A request that may have to be forwarded to another node. */
-export interface Routable extends Request {
-  serial: boolean;
-  isJoint?: boolean;
+/**
+ * A command, transaction or WATCH that may have to be forwarded to another node. `Request` explains most of
+ * its fields.
+ */
+export abstract class Routable implements Request {
+  readonly keys = new RequestKeys();
+  isWrite = false;
+  now = 0;
+  serial = false;
+  /**
+   * True if `promote` has sent the request through a register although its consistency level does not require
+   * that.
+   */
+  isPromoted = false;
+  isJoint = false;
+  readLevel: Level = DEFAULT;
+  writeLevel: Level = DEFAULT;
+  deadline = 0;
+  hold: Route['hold'];
+  incoming: Route['incoming'];
+  moved: Route['moved'];
+  step: Route['step'];
+  /** True if the command comes from `ringkv import --follow`, which replays the writes of a live Redis. */
+  isFollower = false;
+  /** Callbacks that publish this run's notifications. They are called once its outcome is certain. */
+  notices: (() => void)[] | null = null;
   /**
    * True if the request declares no keys, and discovers them anew on each node. A retry may then land in
    * another slot, whose reply log does not know the request.
    */
-  readonly isKeyless?: boolean;
+  isKeyless = false;
   /** Whether the request may be retried when its outcome is unknown. See `ForwardedRequest`. */
-  readonly repeatable: ForwardedRequest['repeatable'];
+  abstract readonly repeatable: ForwardedRequest['repeatable'];
   /** True if an earlier attempt of the request may have been applied. */
-  doubtful: boolean;
+  doubtful = false;
   /** Called before the forwarder takes the request. */
-  readonly onForward?: ((forwarded: ForwardedRequest) => void) | undefined;
+  onForward: ((forwarded: ForwardedRequest) => void) | undefined;
+
+  abstract run(operation: Operation): void;
+  abstract finish(failure: Failure | null): void;
+  wholeAnswer?(): string | null;
   /** Encodes the request for `RemoteCommands` on another node. Returns undefined if it is too long. */
-  encode(): TextParts | undefined;
+  abstract encode(): TextParts | undefined;
   /** Receives the answer if the request ran on another node. It is called instead of `run` and `finish`. */
-  answered(answer: string): void;
+  abstract answered(answer: string): void;
+
+  /**
+   * Sends the request through a register. `isJoint` means that this is only to access its keys at one moment
+   * (see `joint.ts`).
+   */
+  promote(isJoint = false): void {
+    this.isJoint = isJoint;
+    this.isPromoted = !this.serial;
+    this.serial = true;
+  }
 }

@@ -5,7 +5,7 @@ import { Errors } from '../../protocol/resp/index.js';
 import type { Levels } from '../../services/table/index.js';
 import { SCRIPT_TOO_LONG } from './call-codec.js';
 import type { ExecHost } from './exec-host.js';
-import { demoteToPlainWrite } from './joint.js';
+import { demoteToPlain } from './joint.js';
 import { type Commands, measure, needsMeasuring } from './large-steps.js';
 import type { Routable } from './routable.js';
 
@@ -64,7 +64,7 @@ export class Forwarded extends ForwardedRequest {
     const isStep = serial && host.node.topology.hasSteps;
     super(isStep ? ONLY_GROUP : keys.slot, repeatable, serial);
     this.isOfSlot = serial && !isStep && !request.isKeyless && (isFollowed || repeatable !== 'reads');
-    this.isJointWrite = request.isJoint === true && request.isWrite;
+    this.isJointWrite = request.isJoint && request.isWrite;
     this.isStep = (isStep || this.isOfSlot) && wholeAnswer !== undefined;
     request.onForward?.(this);
   }
@@ -95,7 +95,8 @@ export class Forwarded extends ForwardedRequest {
   }
 
   failed(failure: Failure): void {
-    if (demoteToPlainWrite(this.request, failure)) route(this.host, this.request);
-    else this.request.finish(failure);
+    const { request } = this;
+    if (request.isWrite && failure.isNotApplied && demoteToPlain(request, failure)) route(this.host, request);
+    else request.finish(failure);
   }
 }

@@ -1,15 +1,20 @@
+import type { Operation } from '../../../cluster/replication/index.js';
+import { ClusterLevel } from '../../../cluster/ring/index.js';
 import {
   ELEMENT_OVERHEAD,
+  type KeyRecord,
   type LargeElements,
+  type RangeWrite,
   TooManyExpired,
   UnreadablePage,
 } from '../../../storage/values/index.js';
 import { Refusal } from '../../protocol/resp/index.js';
 import { hasPeers, quoted, type ServerContext } from '../../services/call/index.js';
-import { ahead, type Edit, type Meter, memoryOfAll } from '../../services/table/index.js';
-import { COPIES, commandBytes } from '../../settings/config/index.js';
-import { ScriptValues } from './scripts/script-values.js';
-import { hasOlderPeers, valuesRefusal } from './step-memory.js';
+import { type Edit, type Meter, memoryOfAll, type NewElement } from '../../services/table/index.js';
+import { COPIES, commandBytes, requestBytes, SMALL_STEP_KEYS } from '../../settings/config/index.js';
+import { bytesOfChunks, loadedBytes, newBytes, originalsOf, pagesOf } from './record-bytes.js';
+import { limitText } from './request-memory.js';
+import type { Routable } from './routable.js';
 
 /** Up to this many bytes need no check, because `max-command-memory` cannot be set lower. */
 const ALWAYS_BYTES = 1 << 20;
@@ -19,18 +24,42 @@ const ALWAYS_STORED = 400_000;
  * Extra memory per element of a new collection in a cluster, where the element is encoded, sent and decoded.
  */
 const PROPOSED_ELEMENT_BYTES = 300;
+/**
+ * Memory per key in addition to its name and value: its command, cache entry, records, reply and share of the
+ * proposal.
+ */
+const KEY_BYTES = 1500;
+/** The same for a key that is not proposed: its cache entry, and its place in the run. */
+const READ_KEY_BYTES = 500;
+/**
+ * New elements are added to the working set in batches of this many bytes. Counting each one would cost more
+ * than creating it.
+ */
+const UNCOUNTED_BYTES = 16 * 1024;
+/**
+ * A script's records are measured again only after this many more bytes were written, or this share of what
+ * they held. A script that stays close to the limit would otherwise measure after each command.
+ */
+const UNMEASURED_BYTES = 1 << 20;
+const UNMEASURED_SHARE = 1 / 32;
+/** The memory of a deferred message or notification, in addition to its text. */
+const DEFERRED_BYTES = 200;
 /** The start of the refusal at `max-command-memory`. Nodes recognise it in their peers' replies. */
 export const NEEDS_MEMORY = 'ERR this needs at least';
 
+type LoadedKey = { readonly key: string; readonly record: KeyRecord | null | undefined };
+
 /**
- * Counts the memory that a command, script or transaction uses for the elements that it has read from pages
- * or written. The page cache cannot evict either kind. Throws a `Refusal` at `max-command-memory`.
+ * The meter of one running command, script or transaction. It has two limits:
+ * - `max-command-memory` bounds the sum of its keys and of the elements that it has read from pages or
+ *   written. The page cache cannot evict either kind.
+ * - `memory-limit` bounds each of these: the values that it has loaded, its replies, its padding, and the
+ *   values and messages that its scripts have made.
+ *
+ * At a limit its methods throw a `Refusal`.
  */
 export class WorkingSet {
-  /**
-   * Estimated bytes for the keys of the transaction or script. They also count against `max-command-memory`.
-   * See `step-memory.ts`.
-   */
+  /** The estimated memory of the keys. See `stepBytes`. */
   ofKeys = 0;
   /** The bytes of all elements read, including those that `releaseReads` no longer counts. */
   private everRead = 0;
@@ -38,7 +67,18 @@ export class WorkingSet {
   private written = 0;
   private replyBytes = 0;
   private paddingBytes = 0;
-  private ofScripts: ScriptValues | undefined;
+  /** The first `count` of these `keys` are counted: their `names` and `values` have so many bytes. */
+  private loaded: { keys: readonly LoadedKey[]; count: number; names: number; values: number } | undefined;
+  /**
+   * The values that scripts hold: an upper bound at the last `measureDrafts`, and the arguments that were
+   * written since then.
+   */
+  private measured = 0;
+  private unmeasured = 0;
+  /** The measured bytes by stored database and key. They include the earlier pieces of a long transaction. */
+  private drafts: { byKey: Map<string, number>; bytes: number } | undefined;
+  /** The text of deferred messages. Each is in memory once, until the script has taken effect. */
+  private published = 0;
   /** The bytes written so far, by database and key. */
   private writtenByKey: Map<string, number>[] | undefined;
 
@@ -48,7 +88,7 @@ export class WorkingSet {
      * False turns the limits off, because a trial has passed and other parts of the transaction may already
      * be applied.
      */
-    private readonly refuses = true,
+    public refuses = true,
   ) {}
 
   clear(): void {
@@ -58,7 +98,11 @@ export class WorkingSet {
     this.written = 0;
     this.replyBytes = 0;
     this.paddingBytes = 0;
-    this.ofScripts = undefined;
+    this.loaded = undefined;
+    this.measured = 0;
+    this.unmeasured = 0;
+    this.drafts = undefined;
+    this.published = 0;
     this.writtenByKey = undefined;
   }
 
@@ -93,16 +137,74 @@ export class WorkingSet {
     return Math.min(this.everRead, COPIES.value * replyBytes);
   }
 
-  /** The count of the values that scripts have written, or undefined if the limits are off. */
-  get scriptValues(): ScriptValues | undefined {
-    if (this.refuses) this.ofScripts ??= new ScriptValues(this.server);
-    return this.ofScripts;
+  /** Returns the bytes of these keys' values. The list may have grown since the last call. */
+  valuesOf(keys: readonly LoadedKey[]): number {
+    if (this.loaded?.keys !== keys) this.loaded = { keys, count: 0, names: 0, values: 0 };
+    const { loaded } = this;
+    for (; loaded.count < keys.length; loaded.count++) {
+      loaded.names += keys[loaded.count].key.length;
+      loaded.values += loadedBytes(keys[loaded.count].record);
+    }
+    return loaded.values;
+  }
+
+  /** Counts `more` undeclared keys before they are loaded. The keys that are loaded predict their size. */
+  reach({ serial, isFollower }: Routable, { places, overlay }: Operation, more: number): void {
+    const { server } = this;
+    const values = this.valuesOf(places);
+    const tooLong = isFollower ? null : valuesRefusal(server, values);
+    if (tooLong !== null) throw tooLong;
+    const count = places.length + more;
+    if (count <= SMALL_STEP_KEYS) return;
+    const textBytes = ((values + this.loaded!.names) * count) / Math.max(places.length, SMALL_STEP_KEYS);
+    // A slot's register proposes the keys that were read too. A command with very many keys may write them
+    // all.
+    const isAll = more > SMALL_STEP_KEYS || (serial && !server.topology()!.unsharded);
+    const proposed = isAll ? count : serial ? (overlay?.size ?? 0) : 0;
+    this.ofKeys = stepBytes(count, textBytes, proposed);
+    const tooMany = keysRefusal(server, serial, count, this.ofKeys);
+    if (tooMany !== null) throw tooMany;
+  }
+
+  /**
+   * Counts a script's write or PUBLISH, which the size of the request did not show. The sum of the written
+   * arguments is a cheap upper bound. Only when that exceeds the limit are the records measured, which leaves
+   * out whatever was overwritten or removed.
+   */
+  scripted(argv: readonly string[], isWrite: boolean, operation: Operation): void {
+    if (!isWrite) this.published += argv[2].length;
+    else for (let i = 2; i < argv.length; i++) this.unmeasured += argv[i].length;
+    const deferred = this.published + (operation.request.notices?.length ?? 0) * DEFERRED_BYTES;
+    const isDue = this.unmeasured > Math.max(UNMEASURED_BYTES, this.measured * UNMEASURED_SHARE);
+    if (!this.refuses || !(isDue || deferred > UNMEASURED_BYTES)) return;
+    const most = requestBytes(this.server.settings.values);
+    if ((this.measured + this.unmeasured) * COPIES.value + deferred <= most) return;
+    this.measureDrafts(operation);
+    this.expectValues(this.measured + deferred, this.measured * COPIES.value + deferred);
+  }
+
+  /** Measures the operation's drafts. A piece of a long transaction calls this before it gives them up. */
+  measureDrafts(operation: Operation): void {
+    if (this.unmeasured === 0) return;
+    const originals = originalsOf(operation);
+    this.drafts ??= { byKey: new Map(), bytes: 0 };
+    for (const [i, { db, key, record }] of operation.places.entries()) {
+      const draft = operation.record(i);
+      const bytes = draft === record ? 0 : newBytes(draft, originals);
+      const name = `${db} ${key}`;
+      const before = this.drafts.byKey.get(name) ?? 0;
+      if (bytes !== before) this.drafts.byKey.set(name, bytes);
+      this.drafts.bytes += bytes - before;
+    }
+    // The drafts also hold stored values and those of the request, which have their own limits.
+    this.measured = Math.min(this.drafts.bytes, this.measured + this.unmeasured);
+    this.unmeasured = 0;
   }
 
   /** Throws a `Refusal` if values of this length exceed what `memory-limit` allows. */
-  expectValues(bytes: number): void {
+  expectValues(bytes: number, needed?: number): void {
     if (bytes <= ALWAYS_BYTES || !this.refuses) return;
-    const refusal = valuesRefusal(this.server, bytes);
+    const refusal = valuesRefusal(this.server, bytes, needed);
     if (refusal !== null) throw refusal;
   }
 
@@ -142,6 +244,23 @@ export class WorkingSet {
     this.expect(key, count * PROPOSED_ELEMENT_BYTES);
   }
 
+  /** Counts the elements of a new collection while they are made. `anyCount` lifts `max-stored-elements`. */
+  *storing(db: number, key: string, elements: Iterable<NewElement>, anyCount: boolean): Iterable<NewElement> {
+    let bytes = 0;
+    let told = 0;
+    let count = 0;
+    for (const element of elements) {
+      if (!anyCount) this.expectStored(key, ++count);
+      bytes += element[0].length + element[1].length + ELEMENT_OVERHEAD;
+      if (bytes - told > UNCOUNTED_BYTES) {
+        this.wrote(db, key, bytes);
+        told = bytes;
+      }
+      yield element;
+    }
+    this.wrote(db, key, bytes);
+  }
+
   /**
    * Counts the new elements, and the pages that the edits copy. However often a key is edited, the copies
    * count as no more than the whole collection.
@@ -158,17 +277,17 @@ export class WorkingSet {
   }
 
   /**
-   * Counts `added` bytes of changed chunks of a long string. Earlier writes to the key count as at most
+   * Counts the changed chunks of a long string. Earlier writes to the key count as at most
    * `length`, the string's size before this change.
    */
-  patch(db: number, key: string, added: number, length: number): void {
-    this.wrote(db, key, Math.min(length, this.writtenByKey?.[db]?.get(key) ?? 0) + added);
+  patch(db: number, key: string, patches: readonly RangeWrite[], length: number): void {
+    this.wrote(db, key, Math.min(length, this.writtenByKey?.[db]?.get(key) ?? 0) + bytesOfChunks(patches));
   }
 
   /**
    * Sets the total memory of everything written to this key. Throws a `Refusal` if that exceeds the limit.
    */
-  wrote(db: number, key: string, bytes: number): void {
+  private wrote(db: number, key: string, bytes: number): void {
     this.writtenByKey ??= [];
     this.writtenByKey[db] ??= new Map();
     const more = bytes - (this.writtenByKey[db].get(key) ?? 0);
@@ -178,25 +297,65 @@ export class WorkingSet {
   }
 }
 
+/**
+ * Returns a refusal if values or replies of this length exceed the memory limit of one request, and otherwise
+ * null.
+ */
+export function valuesRefusal(
+  server: ServerContext,
+  valueBytes: number,
+  needed = valueBytes * COPIES.value,
+): Refusal | null {
+  if (needed <= requestBytes(server.settings.values)) return null;
+  return new Refusal(
+    `${NEEDS_MEMORY} ${needed} bytes of memory for ${valueBytes} bytes of values, and ${limitText(server)}: use fewer keys at once`,
+  );
+}
+
+/**
+ * The memory of a step that counts against `max-command-memory`, or 0 if it has at most `SMALL_STEP_KEYS`
+ * keys. `textBytes` is the size of its arguments and stored values. Only `proposed` of the keys go to the
+ * other replicas.
+ */
+export function stepBytes(keys: number, textBytes: number, proposed = keys): number {
+  if (keys <= SMALL_STEP_KEYS) return 0;
+  return Math.ceil(proposed * KEY_BYTES + (keys - proposed) * READ_KEY_BYTES + textBytes * COPIES.value);
+}
+
+/**
+ * Returns a refusal if a request has more than `SMALL_STEP_KEYS` keys, and either exceeds
+ * `max-command-memory` or goes through the register of a member that is too old for that many.
+ */
+export function keysRefusal(
+  server: ServerContext,
+  serial: boolean,
+  keys: number,
+  needed = stepBytes(keys, 0),
+): Refusal | null {
+  if (keys <= SMALL_STEP_KEYS) return null;
+  if (serial && hasOlderPeers(server))
+    return new Refusal(
+      `ERR more than ${SMALL_STEP_KEYS} keys in one linearizable operation are not allowed until all nodes are upgraded`,
+    );
+  const most = commandBytes(server.settings.values);
+  if (needed <= most) return null;
+  return new Refusal(
+    `${NEEDS_MEMORY} ${needed} bytes of memory for ${keys} keys, and max-command-memory is ${most}: use fewer keys at once`,
+  );
+}
+
+/**
+ * Whether a member runs an older version, which would declare a node dead while that node works on a large
+ * step.
+ */
+function hasOlderPeers(server: ServerContext): boolean {
+  return hasPeers(server) && server.topology()!.clusterLevel < ClusterLevel.LargeSteps;
+}
+
 function tooManyStored(key: string, count: number, most: string): Refusal {
   return new Refusal(
     `ERR this would write at least ${count} elements to ${quoted(key)} at once, and max-stored-elements is ${most}: write them in smaller batches`,
   );
-}
-
-/** The memory needed to load the saved leaf pages that these edits touch. */
-function pagesOf(large: LargeElements, edits: readonly Edit[]): number {
-  if (large.home === undefined) return 0;
-  const pages = new Set<number>();
-  let bytes = 0;
-  const names = edits.filter((edit) => 'name' in edit).map(({ name }) => name);
-  for (const name of names.length > 1 ? ahead({ large }, names) : names) {
-    const { home, page, weight, size } = large.tree.nodeFor(large.placeOf(name), 0);
-    if (home === undefined || pages.has(page)) continue;
-    pages.add(page);
-    bytes += weight + size * ELEMENT_OVERHEAD;
-  }
-  return bytes;
 }
 
 /**

@@ -48,6 +48,7 @@ export {
   ONE_KEY,
   type Staged,
   type Value,
+  type WaitGroup,
 } from './spec.js';
 export { CommandRow, CommandTable, type RowSpec } from './table.js';
 export {

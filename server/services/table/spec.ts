@@ -208,6 +208,12 @@ export interface Staged {
 /** A command's handler. It runs synchronously. */
 export type Handler<C extends Call = Call> = (call: C) => void;
 
+/**
+ * Commands that otherwise run alone may wait for other nodes together, if they are of one group. Either each
+ * takes effect on this node when it starts, or their order makes no difference.
+ */
+export type WaitGroup = 'subscriptions' | 'watches' | 'script loads' | 'script lookups';
+
 export interface CommandSpec<C extends Call = Call> {
   /** The command's name in lower case. A subcommand is named `parent|sub`. */
   readonly name: string;
@@ -237,6 +243,10 @@ export interface CommandSpec<C extends Call = Call> {
    * of a write in one slot.
    */
   readonly fanout?: 'sum' | 'ok';
+  /**
+   * Marks a read of independent keys, which may run in pieces. Their replies are added up, or form one list.
+   */
+  readonly gathers?: 'sum' | 'list';
   /**
    * Whether the command's effect is independent of the keys' current values. Such a command may replace an
    * unreadable value, and is idempotent. If its reply is idempotent too (`CommandRow.answersAlike`), it is
@@ -293,6 +303,21 @@ export interface CommandSpec<C extends Call = Call> {
   readonly readsAs?: (argv: readonly string[]) => string | undefined;
   /** Set if the command runs a script. It says whether the script may write. */
   readonly script?: 'writes' | 'reads';
+  /** Set if the reply may be long although the command writes or has `hasShortReply`. */
+  readonly returnsValues?: true | ((argv: readonly string[]) => boolean);
+  /** Set if the command can create a long string from short arguments, by padding it. */
+  readonly pads?: true;
+  /** Set if the command runs others: those in its transaction's queue, or the one in its arguments. */
+  readonly carries?: 'queue' | 'arguments';
+  /** Set if the command runs at once inside MULTI. */
+  readonly isNeverQueued?: true;
+  /** Set if a subscribed RESP2 connection may send the command, although it changes no subscription. */
+  readonly whileSubscribed?: true;
+  /** Set if the command sends a Pub/Sub message. Scripts defer it, and CLIENT PAUSE WRITE holds it. */
+  readonly publishes?: true;
+  /** Set for a read that Redis may send to its replicas. CLIENT PAUSE WRITE holds it. */
+  readonly pausesAsWrite?: true;
+  readonly waitGroup?: WaitGroup;
   readonly since: string;
   readonly group: CommandGroup;
   /** One line in our own words, for COMMAND DOCS and the reference page. */

@@ -64,6 +64,10 @@ export class CommandRow {
    * True if repeating the command gives the same reply. That is false for DEL, whose retry would answer 0.
    */
   readonly answersAlike: boolean;
+  /** How the replies of the command's pieces are combined, or undefined if it cannot be split. */
+  readonly joinsBy: RowSpec['fanout' | 'gathers'];
+  /** True if the command subscribes or unsubscribes. CLIENT REPLY does not turn its replies off. */
+  readonly subscribes: boolean;
   /** A copy of `spec.serial`. All rows have the same object shape, unlike the specs. */
   readonly serial: RowSpec['serial'];
   readonly subcommands: readonly CommandRow[];
@@ -99,6 +103,8 @@ export class CommandRow {
     this.readsParts = !this.isWrite && (spec.hasShortReply === true || COLLECTIONS.has(spec.group));
     this.noMulti = spec.flags.includes('no_multi');
     this.answersAlike = spec.fanout !== 'sum';
+    this.joinsBy = spec.fanout ?? spec.gathers;
+    this.subscribes = spec.waitGroup === 'subscriptions';
     this.serial = spec.serial;
     this.noAuth = spec.flags.includes('no_auth');
     this.subcommands = (spec.subcommands ?? []).map((sub) => new CommandRow(sub, this));
@@ -119,6 +125,13 @@ export class CommandRow {
     const end = last < 0 ? argv.length + last : Math.min(last, argv.length - 1);
     for (let i = first; i <= end; i += step) refs.push({ db, key: argv[i] });
     return refs;
+  }
+
+  /** Whether the command's reply may be long if one of its keys has a large value. */
+  mayReplyAtLength(argv: readonly string[]): boolean {
+    const { returnsValues, hasShortReply } = this.spec;
+    if (returnsValues !== undefined) return returnsValues === true || returnsValues(argv);
+    return (!this.isWrite || this.reaches) && !hasShortReply;
   }
 
   resetStats(): void {

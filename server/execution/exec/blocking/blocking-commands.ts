@@ -13,7 +13,7 @@ import { Errors, type ReplyBytes } from '../../../protocol/resp/index.js';
 import type { Awaited, BlockingCalls, LateReply, Reading, ServerCall } from '../../../services/call/index.js';
 import { type CommandCall, replyingTo } from '../command-call.js';
 import type { Executor } from '../executor.js';
-import { isJoint } from '../joint.js';
+import { promoteIfJoint } from '../joint.js';
 import { becomesStep, Forwarded, inOneGroup, route } from '../router.js';
 import { BlockingAttempt, WAITS } from './blocking-attempt.js';
 import { PopOutcome } from './pop-outcome.js';
@@ -94,8 +94,7 @@ class BlockedCommand implements BlockingCommand {
     const visited = new BlockingAttempt(executor, this.call, this.awaited, visit, SELF, owner);
     const outcome = new PopOutcome(visited);
     if (becomesStep(executor, visited, false)) visited.promote();
-    const moves = visit.takes && this.awaited.target !== undefined && visited.keys.inOneSlot;
-    if (moves && isJoint(executor.node, visited, visit.slot, visited.keys.count)) visited.promote(true);
+    if (visit.takes && this.awaited.target !== undefined) promoteIfJoint(executor.node, visited);
     // Joining a wait queue is not a write, but must still be forwarded: the coordinator keeps the queues.
     if (visit.takes || topology.alone || forwarder.runsHere(visit.slot)) route(executor, visited);
     else forwarder.start(new Forwarded(executor, visited));

@@ -17,15 +17,6 @@ export class Fanout extends LongCommand {
   private readonly keys = new Set<string>();
   private hasSeveralPieces = false;
 
-  /**
-   * Yields only between pieces. Most commands have a single piece, and so begin and end without waiting for a
-   * turn.
-   */
-  protected override plan(next: () => void): void {
-    if (this.parts > 0 && this.hasMore()) this.executor.work.soon(next);
-    else next();
-  }
-
   protected override begin(ran: () => void, ended: () => void): boolean {
     const { width, at, keys } = this;
     const { argv, server } = this.whole;
@@ -98,11 +89,7 @@ export class Fanout extends LongCommand {
     this.parts++;
     if (argv.length === 1 + width || executor.isStep(part)) return executor.startAdmitted(part);
     part.takeKeys(whole.row.keysOf(argv, part.db));
-    const { hotReads } = executor.server;
-    if (hotReads.on) {
-      hotReads.written(part.keys);
-      part.endsHotReads = true;
-    }
+    part.dropHotReads();
     if (executor.node.forwarder.runsHere(part.keys.slot)) executor.coordinator.begin(part);
     else executor.node.forwarder.start(new ForwardedPart(executor, part, cut));
   }

@@ -1,25 +1,16 @@
 import { Failure } from '../../../../cluster/rpc/index.js';
-import type { Refusal, ReplyBytes } from '../../../protocol/resp/index.js';
-import { SMALL_STEP_KEYS, unmeasuredKeys } from '../../../settings/config/index.js';
+import type { ReplyBytes } from '../../../protocol/resp/index.js';
+import { COPIES, SMALL_STEP_KEYS, unmeasuredKeys } from '../../../settings/config/index.js';
 import type { CommandCall } from '../command-call.js';
-import type { ExecHost } from '../exec-host.js';
-import { LoadedValues, valuesRefusal } from '../step-memory.js';
+import { valuesRefusal } from '../working-set.js';
 import { isLongSet } from './long-set.js';
-import { Pieces } from './pieces.js';
+import { CommandPieces } from './pieces.js';
 
 /** A command with more arguments than this is long, if it also meets the other conditions of `isLong`. */
 const LONG_ARGUMENTS = 2048;
 /** The most arguments in one piece. */
 const MOST_ARGUMENTS = 512;
 const ENOUGH_BYTES = 512 * 1024;
-/** Heap bytes needed per byte of values and replies, which fill heap pages only to two thirds. */
-const HEAP_PER_BYTE = 1.5;
-
-/** How the replies of the parts are combined into one reply. */
-type Join = 'sum' | 'ok' | 'list';
-
-/** The reads that can be split, and how their replies are combined. Writes declare this in `spec.fanout`. */
-const READS: Readonly<Record<string, Join>> = { exists: 'sum', touch: 'sum', mget: 'list' };
 
 /**
  * Whether the command has very many keys, is not linearizable, and can be split between any two keys. Such a
@@ -31,7 +22,7 @@ export function isLong({ row, argv, serial }: Pick<CommandCall, 'row' | 'argv' |
 
 /** Whether the command can be split, because it treats each key independently. */
 export function canBeCut({ row, argv }: Pick<CommandCall, 'row' | 'argv'>): boolean {
-  return joinOf(row.spec) !== undefined && (argv.length - 1) % row.spec.keys.step === 0;
+  return row.joinsBy !== undefined && (argv.length - 1) % row.spec.keys.step === 0;
 }
 
 /**
@@ -46,32 +37,18 @@ export function runsAlone(call: CommandCall): boolean {
   return argv.length > SMALL_STEP_KEYS || (argv.length > most && row.keysOf(argv, db).length > most);
 }
 
-function joinOf({ name, fanout }: { readonly name: string; readonly fanout?: Join }): Join | undefined {
-  return fanout ?? READS[name];
-}
-
 /**
  * Runs a command with independent keys (MGET, MSET, DEL) as several shorter commands. The reply is the sum of
  * their replies, their joined lists, OK, or the first error.
  */
-export class LongCommand extends Pieces {
+export class LongCommand extends CommandPieces {
   protected override at = 1;
   /** The number of shorter commands started so far. */
   protected parts = 0;
   private sum = 0;
   private readonly lists: ReplyBytes[] = [];
   private listBytes = 0;
-  private readonly held = new LoadedValues();
-  private refusal: Refusal | null = null;
-  private readonly join: Join;
-
-  constructor(
-    executor: ExecHost,
-    protected readonly whole: CommandCall,
-  ) {
-    super(executor, whole.isWrite, whole.argv.length);
-    this.join = joinOf(whole.row.spec)!;
-  }
+  private isRefused = false;
 
   protected begin(ran: () => void, ended: () => void): boolean {
     const { executor, whole, hold, at } = this;
@@ -80,18 +57,13 @@ export class LongCommand extends Pieces {
     const args = [whole.argv[0], ...whole.argv.slice(at, this.at)];
     // In a cluster, a piece that misses its quorum is retried once, since a replica may just be slow.
     const start = (isLastTry: boolean): void => {
-      const part = executor.partOf(whole, args, (reply) => {
+      const part = this.partOf(args, (reply) => {
         if (!isLastTry && Failure.inReply(reply)?.lacksQuorum) return start(true);
         this.take(reply, index);
-        if (!whole.isWrite) this.checkMemory();
+        if (!whole.isWrite && !this.isRefused) this.checkMemory();
         ended();
       });
-      if (hold !== undefined) {
-        part.owner = { ...part.owner, ran };
-        part.now = hold.now;
-      }
-      part.physical = whole.physical;
-      part.hold = hold;
+      if (hold !== undefined) part.owner = { ...part.owner, ran };
       executor.startAdmitted(part);
     };
     start(hold !== undefined);
@@ -120,9 +92,9 @@ export class LongCommand extends Pieces {
   protected take(reply: ReplyBytes, index = 0): void {
     const chunks = typeof reply === 'string' ? [reply] : reply;
     const [first] = chunks;
-    if (first.startsWith('-')) this.failure ??= chunks.join('').slice(1, -2);
-    else if (this.join === 'sum') this.sum += Number(first.slice(1, -2));
-    else if (this.join === 'list') {
+    if (first.startsWith('-')) this.failure ??= Failure.inReply(chunks.join(''))!;
+    else if (this.whole.row.joinsBy === 'sum') this.sum += Number(first.slice(1, -2));
+    else if (this.whole.row.joinsBy === 'list') {
       // Strip the array header, and keep the elements.
       chunks[0] = first.slice(first.indexOf('\n') + 1);
       this.lists[index] = chunks;
@@ -132,20 +104,25 @@ export class LongCommand extends Pieces {
 
   /** Fails a read as soon as its reply and the records that it has locked no longer fit into memory. */
   private checkMemory(): void {
-    const { listBytes, hold } = this;
+    const { listBytes, hold, whole } = this;
     // A cluster locks no records, but the messages that carried the values take as much memory as the reply.
-    const heldBytes = hold === undefined ? listBytes : this.held.sumOf(hold.entries);
-    const needed = Math.ceil((heldBytes + listBytes) * HEAP_PER_BYTE);
-    this.refusal ??= valuesRefusal(this.whole.server, Math.max(heldBytes, listBytes), needed);
-    this.failure ??= this.refusal?.message ?? null;
+    const heldBytes = hold === undefined ? listBytes : whole.workingSet.valuesOf(hold.entries);
+    // A value that is both held and returned costs as much as in a command that runs whole.
+    const needed = Math.ceil(((heldBytes + listBytes) * COPIES.value) / 2);
+    const refusal = valuesRefusal(whole.server, Math.max(heldBytes, listBytes), needed);
+    if (refusal === null) return;
+    this.isRefused = true;
+    this.failure = Failure.parse(refusal.message);
   }
 
-  protected answer(): void {
-    const { whole, join, failure } = this;
-    if (this.refusal !== null) return whole.fail(this.refusal.message);
+  protected override answer(): void {
+    const { whole, failure } = this;
+    // The call is reused, and must not keep the locked records in memory.
+    if (this.hold !== undefined) whole.workingSet.clear();
+    const join = whole.row.joinsBy;
     // With several parts, a failure of one part does not mean that the others were not applied.
-    if (failure !== null && this.parts > 1) return whole.finish(Failure.parse(failure).doubtedInPart());
-    if (failure !== null) return whole.fail(failure);
+    if (failure !== null)
+      return whole.finish(this.parts > 1 && !this.isRefused ? failure.doubtedInPart() : failure);
     if (join === 'ok') whole.reply.ok();
     else if (join === 'sum') whole.reply.integer(this.sum);
     else {

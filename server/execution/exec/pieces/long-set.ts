@@ -1,10 +1,9 @@
 import { slotOf, tagOf } from '../../../../cluster/ring/index.js';
 import { Effect, Failure } from '../../../../cluster/rpc/index.js';
 import type { ReplyBytes } from '../../../protocol/resp/index.js';
-import type { CommandRow } from '../../../services/table/index.js';
 import type { CommandCall } from '../command-call.js';
-import type { ExecHost } from '../exec-host.js';
-import { hasChunks } from '../large-values.js';
+import { hasChunks } from '../long-value.js';
+import { CommandPieces } from './pieces.js';
 
 /**
  * A `SET` of more than `aboveBytes` is written in pieces of `pieceBytes`, which must be a whole number of
@@ -28,45 +27,35 @@ export function isLongSet({ row, argv, server, isStaged }: CommandCall): boolean
  *
  * Only that last command touches the real key, so the `SET` is atomic. An abandoned staged value expires.
  */
-export class LongSet {
-  private readonly valueAt: number;
-  private readonly name: string;
+export class LongSet extends CommandPieces {
+  protected override readonly locks = false;
+  protected override readonly isStaged = true;
+  private readonly valueAt = this.whole.row.spec.valueAt!;
+  private readonly value = this.whole.argv[this.valueAt];
+  private readonly name =
+    `${tagOf(slotOf(this.whole.argv[1]))}staged ${this.executor.coordinator.uniqueName()} ${this.value.length}`;
+  private stagedBytes = 0;
 
-  constructor(
-    private readonly executor: ExecHost,
-    private readonly whole: CommandCall,
-  ) {
-    const { argv, row } = whole;
-    this.valueAt = row.spec.valueAt!;
-    const unique = executor.coordinator.uniqueName();
-    this.name = `${tagOf(slotOf(argv[1]))}staged ${unique} ${argv[this.valueAt].length}`;
-  }
-
-  start(at = 0): void {
-    const { executor, whole, name, valueAt } = this;
-    const value = whole.argv[valueAt];
-    if (at >= value.length)
-      return this.run(whole.row, whole.argv.with(valueAt, name), (reply) => this.end(reply));
-    const end = at + LONG_SET.pieceBytes;
-    const argv = ['KV.STAGE', name, String(at), value.slice(at, end)];
-    this.run(executor.server.table.named('kv.stage')!, argv, (reply) => {
+  protected begin(_ran: () => void, ended: () => void): boolean {
+    const { executor, whole, name, value, stagedBytes: from } = this;
+    const { server } = executor;
+    const isLast = from >= value.length;
+    if (isLast) this.at = this.length;
+    this.stagedBytes += LONG_SET.pieceBytes;
+    const argv = isLast
+      ? whole.argv.with(this.valueAt, name)
+      : ['KV.STAGE', name, String(from), value.slice(from, this.stagedBytes)];
+    const done = (reply: ReplyBytes): void => {
       const failure = Failure.inReply(reply);
-      if (failure === undefined) executor.writeWork.soon(() => this.start(end));
-      else whole.finish(Failure.of(failure.reason, Effect.NotApplied));
-    });
-  }
-
-  private run(row: CommandRow, argv: readonly string[], done: (reply: ReplyBytes) => void): void {
-    const { executor, whole } = this;
-    const part = executor.partOf(whole, argv, done, row);
-    part.now = executor.server.nowMs();
-    part.startedAt = executor.server.preciseNow();
+      if (isLast) whole.reply.raw(reply);
+      else if (failure !== undefined) this.failure = Failure.of(failure.reason, Effect.NotApplied);
+      ended();
+    };
+    const part = executor.partOf(whole, argv, done, isLast ? whole.row : server.table.named('kv.stage')!);
+    part.now = server.nowMs();
+    part.startedAt = server.preciseNow();
     part.makeStaged();
     executor.admit(part);
-  }
-
-  private end(reply: ReplyBytes): void {
-    this.whole.reply.raw(reply);
-    this.whole.finish(null);
+    return true;
   }
 }

@@ -1,3 +1,4 @@
+import { Effect, Failure } from '../../../../cluster/rpc/index.js';
 import { type NewDot, versionsOf } from '../../../../cluster/versions/index.js';
 import { PIECES, StagedBody } from '../../../../storage/records/index.js';
 import {
@@ -10,15 +11,11 @@ import {
   type Version,
   visible,
 } from '../../../../storage/values/index.js';
-import type { ReplyBytes } from '../../../protocol/resp/index.js';
 import type { Staged } from '../../../services/table/index.js';
-import type { CommandCall } from '../command-call.js';
-import type { ExecHost } from '../exec-host.js';
 import { STAGE_FIRST, type Staging, type StagingOrder } from '../staging.js';
 import { withPagesExplained } from '../working-set.js';
-import { Pieces } from './pieces.js';
+import { CommandPieces } from './pieces.js';
 
-const NOT_APPLIED = 'the write was not applied';
 /**
  * The most times that the collection is built on disk. If the last result is out of date too (see
  * `isUnchanged`), the command builds the collection in memory.
@@ -45,18 +42,11 @@ interface Filling {
  * So the command needs little memory, and delays only other long commands and commands on its keys. After a
  * crash it is applied completely or not at all.
  */
-export class LongStore extends Pieces implements Staging {
+export class LongStore extends CommandPieces implements Staging {
+  protected override readonly isStaged = true;
   private filling: Filling | undefined;
-  private isFilled = false;
+  private isFilling = false;
   private tries = 0;
-  private reply: ReplyBytes = '';
-
-  constructor(
-    executor: ExecHost,
-    private readonly whole: CommandCall,
-  ) {
-    super(executor, true, 1);
-  }
 
   take(order: StagingOrder): Staged | undefined {
     const { filling } = this;
@@ -79,17 +69,14 @@ export class LongStore extends Pieces implements Staging {
   }
 
   protected begin(_ran: () => void, ended: () => void): boolean {
-    this.at = this.length;
-    this.run(ended);
+    if (this.isFilling) this.fill(this.filling!, ended);
+    else this.run(ended);
     return true;
   }
 
-  protected answer(): void {
-    const { whole, failure } = this;
+  protected override answer(): void {
     this.letGo();
-    if (failure !== null) return whole.fail(failure);
-    whole.reply.raw(this.reply);
-    whole.finish(null);
+    super.answer();
   }
 
   private letGo(): void {
@@ -103,41 +90,31 @@ export class LongStore extends Pieces implements Staging {
    */
   private run(ended: () => void): void {
     const { executor, whole, hold } = this;
-    const part = executor.partOf(whole, whole.argv, (reply) => {
-      this.reply = reply;
-      if (reply === '') this.fill(this.filling!, ended);
-      else ended();
+    const part = this.partOf(whole.argv, (reply) => {
+      this.isFilling = reply === '';
+      if (!this.isFilling) this.at = this.length;
+      whole.reply.raw(reply);
+      ended();
     });
-    part.now = hold?.now ?? whole.now;
-    part.physical = whole.physical;
-    part.hold = hold;
     part.staging = hold === undefined ? undefined : this;
     executor.startAdmitted(part);
   }
 
   private fill(filling: Filling, ended: () => void): void {
-    const fail = (failure: string): void => {
-      this.failure = failure;
+    const written = (error: Error | null): void => {
+      if (error !== null) this.failure = failureOf(error);
       ended();
     };
-    const written = (error: Error | null): void => {
-      if (error !== null) fail(failureOf(error));
-      else if (this.isFilled) this.run(ended);
-      else this.fill(filling, ended);
-    };
-    this.plan(() => {
-      if (this.executor.node.stopped) return fail(`ERR the node has stopped; ${NOT_APPLIED}`);
-      let some: Element[];
-      let ranks: Ranked[] | undefined;
-      try {
-        some = this.nextElements(filling);
-        ranks = filling.ranks && some.map(() => filling.ranks!.next().value as Ranked);
-      } catch (error) {
-        return written(error as Error);
-      }
-      if (some.length === 0) written(null);
-      else filling.body.add(some, written, ranks);
-    });
+    let some: Element[];
+    let ranks: Ranked[] | undefined;
+    try {
+      some = this.nextElements(filling);
+      ranks = filling.ranks && some.map(() => filling.ranks!.next().value as Ranked);
+    } catch (error) {
+      return written(error as Error);
+    }
+    if (some.length === 0) written(null);
+    else filling.body.add(some, written, ranks);
   }
 
   private nextElements({ versions, order }: Filling): Element[] {
@@ -145,7 +122,7 @@ export class LongStore extends Pieces implements Staging {
     const areByName = liesByName(order.type);
     for (let left = PIECES.scattered, room = PIECES.bytes; left > 0 && room > 0; left--) {
       const next = versions.next();
-      this.isFilled = next.done === true;
+      this.isFilling = next.done !== true;
       if (next.done) break;
       if (next.value === undefined) continue;
       const [name, version] = next.value;
@@ -174,9 +151,9 @@ export class LongStore extends Pieces implements Staging {
   }
 }
 
-function failureOf(error: Error): string {
+function failureOf(error: Error): Failure {
   const explained = withPagesExplained(error) as Error;
   return explained === error
-    ? `MISCONF Errors writing to disk: ${error.message}; ${NOT_APPLIED}`
-    : explained.message;
+    ? Failure.of(`MISCONF Errors writing to disk: ${error.message}`, Effect.NotApplied)
+    : Failure.parse(explained.message);
 }

@@ -93,7 +93,7 @@ function start(...argv: string[]): () => ReplyBytes {
 }
 
 describe('a long command', () => {
-  it('writes only as fast as the disk has room, and reads at once', async () => {
+  it('waits for the disk if it writes, but not if it reads', async () => {
     const waiting: (() => void)[] = [];
     executor = new Executor(executor.server, executor.node, () => null, {
       pace: (piece) => waiting.push(piece),
@@ -110,7 +110,7 @@ describe('a long command', () => {
     expect(write()).toBe('+OK\r\n');
   });
 
-  it('does not wait for itself when the node meets others in the middle of it', async () => {
+  it('finishes if the node gains a peer in the middle of it', async () => {
     const pairs = Array.from({ length: 1500 }, (_, i) => [`k${i % 700}`, `${i}`]).flat();
     betweenTurns = () => {
       if (textIn('k0') !== undefined) core.topology = new Topology(membersOf(2), 0, 3, 8, true);
@@ -121,7 +121,7 @@ describe('a long command', () => {
   });
 });
 
-describe('a node that stops without having waited for all', () => {
+describe('a node that stops during a long command', () => {
   it.each(['alone', 'one of two'])('ends a long MSET after the next piece: %s', async (where) => {
     if (where === 'one of two') core.topology = new Topology(membersOf(2), 0, 1, 8, true);
     betweenTurns = () => {
@@ -137,8 +137,8 @@ describe('a node that stops without having waited for all', () => {
   });
 });
 
-describe('a long command of several nodes', () => {
-  it.each(['MSET', 'MGET'])('is not in vain when replicas are late once: %s', async (name) => {
+describe('a long command in a cluster', () => {
+  it.each(['MSET', 'MGET'])('retries a piece that has missed its quorum: %s', async (name) => {
     core.topology = new Topology(membersOf(2), 0, 1, 8, true);
     const { coordinator, topology } = core;
     const begin = coordinator.begin.bind(coordinator);
@@ -162,7 +162,7 @@ describe('a long command of several nodes', () => {
 });
 
 describe('a long MGET', () => {
-  it('lets others read its keys, and write them when it is over', async () => {
+  it('lets other clients read its keys, and delays their writes until it ends', async () => {
     const ends: string[] = [];
     const others: [name: string, reply: () => ReplyBytes][] = [];
     const reply = start('MGET', ...Array.from({ length: 3000 }, (_, i) => `k${i}`));
@@ -189,7 +189,7 @@ describe('a long MULTI', () => {
     return end;
   }
 
-  it('does nothing when its watched keys cannot be looked at', async () => {
+  it('writes nothing if its watched keys cannot be read', async () => {
     core.disk.readFailure = new Error('the disk is ill');
     betweenTurns = () => {
       if (core.disk.reads.length > 0) core.disk.readFailure = null;
@@ -198,7 +198,7 @@ describe('a long MULTI', () => {
     expect(textIn('k1999')).toBe(undefined);
   });
 
-  it('is in the databases that it has begun in, also when they are swapped in the middle of it', async () => {
+  it('stays in its databases if they are swapped in the middle of it', async () => {
     betweenTurns = () => {
       if (textIn('k0') !== undefined) physical = [1, 0];
     };
@@ -206,7 +206,7 @@ describe('a long MULTI', () => {
     expect([textIn('k0'), textIn('k1999'), textIn('k1999', 1)]).toEqual(['v', 'v', undefined]);
   });
 
-  it('takes nothing of the time that a key has to live which is set by who waits for it', async () => {
+  it('does not shorten the lifetime of a key whose SET waits for it', async () => {
     let reply: (() => ReplyBytes) | undefined;
     betweenTurns = () => {
       if (textIn('k0') === undefined) return;

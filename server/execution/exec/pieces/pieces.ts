@@ -1,14 +1,12 @@
 import type { Hold } from '../../../../cluster/replication/index.js';
+import { Effect, Failure } from '../../../../cluster/rpc/index.js';
+import type { ReplyBytes } from '../../../protocol/resp/index.js';
+import type { CommandCall } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
 
 /** The most pieces of one request that may be waiting for replicas or the disk at once. */
 export const AT_ONCE = 4;
-
-/**
- * The error that ends a long request when the node stops: its client is gone, and writes to the disk must
- * end.
- */
-const STOPPED = 'ERR the node has stopped; a part of it may have been applied';
+const STOPPED = Failure.of('ERR the node has stopped', Effect.NotApplied);
 
 /**
  * Runs a request that is too long for one turn of the event loop piece by piece, and stops at the first
@@ -18,7 +16,16 @@ const STOPPED = 'ERR the node has stopped; a part of it may have been applied';
 export abstract class Pieces {
   /** The index of the argument or command at which the next piece begins. */
   protected at = 0;
-  protected failure: string | null = null;
+  protected failure: Failure | null = null;
+  /** The most pieces in progress. The next one waits until one of them has ended. */
+  protected readonly atOnce: number = AT_ONCE;
+  /** A request without locks lets other clients have a turn after this many pieces. */
+  protected readonly perTurn: number = 1;
+  /** True if only the last piece changes anything that a client can see. */
+  protected readonly isStaged: boolean = false;
+  /** Whether the request locks its keys. Only a single node can do that. */
+  protected readonly locks: boolean = true;
+  private begun = 0;
   protected hold: Hold | undefined;
   private underWay = 0;
   /** True while a piece is scheduled, or has begun but not yet taken effect. */
@@ -26,6 +33,7 @@ export abstract class Pieces {
 
   constructor(
     protected readonly executor: ExecHost,
+    /** True if the pieces write to this node's disk. They then wait while it is falling behind. */
     private readonly isWrite: boolean,
     protected readonly length: number,
   ) {}
@@ -39,27 +47,28 @@ export abstract class Pieces {
 
   start(): void {
     const { coordinator, node } = this.executor;
-    if (!node.topology.alone) return this.goOn();
+    if (!this.locks || !node.topology.alone) return this.goOn();
     coordinator.holds.take(this.isWrite, (hold) => {
       this.hold = hold;
       this.goOn();
     });
   }
 
-  protected hasMore(): boolean {
+  private hasMore(): boolean {
     if (this.at === this.length) return false;
-    if (this.executor.node.stopped) this.failure ??= STOPPED;
+    // The client of a stopped node is gone, and writes to the disk must end.
+    if (this.executor.node.stopped) this.failure ??= this.isStaged ? STOPPED : STOPPED.doubtedInPart();
     return this.failure === null;
   }
 
-  protected plan(next: () => void): void {
-    (this.isWrite ? this.executor.writeWork : this.executor.work).soon(next);
-  }
-
+  /** Without locks this yields only between pieces, so a request of one piece waits for no turn. */
   protected goOn(): void {
-    if (this.isBusy || this.underWay === AT_ONCE) return;
+    const { executor, begun } = this;
+    if (this.isBusy || this.underWay === this.atOnce) return;
     this.isBusy = true;
-    this.plan(() => this.next());
+    const yields = this.hold !== undefined || (begun > 0 && begun % this.perTurn === 0 && this.hasMore());
+    if (yields) (this.isWrite ? executor.writeWork : executor.work).soon(() => this.next());
+    else this.next();
   }
 
   /** Releases the locks and replies. Called when all pieces have finished. */
@@ -74,6 +83,7 @@ export abstract class Pieces {
     const ran = (): void => {
       if (hasRun) return;
       hasRun = true;
+      this.begun++;
       this.isBusy = false;
       this.goOn();
     };
@@ -87,5 +97,31 @@ export abstract class Pieces {
     // No piece was begun. Each piece that is still in progress calls this method again when it ends.
     this.isBusy = false;
     if (--this.underWay === 0) this.end();
+  }
+}
+
+/** One command whose pieces are commands too. */
+export abstract class CommandPieces extends Pieces {
+  constructor(
+    executor: ExecHost,
+    protected readonly whole: CommandCall,
+    isWrite = whole.isWrite,
+    length = whole.argv.length,
+  ) {
+    super(executor, isWrite, length);
+  }
+
+  /** Creates a call that shares the command's locks, time and databases. The caller starts it. */
+  protected partOf(argv: readonly string[], done: (reply: ReplyBytes) => void): CommandCall {
+    const { executor, whole, hold } = this;
+    const part = executor.partOf(whole, argv, done);
+    part.now = hold?.now ?? whole.now;
+    part.physical = whole.physical;
+    part.hold = hold;
+    return part;
+  }
+
+  protected answer(): void {
+    this.whole.finish(this.failure);
   }
 }

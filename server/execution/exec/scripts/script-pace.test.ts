@@ -21,7 +21,7 @@ function besideLongScript() {
   };
 }
 
-it('long scripts that arrive together share one allowance of the thread', () => {
+it('long scripts that arrive together share one time allowance', () => {
   const { runLong, rest } = besideLongScript();
   expect(Array.from({ length: 20 }, runLong)).toEqual([500, ...Array(19).fill(50)]);
   rest(1000);

@@ -54,14 +54,14 @@ function start(unanswered: number, answer: string): { run(): string; fetch(): vo
   };
 }
 
-it('a script that another node knows is asked for, however often the register runs it before', () => {
+it('an unknown script is fetched from a peer, even if the register first repeats the request', () => {
   const { run, fetch } = start(3, `1${BODY}`);
   expect([run(), run()]).toEqual(['lacks it', 'lacks it']);
   fetch();
   expect(run()).toBe(':7\r\n');
 });
 
-it('a script that nobody knows is refused once they have said so', () => {
+it('EVALSHA answers NOSCRIPT once all peers have said that they lack the script', () => {
   const { run, fetch } = start(0, '');
   expect(run()).toBe('lacks it');
   fetch();

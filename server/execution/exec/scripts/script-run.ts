@@ -19,8 +19,7 @@ import {
 import { type CommandRow, countedKeys } from '../../../services/table/index.js';
 import { luaBytes, MOST_LUA_BYTES, memoryLimitOf } from '../../../settings/config/index.js';
 import { type AtomicRun, NOT_LOCAL } from '../atomic-run.js';
-import { replyingTo } from '../command-call.js';
-import type { CommandFrame } from '../command-frame.js';
+import { type CommandCall, replyingTo } from '../command-call.js';
 import type { ScriptPace } from './script-pace.js';
 import type { ScriptTrace } from './script-trace.js';
 
@@ -40,7 +39,6 @@ const CATCHABLE = new RegExp(
  */
 const KEYSPACE_REFUSED = /^-(?!ERR )|^-ERR so many keys/;
 const NOTICE = 2;
-const PUBLISHES: ReadonlySet<string> = new Set(['publish', 'spublish']);
 
 /**
  * Returns the reply of a finished script. Throws a `Refusal` if the script ended with one of RingKV's
@@ -69,7 +67,7 @@ function refusalOf(errorReply: string): Refusal {
  * Finds the script and checks its arguments and flags. Returns an error line if it cannot run. Throws
  * `NotAtHand` if the script must first be fetched from other nodes.
  */
-function checkedProgram(atomic: AtomicRun, call: CommandFrame): Program | string {
+function checkedProgram(atomic: AtomicRun, call: CommandCall): Program | string {
   const { argv, server } = call;
   const isFunction = call.row.spec.name.startsWith('fcall');
   const program = isFunction
@@ -100,7 +98,7 @@ export function endOfScript(thrown: unknown): string {
 
 function programOf(
   { needs, rights, incoming }: AtomicRun,
-  { argv, row, server }: CommandFrame,
+  { argv, row, server }: CommandCall,
 ): Program | string {
   const { scripts } = server;
   if (!row.spec.name.startsWith('evalsha')) {
@@ -140,7 +138,7 @@ export class ScriptRun implements ScriptCalls {
   /** The script's SHA-1, or the function's name. */
   name = '';
   private db: number;
-  private readonly whole: CommandFrame;
+  private readonly whole: CommandCall;
   private readonly trace: ScriptTrace;
   private readonly names: { find(argv: string[]): CommandRow | undefined };
   private paused: PausedScript | undefined;
@@ -254,7 +252,7 @@ export class ScriptRun implements ScriptCalls {
   }
 
   private run(argv: readonly string[], row: CommandRow): string {
-    if (PUBLISHES.has(row.spec.name)) return this.publish(argv, row);
+    if (row.spec.publishes) return this.publish(argv, row);
     try {
       const command = { argv, row, db: this.db, isOfScript: true } as const;
       if (row.hasKeys) return asText(this.atomic.runCommand(command, this.resp));
@@ -301,7 +299,7 @@ export class ScriptRun implements ScriptCalls {
         'ERR ACL failure in script:',
       );
     }
-    if (!row.isWrite && !PUBLISHES.has(row.spec.name)) return null;
+    if (!row.isWrite && !row.spec.publishes) return null;
     if (this.isReader) return 'ERR Write commands are not allowed from read-only scripts.';
     if (row.isWrite && this.atomic.input.caller?.lacksReplicas) return NO_REPLICAS;
     return this.lacksMemory && flags.includes('denyoom') ? Errors.outOfMemory : null;

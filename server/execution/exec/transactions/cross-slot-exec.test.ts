@@ -2,6 +2,7 @@ import { beforeEach, expect, it } from 'vitest';
 import { Failure } from '../../../../cluster/rpc/index.js';
 import type { ExecDone, QueuedCommand } from '../../../services/client/client-transaction.js';
 import type { CommandRow } from '../../../services/table/table.js';
+import type { ExecHost } from '../exec-host.js';
 import { CrossSlotExec, Parts } from './cross-slot-exec.js';
 
 /** Its arguments are its keys. */
@@ -33,8 +34,7 @@ function run(texts: readonly string[], width = 10): void {
       void open.set(commands.map(textOf).join(', '), done),
     alone: (one: QueuedCommand, done: (reply: string) => void) =>
       void open.set(`alone ${textOf(one)}`, (outcome) => done(String(outcome))),
-    width,
-    soon: (go: () => void) => go(),
+    executor: { node: {}, server: { settings: { values: { maxPipeline: width } } } } as ExecHost,
   };
   const queued = texts.map(command);
   new CrossSlotExec(queued, new Parts(queued).all, host, (replies) => {
@@ -48,7 +48,7 @@ function end(name: string, ...replies: string[]): void {
   done(replies);
 }
 
-it('what lies in one slot goes together, and the slots side by side; replies come in their order', () => {
+it('commands of one slot run together, slots run concurrently, and replies keep their order', () => {
   run(['SET a', 'SET b', 'GET a', 'INCR {b}c']);
   expect([...open.keys()]).toEqual(['SET a, GET a', 'SET b, INCR {b}c']);
   end('SET b, INCR {b}c', '2', '4');
@@ -57,7 +57,7 @@ it('what lies in one slot goes together, and the slots side by side; replies com
   expect(ended).toEqual(['1', '2', '3', '4']);
 });
 
-it('what has no keys, or those of several slots, runs when all before it is done, and before all after it', () => {
+it('a command with no keys or several slots runs after all earlier commands and before all later ones', () => {
   run(['SET a', 'SET b', 'MGET a b', 'PING', 'SET a']);
   end('SET a', '1');
   expect([...open.keys()]).toEqual(['SET b']);
@@ -69,7 +69,7 @@ it('what has no keys, or those of several slots, runs when all before it is done
   expect(ended).toEqual(['1', '2', '3', '4', '5']);
 });
 
-it('a slot that fails has its error in the place of each reply; no more go at once than are allowed', () => {
+it('each command of a failed slot gets the error as its reply', () => {
   run(['SET a', 'SET b', 'SET a', 'SET c'], 4);
   expect(open.size).toBe(3);
   open.get('SET a, SET a')!(Failure.parse('NOQUORUM why; the write was not applied'));
@@ -79,14 +79,14 @@ it('a slot that fails has its error in the place of each reply; no more go at on
   expect(ended).toEqual([error, '2', error, '4']);
 });
 
-it('of very many commands no more are under way than are allowed, or those of one slot', () => {
+it('at most max-pipeline commands run at once, unless one slot has more', () => {
   run(['SET a', 'SET b', 'SET a', 'SET c', 'SET a'], 2);
   expect([...open.keys()]).toEqual(['SET a, SET a, SET a']);
   end('SET a, SET a, SET a', '1', '3', '5');
   expect([...open.keys()]).toEqual(['SET b', 'SET c']);
 });
 
-it('of very many commands those of a slot that was late are tried once more, unless they may have been applied', () => {
+it('a long transaction retries a slot once after NOQUORUM, unless the slot may have been written', () => {
   const late = 'NOQUORUM too late; the write was not applied';
   run(['SET a', 'SET b', 'SET c'], 2);
   open.get('SET a')!(Failure.parse(late));

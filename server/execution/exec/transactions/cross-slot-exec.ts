@@ -3,6 +3,8 @@ import { Failure } from '../../../../cluster/rpc/index.js';
 import { isError, type ReplyBytes, reasonOf } from '../../../protocol/resp/index.js';
 import type { ExecDone, QueuedCommand } from '../../../services/client/index.js';
 import { replyAt } from '../call-codec.js';
+import type { ExecHost } from '../exec-host.js';
+import { Pieces } from '../pieces/pieces.js';
 
 /** Runs the parts of a cross-slot transaction. Each method calls its `done` exactly once. */
 export interface CrossSlotHost {
@@ -10,13 +12,7 @@ export interface CrossSlotHost {
   together(commands: readonly QueuedCommand[], done: ExecDone): void;
   /** Runs one command as if it had been sent outside a transaction. */
   alone(command: QueuedCommand, done: (reply: ReplyBytes) => void): void;
-  /**
-   * The most commands in progress at once, unless a single slot has more. More would queue until the last
-   * ones time out.
-   */
-  readonly width: number;
-  /** Calls `run` after other clients have had a turn. */
-  soon(run: () => void): void;
+  readonly executor: ExecHost;
 }
 
 interface Part {
@@ -29,8 +25,6 @@ interface Part {
   readonly isAlone: boolean;
 }
 
-/** The most parts that are started before yielding to other clients. */
-const BEGUN_AT_ONCE = 64;
 /** The most ranges of command numbers that an error message lists. */
 const MAX_RANGES = 50;
 
@@ -74,44 +68,57 @@ export class Parts {
  * Libraries do not expect a `Refusal` among the replies. So a refusal fails a writing transaction as a whole,
  * with an error that lists the commands that were applied.
  */
-export class CrossSlotExec {
+export class CrossSlotExec extends Pieces {
+  protected override readonly locks = false;
+  protected override readonly atOnce = Number.POSITIVE_INFINITY;
+  protected override readonly perTurn = 64;
+  /**
+   * The most commands in progress at once, unless a single slot has more. More would queue until the last
+   * ones time out.
+   */
+  private readonly width = this.executor.server.settings.values.maxPipeline;
   private readonly replies: ReplyBytes[] = [];
-  private next = 0;
   /** The number of commands in progress. */
-  private underWay = 0;
-  private isAlone = false;
-  private starting = false;
-  private refusal: Failure | null = null;
+  private running = 0;
 
   constructor(
     private readonly queued: readonly QueuedCommand[],
     private readonly parts: readonly Part[],
     private readonly host: CrossSlotHost,
     private readonly done: (outcome: Failure | readonly ReplyBytes[]) => void,
-  ) {}
-
-  start(): void {
-    // Guard against re-entry: a part may finish synchronously, and call this method again.
-    if (this.starting) return;
-    this.starting = true;
-    for (let begun = 0; this.next < this.parts.length && this.mayStart(this.parts[this.next]); begun++) {
-      if (begun === BEGUN_AT_ONCE) {
-        this.host.soon(() => {
-          if (this.next < this.parts.length) this.start();
-        });
-        break;
-      }
-      this.startPart(this.parts[this.next++]);
-    }
-    this.starting = false;
-    if (this.underWay > 0 || this.next < this.parts.length) return;
-    this.done(this.refusal === null ? this.replies : this.outcomeOf(this.refusal));
+  ) {
+    super(host.executor, false, parts.length);
   }
 
-  private noteRefusal(failure: Failure | undefined): void {
-    if (this.refusal !== null || !failure?.isRefusal || !this.queued.some(({ row }) => row.isWrite)) return;
-    this.refusal = failure;
-    this.next = this.parts.length;
+  protected begin(ran: () => void, ended: () => void): boolean {
+    const { queued, replies, host, width } = this;
+    const { places, isAlone } = this.parts[this.at];
+    if (this.running > 0 && (isAlone || this.running + places.length > width)) return false;
+    this.at++;
+    this.running += places.length;
+    const commands = places.map((place) => queued[place]);
+    // In a transaction of more than `width` commands, a part may be retried once, so that one slow slot does
+    // not fail the transaction.
+    let retries = queued.length > width ? 1 : 0;
+    const end: ExecDone = (outcome) => {
+      if (outcome instanceof Failure && mayRepeat(commands, outcome) && retries-- > 0)
+        return host.together(commands, end);
+      for (let i = 0; i < places.length; i++) replies[places[i]] = replyAt(outcome!, i);
+      const failure = Failure.inReply(replies[places[0]]);
+      if (failure?.isRefusal && queued.some(({ row }) => row.isWrite)) this.failure ??= failure;
+      this.running -= places.length;
+      ended();
+    };
+    if (isAlone) host.alone(commands[0], (reply) => end([reply]));
+    else {
+      host.together(commands, end);
+      ran();
+    }
+    return true;
+  }
+
+  protected answer(): void {
+    this.done(this.failure?.isRefusal ? this.outcomeOf(this.failure) : (this.failure ?? this.replies));
   }
 
   private outcomeOf(refusal: Failure): Failure {
@@ -132,35 +139,6 @@ export class CrossSlotExec {
     const lists = [`applied commands: ${rangesOf(applied)}`];
     if (doubtful.length > 0) lists.push(`commands that may have been applied: ${rangesOf(doubtful)}`);
     return Failure.of(`${reasonOf(refusal.line)}; the transaction was applied in part (${lists.join('; ')})`);
-  }
-
-  private mayStart({ isAlone, places }: Part): boolean {
-    if (this.underWay === 0) return true;
-    return !isAlone && !this.isAlone && this.underWay + places.length <= this.host.width;
-  }
-
-  private startPart({ places, isAlone }: Part): void {
-    this.underWay += places.length;
-    this.isAlone = isAlone;
-    const commands = places.map((place) => this.queued[place]);
-    const end = (replyOf: (i: number) => ReplyBytes): void => {
-      places.forEach((place, i) => {
-        this.replies[place] = replyOf(i);
-      });
-      this.noteRefusal(Failure.inReply(this.replies[places[0]]));
-      this.underWay -= places.length;
-      this.isAlone = false;
-      this.start();
-    };
-    if (isAlone) return this.host.alone(commands[0], (reply) => end(() => reply));
-    const run = (isLastTry: boolean): void =>
-      this.host.together(commands, (outcome) => {
-        if (!isLastTry && outcome instanceof Failure && mayRepeat(commands, outcome)) return run(true);
-        end((i) => replyAt(outcome!, i));
-      });
-    // In a transaction of more than `width` commands, a part may be retried once, so that one slow slot does
-    // not fail the transaction.
-    run(this.queued.length <= this.host.width);
   }
 }
 

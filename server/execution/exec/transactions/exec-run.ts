@@ -1,6 +1,6 @@
 import { askAgain, NotAtHand, Operation } from '../../../../cluster/replication/index.js';
 import { ONLY_GROUP, slotOf } from '../../../../cluster/ring/index.js';
-import { Failure, type Lanes } from '../../../../cluster/rpc/index.js';
+import { Failure } from '../../../../cluster/rpc/index.js';
 import { largeSiblings } from '../../../../storage/records/index.js';
 import type { TextParts } from '../../../../storage/values/index.js';
 import type { ReplyBytes } from '../../../protocol/resp/index.js';
@@ -11,16 +11,14 @@ import { isSerial } from '../../../services/table/index.js';
 import { DraftReads } from '../../../services/tracking/index.js';
 import { AtomicRun, type RunInput } from '../atomic-run.js';
 import { decodeAnswer, encodeExec, encodeOutcome, GARBLED } from '../call-codec.js';
-import { replyingTo } from '../command-call.js';
+import { type CommandCall, replyingTo } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
 import { isJoint, retryAsPlainRead } from '../joint.js';
 import type { Routable } from '../routable.js';
-import { routeAnySize } from '../router.js';
 import { callerToForward } from '../scripts/script-caller.js';
 import type { PacedRun } from '../scripts/script-pace.js';
-import { stepBytes } from '../step-memory.js';
-import { WorkingSet } from '../working-set.js';
-import { Attempt, type AttemptEnd, PAUSED } from './attempt.js';
+import { stepBytes } from '../working-set.js';
+import { type AttemptEnd, ExecAttempt, PAUSED } from './exec-attempt.js';
 import { LongAttempt } from './long-attempt.js';
 import { Trial } from './trial.js';
 
@@ -28,30 +26,30 @@ import { Trial } from './trial.js';
 const KEYS_TO_ROUTE = 64;
 /** The outcome of a trial, or of a run that has put its replies directly into `replies`. */
 const NO_REPLIES: ReplyBytes[] = [];
-/** Commands that can create a long string from short arguments, by padding it. */
-const PADS: ReadonlySet<string> = new Set(['setbit', 'setrange', 'bitfield']);
 
 /**
  * Runs the commands of an EXEC, or a single script or SORT, atomically on all their records at once. In a
  * cluster the run is linearizable if a key is watched or one of its commands is linearizable. A `Refusal` of
  * one command aborts the run, and nothing is applied.
  */
-export class ExecRun extends AtomicRun implements Routable, PacedRun {
-  doubtful = false;
+export class ExecRun extends AtomicRun implements PacedRun {
   /**
    * Called once the commands have run. `aborted` is true if they were skipped because a watched key had
    * changed.
    */
-  hasRun: (aborted: boolean) => void = () => {};
-  /** Routes and starts the next attempt, after a script has turned out to need more keys. */
-  begin: (run: ExecRun) => void = (run) => run.start();
+  hasRun: ((aborted: boolean) => void) | undefined;
+  /**
+   * The client's EXEC, script or SORT. It is undefined for a forwarded run and for a piece of a `LongExec`.
+   */
+  call: CommandCall | undefined;
+  /** Starts the next run, after a script has turned out to need more keys. Without it that run stays here. */
+  restart: ((run: ExecRun, before: ExecRun) => void) | undefined;
   /**
    * The trial that this run is a piece of, or null. A trial only tests whether a command would be refused, so
    * the run writes nothing and has no replies.
    */
   trial: Trial | null = null;
   draftReads: DraftReads | undefined;
-  readonly isKeyless: boolean;
   private readonly mayReach: boolean;
   /**
    * The outcome of the last attempt. It has replies only for the commands with keys. `NotAtHand` means that
@@ -74,8 +72,10 @@ export class ExecRun extends AtomicRun implements Routable, PacedRun {
     physical = executor.server.physicalDatabases(),
     needs = new ScriptNeeds(),
   ) {
-    super(executor, input, now, input.settings.isFollower ? withInternal(physical) : physical, needs);
+    super(executor, input, input.settings.isFollower ? withInternal(physical) : physical, needs);
     const { queued, watches, settings } = input;
+    this.now = now;
+    this.isFollower = settings.isFollower === true;
     this.mayReach = queued.some(({ row }) => row.reaches);
     // A request that consists only of read-only scripts is a read, which any node can run.
     this.isWrite = !this.mayReach || queued.some(({ row }) => row.isWrite || !row.reaches);
@@ -91,10 +91,6 @@ export class ExecRun extends AtomicRun implements Routable, PacedRun {
 
   private addKey(db: number, key: string): void {
     if (this.keys.indexOf(db, key) === -1) this.keys.add(db, slotOf(key), key);
-  }
-
-  get isFollower(): boolean {
-    return this.input.settings.isFollower === true;
   }
 
   get isTrial(): boolean {
@@ -121,32 +117,17 @@ export class ExecRun extends AtomicRun implements Routable, PacedRun {
     if (outcome instanceof Failure) this.finish(outcome);
     else if (outcome === null || this.isTrial) this.done(outcome);
     else if (outcome.length !== this.withKeys.length) this.done(GARBLED);
-    else this.startWith(outcome, reports);
+    else {
+      // Discard the notifications of any attempt on this node before the request was passed on.
+      this.dropEffects();
+      this.outcome = outcome;
+      this.remoteReports = reports;
+      this.finish(null);
+    }
   }
 
-  wholeAnswer(): string | null {
+  override wholeAnswer(): string | null {
     return this.outcome instanceof NotAtHand ? null : encodeOutcome(this.outcome, this.reports);
-  }
-
-  /** Sends this run through its slot's register, only to access its keys at one moment. See `joint.ts`. */
-  makeJoint(): void {
-    this.serial = true;
-    this.isJoint = true;
-  }
-
-  get mayBeJoint(): boolean {
-    const { keys } = this;
-    return (
-      keys.count > 1 &&
-      keys.inOneSlot &&
-      !this.isTrial &&
-      isJoint(this.executor.node, this, keys.slot, keys.count)
-    );
-  }
-
-  /** Starts the run on this node, or forwards it to its coordinator. */
-  route(lanes?: Lanes): void {
-    routeAnySize(this.executor, this, this.withKeys, lanes);
   }
 
   /**
@@ -167,18 +148,6 @@ export class ExecRun extends AtomicRun implements Routable, PacedRun {
     this.finish(null);
   }
 
-  /**
-   * Completes a transaction whose commands with keys ran elsewhere and gave the `remote` replies. Runs the
-   * keyless commands here, and merges the replies.
-   */
-  startWith(remote: readonly ReplyBytes[], reports?: readonly ScriptReport[]): void {
-    // Discard the notifications of any attempt on this node before the request was passed on to another node.
-    this.dropEffects();
-    this.outcome = remote;
-    this.remoteReports = reports;
-    this.finish(null);
-  }
-
   run(operation: Operation): void {
     this.operation = operation;
     if (operation.suspension === null) this.long = undefined;
@@ -186,7 +155,8 @@ export class ExecRun extends AtomicRun implements Routable, PacedRun {
     this.outcome = outcome;
     if (outcome instanceof NotAtHand) return this.waitInPlace(operation, outcome);
     this.executor.server.crossSlot.step(this);
-    this.hasRun(outcome === null);
+    this.hasRun?.(outcome === null);
+    if (!this.serial && this.call?.row.reaches) this.call.markRun();
   }
 
   /**
@@ -268,8 +238,7 @@ export class ExecRun extends AtomicRun implements Routable, PacedRun {
    */
   private runAnew(): ExecOutcome | NotAtHand {
     const { queued } = this.input;
-    const { server } = this.executor;
-    this.beginAttempt();
+    this.dropEffects();
     if (this.needs.killed !== null) return Failure.parse(this.needs.killed);
     if (this.hasWatchedChange) return null;
     this.workingSet.clear();
@@ -281,7 +250,8 @@ export class ExecRun extends AtomicRun implements Routable, PacedRun {
       return this.attempt();
     // A piece of a long EXEC needs no trial here, because `LongExec` has run one.
     const outcome = mayBeRefused && this.hold === undefined ? this.runTrial(new Trial()) : NO_REPLIES;
-    this.workingSet = new WorkingSet(server, false);
+    this.workingSet.clear();
+    this.workingSet.refuses = false;
     if (outcome === NO_REPLIES) this.runAll();
     return outcome;
   }
@@ -291,7 +261,7 @@ export class ExecRun extends AtomicRun implements Routable, PacedRun {
    * be refused.
    */
   private get hasLargeValue(): boolean {
-    if (this.input.queued.some(({ row }) => PADS.has(row.spec.name))) return true;
+    if (this.input.queued.some(({ row }) => row.spec.pads)) return true;
     return this.operation!.places.some(({ record }) => largeSiblings(record) !== undefined);
   }
 
@@ -311,7 +281,7 @@ export class ExecRun extends AtomicRun implements Routable, PacedRun {
     const { tracking } = this.executor.server;
     const remember = (key: string, slot: number): void => tracking.remember(input.client, key, slot);
     this.draftReads = input.client.tracking === null ? undefined : new DraftReads(operation, remember);
-    const attempt = new Attempt(this, operation, trial);
+    const attempt = new ExecAttempt(this, operation, trial);
     // A script that has been long before waits for its turn without running.
     if (needs.isLong && operation.isBegun && !(this.mayStay && operation.suspend()))
       return this.restartAsLong();
@@ -327,7 +297,7 @@ export class ExecRun extends AtomicRun implements Routable, PacedRun {
   }
 
   /** Commits the overlay of an attempt that has its replies, or leaves it in the trial. */
-  private conclude({ overlay, pace, trial }: Attempt, end: AttemptEnd): ExecOutcome | NotAtHand {
+  private conclude({ overlay, pace, trial }: ExecAttempt, end: AttemptEnd): ExecOutcome | NotAtHand {
     const { needs, draftReads } = this;
     const operation = this.operation!;
     const { scripts, tracking } = this.executor.server;
@@ -362,10 +332,11 @@ export class ExecRun extends AtomicRun implements Routable, PacedRun {
     for (const { db, key } of this.wanted) next.addKey(this.physical[db], key);
     next.serial = this.serial ? this.isWrite || !this.isJoint : needs.isLong && this.mayBecomeStep;
     next.hasRun = this.hasRun;
-    next.begin = this.begin;
+    next.call = this.call;
     next.trial = this.trial;
     askAgain(next, this, this.operation);
-    this.begin(next);
+    if (this.restart === undefined) next.start();
+    else this.restart(next, this);
   }
 
   /**

@@ -3,7 +3,7 @@ import { Failure } from '../../../../cluster/rpc/index.js';
 import type { QueuedCommand } from '../../../services/client/index.js';
 import { busyLineOf, type LongScript, UNKILLABLE } from '../../../services/scripts/index.js';
 import type { AtomicRun } from '../atomic-run.js';
-import { type Attempt, type AttemptEnd, PAUSED } from './attempt.js';
+import { type AttemptEnd, type ExecAttempt, PAUSED } from './exec-attempt.js';
 
 /**
  * Continues an attempt whose script has paused, turn by turn, while its operation is suspended and holds its
@@ -22,7 +22,7 @@ export class LongAttempt implements LongScript {
 
   constructor(
     private readonly run: AtomicRun,
-    readonly attempt: Attempt,
+    readonly attempt: ExecAttempt,
     private readonly suspension: Suspension,
     /** False if earlier pieces of the transaction are applied already. */
     private readonly isKillable: boolean,

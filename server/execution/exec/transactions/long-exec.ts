@@ -7,7 +7,7 @@ import { replyAt } from '../call-codec.js';
 import type { ExecHost } from '../exec-host.js';
 import { Pieces } from '../pieces/pieces.js';
 import { withScriptReports } from '../scripts/script-caller.js';
-import { LoadedValues, valuesRefusal } from '../step-memory.js';
+import { valuesRefusal, WorkingSet } from '../working-set.js';
 import { ExecRun } from './exec-run.js';
 import { Trial } from './trial.js';
 
@@ -28,7 +28,7 @@ export class LongExec extends Pieces {
   private trial: Trial | null;
   private physical: readonly number[] | undefined;
   private aborted = false;
-  private readonly held = new LoadedValues();
+  private readonly held = new WorkingSet(this.executor.server);
   private readonly replies: ReplyBytes[] = [];
 
   constructor(
@@ -58,12 +58,11 @@ export class LongExec extends Pieces {
     const piece = { ...input, queued, watches };
     const done = withScriptReports(executor.server, piece, (outcome) => {
       // A failure ends the transaction if it happens in the trial, or before the watched keys were checked.
-      if (outcome instanceof Failure && (trial !== null || (at === 0 && !hasRun)))
-        this.failure ??= outcome.line;
+      if (outcome instanceof Failure && (trial !== null || (at === 0 && !hasRun))) this.failure ??= outcome;
       else if (outcome !== null && trial === null)
         for (let i = 0; i < queued.length; i++) this.replies[at + i] = replyAt(outcome, i);
-      if (trial !== null)
-        this.failure ??= valuesRefusal(executor.server, this.held.sumOf(this.hold!.entries))?.message ?? null;
+      const refusal = trial && valuesRefusal(executor.server, this.held.valuesOf(this.hold!.entries));
+      if (refusal !== null) this.failure ??= Failure.parse(refusal.message);
       ended();
     });
     const run = new ExecRun(executor, piece, this.hold!.now, done, this.physical);
@@ -86,13 +85,13 @@ export class LongExec extends Pieces {
   }
 
   protected answer(): void {
-    this.done(this.failure !== null ? Failure.parse(this.failure) : this.aborted ? null : this.replies);
+    this.done(this.failure ?? (this.aborted ? null : this.replies));
   }
 }
 
 /**
  * Returns the commands of the piece that begins at `at`. A flush gets its own piece: see
- * `flushesBesideDrafts` in `transaction.ts`.
+ * `wayOfExec` in `ways.ts`.
  */
 function pieceAt(queued: readonly QueuedCommand[], at: number): readonly QueuedCommand[] {
   const most = Math.min(queued.length, at + COMMANDS_AT_ONCE);

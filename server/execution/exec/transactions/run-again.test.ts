@@ -14,6 +14,7 @@ import { ClientState } from '../../../services/client/client.js';
 import { ConflictPolicies } from '../../../services/policies/conflict-policies.js';
 import type { CommandSpec } from '../../../services/table/spec.js';
 import { CommandTable } from '../../../services/table/table.js';
+import { encodeOutcome } from '../call-codec.js';
 import { Executor } from '../executor.js';
 import { ExecRun } from './exec-run.js';
 import { Transaction } from './transaction.js';
@@ -130,20 +131,20 @@ describe('a command whose first tries were certainly not applied', () => {
     return reply;
   }
 
-  it('is answered once, by what the last try found', () => {
+  it('gets one reply, from the last try', () => {
     const given = start();
     const { register } = given;
     expect(run('SET k mine NX', [() => {}, () => {}], given)).toBe('+OK\r\n');
     expect(run('GETSET k more', [() => register.put('k', 'theirs')], given)).toBe('$6\r\ntheirs\r\n');
   });
 
-  it('may find that it has lost', () => {
+  it('sees a competing write in its last try', () => {
     const given = start();
     expect(run('SET k mine NX', [() => given.register.put('k', 'theirs')], given)).toBe('$-1\r\n');
     expect(given.register.records.get('k')?.siblings[0].payload).toBe('theirs');
   });
 
-  it('is answered once, by another node that leads its slot by now', () => {
+  it('gets one reply, from the new leader of its slot', () => {
     const { executor, client, table } = start();
     const call = executor.newCall();
     const replies: unknown[] = [];
@@ -155,7 +156,7 @@ describe('a command whose first tries were certainly not applied', () => {
     expect(replies).toEqual([':0\r\n']);
   });
 
-  it('holds up what comes after it until then', () => {
+  it('delays later commands until its last try has ended', () => {
     const { register, executor, client, table } = start();
     const call = executor.newCall();
     const told: string[] = [];
@@ -192,7 +193,7 @@ describe('a transaction whose first tries were certainly not applied', () => {
     return outcome;
   }
 
-  it('has one reply per command, of the last try; what has no keys runs once', () => {
+  it('gets the replies of the last try, and runs its keyless commands once', () => {
     const given = start();
     given.register.beforeAgain = [() => given.register.put('k', 'theirs'), () => {}];
     ticks = 0;
@@ -204,7 +205,7 @@ describe('a transaction whose first tries were certainly not applied', () => {
     ]);
   });
 
-  it('sees what its own commands before have written, and nothing of a try before', () => {
+  it('sees its own earlier writes, but none of an earlier try', () => {
     const given = start();
     given.register.beforeAgain = [() => {}];
     expect(exec(given, ['SETNX k a', 'GETSET k b', 'GETDEL k', 'SET k c NX', 'GET k'])).toEqual([
@@ -220,27 +221,24 @@ describe('a transaction whose first tries were certainly not applied', () => {
   it.each([
     ['as it was', ''],
     ['changed meanwhile', 'x'],
-  ])(
-    'is told what another node says that leads its slot by now, which found the watched key %s',
-    (_, state) => {
-      const { executor, client, table } = start();
-      const queued = ['SETNX k a', 'TICK'].map((line) => {
-        const argv = line.split(' ');
-        return { argv, row: table.lookup(argv[0])!, db: 0 };
-      });
-      let outcome: unknown = 'none';
-      const watches = [{ db: 0, key: 'k', state }];
-      const run = new ExecRun(executor, { client, settings: SETTINGS, queued, watches }, NOW, (end) => {
-        outcome = end;
-      });
-      ticks = 0;
-      run.run(new Operation(run, executor.coordinator));
-      run.startWith([':0\r\n']);
-      expect(outcome).toEqual([':0\r\n', ':1\r\n']);
-    },
-  );
+  ])('gets the reply of the new leader, if this node found the watched key %s', (_, state) => {
+    const { executor, client, table } = start();
+    const queued = ['SETNX k a', 'TICK'].map((line) => {
+      const argv = line.split(' ');
+      return { argv, row: table.lookup(argv[0])!, db: 0 };
+    });
+    let outcome: unknown = 'none';
+    const watches = [{ db: 0, key: 'k', state }];
+    const run = new ExecRun(executor, { client, settings: SETTINGS, queued, watches }, NOW, (end) => {
+      outcome = end;
+    });
+    ticks = 0;
+    run.run(new Operation(run, executor.coordinator));
+    run.answered(encodeOutcome([':0\r\n']));
+    expect(outcome).toEqual([':0\r\n', ':1\r\n']);
+  });
 
-  it('is refused when a watched key has changed before the last try, and then has done nothing', () => {
+  it('aborts without a write if a watched key has changed before the last try', () => {
     const given = start();
     given.register.beforeAgain = [() => given.register.put('k', 'theirs')];
     ticks = 0;

@@ -1,59 +1,35 @@
-import { SERIAL, slotOf } from '../../../../cluster/ring/index.js';
+import { slotOf } from '../../../../cluster/ring/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
-import { Errors, type ReplyBytes } from '../../../protocol/resp/index.js';
+import type { ReplyBytes } from '../../../protocol/resp/index.js';
 import type {
   ClientState,
   ClientTransaction,
-  ExecDone,
   QueuedCommand,
   WatchedKey,
 } from '../../../services/client/index.js';
 import type { CommandRow, KeyRef } from '../../../services/table/index.js';
-import type { RunInput } from '../atomic-run.js';
-import type { Stage } from '../call-codec.js';
 import type { CommandCall } from '../command-call.js';
 import type { Executor } from '../executor.js';
 import { argumentBytes, argumentsRefusal, commandMemory, NO_SIZE } from '../request-memory.js';
-import { becomesStep, inOneGroup, routeAnySize } from '../router.js';
-import { callerOf, keysOf, withScriptReports } from '../scripts/script-caller.js';
-import { CrossSlotExec, type CrossSlotHost, Parts, trySlots } from './cross-slot-exec.js';
-import { ExecRun } from './exec-run.js';
-import { LongExec } from './long-exec.js';
+import { inOneGroup, routeAnySize } from '../router.js';
+import { keysOf } from '../scripts/script-caller.js';
 import { databaseAfter, recheck } from './recheck.js';
+import { inputOf, startExec } from './start-run.js';
 import { type WatchDone, WatchRead } from './watch-read.js';
 
 /** Approximate memory overhead of one argument, in addition to its bytes. */
 const ARGUMENT_BYTES = 32;
 
-/** The commands that run at once inside MULTI instead of being queued, as in Redis's `processCommand`. */
-const RUN_INSIDE_MULTI = new Set(['exec', 'discard', 'multi', 'watch', 'quit', 'reset']);
-
-/**
- * A transaction with more commands than this is processed in pieces where possible, so that other clients are
- * served in between. An unsharded cluster never does that.
- */
-const LONG_EXEC = 1024;
-/**
- * The number of commands that are sorted by slot before yielding. `REPLIES_AT_ONCE` is the same for joining
- * replies.
- */
-const SORTED_AT_ONCE = 4000;
+/** The number of replies that are joined before yielding. */
 const REPLIES_AT_ONCE = 20_000;
 
 const UNGUARDED = 'EXECABORT Transaction discarded because a WATCH before it failed.';
 
 /**
- * The error for a flush in a transaction with keys. A flush runs on all nodes and the other commands on one,
- * so their order could not be kept.
- */
-const FLUSH_WITH_KEYS =
-  'ERR FLUSHALL and FLUSHDB are not allowed in a transaction with keys in a cluster of several nodes: send the flush separately';
-
-/**
  * A connection's MULTI and WATCH state (https://redis.io/docs/latest/develop/interact/transactions/). EXEC
  * runs all queued commands atomically on the coordinator of their slot. On a single node or an unsharded
  * cluster the keys may be in any slots. If they are in several slots of a sharded cluster, each slot's
- * commands run as a separate transaction, or EXEC fails with CROSSSLOT (see `mayBeCut`).
+ * commands run as a separate transaction, or EXEC fails with CROSSSLOT (see `ways.ts`).
  */
 export class Transaction implements ClientTransaction {
   private queued: QueuedCommand[] | null = null;
@@ -109,7 +85,7 @@ export class Transaction implements ClientTransaction {
 
   /** Whether the command is to be queued instead of run. */
   takes(row: CommandRow): boolean {
-    return this.queued !== null && !RUN_INSIDE_MULTI.has(row.spec.name);
+    return this.queued !== null && !row.spec.isNeverQueued;
   }
 
   /** Marks the transaction as failed after an error while queueing, so that EXEC answers EXECABORT. */
@@ -244,7 +220,7 @@ export class Transaction implements ClientTransaction {
       if (row.spec.name === 'script|load') call.server.scripts.take(argv[2], this.client.user.rights);
     const late = call.later();
     this.client.scriptsUnderWay++;
-    this.place(call, queued, watches, (outcome) => {
+    startExec(this.executor, call, inputOf(call, queued, watches), (outcome) => {
       this.client.scriptsUnderWay--;
       this.letGo(kept.splice(0));
       const { stats } = this.executor.server;
@@ -277,179 +253,6 @@ export class Transaction implements ClientTransaction {
     const { executor } = this;
     const objection = this.executor.objection(call);
     if (objection !== null) return done(Failure.parse(objection));
-    const refs = keys.map((key) => ({ db: call.db, key }));
-    routeAnySize(executor, new WatchRead(executor, call.settings, refs, call.now, done), [call]);
+    routeAnySize(executor, new WatchRead(executor, call.settings, keys, call.now, done), [call]);
   }
-
-  /** Whether CLIENT TRACKING applies to any of the commands. */
-  private remembers(queued: readonly QueuedCommand[]): boolean {
-    const { tracking } = this.client;
-    if (tracking === null) return false;
-    if (tracking.remembers) return true;
-    return tracking.options.optin && queued.some(({ row }) => row.spec.name === 'client|caching');
-  }
-
-  private inputOf(
-    { readLevel, writeLevel, settings: { noTouch }, isFollower }: CommandCall,
-    queued: readonly QueuedCommand[],
-    watches: readonly WatchedKey[],
-    stage?: Stage,
-  ): RunInput {
-    const { client, executor } = this;
-    const settings = { db: client.db, resp: client.resp, readLevel, writeLevel, stage, noTouch, isFollower };
-    const caller = callerOf(executor.server, client, queued, this.remembers(queued));
-    return { client, settings, queued, watches, caller };
-  }
-
-  /** Tells CLIENT TRACKING which keys the commands are about to read. See `Tracking.expect`. */
-  private expectChanges(queued: readonly QueuedCommand[]): void {
-    const { client, executor } = this;
-    if (!this.remembers(queued)) return;
-    for (const { argv, row, db } of queued)
-      if (row.isRead && !row.isScript)
-        for (const { key } of row.keysOf(argv, db)) executor.server.tracking.expect(client, key, slotOf(key));
-  }
-
-  /**
-   * Runs the commands as a transaction, here or on their coordinator. A very long transaction is processed in
-   * pieces where possible, so that other clients are served in between.
-   */
-  private place(
-    call: CommandCall,
-    queued: readonly QueuedCommand[],
-    watches: readonly WatchedKey[],
-    done: ExecDone,
-  ): void {
-    const { node, work } = this.executor;
-    const atOnce = (): void => this.placeAtOnce(call, queued, watches, done);
-    // Never split a batch of `ringkv import --follow`: its commands must reach the disk together with the key
-    // that records the importer's position.
-    if (!node.ready || call.isFollower) return atOnce();
-    if (queued.length <= LONG_EXEC && !(node.topology.alone && flushesBesideDrafts(queued))) return atOnce();
-    if (node.topology.alone) {
-      const objection = this.executor.objection(call);
-      if (objection !== null) return done(Failure.parse(objection));
-      this.executor.server.syncedCopies.wrote(this.client, call.writeLevel, call.startedAt);
-      return new LongExec(this.executor, this.inputOf(call, queued, watches), done).start();
-    }
-    if (node.topology.unsharded || !this.mayBeCut(call, queued, watches)) return atOnce();
-    const parts = new Parts();
-    const run = (): void => {
-      if (parts.all.length === 1 || !parts.canBeCut) atOnce();
-      else this.runCrossSlot(call, queued, parts, done);
-    };
-    work.each(queued, SORTED_AT_ONCE, (command, place) => parts.add(command, place), run);
-  }
-
-  private placeAtOnce(
-    call: CommandCall,
-    queued: readonly QueuedCommand[],
-    watches: readonly WatchedKey[],
-    answer: ExecDone,
-    /** Set if the commands are one slot's part of a cross-slot transaction. */
-    part?: { readonly stage: Stage | undefined },
-  ): void {
-    const { executor } = this;
-    const { node } = executor;
-    const input = this.inputOf(call, queued, watches, part?.stage);
-    const done = withScriptReports(executor.server, input, answer);
-    const { hotReads, syncedCopies } = executor.server;
-    const end: ExecDone = (outcome, reports) => {
-      if (hotReads.on) hotReads.written(run.keys);
-      if (run.repeatable === 'no')
-        syncedCopies.wrote(this.client, run.serial ? SERIAL : run.writeLevel, call.startedAt);
-      done(outcome, reports);
-    };
-    const run = new ExecRun(executor, input, call.now, end);
-    if (run.keys.count === 0) return this.startWithoutKeys(call, run);
-    if (hotReads.on) hotReads.written(run.keys);
-    const objection = this.executor.objection(call);
-    if (objection !== null) return done(Failure.parse(objection));
-    if (node.topology.alone) return run.route();
-    if (queued.some(isFlush)) return done(Failure.parse(FLUSH_WITH_KEYS));
-    if (!node.topology.unsharded && !run.keys.inOneSlot) {
-      if (!this.mayBeCut(call, queued, watches)) return done(Failure.parse(Errors.crossSlot));
-      const parts = new Parts(queued);
-      return parts.canBeCut
-        ? this.runCrossSlot(call, queued, parts, end)
-        : done(Failure.parse(Errors.crossSlot));
-    }
-    this.expectChanges(queued);
-    run.serial ||= becomesStep(executor, { ...input.settings, isWrite: run.repeatable === 'no' }, true);
-    // Do not send a part of a cross-slot transaction through the register only to access its keys at one
-    // moment. Such a transaction is not atomic anyway, and would need a consensus round in each slot.
-    if (run.mayBeJoint && part === undefined) run.makeJoint();
-    run.begin = (next) => {
-      if (next.mayBeJoint) next.makeJoint();
-      if (next.isJoint || (next.serial && !run.serial)) next.route();
-      else next.start();
-    };
-    run.route();
-  }
-
-  /**
-   * Starts a transaction that declares no keys on this node. If a script then uses a key, the transaction is
-   * routed as if it had declared that key.
-   */
-  private startWithoutKeys(call: CommandCall, run: ExecRun): void {
-    const { executor } = this;
-    run.begin = (next) => {
-      if (next.keys.count === 0) return next.start();
-      const objection = executor.objection(call);
-      if (objection !== null) return next.finish(Failure.parse(objection));
-      next.serial ||= becomesStep(executor, next, true);
-      if (next.mayBeJoint) next.makeJoint();
-      next.route();
-    };
-    run.start();
-  }
-
-  /** Whether the transaction may be split into one transaction per slot. */
-  private mayBeCut(
-    { readLevel, writeLevel, client, isFollower }: CommandCall,
-    queued: readonly QueuedCommand[],
-    watches: readonly WatchedKey[],
-  ): boolean {
-    const isWhole = isFollower || watches.length > 0 || readLevel === SERIAL || writeLevel === SERIAL;
-    const isAllowed = this.executor.server.settings.values.multiAcrossSlots || client.isImporting;
-    return !isWhole && isAllowed && !queued.some(isFlush);
-  }
-
-  private runCrossSlot(
-    whole: CommandCall,
-    queued: readonly QueuedCommand[],
-    parts: Parts,
-    done: ExecDone,
-  ): void {
-    const { executor } = this;
-    const alone: CrossSlotHost['alone'] = ({ argv, row, db }, answered) => {
-      const call = executor.partOf(whole, argv, answered, row);
-      call.db = db;
-      executor.start(call);
-    };
-    const hostFor = (stage?: Stage): CrossSlotHost => ({
-      alone,
-      together: (commands, ended) => this.placeAtOnce(whole, commands, [], ended, { stage }),
-      width: executor.server.settings.values.maxPipeline,
-      soon: (run) => executor.work.soon(run),
-    });
-    const run = (stage?: Stage): void => new CrossSlotExec(queued, parts.all, hostFor(stage), done).start();
-    if (!queued.some(({ row }) => row.isWrite)) return run();
-    // Skip the trial if no command is of a kind that may be refused. Size limits stay off, because refusing
-    // one part would leave the others applied.
-    if (!queued.some(({ row }) => row.mayBeRefused)) return run('tried');
-    trySlots(queued, hostFor('trial'), (refusal) => (refusal === null ? run('tried') : done(refusal)));
-  }
-}
-
-function isFlush({ row }: QueuedCommand): boolean {
-  return row.isFlush;
-}
-
-/**
- * Whether the transaction has both a flush and a script or SORT. Such a transaction runs its commands with
- * keys first and its keyless commands afterwards, which would put the flush out of order.
- */
-function flushesBesideDrafts(queued: readonly QueuedCommand[]): boolean {
-  return queued.some(isFlush) && queued.some(({ row }) => row.reaches);
 }

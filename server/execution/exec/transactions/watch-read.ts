@@ -1,5 +1,5 @@
-import { type Operation, RequestKeys, type Route } from '../../../../cluster/replication/index.js';
-import { DEFAULT, type Level, slotOf } from '../../../../cluster/ring/index.js';
+import type { Operation } from '../../../../cluster/replication/index.js';
+import { slotOf } from '../../../../cluster/ring/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
 import {
   type KeyRecord,
@@ -9,10 +9,9 @@ import {
   written,
 } from '../../../../storage/values/index.js';
 import { hasPeers } from '../../../services/call/index.js';
-import type { KeyRef } from '../../../services/table/index.js';
 import { decodeAnswer, encodeWatch, GARBLED, type RemoteSettings } from '../call-codec.js';
 import type { ExecHost } from '../exec-host.js';
-import type { Routable } from '../routable.js';
+import { Routable } from '../routable.js';
 
 /**
  * Returns a string that identifies a key's versions and whether the key is visible. It stays the same until
@@ -50,54 +49,42 @@ export function isChanged(then: string, now: string): boolean {
 export type WatchDone = (outcome: Failure | readonly string[]) => void;
 
 /**
- * Reads keys and their fingerprints, for a WATCH or a long script. In a cluster a WATCH reads through the
+ * Reads keys and their fingerprints, for a WATCH. In a cluster a WATCH reads through the
  * slot's register, as EXEC does. So an earlier acknowledged write is never mistaken for a change, and an
  * unchanged fingerprint means an unchanged key.
  */
-export class WatchRead implements Routable {
-  readonly keys = new RequestKeys();
-  readonly isWrite = false;
-  serial: boolean;
+export class WatchRead extends Routable {
   readonly repeatable = 'reads';
-  doubtful = false;
-  readonly readLevel: Level;
-  readonly writeLevel: Level = DEFAULT;
-  deadline = 0;
-  moved: Route['moved'];
-  /** The records that were read. They are set only if the read ran on this node. */
-  records: readonly (KeyRecord | null)[] = [];
   private states: readonly string[] = [];
 
   constructor(
     private readonly executor: ExecHost,
     private readonly settings: RemoteSettings,
-    private readonly refs: readonly KeyRef[],
-    public now: number,
+    private readonly names: readonly string[],
+    now: number,
     private readonly done: WatchDone,
-    physical = executor.server.physicalDatabases(),
   ) {
+    super();
+    this.now = now;
     this.readLevel = settings.readLevel;
     this.serial = hasPeers(executor.server);
-    for (const { db, key } of refs) this.keys.add(physical[db], slotOf(key), key);
+    const db = executor.server.physicalDatabases()[settings.db];
+    for (const key of names) this.keys.add(db, slotOf(key), key);
   }
 
   run(operation: Operation): void {
-    this.records = operation.places.map((_, i) => operation.record(i));
-    this.states = this.records.map((record) =>
-      fingerprint(record, this.now, this.executor.coordinator.writers),
-    );
+    const { writers } = this.executor.coordinator;
+    this.states = operation.places.map((_, i) => fingerprint(operation.record(i), this.now, writers));
   }
 
-  /** Encodes only the keys' names, because all keys of a WATCH are in the client's current database. */
   encode(): string | undefined {
-    const keys = this.refs.map(({ key }) => key);
-    return encodeWatch(this.settings, keys);
+    return encodeWatch(this.settings, this.names);
   }
 
   answered(answer: string): void {
     const outcome = decodeAnswer(answer).outcome;
     if (outcome instanceof Failure) this.done(outcome);
-    else this.done(outcome?.length === this.refs.length ? outcome.map(String) : GARBLED);
+    else this.done(outcome?.length === this.names.length ? outcome.map(String) : GARBLED);
   }
 
   finish(failure: Failure | null): void {

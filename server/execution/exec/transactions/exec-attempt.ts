@@ -18,7 +18,7 @@ export type AttemptEnd = ReplyBytes[] | Failure | NotAtHand;
  * One attempt to run the commands of a transaction, or a single script or SORT, on an overlay. Most attempts
  * finish in one turn. One with a script can pause, and is then continued by a `LongAttempt`.
  */
-export class Attempt {
+export class ExecAttempt {
   readonly overlay: Overlay<KeyRecord | null>;
   /** Undefined if there is no script. */
   readonly pace: ScriptPace | undefined;
@@ -75,7 +75,7 @@ export class Attempt {
       if (reply === undefined) return PAUSED;
       this.take(command, reply);
     }
-    if (trial !== undefined) run.workingSet.scriptValues?.measure(this.operation);
+    if (trial !== undefined) run.workingSet.measureDrafts(this.operation);
     return this.replies;
   }
 

@@ -1,7 +1,7 @@
 import { Refusal } from '../../protocol/resp/index.js';
 import { requestBytes } from '../../settings/config/index.js';
-import type { CommandFrame } from './command-frame.js';
-import { hasChunks } from './large-values.js';
+import type { KeyAccess } from './key-access.js';
+import { hasChunks } from './long-value.js';
 import { NEEDS_MEMORY } from './working-set.js';
 
 /** A replica declines no forwarded reply within this share of one request's memory limit. Tests lower it. */
@@ -14,17 +14,12 @@ const WORTH_COPYING = 1 / 8;
  * should copy the value instead (see `ForwardedRead.answered`). A copy takes little memory on both nodes.
  */
 export function declineIfLong(
-  call: CommandFrame & { readonly serial: boolean },
-  replyBytes: number,
+  { server, row, keys, serial }: KeyAccess,
+  bytes: number,
   valueBytes: number,
 ): void {
-  const { server, row, keys } = call;
-  if (call.isWrite || call.serial || !row.readsParts || keys.count !== 1) return;
-  const most = Math.max(
-    requestBytes(server.settings.values) * FORWARDED_REPLY.share,
-    valueBytes * WORTH_COPYING,
-  );
+  if (serial || !row.readsParts || keys.count !== 1 || bytes <= valueBytes * WORTH_COPYING) return;
   // An older node would pass the refusal on to its client.
-  if (replyBytes <= most || !hasChunks(server)) return;
-  throw new Refusal(`${NEEDS_MEMORY} ${Math.ceil(replyBytes)} bytes of memory: send the read to a replica`);
+  if (bytes <= requestBytes(server.settings.values) * FORWARDED_REPLY.share || !hasChunks(server)) return;
+  throw new Refusal(`${NEEDS_MEMORY} ${Math.ceil(bytes)} bytes of memory: send the read to a replica`);
 }

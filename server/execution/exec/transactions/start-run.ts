@@ -1,0 +1,146 @@
+// Starts a client's transaction or script in the way that `ways.ts` chooses.
+
+import { SERIAL, slotOf } from '../../../../cluster/ring/index.js';
+import { Failure } from '../../../../cluster/rpc/index.js';
+import { Errors } from '../../../protocol/resp/index.js';
+import { hasPeers } from '../../../services/call/index.js';
+import type { ClientState, ExecDone, QueuedCommand, WatchedKey } from '../../../services/client/index.js';
+import type { RunInput } from '../atomic-run.js';
+import type { Stage } from '../call-codec.js';
+import type { CommandCall } from '../command-call.js';
+import type { ExecHost } from '../exec-host.js';
+import { routeAnySize } from '../router.js';
+import { callerOf, keysOf, withScriptReports } from '../scripts/script-caller.js';
+import { wayOfExec, wayOfRun } from '../ways.js';
+import { CrossSlotExec, type CrossSlotHost, Parts, trySlots } from './cross-slot-exec.js';
+import { ExecRun } from './exec-run.js';
+import { LongExec } from './long-exec.js';
+
+/** The number of commands that are sorted by slot before yielding. */
+const SORTED_AT_ONCE = 4000;
+
+/** Starts EVAL, FCALL or SORT as a transaction of one command. */
+export function startScript(executor: ExecHost, call: CommandCall): void {
+  const { argv, row, db, client, settings, server } = call;
+  // The call needs its keys only to order the pipeline, which the register already does for a step. The
+  // `ExecRun` fetches the records.
+  if (call.slotHold !== 'step' || !row.isScript) call.takeKeys(row.keysOf(argv, db));
+  if (call.remembered && !row.isScript) call.expectChanges();
+  const reader = row.spec.readsAs?.(argv);
+  const queued = [{ argv, row: reader === undefined ? row : server.table.named(reader)!, db }];
+  const caller = callerOf(server, client, queued, call.remembered);
+  const input = { client, settings, queued, watches: [], caller };
+  client.scriptsUnderWay++;
+  const done = withScriptReports(server, input, (outcome) => {
+    client.scriptsUnderWay--;
+    if (outcome instanceof Failure) return call.finish(outcome);
+    call.reply.raw(outcome![0]);
+    call.finish(null);
+  });
+  const run = new ExecRun(executor, input, call.now, done);
+  run.call = call;
+  run.serial ||= call.serial;
+  startRun(run);
+}
+
+/** Starts the transaction of the EXEC `call`. */
+export function startExec(executor: ExecHost, call: CommandCall, input: RunInput, done: ExecDone): void {
+  const way = wayOfExec(executor, call, input);
+  if (way === 'whole') return startWhole(executor, call, input, done);
+  if (way === 'in pieces') {
+    const objection = executor.objection(call);
+    if (objection !== null) return done(Failure.parse(objection));
+    executor.server.syncedCopies.wrote(call.client, call.writeLevel, call.startedAt);
+    return new LongExec(executor, input, done).start();
+  }
+  const parts = new Parts();
+  const sorted = (): void => {
+    if (parts.all.length === 1 || !parts.canBeCut) startWhole(executor, call, input, done);
+    else startBySlot(executor, call, input, parts, done);
+  };
+  executor.work.each(input.queued, SORTED_AT_ONCE, (command, place) => parts.add(command, place), sorted);
+}
+
+function startWhole(
+  executor: ExecHost,
+  call: CommandCall,
+  input: RunInput,
+  answer: ExecDone,
+  isPart = false,
+): void {
+  const { client, server } = call;
+  const { hotReads, syncedCopies } = server;
+  const done = withScriptReports(server, input, answer);
+  const end: ExecDone = (outcome, reports) => {
+    if (hotReads.on) hotReads.written(run.keys);
+    if (run.repeatable === 'no')
+      syncedCopies.wrote(client, run.serial ? SERIAL : run.writeLevel, call.startedAt);
+    done(outcome, reports);
+  };
+  const run = new ExecRun(executor, input, call.now, end);
+  run.call = call;
+  const way = wayOfRun(run, undefined, isPart);
+  if (way instanceof Failure) return done(way);
+  if (way === 'by slot') {
+    const parts = new Parts(input.queued);
+    return parts.canBeCut
+      ? startBySlot(executor, call, input, parts, end)
+      : done(Failure.of(Errors.crossSlot));
+  }
+  if (remembers(client, input.queued) && hasPeers(server))
+    for (const { key } of keysOf(input.queued.filter(({ row }) => row.isRead && !row.isScript)))
+      server.tracking.expect(client, key, slotOf(key));
+  startRun(run, undefined, way);
+}
+
+function startRun(run: ExecRun, before?: ExecRun, way = wayOfRun(run, before)): void {
+  const { hotReads } = run.executor.server;
+  if (hotReads.on && run.isWrite) hotReads.written(run.keys);
+  run.restart = startRun;
+  if (way instanceof Failure) run.finish(way);
+  else if (way === 'here') run.start();
+  else routeAnySize(run.executor, run, run.withKeys, run.call!.lanes);
+}
+
+function startBySlot(
+  executor: ExecHost,
+  whole: CommandCall,
+  { queued }: RunInput,
+  parts: Parts,
+  done: ExecDone,
+): void {
+  const hostFor = (stage?: Stage): CrossSlotHost => ({
+    executor,
+    together: (part, ended) => startWhole(executor, whole, inputOf(whole, part, [], stage), ended, true),
+    alone({ argv, row, db }, answered) {
+      const call = executor.partOf(whole, argv, answered, row);
+      call.db = db;
+      executor.start(call);
+    },
+  });
+  const run = (stage?: Stage): void => new CrossSlotExec(queued, parts.all, hostFor(stage), done).start();
+  if (!queued.some(({ row }) => row.isWrite)) return run();
+  // Skip the trial if no command is of a kind that may be refused. Size limits stay off, because refusing
+  // one part would leave the others applied.
+  if (!queued.some(({ row }) => row.mayBeRefused)) return run('tried');
+  trySlots(queued, hostFor('trial'), (refusal) => (refusal === null ? run('tried') : done(refusal)));
+}
+
+/** Returns the request for these commands of an EXEC. */
+export function inputOf(
+  { server, client, readLevel, writeLevel, noTouch, isFollower }: CommandCall,
+  queued: readonly QueuedCommand[],
+  watches: readonly WatchedKey[],
+  stage?: Stage,
+): RunInput {
+  const settings = { db: client.db, resp: client.resp, readLevel, writeLevel, stage, noTouch, isFollower };
+  const caller = callerOf(server, client, queued, remembers(client, queued));
+  return { client, settings, queued, watches, caller };
+}
+
+/** Whether CLIENT TRACKING applies to any of the commands. */
+function remembers({ tracking }: ClientState, queued: readonly QueuedCommand[]): boolean {
+  if (tracking === null) return false;
+  if (tracking.remembers) return true;
+  return tracking.options.optin && queued.some(({ row }) => row.spec.name === 'client|caching');
+}

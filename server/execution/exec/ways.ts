@@ -1,0 +1,176 @@
+// Chooses how a request runs. These functions add its keys and settle its level, but start nothing:
+// `Executor.startAdmitted` and `transactions/start-run.ts` carry the choice out.
+
+import { DEFAULT, ONE, SERIAL, slotOf } from '../../../cluster/ring/index.js';
+import { Failure } from '../../../cluster/rpc/index.js';
+import { Errors } from '../../protocol/resp/index.js';
+import type { QueuedCommand } from '../../services/client/index.js';
+import type { RunInput } from './atomic-run.js';
+import type { CommandCall } from './command-call.js';
+import type { ExecHost } from './exec-host.js';
+import { isJoint, promoteIfJoint } from './joint.js';
+import { haveDatabases } from './key-access.js';
+import { needsMeasuring } from './large-steps.js';
+import { canBeCut, isLong } from './pieces/long-command.js';
+import { isLongSet } from './pieces/long-set.js';
+import { becomesStep } from './router.js';
+import type { ExecRun } from './transactions/exec-run.js';
+
+/**
+ * A transaction with more commands than this is processed in pieces where possible, so that other clients are
+ * served in between. An unsharded cluster never does that.
+ */
+const LONG_EXEC = 1024;
+
+/**
+ * The error for a flush in a transaction with keys. A flush runs on all nodes and the other commands on one,
+ * so their order could not be kept.
+ */
+const FLUSH_WITH_KEYS =
+  'ERR FLUSHALL and FLUSHDB are not allowed in a transaction with keys in a cluster of several nodes: send the flush separately';
+
+/**
+ * - `whole`: at once, on the node that `route` picks.
+ * - `measured`: whole if its values turn out to fit into memory.
+ * - `at a replica`: as a `ForwardedRead`.
+ * - `in pieces`: as several commands with some of its keys each.
+ * - `staged`: as a `LongSet`.
+ * - `as a run`: as a transaction of one command, because it may touch undeclared keys.
+ * - `without keys`: its handler only reports a bad argument.
+ */
+type CommandWay =
+  | 'whole'
+  | 'measured'
+  | 'at a replica'
+  | 'in pieces'
+  | 'staged'
+  | 'as a run'
+  | 'without keys';
+
+export function wayOfCommand(host: ExecHost, call: CommandCall): CommandWay {
+  const { row, keys } = call;
+  const { topology } = host.node;
+  if (isLongSet(call)) return 'staged';
+  if (host.isStep(call)) call.promote();
+  if (row.reaches) return 'as a run';
+  if (row.oneKey) call.takeOwnKeys();
+  else {
+    if (isLong(call) && !isLongJoint(host, call)) return 'in pieces';
+    const refs = row.keysOf(call.argv, call.db);
+    if (!haveDatabases(refs, call.physical)) return 'without keys';
+    call.takeKeys(refs);
+  }
+  if (call.client.readonlyMode) readHere(host, call);
+  promoteIfJoint(host.node, call);
+  if (keys.count > 1 && !topology.alone && !call.serial && row.spec.fanout !== undefined) return 'in pieces';
+  if (mustForwardRead(host, call)) return 'at a replica';
+  if (!needsMeasuring(host, call)) return 'whole';
+  // This node can measure only its own copies. A read in pieces measures the values as they arrive.
+  return !call.serial && canBeCut(call) && !isReplicaOfAll(host, call) ? 'in pieces' : 'measured';
+}
+
+/**
+ * Chooses the way of an EXEC by its length, before its keys are collected. One that is `whole` goes on to
+ * `wayOfRun`.
+ */
+export function wayOfExec(
+  { node }: ExecHost,
+  call: CommandCall,
+  input: RunInput,
+): 'whole' | 'in pieces' | 'by slot' {
+  const { queued } = input;
+  // Never split a batch of `ringkv import --follow`: its commands must reach the disk together with the key
+  // that records the importer's position.
+  if (!node.ready || call.isFollower) return 'whole';
+  const { alone, unsharded } = node.topology;
+  if (!alone) return queued.length > LONG_EXEC && !unsharded && mayBeCut(call, input) ? 'by slot' : 'whole';
+  // With a script or SORT the keyless commands run last, which would put a flush out of order.
+  const hasEarlyFlush = queued.some(isFlush) && queued.some(({ row }) => row.reaches);
+  return queued.length > LONG_EXEC || hasEarlyFlush ? 'in pieces' : 'whole';
+}
+
+/**
+ * Chooses the way of a client's transaction or script. If it has turned out to need more keys, `before` is
+ * its previous run. `isPart` says that it is the first run of one slot's part of a transaction.
+ */
+export function wayOfRun(
+  run: ExecRun,
+  before?: ExecRun,
+  isPart = false,
+): 'here' | 'routed' | 'by slot' | Failure {
+  const { executor, keys, input } = run;
+  const call = run.call!;
+  const isExec = !call.row.reaches;
+  // A run without keys starts here. With its first key it is routed as if it had declared that key.
+  if (keys.count === 0) return !isExec && executor.node.topology.alone ? 'routed' : 'here';
+  const isPlaced = before !== undefined && !run.isKeyless;
+  if (isExec && !isPlaced) {
+    const objection = executor.objection(call);
+    if (objection !== null) return Failure.parse(objection);
+    const { alone, unsharded } = executor.node.topology;
+    if (alone) return 'routed';
+    if (!run.isKeyless && input.queued.some(isFlush)) return Failure.of(FLUSH_WITH_KEYS);
+    if (!run.isKeyless && !unsharded && !keys.inOneSlot)
+      return mayBeCut(call, input) ? 'by slot' : Failure.of(Errors.crossSlot);
+    const isWrite = run.isKeyless ? run.isWrite : run.repeatable === 'no';
+    run.serial ||= becomesStep(executor, { ...input.settings, isWrite }, true);
+  }
+  // A transaction over several slots is not atomic anyway, and would need a consensus round in each slot.
+  if (!isPart && !run.isTrial) promoteIfJoint(executor.node, run);
+  // A transaction stays on the node that it has reached, unless it needs a register from here on.
+  return isExec && isPlaced && !run.isJoint && (!run.serial || before.serial) ? 'here' : 'routed';
+}
+
+/** Whether the transaction may be split into one transaction per slot. */
+function mayBeCut(call: CommandCall, { client, queued, watches }: RunInput): boolean {
+  const isSerial = watches.length > 0 || call.readLevel === SERIAL || call.writeLevel === SERIAL;
+  const isAllowed = call.server.settings.values.multiAcrossSlots || client.isImporting;
+  return isAllowed && !isSerial && !call.isFollower && !queued.some(isFlush);
+}
+
+function isFlush({ row }: QueuedCommand): boolean {
+  return row.isFlush;
+}
+
+/**
+ * Whether a command with very many keys can be joint: go through one slot's register, so that all keys are
+ * accessed at one moment. The command's arguments must be only keys, each with the same number of values.
+ */
+function isLongJoint({ node }: ExecHost, call: CommandCall): boolean {
+  const { argv } = call;
+  const width = call.row.spec.keys.step;
+  const slot = slotOf(argv[1]);
+  return (
+    isJoint(node, call, slot, (argv.length - 1) / width) &&
+    argv.every((key, i) => i === 0 || (i - 1) % width !== 0 || slotOf(key) === slot)
+  );
+}
+
+/**
+ * After READONLY, a replica answers reads from its own copy, as in Redis. A level that the client has
+ * chosen takes precedence.
+ */
+function readHere({ node }: ExecHost, call: CommandCall): void {
+  if (call.isWrite || call.serial || call.readLevel !== DEFAULT) return;
+  const { topology } = node;
+  for (let i = 0; i < call.keys.count; i++) if (!topology.isSource(call.keys.at(i).slot)) return;
+  call.readLevel = ONE;
+}
+
+/**
+ * Whether a plain read that may need only a part of a large value must be forwarded, because this node is
+ * no replica of the key or is still catching up. Reading here would transfer the whole value.
+ */
+function mustForwardRead({ node, server }: ExecHost, { row, keys, serial }: CommandCall): boolean {
+  // OBJECT FREQ needs a replica too, because only replicas count a key's accesses.
+  const needsReplica = row.readsParts || (server.memory.uses.areCounted && row.spec.name === 'object|freq');
+  if (!needsReplica || serial || !keys.inOneSlot) return false;
+  const { topology, replica } = node;
+  return !topology.answersAlone(keys.slot) || replica.bases.copies.isBehind(keys.at(0).key);
+}
+
+function isReplicaOfAll({ node }: ExecHost, { keys }: CommandCall): boolean {
+  const { isReplica } = node.topology;
+  for (let i = 0; i < keys.count; i++) if (isReplica[keys.at(i).slot] !== 1) return false;
+  return true;
+}
