@@ -7,7 +7,7 @@ import type { CoordinatorContext } from './coordinator-options.js';
 import { DeferredShipments, lossesOf } from './deferred-shipments.js';
 import type { Hints } from './hints.js';
 import { JointWrites } from './joint-writes.js';
-import { RecordSender } from './large/record-sender.js';
+import { RecordSender, type Travelling } from './large/record-sender.js';
 import { travelsAsChanges } from './large/split-siblings.js';
 import type { Operation } from './operation.js';
 import type { PeerRoom } from './peer-room.js';
@@ -312,14 +312,15 @@ export class Shipments {
     // Do not compute the changes if there is no peer to send them to.
     if (peers.length + fallbacks.length === 0) return;
     const { self } = this.context.topology();
-    this.sender.written(entry.record!, base, entry.hash, ({ form, bytes }) => {
+    const send = ({ form, bytes }: Travelling): void => {
       this.countRecord(shipment);
       const isChange = form === 'change';
       for (const peer of peers) this.send(peer, null, shipment, entry, bytes, isChange);
       for (const place of fallbacks)
         if (place.member !== self) this.send(place.member, place, shipment, entry, bytes, isChange);
       dropBuffer(bytes);
-    });
+    };
+    this.sender.written(entry.record!, base, entry.hash, send, stateOf(entry).proposals !== null);
   }
 
   /**

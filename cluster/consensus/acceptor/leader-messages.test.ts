@@ -18,3 +18,9 @@ it('messages behind one that has read many pages wait for the next turn, in thei
   turns.shift()!();
   expect([handled.length, messages.isBusy(1, 0)]).toEqual([5, false]);
 });
+
+it('queues no further proposal behind a long one that waits, but still queues notices', () => {
+  const queue = new LeaderMessages({ pagesRead: 0 }, () => {});
+  const added = [32e6, 32e6, 32e6, 0].map((bytes) => queue.add(1, 0, () => {}, bytes));
+  expect(added).toEqual([true, true, false, true]);
+});

@@ -1,5 +1,7 @@
 import {
   type KeyRecord,
+  LONG_BYTES,
+  payloadBytes,
   RecordScratch,
   SingleRecord,
   type WriterTable,
@@ -65,19 +67,21 @@ export class RecordSender {
   /**
    * Encodes a write of a large collection whose replicas were last sent `base`. The record is split by
    * sibling (`split-siblings.ts`), and `send` is called with the change of each. If no change can be encoded,
-   * `send` gets the whole sibling or an offer.
+   * `send` gets the whole sibling or an offer. `isProposed` means that a majority has the record from a
+   * proposal.
    */
   written(
     record: KeyRecord,
     base: KeyRecord | null,
     keyHash: number,
     send: (sibling: Travelling) => void,
+    isProposed = false,
   ): void {
     const [siblings, before] = [splitSiblings(record), splitSiblings(base)];
     for (const sibling of siblings.length === 0 ? [record] : siblings) {
       const change =
         siblings.length === 0 ? undefined : encodeSibling(before, sibling, keyHash, this.writers);
-      const whole = change || !goesWhole(sibling) ? undefined : this.whole(sibling, keyHash);
+      const whole = change || !goesWhole(sibling, isProposed) ? undefined : this.whole(sibling, keyHash);
       // On the wire, an offer is a change without a base.
       send(
         whole
@@ -91,8 +95,10 @@ export class RecordSender {
 /**
  * Whether to send the record whole rather than as an offer. That includes a huge collection that a command
  * has just created: it is all in memory, its client is waiting, and a copy would take several times as long.
+ * A long one from a proposal is only offered, because most replicas would hold it twice.
  */
-function goesWhole(sibling: KeyRecord): boolean {
+function goesWhole(sibling: KeyRecord, isProposed: boolean): boolean {
   if (!isHuge(sibling)) return true;
+  if (isProposed && payloadBytes(sibling) > LONG_BYTES) return false;
   return largestOf(sibling)!.collection.elements.home?.saved === undefined && !isNeverWhole(sibling);
 }

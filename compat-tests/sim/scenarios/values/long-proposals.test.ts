@@ -72,3 +72,19 @@ it('long proposals do not pile up on a follower whose disk stalls, and it catche
   world.runFor(30_000);
   expectValue(world, slow, '{k}5', ONE);
 });
+
+it('a long value crosses the network once while a follower is down, which gets it on its return', () => {
+  const [world, leader, , away] = scene();
+  away.crash();
+  world.runFor(3000);
+  let bytes = 0;
+  world.network.observe = (_from, _to, parcel) => {
+    if (parcel.kind === 'frame') bytes += parcel.bytes.length;
+  };
+  write(world, leader, 1, leader);
+  world.runFor(1000);
+  expect(Math.round(bytes / VALUE.length)).toBe(1);
+  away.start();
+  world.runFor(30_000);
+  expectValue(world, away, '{k}0', ONE);
+});
