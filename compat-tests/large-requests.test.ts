@@ -106,7 +106,7 @@ describe.each([1, 3])('%i nodes with memory-limit 384mb', (count) => {
   });
 
   it('refuse to pass a long string to a script, but not a part of it', SLOW, async () => {
-    await client.command('SETRANGE', 'text', '30000000', 'end');
+    await client.command('SETRANGE', 'text', '12000000', 'end');
     const read = (words: string) =>
       client.command('EVAL', `redis.call('incr', 'half') return redis.pcall(${words})`, '1', 'text');
     expect(await read("'get', KEYS[1]")).toContain(LIMIT);

@@ -61,3 +61,13 @@ it('a sharded node refuses an MGET of too many values, though it holds few of th
   expect(await client.command('MGET', ...keys.slice(0, 100))).toHaveLength(6 + 100 * 60_010);
   expect(await client.command('EXISTS', ...keys)).toBe(':520\r\n');
 }, 120_000);
+
+it('the longest SET is never joined in the heap, not even for the slow log', async () => {
+  const client = await nodeWithSmallHeap({ 'memory-limit': '512mb', 'slowlog-log-slower-than': '0' });
+  const value = Buffer.alloc(127_000_001, 'abcdefg').toString('latin1');
+  expect(await client.command('SET', 'long', value, 'EX', '1000')).toBe('+OK\r\n');
+  expect(await client.command('SLOWLOG', 'GET')).toContain(
+    `${value.slice(0, 128)}... (126999873 more bytes)`,
+  );
+  expect((await client.command('GET', 'long')) === `$127000001\r\n${value}\r\n`).toBe(true);
+}, 120_000);

@@ -281,6 +281,8 @@ export class Listener implements SessionHost {
       authenticated: () => client.authenticated,
       maxQueryBuffer: () => values.clientQueryBufferLimit,
       maxCommandBytes: (name, count) => mostArgumentBytes(server, client, name, count),
+      isUsedInPieces: (name, index) =>
+        !client.transaction.active && server.table.names.find([name])?.spec.valueAt === index,
     });
     client.via = viaOf(socket, path, values.tlsPort);
     client.become(server.users.default);

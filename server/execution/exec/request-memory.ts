@@ -139,17 +139,13 @@ function objectsOf(
 ): number {
   const { key, element } = hasPeers(server) ? IN_A_CLUSTER : ON_ONE_NODE;
   const { last, step } = row.spec.keys;
-  const isOnlyHeld = !carriesKeys(row) || (!isQueued && hasPeers(server) && isCutAsNeeded(row));
+  // In a cluster, MSET and the like run in pieces if they do not fit into one step.
+  const isOnlyHeld = !carriesKeys(row) || (!isQueued && hasPeers(server) && row.joinsBy !== undefined);
   const each = isOnlyHeld ? HELD_ARGUMENT : last < 0 ? key / step : element;
   return (keys + Number(isQueued)) * key + Math.max(0, count - FREE_ARGUMENTS) * each;
 }
 
 /** Whether the command may have keys, either itself or through a subcommand or the command inside KV.AT. */
 function carriesKeys({ hasKeys, subcommands, spec }: CommandRow): boolean {
-  return hasKeys || subcommands.length > 0 || spec.name === 'kv.at';
-}
-
-/** In a cluster these commands run in pieces if they do not fit into one step. */
-function isCutAsNeeded({ spec }: CommandRow): boolean {
-  return spec.fanout !== undefined || ['mget', 'exists', 'touch'].includes(spec.name);
+  return hasKeys || subcommands.length > 0 || spec.carries === 'arguments';
 }

@@ -8,6 +8,7 @@ import {
 } from './limits.js';
 import { cachedName } from './name-cache.js';
 import { PartialToken } from './partial-token.js';
+import { PIECE_BYTES, PIECED_BYTES, setPieces } from './pieced-argument.js';
 
 const CR = 13;
 const LF = 10;
@@ -195,8 +196,15 @@ export class RequestDecoder {
         return null;
       }
       const stop = start + length;
-      argv[this.filled] =
-        this.filled === 0 ? cachedName(this.bytes, start, stop) : this.bytes.latin1Slice(start, stop);
+      if (
+        length > PIECED_BYTES &&
+        this.partial.long !== null &&
+        this.limits.isUsedInPieces?.(argv[0] ?? '', this.filled)
+      )
+        setPieces(argv, this.filled, this.partial.long.takePieces(length, PIECE_BYTES));
+      else
+        argv[this.filled] =
+          this.filled === 0 ? cachedName(this.bytes, start, stop) : this.bytes.latin1Slice(start, stop);
       this.filled++;
       this.missing--;
       this.argvBytes += length + ARGUMENT_OVERHEAD_BYTES;

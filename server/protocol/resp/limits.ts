@@ -25,6 +25,8 @@ export interface DecoderLimits {
    * over 64 KB. `name` is empty if the name itself is that long.
    */
   maxCommandBytes?(name: string, count: number): number;
+  /** Whether the command reads its very long argument at `index` only through `sliceOfArgument`. */
+  isUsedInPieces?(name: string, index: number): boolean;
 }
 
 export const UNAUTHENTICATED_MAX_ARGUMENTS = 10;

@@ -21,6 +21,18 @@ export class LongTokenMemory {
     return Buffer.from(this.memory, 0, bytes);
   }
 
+  /** Returns the first `length` bytes as strings of `pieceBytes`, and frees each piece's bytes at once. */
+  takePieces(length: number, pieceBytes: number): string[] {
+    const pieces: string[] = [];
+    for (let end = length; end > 0; ) {
+      const start = Math.floor((end - 1) / pieceBytes) * pieceBytes;
+      pieces.push(Buffer.from(this.memory, start, end - start).toString('latin1'));
+      this.memory.resize(start);
+      end = start;
+    }
+    return pieces.reverse();
+  }
+
   free(): void {
     this.memory.resize(0);
   }

@@ -18,7 +18,8 @@ export class PartialToken {
   length = 0;
   complete = false;
   private bytes: Buffer = NOTHING;
-  private long: LongTokenMemory | null = null;
+  /** The memory of a long argument, until `free`. */
+  long: LongTokenMemory | null = null;
   /** The length that the token will have when complete, or 0 for a line, whose length is unknown. */
   private size = 0;
   /** True if the line contains a NUL. As in Redis, its line end is then never recognised. */

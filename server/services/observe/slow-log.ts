@@ -1,4 +1,5 @@
 import { partOf } from '../../../storage/values/index.js';
+import { sliceOfArgument } from '../../protocol/resp/index.js';
 import { isSecret, type SettingValues } from '../../settings/config/index.js';
 import type { ClientState } from '../client/index.js';
 
@@ -113,8 +114,10 @@ function redacted(argv: readonly string[]): readonly string[] {
 
 function shortened(argv: readonly string[], maxArguments: number, maxChars: number): string[] {
   const kept = argv.length > maxArguments ? argv.slice(0, maxArguments - 1) : argv;
-  const shown = kept.map((text) =>
-    text.length > maxChars ? `${partOf(text, 0, maxChars)}... (${text.length - maxChars} more bytes)` : text,
+  const shown = kept.map((text, i) =>
+    text.length > maxChars
+      ? `${partOf(sliceOfArgument(argv, i, 0, 2 * maxChars), 0, maxChars)}... (${text.length - maxChars} more bytes)`
+      : text,
   );
   if (kept.length < argv.length) shown.push(`... (${argv.length - kept.length} more arguments)`);
   return shown;

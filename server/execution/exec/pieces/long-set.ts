@@ -1,6 +1,6 @@
 import { slotOf, tagOf } from '../../../../cluster/ring/index.js';
 import { Effect, Failure } from '../../../../cluster/rpc/index.js';
-import type { ReplyBytes } from '../../../protocol/resp/index.js';
+import { type ReplyBytes, sliceOfArgument } from '../../../protocol/resp/index.js';
 import type { CommandCall } from '../command-call.js';
 import { hasChunks } from '../long-value.js';
 import { CommandPieces } from './pieces.js';
@@ -44,7 +44,7 @@ export class LongSet extends CommandPieces {
     this.stagedBytes += LONG_SET.pieceBytes;
     const argv = isLast
       ? whole.argv.with(this.valueAt, name)
-      : ['KV.STAGE', name, String(from), value.slice(from, this.stagedBytes)];
+      : ['KV.STAGE', name, String(from), sliceOfArgument(whole.argv, this.valueAt, from, this.stagedBytes)];
     const done = (reply: ReplyBytes): void => {
       const failure = Failure.inReply(reply);
       if (isLast) whole.reply.raw(reply);

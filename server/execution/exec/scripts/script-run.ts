@@ -17,7 +17,7 @@ import {
   withOwnWrites,
 } from '../../../services/scripts/index.js';
 import { type CommandRow, countedKeys } from '../../../services/table/index.js';
-import { luaBytes, MOST_LUA_BYTES, memoryLimitOf } from '../../../settings/config/index.js';
+import { COPIES, luaBytes, MOST_LUA_BYTES, memoryLimitOf } from '../../../settings/config/index.js';
 import { type AtomicRun, NOT_LOCAL } from '../atomic-run.js';
 import { type CommandCall, replyingTo } from '../command-call.js';
 import type { ScriptPace } from './script-pace.js';
@@ -241,7 +241,7 @@ export class ScriptRun implements ScriptCalls {
     // The only denial left here is for a SORT pattern. As in Redis, it counts as an error of a command that
     // has run.
     const reply = denial === null ? this.run(argv, row!) : `-${denialLine(denial, '')}\r\n`;
-    this.atomic.workingSet.expectValues(reply.length);
+    this.atomic.workingSet.expectValues(reply.length, reply.length * COPIES.intoLua);
     if (row!.isWrite) {
       this.lacksMemory = false;
       this.atomic.scriptWrote(argv);

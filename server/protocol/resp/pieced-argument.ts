@@ -1,0 +1,27 @@
+// Making one string of a very long argument would hold it twice for a moment. Such an argument is instead
+// concatenated from pieces, which V8 joins only if its text is used. `sliceOfArgument` avoids that.
+
+/** A shorter argument is always one plain string. */
+export const PIECED_BYTES = 16 << 20;
+/** Node.js keeps strings of this length outside the heap. */
+export const PIECE_BYTES = 1 << 20;
+
+const pieced = new WeakMap<
+  readonly string[],
+  { readonly index: number; readonly pieces: readonly string[] }
+>();
+
+/** Sets the argument at `index` to these pieces. All but the last have `PIECE_BYTES`. */
+export function setPieces(argv: string[], index: number, pieces: readonly string[]): void {
+  pieced.set(argv, { index, pieces });
+  argv[index] = pieces.reduce((all, piece) => all + piece);
+}
+
+/** Returns `argv[index].slice(from, to)`. */
+export function sliceOfArgument(argv: readonly string[], index: number, from: number, to: number): string {
+  const found = pieced.get(argv);
+  if (found?.index !== index) return argv[index].slice(from, to);
+  const offset = from % PIECE_BYTES;
+  const touched = found.pieces.slice(Math.floor(from / PIECE_BYTES), Math.ceil(to / PIECE_BYTES));
+  return touched.join('').slice(offset, offset + to - from);
+}
