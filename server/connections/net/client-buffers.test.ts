@@ -170,3 +170,9 @@ it('a client with a short unfinished command is not closed for the backlog of ot
   tick(1000);
   expect(states(clients)).toBe('read closed read');
 });
+
+it('closing the client that is furthest behind spares the only other one', () => {
+  const clients = [new Client().isOwed(50), new Client().isOwed(45)];
+  tick(1000);
+  expect(states(clients)).toBe('closed read');
+});

@@ -105,10 +105,10 @@ export class ClientBuffers {
   end(buffer: ClientBuffer): void {
     if (buffer.account === null) return;
     if (buffer.direction === 'input') this.ledger.forget(buffer.connection);
-    else if (buffer.bytes === this.ledger.longestBacklog) this.ledger.longestBacklog = 0;
     if (this.chosen === buffer) this.chosen = null;
     buffer.account.bytes -= buffer.bytes;
     this.counted.delete(buffer);
+    if (buffer.direction === 'output') this.findLongest();
     buffer.account = null;
     buffer.bytes = buffer.checkedBytes = buffer.ticks = 0;
   }
@@ -116,8 +116,7 @@ export class ClientBuffers {
   /** Finds the clients that have stalled. It counts ticks, because a busy node reads nothing between two. */
   tick(): void {
     const { ledger } = this;
-    for (const { bytes, direction } of this.counted)
-      if (direction === 'output') ledger.longestBacklog = Math.max(ledger.longestBacklog, bytes);
+    this.findLongest();
     for (const buffer of this.counted) {
       if (buffer.direction === 'input' && this.isUploading(buffer)) {
         buffer.checkedBytes = buffer.bytes;
@@ -126,6 +125,13 @@ export class ClientBuffers {
         if (buffer.account === ledger.backlog) this.book(buffer, ledger.input, buffer.bytes);
       } else if (++buffer.ticks >= STALL_TICKS) this.stalled(buffer);
     }
+  }
+
+  private findLongest(): void {
+    let longest = 0;
+    for (const { bytes, direction } of this.counted)
+      if (direction === 'output') longest = Math.max(longest, bytes);
+    this.ledger.longestBacklog = longest;
   }
 
   private isUploading({ connection, bytes, checkedBytes }: ClientBuffer): boolean {
