@@ -282,10 +282,10 @@ export function wholeStringsInSteps(seed: number): readonly string[] {
   coordinator.ledger.large.share = 4 << 20;
   const replies = ['MGET k none', 'GETEX k', 'MGET none k'].map((line) => scene.send(first, line));
   let most = 0;
-  world.runUntil(() => {
+  for (let ms = 0; ms < 200; ms += 0.5) {
+    world.runFor(0.5);
     most = Math.max(most, coordinator.writing);
-    return most > 0 && coordinator.writing === 0;
-  });
+  }
   scene.expect('the most steps at once', `${most}`, '1');
   for (const reply of replies) scene.expect('the reply is whole', `${reply().length > 1_100_000}`, 'true');
   return scene.violations;
