@@ -13,7 +13,7 @@ describe.each([1, 3])('%i nodes with memory-limit 384mb', (count) => {
   let ring: RingCluster;
   let client: RespConnection;
   /** 32 of these values are more than a script may hold. */
-  const value = MB;
+  const value = count === 1 ? MB : MB.slice(0, 6e5);
   beforeAll(async () => {
     ring = await RingCluster.start(count, { 'memory-limit': '384mb', sharding: 'no' });
     client = await ring.nodes[count - 1].connect();
@@ -138,7 +138,7 @@ describe.each([1, 3])('%i nodes with memory-limit 384mb', (count) => {
   it('count what the scripts of a transaction hold together', SLOW, async () => {
     const fill = (prefix: string): string[] => [
       'EVAL',
-      `local v = ('x'):rep(1e5) for i = 1, 200 do redis.call('set', '${prefix}' .. i, v) end`,
+      `local v = ('x'):rep(1e5) for i = 1, ${count === 1 ? 200 : 100} do redis.call('set', '${prefix}' .. i, v) end`,
       '0',
     ];
     const exec = async (...commands: string[][]) =>

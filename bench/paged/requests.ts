@@ -12,7 +12,7 @@ const LIMIT_MB = 512;
 /** Slightly less than the limits in `docs/limits.md`, in MB. */
 const SENT_MB = 17;
 const VALUES_MB = 56;
-const STRING_MB = 40;
+const STRING_MB = 30;
 const INTO_LUA_MB = 18;
 const SET_MB = 127;
 const END = '$7\r\nthe end\r\n';
@@ -66,7 +66,7 @@ const KINDS: Readonly<Record<string, () => Words[]>> = {
   'script-writes': () => [
     [
       'EVAL',
-      `for i = 1, ${VALUES_MB * 10} do redis.call('set', KEYS[1] .. i, ARGV[1]) end`,
+      `for i = 1, ${VALUES_MB * (isAlone ? 10 : 5)} do redis.call('set', KEYS[1] .. i, ARGV[1]) end`,
       '1',
       '{a}w',
       PART,

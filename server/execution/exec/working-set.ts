@@ -178,9 +178,10 @@ export class WorkingSet {
     const isDue = this.unmeasured > Math.max(UNMEASURED_BYTES, this.measured * UNMEASURED_SHARE);
     if (!this.refuses || !(isDue || deferred > UNMEASURED_BYTES)) return;
     const most = requestBytes(this.server.settings.values);
-    if ((this.measured + this.unmeasured) * COPIES.value + deferred <= most) return;
+    const copies = valueCopies(this.server);
+    if ((this.measured + this.unmeasured) * copies + deferred <= most) return;
     this.measureDrafts(operation);
-    this.expectValues(this.measured + deferred, this.measured * COPIES.value + deferred);
+    this.expectValues(this.measured + deferred, this.measured * copies + deferred);
   }
 
   /** Measures the operation's drafts. A piece of a long transaction calls this before it gives them up. */
@@ -297,6 +298,8 @@ export class WorkingSet {
   }
 }
 
+const valueCopies = (server: ServerContext): number => (hasPeers(server) ? COPIES.sentValue : COPIES.value);
+
 /**
  * Returns a refusal if values or replies of this length exceed the memory limit of one request, and otherwise
  * null.
@@ -304,7 +307,7 @@ export class WorkingSet {
 export function valuesRefusal(
   server: ServerContext,
   valueBytes: number,
-  needed = valueBytes * COPIES.value,
+  needed = valueBytes * valueCopies(server),
 ): Refusal | null {
   if (needed <= requestBytes(server.settings.values)) return null;
   return new Refusal(

@@ -73,6 +73,11 @@ export const LIMITS = {
       ofRequest(COPIES.value),
       'an error',
     ],
+    [
+      'the same in a cluster, except for an `MGET` that can go in pieces',
+      ofRequest(COPIES.sentValue),
+      'an error',
+    ],
     ['the reply to one command of a script', ofRequest(COPIES.intoLua), 'an error'],
     ["the memory of a script's Lua", luaBytes, '`not enough memory`'],
     [

@@ -49,6 +49,8 @@ export const COPIES = {
   intoLua: 9,
   /** A value that a request loads, writes or returns, or an argument of a command without keys. */
   value: 3,
+  /** The same value in a cluster, where it is also joined with the others and sent. */
+  sentValue: 5.5,
   /** The value of a lone `SET`, which is written in pieces. */
   staged: 4 / 3,
 } as const;
