@@ -22,6 +22,7 @@ RUN apt-get update && apt-get install -y --no-install-recommends redis-tools && 
 ENV NODE_ENV=production \
     MALLOC_MMAP_THRESHOLD_=262144 \
     MALLOC_TRIM_THRESHOLD_=4194304 \
+    MALLOC_ARENA_MAX=2 \
     RINGKV_HOST=0.0.0.0 \
     RINGKV_PORT=6379 \
     RINGKV_BUS_PORT=16379 \

@@ -26,10 +26,15 @@ export function keepHeapSmall(growthPercent: number): void {
 }
 
 /**
- * Collects all garbage and returns free pages to the operating system. It uses the inspector, because `gc()`
- * does not compact pages on Node.js 20. Rejects if Node.js was built without an inspector.
+ * Collects all garbage, compacts the heap and returns its free pages to the operating system. After an
+ * ordinary collection Node.js 24 keeps those pages, which may be hundreds of megabytes.
+ *
+ * Node.js 20 can compact only through the inspector, in a later turn. Without an inspector this rejects.
  */
 export async function shrinkHeap(): Promise<void> {
+  if (Number.parseInt(process.versions.node, 10) >= 22)
+    return exposedGc()({ type: 'major', execution: 'sync', flavor: 'last-resort' });
+  exposedGc()();
   const session = new (await import('node:inspector/promises')).Session();
   session.connect();
   await session.post('HeapProfiler.collectGarbage');
@@ -38,7 +43,9 @@ export async function shrinkHeap(): Promise<void> {
 
 /** Garbage is collected by force only while the process uses more than this share of its memory limit. */
 const TIGHT_SHARE = 0.5;
-/** The heap and the buffers must also have grown by this share of the limit since the last collection. */
+/** Above this share the heap is also shrunk, which takes about three times as long. */
+const SHRINK_SHARE = 0.7;
+/** Memory must also have grown by this share of the limit since the last collection of that kind. */
 const GROWN_SHARE = 0.1;
 
 type Usage = Pick<NodeJS.MemoryUsage, 'rss' | 'external' | 'heapUsed'>;
@@ -50,10 +57,12 @@ type Usage = Pick<NodeJS.MemoryUsage, 'rss' | 'external' | 'heapUsed'>;
 export class Garbage {
   /** The least memory of the heap and the buffers since the last forced collection, in bytes. */
   private leastBytes = Number.POSITIVE_INFINITY;
+  /** The least memory of the process since the heap was last shrunk. */
+  private leastResident = Number.POSITIVE_INFINITY;
 
   constructor(
     private readonly limitBytes: number,
-    private readonly collect: () => void = collectNow,
+    private readonly collect: (shrinks: boolean) => void = collectNow,
     private readonly measure: () => Usage | undefined = memoryInUse,
   ) {}
 
@@ -65,23 +74,35 @@ export class Garbage {
     const usage = this.measure();
     if (usage === undefined) return;
     const { limitBytes } = this;
-    const bytes = usage.external + usage.heapUsed;
-    this.leastBytes = Math.min(this.leastBytes, bytes);
-    // A reservation is a worst case. Long values lie outside the heap, which bounds what it really took.
-    const garbage = Math.max(bytes - this.leastBytes, Math.min(releasedBytes, usage.external / 2));
-    if (usage.rss < TIGHT_SHARE * limitBytes || garbage < GROWN_SHARE * limitBytes) return;
-    this.collect();
+    const { rss, external, heapUsed } = usage;
+    this.leastBytes = Math.min(this.leastBytes, external + heapUsed);
+    this.leastResident = Math.min(this.leastResident, rss);
+    const shrinks = rss >= SHRINK_SHARE * limitBytes;
+    const garbage = Math.max(
+      external + heapUsed - this.leastBytes,
+      // A reservation is a worst case. Long values lie outside the heap, which bounds what it really took.
+      Math.min(releasedBytes, external / 2),
+      shrinks ? rss - this.leastResident : 0,
+    );
+    if (rss < TIGHT_SHARE * limitBytes || garbage < GROWN_SHARE * limitBytes) return;
+    this.collect(shrinks);
     const after = this.measure() ?? usage;
     this.leastBytes = after.external + after.heapUsed;
+    if (shrinks) this.leastResident = after.rss;
   };
 }
 
-let gc: (() => void) | undefined;
+function collectNow(shrinks: boolean): void {
+  if (shrinks) shrinkHeap().catch(() => {});
+  else exposedGc()();
+}
 
-function collectNow(): void {
+let gc: ((options?: object) => void) | undefined;
+
+function exposedGc(): NonNullable<typeof gc> {
   if (gc === undefined) setFlagsFromString('--expose-gc');
-  gc ??= runInNewContext('gc') as () => void;
-  gc();
+  gc ??= runInNewContext('gc');
+  return gc!;
 }
 
 /** Returns the memory of this process, or undefined if no file descriptor is left to read it with. */

@@ -3,7 +3,9 @@
 
 import { cgroupLimit } from '../settings/config/index.js';
 
-const VARIABLES = { MALLOC_MMAP_THRESHOLD_: '262144', MALLOC_TRIM_THRESHOLD_: '4194304' };
+const THRESHOLDS = { MALLOC_MMAP_THRESHOLD_: '262144', MALLOC_TRIM_THRESHOLD_: '4194304' };
+/** Each of glibc's arenas keeps free memory of its own, and there may be eight for each processor. */
+const ARENAS = '2';
 /** Under a higher cap there is room for what glibc keeps. */
 const TIGHT_BYTES = 2 ** 31;
 /** Prevents an endless loop, because glibc removes its variables if the program has capabilities. */
@@ -21,8 +23,10 @@ export interface Program {
 
 /** The variables that a node's environment lacks under a tight cap. An operator's own choice is kept. */
 export function lackingMallocVariables(env = process.env, capBytes = cgroupLimit()): Record<string, string> {
-  const isChosen = Object.keys(VARIABLES).some((name) => name in env);
-  return isChosen || capBytes >= TIGHT_BYTES ? {} : VARIABLES;
+  const isChosen = Object.keys(THRESHOLDS).some((name) => name in env);
+  return isChosen || capBytes >= TIGHT_BYTES
+    ? {}
+    : { ...THRESHOLDS, MALLOC_ARENA_MAX: env['MALLOC_ARENA_MAX'] ?? ARENAS };
 }
 
 /**

@@ -89,3 +89,12 @@ it('collects what has piled up or was released, but only while memory is tight',
   for (; step < usages.length; step++) garbage.check(usages[step][2]);
   expect(collectedAt).toEqual([2, 5, 6]);
 });
+
+it('the heap is shrunk when the process has grown near its limit, even if the heap holds no garbage', () => {
+  const shrunkAt: number[] = [];
+  let rss = 0;
+  const measure = () => ({ rss, external: 0, heapUsed: 100 });
+  const garbage = new Garbage(1000, (shrinks) => shrinks && shrunkAt.push(rss), measure);
+  for (rss of [300, 650, 720, 800, 830, 400, 710]) garbage.check();
+  expect(shrunkAt).toEqual([720, 830, 710]);
+});
