@@ -1,4 +1,4 @@
-import { partOf } from '../../../storage/values/index.js';
+import { copyOf } from '../../../storage/values/index.js';
 import { sliceOfArgument } from '../../protocol/resp/index.js';
 import { isSecret, type SettingValues } from '../../settings/config/index.js';
 import type { ClientState } from '../client/index.js';
@@ -116,7 +116,7 @@ function shortened(argv: readonly string[], maxArguments: number, maxChars: numb
   const kept = argv.length > maxArguments ? argv.slice(0, maxArguments - 1) : argv;
   const shown = kept.map((text, i) =>
     text.length > maxChars
-      ? `${partOf(sliceOfArgument(argv, i, 0, 2 * maxChars), 0, maxChars)}... (${text.length - maxChars} more bytes)`
+      ? `${copyOf(sliceOfArgument(argv, i, 0, maxChars))}... (${text.length - maxChars} more bytes)`
       : text,
   );
   if (kept.length < argv.length) shown.push(`... (${argv.length - kept.length} more arguments)`);
