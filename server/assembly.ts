@@ -6,7 +6,7 @@ import { Blocking } from '../cluster/blocking/index.js';
 import type { Log } from '../cluster/environment.js';
 import { Assembly } from '../cluster/node/index.js';
 import { isUnwritten } from '../cluster/replication/index.js';
-import { writesStamps } from '../cluster/ring/index.js';
+import { ClusterLevel, writesStamps } from '../cluster/ring/index.js';
 import { RateLimitedLog, type SocketListenerOptions } from '../cluster/transport/index.js';
 import { Turn } from '../cluster/turn.js';
 import { BackPressure, ClientPorts, firstClientId, otherNode } from './connections/net/index.js';
@@ -210,6 +210,11 @@ export class ServerAssembly {
     const { settings, database, bus, log, saved, policies, policyWatch, exit, restart } = this.opened;
     const { folder, engine } = database;
     const { values } = settings;
+    engine.longRows.maySplit = async () => {
+      const { node } = this.cluster;
+      if (node.ready && node.topology.clusterLevel >= ClusterLevel.SplitRows) await folder.markSplitRows();
+      return folder.hasSplitRows;
+    };
     return new Assembly({
       settings: clusterSettings(settings, policyWatch.name),
       engine,

@@ -49,6 +49,10 @@ export const ClusterLevel = {
   Chunks: 10,
   /** From this level, published messages are numbered, confirmed and sent again (`pubsub/outbox.ts`). */
   ResentMessages: 11,
+  /** From this level, no member can be downgraded, so long rows are stored in parts (folder format 6). */
+  SplitRows: 12,
+  /** From this level, a leader may hand a step that needs much memory back to its sender (`OUTGROWN`). */
+  OutgrownSteps: 12,
 } as const;
 
 /**

@@ -24,6 +24,7 @@ import { readRows } from '../execution/node/saved-rows.js';
 // its keys were written, the last two of them when one had died. `collections.json.gz` is one of 0.7.1.
 // `format-4.json.gz` is that of format 3 with `large` converted, and with a sorted set that has a journal.
 // `format-5.json.gz` is that of format 4 with `ranked` renamed, and with a long string.
+// `format-6.json.gz` is that of format 5 with a hash whose only page is stored in parts.
 
 let dir: string;
 beforeEach(() => {
@@ -143,6 +144,8 @@ const RANKED = Array.from({ length: 5000 }, (_, i) => `member ${5000 - i}: ${i -
 /** Two chunks in the middle are zeros. */
 const CHUNKED = ['a', '\0', 'b'].map((byte, i) => byte.repeat(i === 1 ? 12_288 : 300_000)).join('');
 
+const SPLIT = { field: 'abcdefg'.repeat(400_000) };
+
 it.each([
   ['format-1', CONTENT, 1],
   ['format-2', CONTENT, 1],
@@ -150,6 +153,7 @@ it.each([
   ['format-3', { ...CONTENT, ...COLLECTIONS }, 4],
   ['format-4', { ...CONTENT, ...COLLECTIONS, ranked: RANKED }, 4],
   ['format-5', { ...CONTENT, ...COLLECTIONS, renamed: RANKED, chunked: CHUNKED }, 5],
+  ['format-6', { ...CONTENT, ...COLLECTIONS, renamed: RANKED, chunked: CHUNKED, split: SPLIT }, 6],
 ])('the data folder %s opens with all it had', async (name, content, formatAfterStop) => {
   unpack(name);
   const folder = await openDataFolder(dir, { randomId: () => 'f'.repeat(32) });

@@ -171,6 +171,7 @@ async function openEngine(folder: DataFolder, values: SettingValues, log: Logger
     end: killProcess,
   });
   const engine = new DiskEngine(databasePath, rocksOptionsFor(memoryLimitOf(values)), health);
+  engine.longRows.maySplit = async () => folder.hasSplitRows;
   try {
     await engine.open(() => takesWrites(engine, databasePath));
     await folder.databaseOpened();

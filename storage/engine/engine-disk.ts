@@ -5,6 +5,7 @@ import type { DroppedLog } from './dropped-log.js';
 import { LoggedEngine } from './engine-logged.js';
 import { type EngineHealth, type EngineWatch, RocksEngine, type RocksOptions } from './engine-rocksdb.js';
 import { SYSTEM_CLOCK } from './log-clock.js';
+import { SplittingEngine } from './split/engine-split.js';
 
 /**
  * How long `close` waits for a running `compact`, in ms, before it calls `EngineWatch.closing` and starts to
@@ -14,6 +15,7 @@ const MERGES_WITHIN_MS = 20_000;
 
 /** The storage engine of a real node: RocksDB with a commit log in front of it. */
 export class DiskEngine extends LoggedEngine {
+  readonly longRows: Pick<SplittingEngine, 'maySplit'>;
   private readonly rocks: RocksEngine;
   private merging: Promise<void> | null = null;
   private isClosing = false;
@@ -24,8 +26,10 @@ export class DiskEngine extends LoggedEngine {
     private readonly watch?: EngineWatch,
   ) {
     const rocks = new RocksEngine(location, options, watch);
-    super(rocks, () => new CommitLog(openLogFiles(location)));
+    const longRows = new SplittingEngine(rocks, SYSTEM_CLOCK.defer);
+    super(longRows, () => new CommitLog(openLogFiles(location)));
     this.rocks = rocks;
+    this.longRows = longRows;
   }
 
   /**

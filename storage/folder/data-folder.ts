@@ -15,7 +15,8 @@ const FORMAT_WITH_LOG = 2;
 const FORMAT_WITH_STAMPS = 3;
 const FORMAT_WITH_PAGES = 4;
 const FORMAT_WITH_CHUNKS = 5;
-const NEWEST_FORMAT = FORMAT_WITH_CHUNKS;
+const FORMAT_WITH_SPLIT_ROWS = 6;
+const NEWEST_FORMAT = FORMAT_WITH_SPLIT_ROWS;
 const FORMATS = Array.from({ length: NEWEST_FORMAT }, (_, i) => i + 1);
 const IDENTITY_FILE = 'ringkv.json';
 const LOCK_FILE = 'ringkv.lock';
@@ -130,6 +131,10 @@ export interface DataFolder {
    * those rows as damaged.
    */
   markPaged(hasChunks?: boolean): Promise<void>;
+  /** True once `markSplitRows` has succeeded, in this or an earlier run. */
+  hasSplitRows: boolean;
+  /** Raises the folder's format before a long row is first stored in parts. */
+  markSplitRows(): Promise<void>;
   /** Records a clean shutdown with everything synced, so that the next start can keep its incarnation. */
   markClean(): Promise<void>;
   close(): Promise<void>;
@@ -292,6 +297,11 @@ function folderOf(
       identity.format < FORMAT_WITH_STAMPS ? change({ format: FORMAT_WITH_STAMPS }) : Promise.resolve(),
     markPaged: (hasChunks) =>
       change({ format: Math.max(identity.format, hasChunks ? FORMAT_WITH_CHUNKS : FORMAT_WITH_PAGES) }),
+    hasSplitRows: identity.format >= FORMAT_WITH_SPLIT_ROWS,
+    async markSplitRows() {
+      if (!this.hasSplitRows) await change({ format: FORMAT_WITH_SPLIT_ROWS });
+      this.hasSplitRows = true;
+    },
     markClean: () => change({ cleanShutdown: true, format: formatAfterStop(identity, databasePath) }),
     close: async () => {
       clearTimeout(lasting);
