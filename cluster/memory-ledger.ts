@@ -73,6 +73,8 @@ export class MemoryLedger {
   private currentAccount: Account | null = null;
   private answer: 'none' | 'wait' | 'go' = 'none';
   private leftInTurn = 0;
+  /** The requests that have their memory, and wait only for this node's turn. */
+  private readonly beforeTurn: (() => void)[] = [];
 
   constructor(private readonly clock: Pick<Clock, 'defer'>) {}
 
@@ -82,11 +84,16 @@ export class MemoryLedger {
   }
 
   get waiting(): number {
-    return this.withLines.reduce((count, { line }) => count + line.size, 0);
+    return this.withLines.reduce((count, { line }) => count + line.size, this.beforeTurn.length);
+  }
+
+  /** The most bytes of large requests that this node may have without a turn. */
+  get bytesWithoutTurn(): number {
+    return this.large.share * WITHOUT_TURN;
   }
 
   get needsTurn(): boolean {
-    return this.large.bytes > this.large.share * WITHOUT_TURN;
+    return this.large.bytes > this.bytesWithoutTurn;
   }
 
   /** Whether slow clients have used up their share. One slow client alone never does. */
@@ -108,7 +115,7 @@ export class MemoryLedger {
     const { large, replies } = this;
     const others = large.bytes - held + replies.overdraft;
     if (others > 0 && others + bytes > large.share) return false;
-    if (large.bytes - held + bytes <= large.share * WITHOUT_TURN) return true;
+    if (large.bytes - held + bytes <= this.bytesWithoutTurn) return true;
     // While another node waits, only the requests that have begun go on.
     return (isEstimate || this.turn.take()) && !(this.turn.isWanted && this.needsTurn && held === 0);
   }
@@ -132,6 +139,26 @@ export class MemoryLedger {
     return isAdmitted;
   }
 
+  /** Calls `run` once this node has the turn. It is for a request whose estimate has proved true. */
+  whenTurn(run: () => void): void {
+    if (this.turn.take()) run();
+    else this.beforeTurn.push(run);
+  }
+
+  /** Reserves all that one request may take, and then calls `run` with the function that releases it. */
+  reserveAll(run: (release: () => void) => void): void {
+    const { large } = this;
+    const { share } = large;
+    const waiter: Waiter = {
+      retry: () => {
+        if (!this.admits(waiter, large, this.fits(share, 0))) return;
+        large.bytes += share;
+        run(() => this.releaseLater(large, share));
+      },
+    };
+    waiter.retry();
+  }
+
   forget(waiter: Waiter): void {
     for (const { line } of this.withLines) line.delete(waiter);
   }
@@ -150,6 +177,7 @@ export class MemoryLedger {
 
   /** Gives the waiters their turns while there is room. Call this in each turn of the event loop. */
   letIn(): void {
+    while (this.beforeTurn.length > 0 && this.turn.take()) this.beforeTurn.shift()!();
     for (const account of this.withLines)
       while (account.line.size > 0) {
         const waiter = account.first!;

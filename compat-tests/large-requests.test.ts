@@ -1,4 +1,6 @@
 // Requests at and beyond what `memory-limit` leaves for one request.
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { encode, type RespConnection } from './harness/connection.js';
 import { RingCluster } from './harness/servers.js';
@@ -13,7 +15,7 @@ describe.each([1, 3])('%i nodes with memory-limit 384mb', (count) => {
   let ring: RingCluster;
   let client: RespConnection;
   /** 32 of these values are more than a script may hold. */
-  const value = count === 1 ? MB : MB.slice(0, 6e5);
+  const value = MB;
   beforeAll(async () => {
     ring = await RingCluster.start(count, { 'memory-limit': '384mb', sharding: 'no' });
     client = await ring.nodes[count - 1].connect();
@@ -105,6 +107,16 @@ describe.each([1, 3])('%i nodes with memory-limit 384mb', (count) => {
     await client.command('DEL', 'k');
   });
 
+  it("load a script's undeclared keys in portions, and refuse those that cannot fit", SLOW, async () => {
+    const keys = names(700, 'hidden');
+    await client.pipeline(keys.map((key) => ['SET', key, MB.slice(0, 150_000)]));
+    const script =
+      "local t = {} for i = 1, ARGV[1] do t[i] = 'hidden' .. i - 1 end return redis.call('del', unpack(t))";
+    expect(await client.command('EVAL', script, '0', '700')).toContain(LIMIT);
+    expect(await client.command('EVAL', script, '0', '300')).toBe(':300\r\n');
+    expect(await client.command('DEL', ...keys)).toBe(':400\r\n');
+  });
+
   it('refuse to pass a long string to a script, but not a part of it', SLOW, async () => {
     await client.command('SETRANGE', 'text', '12000000', 'end');
     const read = (words: string) =>
@@ -138,7 +150,7 @@ describe.each([1, 3])('%i nodes with memory-limit 384mb', (count) => {
   it('count what the scripts of a transaction hold together', SLOW, async () => {
     const fill = (prefix: string): string[] => [
       'EVAL',
-      `local v = ('x'):rep(1e5) for i = 1, ${count === 1 ? 200 : 100} do redis.call('set', '${prefix}' .. i, v) end`,
+      `local v = ('x'):rep(1e5) for i = 1, 200 do redis.call('set', '${prefix}' .. i, v) end`,
       '0',
     ];
     const exec = async (...commands: string[][]) =>
@@ -184,7 +196,7 @@ describe.each([1, 3])('%i nodes with memory-limit 384mb', (count) => {
 });
 
 describe.each([
-  ['512mb', 12],
+  ['512mb', 33],
   ['1gb', 40],
 ])('three nodes with memory-limit %s', (limit, megabytes) => {
   let ring: RingCluster;
@@ -208,7 +220,7 @@ describe.each([
   });
 
   it('serve a script or a pipeline that reads a long string, cached or not', SLOW, async () => {
-    const length = (limit === '1gb' ? 50 : 30) << 20;
+    const length = (limit === '1gb' ? 50 : 60) << 20;
     const read =
       limit === '1gb' ? ['EVAL', "return redis.call('get', KEYS[1])", '1', 'long'] : ['GET', 'long'];
     await send(['SETRANGE', 'long', `${length - 1}`, 'x']);
@@ -219,5 +231,15 @@ describe.each([
       const [first, reply] = await send(['INCR', 'n'], read, ['PING']);
       expect([first, reply.slice(0, 9), reply.length]).toEqual([`:${count}\r\n`, `$${length}`, length + 13]);
     }
+  });
+
+  it('store a long element in parts, and read it from there after a kill', SLOW, async () => {
+    const node = ring.nodes[1];
+    await node.process.stop('SIGKILL');
+    expect(JSON.parse(readFileSync(join(node.dir, 'ringkv.json'), 'utf8')).format).toBe(6);
+    await node.start();
+    await node.serves();
+    const [reply] = await send(['KV.AT', 'ONE', 'HGET', 'h', 'f']);
+    expect(reply === `$${value.length}\r\n${value}\r\n`).toBe(true);
   });
 });

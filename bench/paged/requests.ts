@@ -1,7 +1,9 @@
 // `npm run bench -- requests`: clients of all nodes send the largest request of every kind at once, to nodes
 // with `memory-limit 512mb`. It fails if a request is not served, or a node exceeds its limit.
+
 import { connect } from 'node:net';
 import { Command } from 'commander';
+import { lackingMallocVariables } from '../../server/process/malloc.js';
 import { commandBytes } from '../../server/tools/operator/index.js';
 import { residentMB } from '../measure.js';
 import { ringkv } from '../systems.js';
@@ -10,9 +12,9 @@ import { capNodes } from './cap.js';
 const MB = 2 ** 20;
 const LIMIT_MB = 512;
 /** Slightly less than the limits in `docs/limits.md`, in MB. */
-const SENT_MB = 17;
+const SENT_MB = 33;
 const VALUES_MB = 56;
-const STRING_MB = 30;
+const STRING_MB = 42;
 const INTO_LUA_MB = 18;
 const SET_MB = 127;
 const END = '$7\r\nthe end\r\n';
@@ -66,7 +68,7 @@ const KINDS: Readonly<Record<string, () => Words[]>> = {
   'script-writes': () => [
     [
       'EVAL',
-      `for i = 1, ${VALUES_MB * (isAlone ? 10 : 5)} do redis.call('set', KEYS[1] .. i, ARGV[1]) end`,
+      `for i = 1, ${VALUES_MB * 10} do redis.call('set', KEYS[1] .. i, ARGV[1]) end`,
       '1',
       '{a}w',
       PART,
@@ -104,7 +106,10 @@ function peakOf(pid: number): number {
 
 async function trial(kinds: readonly string[]): Promise<void> {
   const sharding = options.nodes > 3 ? 'yes' : 'no';
-  const { ports, pids, stop } = await ringkv(options.nodes, { 'memory-limit': `${LIMIT_MB}mb`, sharding });
+  const { nodes, ports, pids, stop } = await ringkv(options.nodes, {
+    'memory-limit': `${LIMIT_MB}mb`,
+    sharding,
+  });
   const errors = new Set<string>();
   const run = async (name: string, port: number, pipeline: Buffer): Promise<void> => {
     const error = await send(port, pipeline);
@@ -126,6 +131,7 @@ async function trial(kinds: readonly string[]): Promise<void> {
   const peaks = pids.map(peakOf);
   const shown = peaks.map((peak) => peak || 'dead').join(', ');
   console.log(`${kinds}: ${Math.round((performance.now() - begunMs) / 1000)} s; peaks in MB: ${shown}`);
+  for (const node of nodes) if (/heap out of memory/.test(node.process.output)) errors.add('a heap was full');
   for (const error of errors) console.log(`  ${error}`);
   // Under a cap the kernel judges. A peak also has the pages of the program, which other processes share.
   const isWithin = (peak: number): boolean => peak > 0 && (peak <= LIMIT_MB || options.cgroup !== undefined);
@@ -134,7 +140,7 @@ async function trial(kinds: readonly string[]): Promise<void> {
 }
 
 // The image and the systemd unit set these too.
-Object.assign(process.env, { MALLOC_MMAP_THRESHOLD_: '262144', MALLOC_TRIM_THRESHOLD_: '4194304' });
+Object.assign(process.env, lackingMallocVariables(process.env, LIMIT_MB * MB));
 const removeCap = options.cgroup === undefined ? undefined : capNodes(options.cgroup, LIMIT_MB * MB);
 const chosen = options.only?.split(',') ?? Object.keys(KINDS);
 for (const kinds of options.each ? chosen.map((kind) => [kind]) : [chosen]) await trial(kinds);

@@ -101,7 +101,7 @@ export class RegistersBench {
       reads: () => ({ start: () => {} }),
       diskLags: () => {},
       currentHold: () => null,
-      hasRoomToReply: () => true,
+      replyRoom: { hasRoomFor: () => true, ran: () => {} },
       ping: (_, done) => done(true),
       leaseVersion: () => this.topology.membershipVersion,
       requestTimeout: () => 2000,

@@ -28,6 +28,8 @@ export class Task {
    * as soon as the round is chosen.
    */
   decided = false;
+  /** True once a run of the task has produced a reply. The task may still have to run again. */
+  hasRun = false;
   /** The proposal with the task's writes, until it is chosen or cannot be chosen. Null at other times. */
   undecided: Proposal | null = null;
   /**

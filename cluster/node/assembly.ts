@@ -323,8 +323,7 @@ export class Assembly {
       reads: () => this.node.coordinator.reads,
       diskLags: () => this.slowMembers.diskLags(),
       currentHold: () => this.node.coordinator.holds.current,
-      hasRoomToReply: (request, unanswered) =>
-        this.node.coordinator.replyRoom.hasRoomFor(request, unanswered),
+      replyRoom: this.node.coordinator.replyRoom,
       ping: (peer, done) => this.node.calls.ping(peer, done),
       leaseVersion: () => this.node.absences.leaseVersion,
       pause: this.node.coordinator.pause,

@@ -21,7 +21,7 @@ export { isHuge, isNeverWhole } from './large/huge.js';
 export type { Resume } from './large/missing-bases.js';
 export { ifReadable } from './large/readable.js';
 export { RecordSender } from './large/record-sender.js';
-export { hasLargeValue } from './large/reply-room.js';
+export { hasLargeValue, type ReplyRoom } from './large/reply-room.js';
 export { mayNeedSplit, splitSiblings } from './large/split-siblings.js';
 export { SweepWaits } from './large/sweep-waits.js';
 export { CATCH_UP_QUERY, UrgentCopies } from './large/urgent-copies.js';

@@ -80,6 +80,8 @@ export interface Request extends Route {
   readonly isAheadOfClient?: boolean;
   /** After `run`, the memory that the request has taken for what it read from large values. */
   readonly builtBytes?: number;
+  /** After `run`, true if the step has had no effect, and must go back to its sender as `OUTGROWN`. */
+  readonly outgrowsStep?: boolean;
   /** For a client's plain write of one key, the queue that keeps the sender's writes to a slot in order. */
   readonly order?: WriteOrder | undefined;
   /**

@@ -1,5 +1,5 @@
 import type { TextParts } from '../../storage/values/index.js';
-import type { Topology } from '../ring/index.js';
+import { NOBODY, type Topology } from '../ring/index.js';
 import type { Failure } from './failure.js';
 import type { LaneEntry } from './lanes.js';
 import type { Bounce, Step, StepWindow } from './steps.js';
@@ -109,6 +109,30 @@ export abstract class ForwardedRequest {
   /** Returns true if the answer says that the node has not applied the request, and that another may. */
   isDeclinedBy(_answer: string): boolean {
     return false;
+  }
+
+  /**
+   * Handles an `OUTGROWN` step: after the earlier steps of its connection have been answered, and before the
+   * later ones are sent again. `again` sends the step once more.
+   */
+  outgrowInTurn(elapsedMs: () => number, again: () => void): void {
+    const { laneEntry } = this;
+    if (laneEntry?.lane.admits(laneEntry, NOBODY, -1 - laneEntry.place) === false) {
+      laneEntry.goOn = () => this.outgrowInTurn(elapsedMs, again);
+      return;
+    }
+    this.outgrow((isAnswered) => {
+      if (laneEntry !== null) laneEntry.lane.answeredMs = elapsedMs();
+      if (!isAnswered) return again();
+      this.window?.end(this.number);
+      laneEntry?.lane.leave(laneEntry, 'done');
+      laneEntry?.lane.move();
+    });
+  }
+
+  /** Either answers the request by a plain read on this node, or reserves the memory that it needs. */
+  protected outgrow(done: (isAnswered: boolean) => void): void {
+    done(false);
   }
 
   /** Encodes the request for the coordinator. Returns undefined if it is too long to send. */

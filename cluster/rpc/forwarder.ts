@@ -23,6 +23,7 @@ import {
   lacksWriters,
   NOT_JOINT,
   OUT_OF_TURN,
+  OUTGROWN,
   type StepId,
   type StepWindow,
   StepWindows,
@@ -415,6 +416,11 @@ export class Forwarder {
    * is a replica that cannot lead the register, because its disk is full or it reaches too few of the others.
    */
   private declined(request: ForwardedRequest, owner: PeerId, bounce: Bounce): void {
+    if (bounce === OUTGROWN)
+      return request.outgrowInTurn(this.elapsedMs, () => {
+        request.deadline = this.elapsedMs() + this.requestTimeout();
+        this.again(request, NO_OWNER);
+      });
     const isRefused = bounce === DECLINED && request.isJointWrite && !request.doubtful;
     if (isRefused || bounce === NOT_JOINT) return this.fail(request, JOINT_REFUSED);
     if (bounce === IN_DOUBT) request.lose();

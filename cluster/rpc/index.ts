@@ -26,6 +26,7 @@ export {
   lacksWriters,
   NOT_JOINT,
   OUT_OF_TURN,
+  OUTGROWN,
   type Step,
   type StepId,
 } from './steps.js';

@@ -77,12 +77,19 @@ export const OUT_OF_TURN = '^';
  * register.
  */
 export const NOT_JOINT = '!';
+/**
+ * The reply of a leader that has not applied a step, nor the later ones of its connection, because the step
+ * needs more memory than its sender has reserved. The sender runs a read itself, with a reply in slices. It
+ * sends a script again as a large request.
+ */
+export const OUTGROWN = '<';
+const BOUNCES = [DECLINED, IN_DOUBT, OUT_OF_TURN, NOT_JOINT, OUTGROWN] as const;
 
 /** The markers that a coordinator returns instead of a reply. No real reply equals one of them. */
-export type Bounce = typeof DECLINED | typeof IN_DOUBT | typeof OUT_OF_TURN | typeof NOT_JOINT;
+export type Bounce = (typeof BOUNCES)[number];
 
 export function isBounce(answer: string): answer is Bounce {
-  return answer === DECLINED || answer === IN_DOUBT || answer === OUT_OF_TURN || answer === NOT_JOINT;
+  return answer.length <= 1 && BOUNCES.includes(answer as Bounce);
 }
 
 /**

@@ -351,7 +351,7 @@ export class PendingProposals {
     // The data rows need no prompt commit, because the proposal's own row stays on disk until they are
     // written. Only records that must be sent to other replicas, or hold much memory, are
     // committed promptly.
-    if (held.spreads || held.bytes > LONG_BYTES) this.keep(held);
+    if (held.spreads || isLong(held)) this.keep(held);
     else this.store.quietly(() => this.keep(held));
     this.release(held, true);
   }
@@ -366,7 +366,7 @@ export class PendingProposals {
     else eachEncoded(row, CRC_BYTES, apply);
     let lastSeq = 0;
     for (const { dirtySeq } of entries) lastSeq = Math.max(lastSeq, dirtySeq);
-    const ended = held.bytes > LONG_BYTES ? this.pace.chosen(proposal.slot) : undefined;
+    const ended = isLong(held) ? this.pace.chosen(proposal.slot) : undefined;
     this.whenKept(entries, (error) => {
       ended?.();
       assert(lastSeq <= this.store.committedSeq, 'a chosen proposal is kept until its data rows are logged');
@@ -445,6 +445,9 @@ export class PendingProposals {
 
 /** The largest encoded proposal that is kept beside its decoded records. The store frees a long one. */
 const KEPT_ROW_BYTES = LONG_BYTES / 2;
+/** So many keys take as much memory as a proposal of `LONG_BYTES`, however short their values are. */
+const LONG_KEYS = 25_000;
+const isLong = ({ bytes, entries }: Pending): boolean => bytes > LONG_BYTES || entries.length > LONG_KEYS;
 const NO_CONTEXT: readonly number[] = [];
 
 /** Limits repeated checks of a large proposal to this many keys per millisecond on average. */

@@ -9,7 +9,7 @@ import {
   TOMBSTONE,
   visible,
 } from '../../../storage/values/index.js';
-import { canBuildOn, isHuge, type Operation, Overlay } from '../../replication/index.js';
+import { canBuildOn, hasLargeValue, isHuge, type Operation, Overlay } from '../../replication/index.js';
 import { ClusterLevel } from '../../ring/index.js';
 import { Effect, Failure, MAX_WAIT_MS, type StepId } from '../../rpc/index.js';
 import { contextDominates, highestHlc, merge, supersede, witnessed } from '../../versions/index.js';
@@ -46,11 +46,6 @@ export interface BatchState {
    * had no effect, and the task keeps its place in the queue.
    */
   lacks(task: Task): void;
-  /**
-   * Returns the memory that the unanswered tasks of earlier batches have taken for replies from large values.
-   * If this is missing, no task waits for such memory.
-   */
-  builtBytes?(): number;
 }
 
 export const GIVEN_UP = Failure.of(
@@ -79,6 +74,8 @@ export const MAX_PROPOSAL_BYTES = 516 * (1 << 20);
  */
 const REPLY_LOGS_BYTES = 3 << 20;
 
+const holdsLargeValue = ({ record }: RecordEntry): boolean => hasLargeValue(record);
+
 /**
  * The operations of one round. They run in sequence on the leader's records, and each sees the writes of the
  * earlier ones. Those writes are invisible outside the batch until the round is chosen.
@@ -93,6 +90,8 @@ export abstract class Batch {
    * or must run again on records that a majority has confirmed.
    */
   readonly again: Task[] = [];
+  /** True if a task has been put back until earlier long replies have been sent. It asks again each tick. */
+  lacksRoom = false;
   protected bytes = 0;
   /** The time (`Clock.elapsed`) at which the batch began. */
   protected readonly begunMs: number;
@@ -256,6 +255,18 @@ export abstract class Batch {
     return replyLog;
   }
 
+  /**
+   * Whether the task may build a long reply, and must wait until earlier ones have been sent. A task that has
+   * run before does not wait, because the tasks behind it may hold the room.
+   */
+  protected waitsForRoom({ operation, entries, hasRun }: Task): boolean {
+    if (hasRun || operation.suspension !== null || !entries.some(holdsLargeValue)) return false;
+    const { request } = operation;
+    const waits = !this.world.replyRoom.hasRoomFor(request) && request.mayBuildLongReply === true;
+    this.lacksRoom ||= waits;
+    return waits;
+  }
+
   protected runOne(task: Task): boolean {
     const { operation, entries } = task;
     assert(task.undecided === null, 'a write does not run again while its proposal may be chosen');
@@ -267,6 +278,8 @@ export abstract class Batch {
     task.decided = false;
     this.running = { task, wrote: false };
     this.world.runs(this, operation);
+    task.hasRun ||= operation.obtain === null;
+    if (task.hasRun) this.world.replyRoom.ran(operation);
     const { wrote } = this.running;
     this.running = undefined;
     const { committedSeq } = this.world.store;

@@ -1,7 +1,5 @@
-import type { RecordEntry } from '../../../storage/records/index.js';
-import { hasLargeValue } from '../../replication/index.js';
-import { ONLY_GROUP } from '../../ring/index.js';
-import { type Failure, OUT_OF_TURN, type StepId, tooFewReachable } from '../../rpc/index.js';
+import { ClusterLevel, ONLY_GROUP } from '../../ring/index.js';
+import { type Failure, OUT_OF_TURN, OUTGROWN, type StepId, tooFewReachable } from '../../rpc/index.js';
 import { bytesToSend } from '../proposal.js';
 import { IN_OWN_KEY, type ReplyLog } from '../reply-log.js';
 import { isRead, notApplied, pinAdded, type Task } from '../task.js';
@@ -13,8 +11,6 @@ import { BATCH_MS, Batch, GIVEN_UP, MAX_PROPOSAL_BYTES, PROPOSAL_BYTES } from '.
  */
 const ROUND_BYTES_PER_MS = 25_000;
 
-const isLarge = ({ record }: RecordEntry): boolean => hasLargeValue(record);
-
 /**
  * A batch that runs its tasks in queue order. An unsharded cluster uses it for all operations, and a sharded
  * one for steps that need ordering (`SlotStepBatch`).
@@ -24,13 +20,8 @@ const isLarge = ({ record }: RecordEntry): boolean => hasLargeValue(record);
 export class GroupBatch extends Batch {
   /** For each reply log, the numbers of the steps that this batch has put back into the queue to wait. */
   private held: Map<number, Set<number>> | undefined;
-  /** True if a task has been put back to wait until earlier long replies have been sent. */
-  lacksRoom = false;
   /** True if the batch has ended before all its tasks had their turn. */
   isFull = false;
-  /** The result of `BatchState.builtBytes`, once a task has needed it. */
-  private builtBefore: number | undefined;
-  private built = 0;
 
   run(): void {
     const untilMs = this.begunMs + BATCH_MS;
@@ -75,10 +66,7 @@ export class GroupBatch extends Batch {
     if (id !== undefined && this.isDecided(task, id, replyLog!)) return;
     const refusal = this.refusal(task) ?? this.unreachable(task);
     if (refusal !== null) return this.world.end(task, refusal);
-    if (this.lacksRoomToReply(task)) {
-      this.lacksRoom = true;
-      return this.hold(task, id);
-    }
+    if (this.waitsForRoom(task)) return this.hold(task, id);
     // Refresh the time. The operation may have waited, and must not find a key alive that an earlier
     // operation found expired.
     operation.request.now = this.world.now();
@@ -89,20 +77,14 @@ export class GroupBatch extends Batch {
       this.state.lacks(task);
       return this.hold(task, id);
     }
+    // The reply log does not note such a step, so the later steps of its connection go back to the sender
+    // too.
+    if (operation.request.outgrowsStep && this.world.topology().clusterLevel >= ClusterLevel.OutgrownSteps)
+      return this.world.move(task, GIVEN_UP, OUTGROWN);
     this.waiting.push(task);
-    this.built += operation.request.builtBytes ?? 0;
     if (replyLog === undefined) return;
     task.publishes = operation.request.notices != null && !isRead(operation);
     this.noteAnswer(operation, replyLog, wrote || task.publishes);
-  }
-
-  /** Whether the task may build a long reply, and must wait until earlier ones have been sent. */
-  private lacksRoomToReply({ operation: { request }, entries }: Task): boolean {
-    const { state } = this;
-    if (state.builtBytes === undefined || !entries.some(isLarge)) return false;
-    if (request.mayBuildLongReply !== true) return false;
-    this.builtBefore ??= state.builtBytes();
-    return !this.world.hasRoomToReply(request, this.builtBefore + this.built);
   }
 
   /**

@@ -122,7 +122,7 @@ export class GroupLeader extends Leader {
   }
 
   private readEarly(): void {
-    const { world, replyLogs, isBlocked, lacks, builtBytes } = this;
+    const { world, replyLogs, isBlocked, lacks } = this;
     this.hasNewReads = false;
     const isSteady = this.isLinked && !this.inherited.any && world.leaseVersion() === this.membershipVersion;
     if (!isSteady || this.senders.isAsking || world.store.writeError !== null || world.isPaused(this)) return;
@@ -134,7 +134,6 @@ export class GroupLeader extends Leader {
       knows: this.knowsSettled,
       isBlocked,
       lacks,
-      builtBytes,
     });
     this.run(batch, tasks);
     for (const entry of replyLogEntries.values()) world.store.unpin(entry);
@@ -172,7 +171,6 @@ export class GroupLeader extends Leader {
     noteProgress(this.world, tasks[0]);
     for (const task of tasks) this.world.end(task, null);
     this.confirm([]);
-    if (this.lacksRoom) this.world.plan(this);
   }
 
   /**
@@ -255,7 +253,7 @@ export class GroupLeader extends Leader {
     this.hasFetched = false;
     if (!world.hlc.observe(highestHlc(chain.entries[1].record ?? null), world.now()))
       return this.handOn(`NOQUORUM ${TOO_FAR_AHEAD}`);
-    const { replyLogs, isBlocked, lacks, lagging, builtBytes } = this;
+    const { replyLogs, isBlocked, lacks, lagging } = this;
     const knows = lagging.arePossible
       ? (entry: RecordEntry) => this.knows(entry) && !lagging.delays(entry)
       : this.knows;
@@ -268,7 +266,6 @@ export class GroupLeader extends Leader {
       knows,
       isBlocked,
       lacks,
-      builtBytes,
     });
     this.run(batch, tasks);
     this.hasBacklog = batch.isFull || this.queue.waiting.length > batch.again.length;
@@ -313,11 +310,6 @@ export class GroupLeader extends Leader {
     else this.askFor(unknown);
     return [];
   }
-
-  private readonly builtBytes = (): number =>
-    this.confirming
-      .concat(this.round?.tasks ?? [])
-      .reduce((bytes, { operation }) => bytes + (operation.request.builtBytes ?? 0), 0);
 
   private readonly knowsSettled = (entry: RecordEntry): boolean => !entry.unsettled && this.knows(entry);
 }

@@ -27,7 +27,7 @@ export class SlotBatch extends Batch {
     let next = 0;
     while (next < tasks.length && this.bytes < PROPOSAL_BYTES) {
       const task = tasks[next++];
-      if (this.state.isBlocked(task, task.entries)) {
+      if (this.state.isBlocked(task, task.entries) || this.waitsForRoom(task)) {
         this.again.push(task);
         continue;
       }

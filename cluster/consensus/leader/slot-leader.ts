@@ -137,6 +137,6 @@ export class SlotLeader extends Leader {
     if (batch.isTooLarge) return this.refuseLast(batch);
     if (batch.written.size > 0) return this.proposeAll(batch);
     for (const task of batch.waiting) world.end(task, null);
-    this.advance();
+    if (!batch.lacksRoom) this.advance();
   }
 }

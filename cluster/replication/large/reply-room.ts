@@ -60,17 +60,15 @@ export class ReplyRoom {
     return true;
   }
 
-  /** Counts what the operation has built. Call this after it has run, and before it ends. */
+  /** Counts what the operation has built. Call this after each of its runs. */
   ran(operation: Operation): void {
     const bytes = Math.ceil(operation.request.builtBytes ?? 0);
     if (bytes <= FEW_BYTES) return;
+    this.ledger.replies.bytes += bytes - (this.built.get(operation) ?? 0);
     this.built.set(operation, bytes);
-    this.ledger.replies.bytes += bytes;
   }
 
   ended(operation: Operation): void {
-    // Until here, the leader of a register has counted the reply itself.
-    if (operation.mayWait) this.ran(operation);
     const bytes = this.built.size === 0 ? undefined : this.built.get(operation);
     if (bytes === undefined) return;
     this.built.delete(operation);
@@ -82,14 +80,13 @@ export class ReplyRoom {
   }
 
   /**
-   * Whether another long reply may be built for the request, while `unanswered` bytes of replies wait for a
-   * register's round. Slow clients do not count here, because other nodes' requests would time out behind
-   * them.
+   * Whether another long reply may be built for the request. Slow clients do not count here, because other
+   * nodes' requests would time out behind them.
    */
-  hasRoomFor({ incoming }: Request, unanswered = 0): boolean {
+  hasRoomFor({ incoming }: Request): boolean {
     const { replies } = this.ledger;
     const queued = incoming === undefined ? 0 : this.context.transport.queuedBytes(incoming.from);
-    return replies.bytes + unanswered + queued <= Math.max(FEW_BYTES, replies.share);
+    return replies.bytes + queued <= Math.max(FEW_BYTES, replies.share);
   }
 
   private isBehind({ incoming, isAheadOfClient }: Request): boolean {

@@ -2,7 +2,9 @@ import { expect, it } from 'vitest';
 import {
   borrowingUnderFaults,
   longPartsOfOutsider,
+  longReadsInPipeline,
   longRepliesOfLeader,
+  longRepliesOfSlots,
   ownWriteWhileRefilling,
   partReadWhileRefilling,
   readBehindOldCopy,
@@ -69,3 +71,12 @@ it('steps that reply with a long string run one at a time', () => {
 it('the leader builds long replies one after the other, in the order of each connection', () => {
   expect(longRepliesOfLeader(1)).toEqual([]);
 });
+
+it('the leaders of different slots on one node build long replies in turn', () => {
+  expect(longRepliesOfSlots(1)).toEqual([]);
+});
+
+it.each([undefined, 1, 3, 6, 10])(
+  'a pipelined read that is too long for a step is served in its place (the leader dies after %s ms)',
+  (killAfterMs) => expect(longReadsInPipeline(1, killAfterMs)).toEqual([]),
+);

@@ -1,3 +1,4 @@
+import { slotOf } from '../../../cluster/ring/index.js';
 import { LONG_REPLY } from '../../../server/execution/exec/command-call.js';
 import { FORWARDED_REPLY } from '../../../server/execution/exec/forwarded-reply.js';
 import { TEXT_SLICE } from '../../../server/services/table/index.js';
@@ -314,5 +315,47 @@ export function longRepliesOfLeader(seed: number): readonly string[] {
   for (const reply of replies) scene.expect('the length of two replies', `${reply().length}`, '8400003');
   const ends = scene.ask(scene.third, script, script, 'APPEND k !', script).replaceAll('\0', '');
   scene.expect('the replies of a pipeline', ends, 'x x 4200002 x!');
+  return scene.violations;
+}
+
+/** In a sharded cluster, the leaders of different slots on one node build long replies in turn. */
+export function longRepliesOfSlots(seed: number): readonly string[] {
+  const scene = new Scene(seed, { sharding: 'yes' });
+  const { first, world } = scene;
+  const { coordinator, topology } = first.instance!.node;
+  const keys = ITEMS.filter((key) => topology.firstLive[slotOf(key)] === topology.self).slice(0, 3);
+  for (const key of keys) scene.ask(first, `SETRANGE ${key} 4200000 x`);
+  const { replies } = coordinator.ledger;
+  replies.share = 0;
+  let most = 0;
+  coordinator.ledger.onGarbage = (bytes) => {
+    most = Math.max(most, Math.round(1 + replies.bytes / bytes));
+  };
+  const sent = keys.map((key) => scene.send(first, `EVAL return(redis.call('get',KEYS[1])) 1 ${key}`));
+  scene.expect('the lengths', `${sent.map((reply) => reply().length)}`, '4200001,4200001,4200001');
+  world.runFor(100);
+  scene.expect('the most replies in memory, and those left', `${most} ${replies.bytes}`, '1 0');
+  return scene.violations;
+}
+
+/**
+ * Pipelined reads are too long for the leader to build whole. Each must be served in its place between the
+ * writes, also if the leader dies `killAfterMs` after they were sent.
+ */
+export function longReadsInPipeline(seed: number, killAfterMs?: number): readonly string[] {
+  const scene = new Scene(seed);
+  const { first, second, world } = scene;
+  for (const node of world.nodes) scene.ask(node, 'CONFIG SET max-command-memory 1mb');
+  const read = 'GETRANGE k 0 -1';
+  for (const node of killAfterMs === undefined ? [first, second] : [second]) {
+    scene.ask(first, 'DEL k', 'SETRANGE k 4200000 x');
+    const replies = scene.send(node, 'APPEND k a', read, 'STRLEN k', 'APPEND k b', read, read, 'APPEND k c');
+    if (killAfterMs !== undefined) {
+      world.runFor(killAfterMs);
+      first.crash();
+    }
+    const due = '4200002 xa 4200002 4200003 xab xab 4200004';
+    scene.expect('the replies', replies().replace(/\0+/g, ''), due);
+  }
   return scene.violations;
 }

@@ -59,3 +59,60 @@ it('large requests run under a leader that knows no turns', () => {
   older.mockRestore();
   expect(reply).toBe('1');
 });
+
+const GROWING = "EVAL redis.call('incr','runs')return(redis.call('rpush',KEYS[1],('x'):rep(9000))) 1 list";
+
+/** Gives the third node the turn, until the returned function is called. */
+function occupy({ third, world }: ThreeNodes): () => void {
+  const holder = ledgerOf(third);
+  holder.large.bytes = 40_000;
+  world.runUntil(() => holder.turn.take());
+  return () => holder.releaseLater(holder.large, 40_000);
+}
+
+it.each([
+  ['first', [GROWING], '1'],
+  ['second', [GROWING], '1'],
+  ['third', [GROWING], '1'],
+  ['second', ['MULTI', GROWING, 'EXEC'], 'OK QUEUED [1]'],
+  ['second', [`KV.AT SERIAL ${GROWING}`], '1'],
+] as const)(
+  'a script that builds much waits for a turn, and holds no key meanwhile: %s node, %#',
+  (place, lines, due) => {
+    const scene = smallNodes();
+    const release = occupy(scene);
+    const replies = scene.send(scene[place], 'SET runs 0', ...lines, 'RPUSH list next', LARGE, 'GET runs');
+    scene.world.runFor(15_000);
+    expect(scene.ask(scene.third, 'DEL list', 'GET runs')).toBe('0 0');
+    release();
+    expect(replies()).toBe(`OK ${due} 2 3 1`);
+    scene.world.runFor(100);
+    expect(scene.world.nodes.map((node) => ledgerOf(node).bytes)).toEqual([0, 0, 0]);
+  },
+);
+
+it.each([0, 2, 4, 6, 8])(
+  'a script that builds much takes effect once if the leader dies after %i ms',
+  (ms) => {
+    const scene = smallNodes();
+    const replies = scene.send(scene.second, GROWING, GROWING, 'GET runs');
+    scene.world.runFor(ms);
+    scene.first.crash();
+    expect(replies()).toBe('1 2 2');
+  },
+);
+
+it('a read of very many keys needs a turn only if their values are long', () => {
+  const scene = new ThreeNodes(1);
+  const keys = Array.from({ length: 20_001 }, (_, i) => i).join(' ');
+  scene.ask(scene.first, `SET long ${'x'.repeat(400_000)}`);
+  ledgerOf(scene.third).large.share = 50_000;
+  ledgerOf(scene.second).large.share = 500e6;
+  const release = occupy(scene);
+  expect(scene.ask(scene.second, `EXISTS ${keys}`)).toBe('0');
+  const reply = scene.send(scene.second, `EXISTS ${keys}${' long'.repeat(60)}`);
+  scene.world.runFor(5000);
+  expect(ledgerOf(scene.second).waiting).toBe(1);
+  release();
+  expect(reply()).toBe('60');
+});

@@ -11,10 +11,12 @@ import { Forwarded } from '../../../server/execution/exec/router.js';
 import { Bodies } from '../../../storage/records/bodies.js';
 import { ChunkedString } from '../../../storage/values/chunked-string.js';
 import { Survivors } from '../../../storage/values/collections/survivors.js';
-import { inScene, type Mutant, replace } from '../mutants/mutant.js';
+import { inScene, type Mutant, replace, replaceGetter } from '../mutants/mutant.js';
 import {
   longPartsOfOutsider,
+  longReadsInPipeline,
   longRepliesOfLeader,
+  longRepliesOfSlots,
   readBehindOldCopy,
   readBesideThrottledCopy,
   repliesWithoutRoom,
@@ -133,6 +135,12 @@ export const valueMutants: readonly Mutant[] = [
   ),
   inScene('leader without room', 'a leader builds all long replies at once', longRepliesOfLeader, () =>
     replace(ReplyRoom.prototype, 'hasRoomFor', () => () => true),
+  ),
+  inScene('slots without room', 'the leaders of slots build long replies at once', longRepliesOfSlots, () =>
+    replace(ReplyRoom.prototype, 'hasRoomFor', () => () => true),
+  ),
+  inScene('long read refused', 'a pipelined read must fit into a step', longReadsInPipeline, () =>
+    replaceGetter(CommandCall.prototype, 'outgrowsStep', () => false),
   ),
   inScene('long steps together', 'steps that return long strings run together', wholeStringsInSteps, () =>
     replace(Weight.prototype, 'take', () => () => null),

@@ -37,8 +37,8 @@ export interface Applicant extends Waiter {
  * Limits the number and the memory of the commands that this node's clients have in progress. At a limit,
  * sessions wait in the ledger's line. A waiting session's socket is not read, which slows its client down.
  *
- * Only the client's own node holds a command back, and only before the command starts. An admitted command
- * never needs admission again, so nodes cannot deadlock on each other.
+ * Only the client's own node holds a command back, and only before the command starts. A script that
+ * starts again as a large request holds no key meanwhile. So nodes cannot deadlock on each other.
  */
 export class Admission {
   readonly window = new ByteWindow();

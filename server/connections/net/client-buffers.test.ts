@@ -17,7 +17,7 @@ class Client {
   readonly input = new ClientBuffer(this, 'input');
   readonly output = new ClientBuffer(this, 'output');
   waitsForNode = false;
-  client = { subscribed: false };
+  client = { subscribed: false, scriptsUnderWay: 0 };
   state = 'read';
 
   sends(megabytes: number): this {
@@ -175,4 +175,17 @@ it('closing the client that is furthest behind spares the only other one', () =>
   const clients = [new Client().isOwed(50), new Client().isOwed(45)];
   tick(1000);
   expect(states(clients)).toBe('closed read');
+});
+
+it('input behind a script becomes a large request only when that script has ended', () => {
+  const behind = new Client();
+  behind.client.scriptsUnderWay = 1;
+  behind.sends(5);
+  const other = new Client().sends(1);
+  expect([behind.state, other.state, ledger.large.bytes]).toEqual(['paused', 'read', MB]);
+  other.sends(0);
+  tick(500);
+  behind.client.scriptsUnderWay = 0;
+  behind.retry();
+  expect([behind.state, ledger.large.bytes]).toEqual(['read', 5 * MB]);
 });

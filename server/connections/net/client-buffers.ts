@@ -11,12 +11,14 @@ const STALL_TICKS = 20;
 const PROGRESS_BYTES = 256 * 1024;
 /** A client that has stalled for this many ticks is disconnected if others wait for its memory. */
 const LAST_TICKS = 400;
+/** Clients are disconnected sooner if bytes that arrive without asking take this share of the ledger. */
+const UNASKED_SHARE = 1 / 2;
 
 /** The part of a connection that `ClientBuffers` uses. */
 export interface Buffered extends Waiter {
   /** True while the next command waits for this node, and not for the client or for a blocking command. */
   readonly waitsForNode: boolean;
-  readonly client: { readonly subscribed: boolean };
+  readonly client: { readonly subscribed: boolean; readonly scriptsUnderWay: number };
   wake(): void;
   closeAtLimit(direction: Direction): void;
 }
@@ -60,7 +62,8 @@ export class ClientBuffers {
     this.book(input, input.account ?? ledger.input, bytes);
     // A socket's first bytes arrive without asking, and Node.js holds as many again. Like Redis at
     // `maxmemory-clients`, the node rather loses a client than its memory.
-    if (hasGrown && input !== this.chosen && ledger.input.overdraft > ledger.capacity / 2) this.close(input);
+    if (hasGrown && input !== this.chosen && ledger.input.overdraft > ledger.capacity * UNASKED_SHARE)
+      this.close(input);
   }
 
   /** Records the bytes of unread replies. `hasRead` means that the client has just read some. */
@@ -80,6 +83,11 @@ export class ClientBuffers {
     if (bytes < UPLOAD_BYTES || account === ledger.backlog) return true;
     const isLarge = account === ledger.large;
     if (!isLarge && ledger.admits(connection, ledger.input)) return true;
+    // A script may have to wait for `large`, so the input behind it must not hold that account.
+    if (connection.client.scriptsUnderWay > 0 && !ledger.hasRoom(ledger.input)) {
+      ledger.input.line.delete(connection);
+      return false;
+    }
     if (ledger.input.first === connection && !ledger.hasRoom(ledger.input)) this.chosen ??= input;
     if (this.chosen !== input) return false;
     const fits = ledger.fits(bytes, isLarge ? bytes : 0);
@@ -123,7 +131,9 @@ export class ClientBuffers {
         buffer.ticks = 0;
         // A command that waits for the node must not be held back by its own bytes.
         if (buffer.account === ledger.backlog) this.book(buffer, ledger.input, buffer.bytes);
-      } else if (++buffer.ticks >= STALL_TICKS) this.stalled(buffer);
+      } else if (++buffer.ticks < STALL_TICKS) continue;
+      else if (buffer.direction === 'input') this.uploadStalled(buffer);
+      else this.readerStalled(buffer);
     }
   }
 
@@ -137,30 +147,31 @@ export class ClientBuffers {
   private isUploading({ connection, bytes, checkedBytes }: ClientBuffer): boolean {
     const { input, large } = this.ledger;
     const isHeld = connection.waitsForNode || input.line.has(connection) || large.line.has(connection);
-    return isHeld || bytes - checkedBytes >= PROGRESS_BYTES;
+    return isHeld || connection.client.scriptsUnderWay > 0 || bytes - checkedBytes >= PROGRESS_BYTES;
   }
 
-  private stalled(buffer: ClientBuffer): void {
-    const { input, large, backlog, longestBacklog, capacity, isBackedUp, turn } = this.ledger;
-    const { account, bytes, direction, connection } = buffer;
-    const isShort = bytes < BEHIND_BYTES;
-    if (this.chosen === buffer && isShort) this.chosen = null;
-    if (account === input && isShort && input.line.size === 0) return;
-    const isWanted =
-      account === backlog
-        ? isBackedUp
-        : !isShort && (input.line.size + large.line.size > 0 || (account === large && turn.isWanted));
+  private readerStalled(output: ClientBuffer): void {
+    const { backlog, longestBacklog, capacity, isBackedUp } = this.ledger;
+    const { connection, ticks } = output;
     // Replies from other nodes arrive without asking. Subscribers share the memory of their messages.
     const isUrgent =
-      direction === 'output' &&
-      backlog.bytes - longestBacklog > capacity / 2 &&
-      !connection.client.subscribed;
-    if (isUrgent || (isWanted && buffer.ticks >= LAST_TICKS)) this.close(buffer);
-    else if (direction === 'output') connection.wake();
-    else if (account !== backlog && (isShort || input.overdraft + backlog.bytes + bytes < backlog.share)) {
-      if (this.chosen === buffer) this.chosen = null;
-      this.book(buffer, backlog, bytes);
-    }
+      backlog.bytes - longestBacklog > capacity * UNASKED_SHARE && !connection.client.subscribed;
+    if (isUrgent || (isBackedUp && ticks >= LAST_TICKS)) this.close(output);
+    else connection.wake();
+  }
+
+  /** Sets the half-received command aside if `backlog` has room, or closes its client if others wait. */
+  private uploadStalled(buffer: ClientBuffer): void {
+    const { input, large, backlog, isBackedUp, turn } = this.ledger;
+    const { account, bytes } = buffer;
+    const isShort = bytes < BEHIND_BYTES;
+    const makesWay = isShort || input.overdraft + backlog.bytes + bytes < backlog.share;
+    if (this.chosen === buffer && makesWay) this.chosen = null;
+    if (account === input && isShort && input.line.size === 0) return;
+    const othersWait = input.line.size + large.line.size > 0 || (account === large && turn.isWanted);
+    const isWanted = account === backlog ? isBackedUp : !isShort && othersWait;
+    if (isWanted && buffer.ticks >= LAST_TICKS) return this.close(buffer);
+    if (makesWay) this.book(buffer, backlog, bytes);
     // The last ticks of a short command count only while its memory is wanted.
     if (isShort && !isWanted) buffer.ticks = STALL_TICKS;
   }

@@ -324,6 +324,7 @@ export class Session implements CallOwner, Applicant {
     call.admittedBytes = bytes;
     call.admittedReads = readKeys;
     call.isLarge = isLarge;
+    this.client.largeCalls += Number(isLarge);
     if (isLarge) this.host.admission.ledger.large.bytes += bytes;
     else this.host.admission.book(this, bytes, readKeys);
     if (call.done) this.release(call);
@@ -333,6 +334,7 @@ export class Session implements CallOwner, Applicant {
     const { admission } = this.host;
     const { server, admittedBytes } = call;
     call.admittedBytes = 0;
+    this.client.largeCalls -= Number(call.isLarge);
     if (call.isLarge) return admission.ledger.releaseLater(admission.ledger.large, admittedBytes);
     admission.book(this, -admittedBytes, 0 - call.admittedReads);
     // Only a cluster adjusts the byte window. A single node commits all waiting writes at once.
@@ -469,6 +471,7 @@ export class Session implements CallOwner, Applicant {
   private mayStart(call: CommandCall): boolean {
     if (!this.hasItsTurn(call)) return false;
     if (call.refusal !== null || !(usesKeys(call) || isListing(call))) return true;
+    if (this.weight.isLarge && this.client.scriptsUnderWay > 0) return false;
     return this.host.admission.admits(this, this.weight);
   }
 

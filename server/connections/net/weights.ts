@@ -14,6 +14,8 @@ const COMMAND_BYTES = 2048;
 const ARGUMENT_BYTES = 232;
 /** The copies of a command's arguments, or of the strings that it returns, count only beyond this size. */
 const HEAVY_BYTES = 1024 * 1024;
+/** A request is large at the latest when it needs this share of what one request may take. */
+const LARGE_SHARE = 1 / 4;
 /** A read of at most this many keys is short. */
 const SHORT_READ_KEYS = 16;
 /** The assumed size of a KEYS reply if no output limit is set. */
@@ -63,8 +65,8 @@ export class Weight {
       if (queued !== null || !row.oneKey || row.isWrite || call.serial)
         bytes += COPIES.value * longStringBytes(command, call.physical, executor);
     }
-    const { share } = executor.coordinator.ledger.large;
-    this.isEstimate = bytes < share / 8;
+    const { ledger } = executor.coordinator;
+    this.isEstimate = bytes < ledger.bytesWithoutTurn;
     if (isListing(call)) bytes += 2 * (values.clientOutputBufferLimit.normal.hard || UNLIMITED_LISTING_BYTES);
     if (keys > SHORT_READ_KEYS) {
       // The lengths of the values are unknown, so all admitted commands must fit even if every value is long.
@@ -74,7 +76,7 @@ export class Weight {
           ? keys * COPIES.value * LONG_RECORD_BYTES
           : (values.maxPendingWriteBytes * readKeys) / most;
     }
-    this.isLarge = bytes > Math.min(2 * values.maxPendingWriteBytes, share / 4);
+    this.isLarge = bytes > Math.min(2 * values.maxPendingWriteBytes, ledger.large.share * LARGE_SHARE);
     this.bytes = Math.ceil(this.isLarge ? Math.min(bytes, requestBytes(values)) : bytes);
     this.readKeys = keys > SHORT_READ_KEYS || this.isLarge ? 0 : readKeys;
     if (!this.isLarge) this.bytes += Math.min(this.replyBytes, values.maxPendingWriteBytes);
@@ -83,8 +85,8 @@ export class Weight {
 }
 
 /**
- * Whether the command is a GET of a long string in an unsharded cluster. It must not run as a step, even in a
- * pipeline, because a step's reply cannot be sent in slices.
+ * Whether the command is a GET of a long string in an unsharded cluster. It does not run as a step, even in a
+ * pipeline, because the leader would build its reply whole, or hand it back.
  */
 export function isLongGet(call: CommandCall, executor: Executor): boolean {
   const { node } = executor;

@@ -6,7 +6,6 @@ import { ALL_RIGHTS, type Rights } from '../../services/acl/index.js';
 import type { ClientState, QueuedCommand, ScriptReport, WatchedKey } from '../../services/client/index.js';
 import type { OwnWrite, ScriptNeeds } from '../../services/scripts/index.js';
 import type { KeyRef } from '../../services/table/index.js';
-import { SMALL_STEP_KEYS } from '../../settings/config/index.js';
 import type { RemoteSettings } from './call-codec.js';
 import { type CallOwner, type CommandCall, NO_OWNER } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
@@ -157,6 +156,9 @@ export abstract class AtomicRun extends Routable implements Whole {
     this.workingSet.scripted(argv, true, this.operation!);
   }
 
+  /** Throws `NeedsRoom` if the scripts' memory, with `moreBytes`, is that of a large request. */
+  abstract expectRoom(moreBytes: number): void;
+
   /** Adds a script's PUBLISH to `notices`. Throws a `Refusal` if the messages no longer fit into memory. */
   deferPublish(command: QueuedCommand): void {
     this.notices ??= [];
@@ -274,11 +276,10 @@ export abstract class AtomicRun extends Routable implements Whole {
   private reach(refs: readonly KeyRef[]): void {
     const operation = this.operation!;
     const { store } = this.executor.coordinator;
-    this.workingSet.reach(this, operation, refs.length);
-    // Fetch only the first keys of a very long list at first. The size of their values predicts whether the
-    // rest will fit.
-    const isSample = refs.length > SMALL_STEP_KEYS && this.keys.count < SMALL_STEP_KEYS;
-    this.wanted = isSample ? refs.slice(0, SMALL_STEP_KEYS) : refs;
+    const { needs, workingSet } = this;
+    const portion = workingSet.reach(this, operation, refs.length, needs.isBetweenPortions);
+    needs.isBetweenPortions = portion < refs.length;
+    this.wanted = portion < refs.length ? refs.slice(0, portion) : refs;
     for (const ref of this.wanted) {
       // A command may name a key twice.
       if (ref !== refs[0] && this.indexOf(ref) !== -1) continue;
@@ -288,7 +289,7 @@ export abstract class AtomicRun extends Routable implements Whole {
       operation.reach(db, slot, ref.key);
     }
     this.wanted = NO_KEYS;
-    if (isSample) this.reach(refs.slice(SMALL_STEP_KEYS).filter((ref) => this.indexOf(ref) === -1));
+    if (portion < refs.length) this.reach(refs.slice(portion).filter((ref) => this.indexOf(ref) === -1));
   }
 
   /** Adds the `wanted` keys without their records, which the operation's owner then fetches. */

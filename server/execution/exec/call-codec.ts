@@ -41,8 +41,9 @@ export interface RemoteSettings {
  * - `trial`: run it as a test, and write nothing.
  * - `tried`: all parts have passed their trial or needed none, so size limits must not refuse it.
  * - `joint`: read or write its keys at one moment (see `joint.ts`).
+ * - `large`: its sender has reserved the memory of a large request (see `scripts/script-room.ts`).
  */
-export type Stage = 'trial' | 'tried' | 'joint';
+export type Stage = 'trial' | 'tried' | 'joint' | 'large';
 
 /** One forwarded client command. `visit` is set if it is an attempt of a blocking command. */
 export interface RemoteCommand {
@@ -81,7 +82,7 @@ const VISIT = 'b';
 const NO_TOUCH = 'n';
 const FOLLOWER = 'f';
 const STAGED = 's';
-const SETTINGS = /^(s)?(f)?(n)?(\d+) ([23]) (-?\d+) (-?\d+)(?: (trial|tried|joint))?$/;
+const SETTINGS = /^(s)?(f)?(n)?(\d+) ([23]) (-?\d+) (-?\d+)(?: (trial|tried|joint|large))?$/;
 
 export function encodeCommand(
   settings: RemoteSettings,

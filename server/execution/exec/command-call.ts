@@ -37,7 +37,7 @@ import { retryAsPlainRead } from './joint.js';
 import { KeyAccess } from './key-access.js';
 import type { Routable } from './routable.js';
 import { NOT_BEGUN, STAGE_FIRST } from './staging.js';
-import { withPagesExplained } from './working-set.js';
+import { NEEDS_MEMORY, withPagesExplained } from './working-set.js';
 
 /** A reply with more elements or bytes than this is sent in slices, if the connection allows that. */
 export const LONG_REPLY = { elements: 10_000, bytes: 4 << 20 };
@@ -204,9 +204,7 @@ export class CommandCall extends KeyAccess implements ServerCall {
     this.mustAskLeader = false;
     this.operation = null;
     this.found = null;
-    this.deadline = 0;
-    this.moved = undefined;
-    this.step = undefined;
+    this.leaveRegister();
     this.incoming = undefined;
   }
 
@@ -322,6 +320,11 @@ export class CommandCall extends KeyAccess implements ServerCall {
 
   get builtBytes(): number {
     return this.ownWorkingSet?.builtFor(this.reply.length) ?? 0;
+  }
+
+  get outgrowsStep(): boolean {
+    const isPlainRead = !this.isWrite && this.isPromoted && this.keys.count === 1 && this.step !== undefined;
+    return isPlainRead && this.reply.errorLine?.startsWith(`-${NEEDS_MEMORY} `) === true;
   }
 
   later(): LateReply {
@@ -448,6 +451,8 @@ export class CommandCall extends KeyAccess implements ServerCall {
     if (this.endsHotReads) this.server.hotReads.written(this.keys);
     if (this.isWrite && failure === null && this.inStats && !this.isInner) this.noteWrite();
     const notices = failure === null ? this.notices : null;
+    this.onFinish?.();
+    this.onFinish = undefined;
     this.markRun();
     this.done = true;
     this.owner.finished(this);

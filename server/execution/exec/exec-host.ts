@@ -15,6 +15,7 @@ export interface ExecHost {
   readonly writeWork: Pick<LongWork, 'soon'>;
   /** A pool of *frames*: the calls in which transactions and scripts run their commands with keys. */
   readonly frames: CommandCall[];
+  readonly defer: (run: () => void) => void;
   /** Makes this node the leader of an unsharded cluster. */
   takeLead(): void;
   newCall(): CommandCall;

@@ -46,10 +46,6 @@ export function retryAsPlainRead(coordinator: Coordinator, request: Routable, fa
 /** Turns a failed joint request into a plain one. If it returns true, the caller starts the request again. */
 export function demoteToPlain(request: Routable, failure: Failure): boolean {
   if (!request.isJoint || failure.code === 'OVERLOADED') return false;
-  request.isJoint = false;
-  request.serial = false;
-  request.deadline = 0;
-  request.moved = undefined;
-  request.step = undefined;
+  request.demote();
   return true;
 }

@@ -7,7 +7,7 @@
 import type { Request } from '../../../cluster/replication/index.js';
 import { Failure } from '../../../cluster/rpc/index.js';
 import { loadAll, type RecordEntry } from '../../../storage/records/index.js';
-import { SMALL_STEP_KEYS, unmeasuredKeys } from '../../settings/config/index.js';
+import { COPIES, SMALL_STEP_KEYS, unmeasuredKeys } from '../../settings/config/index.js';
 import type { ExecHost } from './exec-host.js';
 import { loadedBytes } from './record-bytes.js';
 import { argumentBytes } from './request-memory.js';
@@ -37,19 +37,24 @@ export function needsMeasuring(
 
 /** Calls `done` with null if the request fits. `textBytes` is the size of its arguments and stored values. */
 export function measure(
-  { server, coordinator: { store }, node, work }: ExecHost,
-  { keys, serial }: Request,
+  { server, coordinator: { store, ledger }, node, work }: ExecHost,
+  request: Request,
   commands: Commands,
   done: (failure: Failure | null, textBytes: number) => void,
 ): void {
+  const { keys, serial } = request;
   const sent = commands.reduce((sum, { argv }) => sum + argumentBytes(argv, STRING_BYTES), 0);
   const atOnce = Math.min(KEYS_AT_ONCE, unmeasuredKeys(server.settings.values));
   const goOn = (from: number, stored: number): void => {
     const needed = stepBytes(keys.count, sent + stored);
     const refusal =
       (serial ? keysRefusal(server, true, keys.count, needed) : null) ?? valuesRefusal(server, stored);
+    const end = (): void => {
+      request.now = server.nowMs();
+      done(refusal && Failure.parse(refusal.message), sent + stored);
+    };
     if (refusal !== null || from >= keys.count)
-      return done(refusal && Failure.parse(refusal.message), sent + stored);
+      return stored * COPIES.value > ledger.bytesWithoutTurn ? ledger.whenTurn(end) : end();
     const entries: RecordEntry[] = [];
     for (let i = from; i < Math.min(keys.count, from + atOnce); i++) {
       const { db, slot, key } = keys.at(i);

@@ -4,13 +4,7 @@ import { Refusal } from '../../protocol/resp/index.js';
 import { hasPeers, type ServerContext } from '../../services/call/index.js';
 import type { ClientState, RequestSize } from '../../services/client/index.js';
 import type { CommandRow } from '../../services/table/index.js';
-import {
-  COPIES,
-  FIRST_ARGUMENTS,
-  heapRoomBytes,
-  memoryLimitOf,
-  requestBytes,
-} from '../../settings/config/index.js';
+import { COPIES, heapRoomBytes, memoryLimitOf, requestBytes } from '../../settings/config/index.js';
 
 /** The heap bytes for a key, and for an element or score. A cluster also encodes, sends and decodes each. */
 const ON_ONE_NODE = { key: 650, element: 300 };
@@ -70,11 +64,9 @@ export function mostArgumentBytes(
   name: string,
   count: number,
 ): number {
-  const [empty, long, longer] = [0, 2 ** 30, 2 ** 31].map((bytes) =>
-    unreadMemory(server, client, name, count, bytes),
-  );
+  const [empty, long] = [0, 2 ** 30].map((bytes) => unreadMemory(server, client, name, count, bytes));
   if (argumentsRefusal(server, client, empty) !== null) return -1;
-  return Math.ceil((2 ** 30 * (mostBytes(server, client) - empty.needed)) / (longer.needed - long.needed));
+  return Math.ceil((2 ** 30 * (mostBytes(server, client) - empty.needed)) / (long.needed - empty.needed));
 }
 
 /** Returns the error line if arguments of this size do not fit into memory, and otherwise null. */
@@ -119,10 +111,8 @@ function sum(
   bytes: number,
   staged: number,
 ): RequestSize {
-  const whole = bytes - staged;
-  const first = Math.max(0, Math.min(whole, FIRST_ARGUMENTS.bytes - before.bytes));
   const each = carriesKeys(row) ? COPIES.argument : COPIES.value;
-  const copies = whole * each + first * FIRST_ARGUMENTS.copies + staged * COPIES.staged;
+  const copies = (bytes - staged) * each + staged * COPIES.staged;
   return {
     bytes: before.bytes + bytes,
     objects: before.objects + objects,

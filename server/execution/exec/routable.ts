@@ -40,9 +40,13 @@ export abstract class Routable implements Request {
   doubtful = false;
   /** Called before the forwarder takes the request. */
   onForward: ((forwarded: ForwardedRequest) => void) | undefined;
+  /** Called once when the command finishes. Only a command that has outgrown its first way has one. */
+  onFinish: (() => void) | undefined;
 
   abstract run(operation: Operation): void;
   abstract finish(failure: Failure | null): void;
+  /** Reserves memory on the client's node for a script that has turned out to be large. */
+  makeRoom?(done: () => void): void;
   wholeAnswer?(): string | null;
   /** Encodes the request for `RemoteCommands` on another node. Returns undefined if it is too long. */
   abstract encode(): TextParts | undefined;
@@ -57,5 +61,18 @@ export abstract class Routable implements Request {
     this.isJoint = isJoint;
     this.isPromoted = !this.serial;
     this.serial = true;
+  }
+
+  /** Turns a promoted request that its register has not applied into a plain one. */
+  demote(): void {
+    this.isJoint = false;
+    this.serial = false;
+    this.leaveRegister();
+  }
+
+  protected leaveRegister(): void {
+    this.deadline = 0;
+    this.moved = undefined;
+    this.step = undefined;
   }
 }

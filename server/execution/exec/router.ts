@@ -82,6 +82,14 @@ export class Forwarded extends ForwardedRequest {
     this.host.coordinator.begin(request);
   }
 
+  protected override outgrow(done: (isAnswered: boolean) => void): void {
+    const { request } = this;
+    if (request.makeRoom !== undefined) return request.makeRoom(() => done(false));
+    request.demote();
+    request.onFinish = () => done(true);
+    this.host.coordinator.begin(request);
+  }
+
   /** During an upgrade a long script needs a leader of this version. This node offers to be that leader. */
   override isDeclinedBy(answer: string): boolean {
     if (answer !== SCRIPT_TOO_LONG || !this.serial) return false;

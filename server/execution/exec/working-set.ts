@@ -11,7 +11,14 @@ import {
 import { Refusal } from '../../protocol/resp/index.js';
 import { hasPeers, quoted, type ServerContext } from '../../services/call/index.js';
 import { type Edit, type Meter, memoryOfAll, type NewElement } from '../../services/table/index.js';
-import { COPIES, commandBytes, requestBytes, SMALL_STEP_KEYS } from '../../settings/config/index.js';
+import {
+  COPIES,
+  commandBytes,
+  requestBytes,
+  type SettingValues,
+  SMALL_STEP_KEYS,
+  unmeasuredKeys,
+} from '../../settings/config/index.js';
 import { bytesOfChunks, loadedBytes, newBytes, originalsOf, pagesOf } from './record-bytes.js';
 import { limitText } from './request-memory.js';
 import type { Routable } from './routable.js';
@@ -137,6 +144,11 @@ export class WorkingSet {
     return Math.min(this.everRead, COPIES.value * replyBytes);
   }
 
+  /** An upper bound for the values that scripts have loaded by undeclared keys, written or published. */
+  get scriptBytes(): number {
+    return (this.loaded?.values ?? 0) + this.measured + this.unmeasured + this.published;
+  }
+
   /** Returns the bytes of these keys' values. The list may have grown since the last call. */
   valuesOf(keys: readonly LoadedKey[]): number {
     if (this.loaded?.keys !== keys) this.loaded = { keys, count: 0, names: 0, values: 0 };
@@ -148,14 +160,24 @@ export class WorkingSet {
     return loaded.values;
   }
 
-  /** Counts `more` undeclared keys before they are loaded. The keys that are loaded predict their size. */
-  reach({ serial, isFollower }: Routable, { places, overlay }: Operation, more: number): void {
+  /**
+   * Counts `more` undeclared keys before they are loaded, and returns how many of them may be loaded at once.
+   * The keys that are loaded predict their size. A command that `hasBegun` is refused only if its values do
+   * not even fit without copies.
+   */
+  reach(
+    { serial, isFollower }: Routable,
+    { places, overlay }: Operation,
+    more: number,
+    hasBegun: boolean,
+  ): number {
     const { server } = this;
     const values = this.valuesOf(places);
-    const tooLong = isFollower ? null : valuesRefusal(server, values);
+    const tooLong = isFollower ? null : valuesRefusal(server, values, hasBegun ? values : undefined);
     if (tooLong !== null) throw tooLong;
     const count = places.length + more;
-    if (count <= SMALL_STEP_KEYS) return;
+    const portion = more === 1 ? 1 : portionAfter(places.length, values, server.settings.values);
+    if (count <= SMALL_STEP_KEYS) return portion;
     const textBytes = ((values + this.loaded!.names) * count) / Math.max(places.length, SMALL_STEP_KEYS);
     // A slot's register proposes the keys that were read too. A command with very many keys may write them
     // all.
@@ -164,6 +186,7 @@ export class WorkingSet {
     this.ofKeys = stepBytes(count, textBytes, proposed);
     const tooMany = keysRefusal(server, serial, count, this.ofKeys);
     if (tooMany !== null) throw tooMany;
+    return portion;
   }
 
   /**
@@ -178,10 +201,9 @@ export class WorkingSet {
     const isDue = this.unmeasured > Math.max(UNMEASURED_BYTES, this.measured * UNMEASURED_SHARE);
     if (!this.refuses || !(isDue || deferred > UNMEASURED_BYTES)) return;
     const most = requestBytes(this.server.settings.values);
-    const copies = valueCopies(this.server);
-    if ((this.measured + this.unmeasured) * copies + deferred <= most) return;
+    if ((this.measured + this.unmeasured) * COPIES.value + deferred <= most) return;
     this.measureDrafts(operation);
-    this.expectValues(this.measured + deferred, this.measured * copies + deferred);
+    this.expectValues(this.measured + deferred, this.measured * COPIES.value + deferred);
   }
 
   /** Measures the operation's drafts. A piece of a long transaction calls this before it gives them up. */
@@ -298,7 +320,13 @@ export class WorkingSet {
   }
 }
 
-const valueCopies = (server: ServerContext): number => (hasPeers(server) ? COPIES.sentValue : COPIES.value);
+/** Returns how many more keys fit beside these, if they are alike. A few keys predict only a few more. */
+function portionAfter(keys: number, valueBytes: number, values: SettingValues): number {
+  const least = unmeasuredKeys(values);
+  if (keys < least) return least;
+  const fitting = Math.floor((keys * (requestBytes(values) - valueBytes)) / (valueBytes + 1));
+  return Math.max(least, keys < SMALL_STEP_KEYS ? Math.min(fitting, SMALL_STEP_KEYS) : fitting);
+}
 
 /**
  * Returns a refusal if values or replies of this length exceed the memory limit of one request, and otherwise
@@ -307,7 +335,7 @@ const valueCopies = (server: ServerContext): number => (hasPeers(server) ? COPIE
 export function valuesRefusal(
   server: ServerContext,
   valueBytes: number,
-  needed = valueBytes * valueCopies(server),
+  needed = valueBytes * COPIES.value,
 ): Refusal | null {
   if (needed <= requestBytes(server.settings.values)) return null;
   return new Refusal(

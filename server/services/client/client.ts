@@ -74,6 +74,8 @@ export class ClientState {
   watching = 0;
   /** The number of this client's scripts and transactions that have begun and have no reply yet. */
   scriptsUnderWay = 0;
+  /** The number of its commands in progress that are in the ledger's account of large requests. */
+  largeCalls = 0;
   /** True if the `Census` has this client, and the client has not been active since it was counted. */
   isCounted = false;
   /**

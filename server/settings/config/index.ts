@@ -12,7 +12,6 @@ export {
   COPIES,
   cacheBytes,
   commandBytes,
-  FIRST_ARGUMENTS,
   heapGrowthWithin,
   heapRoomBytes,
   LONG_RECORD_BYTES,

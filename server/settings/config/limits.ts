@@ -1,7 +1,6 @@
 import {
   BASE_BYTES,
   COPIES,
-  FIRST_ARGUMENTS,
   ledgerShares,
   loadedStringBytes,
   luaBytes,
@@ -20,12 +19,6 @@ const ofRequest =
   (copies: number) =>
   (values: SettingValues): number =>
     requestBytes(values) / copies;
-
-function mostArguments(values: SettingValues): number {
-  const { bytes, copies } = FIRST_ARGUMENTS;
-  const most = requestBytes(values);
-  return Math.max(most / (COPIES.argument + copies), (most - bytes * copies) / COPIES.argument);
-}
 
 /** The limits that follow `memory-limit`. `docs/limits.md` is generated from this table. */
 export const LIMITS = {
@@ -66,16 +59,11 @@ export const LIMITS = {
     ],
   ],
   request: [
-    ['the arguments of a command with keys, or of a transaction', mostArguments, 'an error'],
+    ['the arguments of a command with keys, or of a transaction', ofRequest(COPIES.argument), 'an error'],
     ['the value of a `SET` outside transactions and scripts', ofRequest(COPIES.staged), 'an error'],
     [
       'the values that it loads; those that a script writes; replies that are built whole',
       ofRequest(COPIES.value),
-      'an error',
-    ],
-    [
-      'the same in a cluster, except for an `MGET` that can go in pieces',
-      ofRequest(COPIES.sentValue),
       'an error',
     ],
     ['the reply to one command of a script', ofRequest(COPIES.intoLua), 'an error'],

@@ -42,24 +42,16 @@ export const READ_KEY_BYTES = LONG_RECORD_BYTES * 1.5;
 /** The memory that each byte counts as, against `requestBytes`. */
 export const COPIES = {
   /** An argument of a command with keys. It is also in a message, the commit log and RocksDB. */
-  argument: 6,
+  argument: 5,
   /**
    * The reply to one command of a script. It is copied into Lua, whose memory does not shrink, and out again.
    */
   intoLua: 9,
   /** A value that a request loads, writes or returns, or an argument of a command without keys. */
   value: 3,
-  /** The same value in a cluster, where it is also joined with the others and sent. */
-  sentValue: 5.5,
   /** The value of a lone `SET`, which is written in pieces. */
   staged: 4 / 3,
 } as const;
-
-/**
- * The first `bytes` of a request's arguments count `copies` more times. That leaves room for earlier requests
- * of the same size, whose rows RocksDB is still flushing and compacting.
- */
-export const FIRST_ARGUMENTS = { bytes: 16 * MB, copies: 4 } as const;
 
 /** The upper bound for one Lua interpreter's memory, however high `memory-limit` is. */
 export const MOST_LUA_BYTES = 256 * MB;

@@ -246,6 +246,7 @@ export class ScriptRun implements ScriptCalls {
       this.lacksMemory = false;
       this.atomic.scriptWrote(argv);
     }
+    this.atomic.expectRoom(reply.length * COPIES.intoLua);
     this.whole.server.stats.scriptCallsRun++;
     this.trace.ran(row!, argv, this.db, reply);
     return reply;

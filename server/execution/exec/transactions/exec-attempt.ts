@@ -5,6 +5,7 @@ import { CommandError, isError, Refusal, type ReplyBytes } from '../../../protoc
 import type { QueuedCommand } from '../../../services/client/index.js';
 import type { AtomicRun } from '../atomic-run.js';
 import { type PacedRun, ScriptPace } from '../scripts/script-pace.js';
+import { NeedsRoom } from '../scripts/script-room.js';
 import { endOfScript, ScriptRun } from '../scripts/script-run.js';
 import type { Trial } from './trial.js';
 
@@ -59,7 +60,7 @@ export class ExecAttempt {
    * Returns true if the attempt pauses for the data that it lacks. Otherwise the caller must throw `lack`.
    */
   waitsFor(lack: NotAtHand): boolean {
-    if (this.pace?.waitsForData() !== true) return false;
+    if (lack instanceof NeedsRoom || this.pace?.waitsForData() !== true) return false;
     this.lack = lack;
     return true;
   }

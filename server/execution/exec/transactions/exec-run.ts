@@ -1,5 +1,5 @@
 import { askAgain, NotAtHand, Operation } from '../../../../cluster/replication/index.js';
-import { ONLY_GROUP, slotOf } from '../../../../cluster/ring/index.js';
+import { ClusterLevel, ONLY_GROUP, slotOf } from '../../../../cluster/ring/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
 import { largeSiblings } from '../../../../storage/records/index.js';
 import type { TextParts } from '../../../../storage/values/index.js';
@@ -9,14 +9,17 @@ import type { ExecDone, ExecOutcome, ScriptReport } from '../../../services/clie
 import { ScriptNeeds } from '../../../services/scripts/index.js';
 import { isSerial } from '../../../services/table/index.js';
 import { DraftReads } from '../../../services/tracking/index.js';
+import { COPIES } from '../../../settings/config/index.js';
 import { AtomicRun, type RunInput } from '../atomic-run.js';
 import { decodeAnswer, encodeExec, encodeOutcome, GARBLED } from '../call-codec.js';
 import { type CommandCall, replyingTo } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
 import { isJoint, retryAsPlainRead } from '../joint.js';
+import { argumentBytes } from '../request-memory.js';
 import type { Routable } from '../routable.js';
 import { callerToForward } from '../scripts/script-caller.js';
 import type { PacedRun } from '../scripts/script-pace.js';
+import { makeRoom, NeedsRoom } from '../scripts/script-room.js';
 import { stepBytes } from '../working-set.js';
 import { type AttemptEnd, ExecAttempt, PAUSED } from './exec-attempt.js';
 import { LongAttempt } from './long-attempt.js';
@@ -51,6 +54,7 @@ export class ExecRun extends AtomicRun implements PacedRun {
   trial: Trial | null = null;
   draftReads: DraftReads | undefined;
   private readonly mayReach: boolean;
+  private sentBytes: number | undefined;
   /**
    * The outcome of the last attempt. It has replies only for the commands with keys. `NotAtHand` means that
    * the attempt lacked data and had no effect.
@@ -75,6 +79,7 @@ export class ExecRun extends AtomicRun implements PacedRun {
     super(executor, input, input.settings.isFollower ? withInternal(physical) : physical, needs);
     const { queued, watches, settings } = input;
     this.now = now;
+    needs.hasRoom ||= settings.stage === 'large';
     this.isFollower = settings.isFollower === true;
     this.mayReach = queued.some(({ row }) => row.reaches);
     // A request that consists only of read-only scripts is a read, which any node can run.
@@ -107,8 +112,8 @@ export class ExecRun extends AtomicRun implements PacedRun {
     for (const { row, argv } of this.withKeys)
       if (row.isScript) this.executor.server.scripts.keepForwarded(row.spec.name, argv[1], this.rights);
     const caller = callerToForward(this.input);
-    const sent = this.isJoint ? { ...settings, stage: 'joint' as const } : settings;
-    return encodeExec(sent, watches, this.withKeys, caller);
+    const stage = this.isJoint ? 'joint' : this.needs.hasRoom && this.hasTurns ? 'large' : undefined;
+    return encodeExec(stage ? { ...settings, stage } : settings, watches, this.withKeys, caller);
   }
 
   answered(answer: string): void {
@@ -177,7 +182,7 @@ export class ExecRun extends AtomicRun implements PacedRun {
    */
   private waitInPlace(operation: Operation, lacks: NotAtHand): void {
     if (operation.suspension !== null) operation.obtain = lacks.obtain;
-    else if (operation.mayWait && !this.leavesSlot) {
+    else if (operation.mayWait && !this.leavesSlot && !this.outgrowsStep) {
       this.addWanted();
       operation.obtain = lacks.obtain;
     }
@@ -208,6 +213,36 @@ export class ExecRun extends AtomicRun implements PacedRun {
     const { topology } = this.executor.node;
     if (!topology.hasSteps || this.incoming !== undefined) return false;
     return topology.liveReplicas(ONLY_GROUP) >= topology.majorityOf(ONLY_GROUP);
+  }
+
+  expectRoom(moreBytes: number): void {
+    const { needs, executor, workingSet, input } = this;
+    const excess =
+      workingSet.scriptBytes * COPIES.value + moreBytes - executor.coordinator.ledger.bytesWithoutTurn;
+    if (excess <= 0 || needs.hasRoom || !this.hasTurns) return;
+    if (this.operation!.mayWait ? this.step === undefined : this.call === undefined) return;
+    // Admission has counted the arguments.
+    this.sentBytes ??= input.queued.reduce((sum, { argv }) => sum + argumentBytes(argv), 0);
+    if (excess > this.sentBytes * COPIES.argument) throw new NeedsRoom((done) => this.makeRoom(done));
+  }
+
+  /** Whether large requests take turns on all nodes that this one could reach. */
+  private get hasTurns(): boolean {
+    const topology = this.executor.server.topology();
+    if (topology === null || topology.clusterLevel < ClusterLevel.OutgrownSteps) return false;
+    return (topology.alone || topology.unsharded) && !this.isTrial && !this.isTried;
+  }
+
+  get outgrowsStep(): boolean {
+    return this.outcome instanceof NeedsRoom;
+  }
+
+  override makeRoom(done: () => void): void {
+    makeRoom(this.executor, this.call!, () => {
+      this.needs.hasRoom = true;
+      this.now = this.executor.server.nowMs();
+      done();
+    });
   }
 
   restartAsLong(): NotAtHand {
@@ -335,6 +370,7 @@ export class ExecRun extends AtomicRun implements PacedRun {
     next.call = this.call;
     next.trial = this.trial;
     askAgain(next, this, this.operation);
+    if (this.outgrowsStep) next.deadline = 0;
     if (this.restart === undefined) next.start();
     else this.restart(next, this);
   }

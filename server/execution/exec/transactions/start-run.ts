@@ -9,7 +9,7 @@ import type { RunInput } from '../atomic-run.js';
 import type { Stage } from '../call-codec.js';
 import type { CommandCall } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
-import { routeAnySize } from '../router.js';
+import { route, routeAnySize } from '../router.js';
 import { callerOf, keysOf, withScriptReports } from '../scripts/script-caller.js';
 import { wayOfExec, wayOfRun } from '../ways.js';
 import { CrossSlotExec, type CrossSlotHost, Parts, trySlots } from './cross-slot-exec.js';
@@ -99,6 +99,8 @@ function startRun(run: ExecRun, before?: ExecRun, way = wayOfRun(run, before)): 
   run.restart = startRun;
   if (way instanceof Failure) run.finish(way);
   else if (way === 'here') run.start();
+  // A run that starts again has counted its further keys itself.
+  else if (before !== undefined) route(run.executor, run, run.call!.lanes);
   else routeAnySize(run.executor, run, run.withKeys, run.call!.lanes);
 }
 
