@@ -45,7 +45,7 @@ export class ReplicaEntry extends RecordEntry {
 
   /**
    * Whether, under the leader's current `lease`, every replica worth waiting for has had the chance to report
-   * its record of the key, or this leader has proposed a record for it (see `LeaseReads`).
+   * its record of the key, or this leader has proposed a record for it (see `KnownKeys`).
    */
   get heard(): boolean {
     return (this.flags & HEARD) !== 0;

@@ -16,9 +16,9 @@ import { CommitNotifier } from './commit-notifier.js';
 import { Duel } from './duel.js';
 import { HeldKeys } from './held-keys.js';
 import { InheritedProposals } from './inherited-proposals.js';
+import { KnownKeys } from './known-keys.js';
 import { votesFirst } from './lagging-keys.js';
 import type { LeaderCalls } from './leader-world.js';
-import { LeaseReads } from './lease-reads.js';
 import { PreparePhase, type Question } from './prepare-phase.js';
 import { RetryQueue } from './retry-queue.js';
 import { isMajority } from './round-time.js';
@@ -70,7 +70,7 @@ export abstract class Leader {
   protected readonly inherited = new InheritedProposals();
   /** Entries that stay pinned between calls of `advance`, such as the keys of inherited proposals. */
   private kept: readonly RecordEntry[] = [];
-  protected readonly leaseReads: LeaseReads;
+  protected readonly knownKeys: KnownKeys;
   /** Whether the leader should resolve the slot's pending proposals even though no operation is waiting. */
   wanted = false;
   private isRetired = false;
@@ -105,7 +105,7 @@ export abstract class Leader {
     readonly slot: number,
     protected readonly world: LeaderHost,
   ) {
-    this.leaseReads = new LeaseReads(slot, world);
+    this.knownKeys = new KnownKeys(slot, world);
     this.duel = new Duel(slot, world);
     this.heldKeys = new HeldKeys(world, () => this.wake());
     this.catchUp = new CatchUp(slot, world);
@@ -210,7 +210,7 @@ export abstract class Leader {
       this.ballot = { round, proposer: world.proposer };
       this.first = this.ballot;
     }
-    const isRead = this.leaseReads.isAnyUnheard(this.queue.first(), this.lease);
+    const isRead = this.knownKeys.isAnyUnheard(this.queue.first(), this.lease);
     this.enter('preparing');
     this.preparePhase.start(this.ballot, entries, [...this.queue.waiting], isRead, this.first);
   }
@@ -234,7 +234,7 @@ export abstract class Leader {
     this.leave('preparing');
     if (this.lease === 0) {
       this.lease = world.takeLease();
-      this.leaseReads.begin();
+      this.knownKeys.begin();
       this.backoff.won(world.elapsedMs());
       this.membershipVersion = world.leaseVersion();
       this.senders.reset();
@@ -242,7 +242,7 @@ export abstract class Leader {
     for (const { proposals } of ask.answers.values())
       for (const proposal of proposals) this.inherit(proposal);
     for (const peer of ask.answers.keys()) this.promised.add(peer);
-    const untold = new Set(this.leaseReads.take(ask, this.lease));
+    const untold = new Set(this.knownKeys.take(ask, this.lease));
     // Earlier leaders' proposals must be resolved first. If damaged records hide the outcome of one, no
     // operation can run.
     if (this.kept.some((entry) => untold.has(entry))) return this.backOff(DAMAGED);
@@ -308,7 +308,7 @@ export abstract class Leader {
   protected readonly knows = (entry: RecordEntry): boolean => {
     if (entry.record === undefined || this.lease === 0) return false;
     if (stateOf(entry).lease === this.lease) return true;
-    if (this.catchUp.isDone(this.lease)) this.leaseReads.learn(entry, this.lease);
+    if (this.catchUp.isDone(this.lease)) this.knownKeys.learn(entry, this.lease);
     return stateOf(entry).lease === this.lease;
   };
 

@@ -5,8 +5,8 @@ import { membersOf } from '../../kit.test-support.js';
 import { Topology } from '../../ring/topology.js';
 import { stateOf } from '../../versions/index.js';
 import { AcceptorBench, SLOT } from '../register.test-support.js';
+import { KnownKeys } from './known-keys.js';
 import type { LeaderWorld } from './leader-world.js';
-import { LeaseReads } from './lease-reads.js';
 import type { Ask } from './rounds.js';
 
 const KEY = '{t}k';
@@ -14,7 +14,7 @@ const LEASE = 7;
 
 /** This node is 0 of three, all of them replicas. */
 let topology: Topology;
-let leaseReads: LeaseReads;
+let knownKeys: KnownKeys;
 let entry: RecordEntry;
 let bench: AcceptorBench;
 
@@ -28,7 +28,7 @@ beforeEach(() => {
     hlc: { latest: 0 },
     names: { of: () => bench.serial },
   } as unknown as LeaderWorld;
-  leaseReads = new LeaseReads(SLOT, world);
+  knownKeys = new KnownKeys(SLOT, world);
   entry = bench.loaded(KEY);
 });
 
@@ -36,7 +36,7 @@ beforeEach(() => {
 function told(by: readonly number[], patient = false, lease = LEASE): void {
   const answers = new Map(by.map((peer) => [peer, { records: [undefined] }]));
   const ask = { entries: [entry], own: [null], answers, failed: new Set(), patient } as unknown as Ask;
-  leaseReads.take(ask, lease);
+  knownKeys.take(ask, lease);
 }
 
 describe("a leader's quorum read of a key", () => {
@@ -66,7 +66,7 @@ describe("a leader's quorum read of a key", () => {
     expect([stateOf(entry).heard, stateOf(entry).unstable]).toEqual([true, true]);
     told([0, 1]);
     expect(stateOf(entry).unstable).toBe(true);
-    leaseReads.proposes([entry]);
+    knownKeys.proposes([entry]);
     told([0, 1]);
     expect([stateOf(entry).heard, stateOf(entry).unstable]).toEqual([true, false]);
   });
@@ -74,10 +74,10 @@ describe("a leader's quorum read of a key", () => {
   it('stays in doubt when a replica reports a damaged record', () => {
     const answers = new Map([0, 1, 2].map((peer) => [peer, { records: [peer === 2 ? CORRUPT : undefined] }]));
     const ask = { entries: [entry], own: [null], answers, failed: new Set(), patient: false };
-    expect(leaseReads.take(ask as unknown as Ask, LEASE)).toEqual([]);
+    expect(knownKeys.take(ask as unknown as Ask, LEASE)).toEqual([]);
     expect([stateOf(entry).heard, stateOf(entry).unstable]).toEqual([true, true]);
     answers.delete(1);
-    expect(leaseReads.take(ask as unknown as Ask, LEASE)).toEqual([entry]);
+    expect(knownKeys.take(ask as unknown as Ask, LEASE)).toEqual([entry]);
   });
 
   it('uses the record that this node held when it asked, even if storing it has failed since', () => {
@@ -85,7 +85,7 @@ describe("a leader's quorum read of a key", () => {
     const answers = new Map([1, 2].map((peer) => [peer, { records: [undefined] }]));
     const ask = { entries: [entry], own: [newer], answers, failed: new Set(), patient: false };
     bench.put(KEY, bench.record('older', 10));
-    leaseReads.take(ask as unknown as Ask, LEASE);
+    knownKeys.take(ask as unknown as Ask, LEASE);
     expect(entry.record?.siblings[0].payload).toBe('newer');
   });
 
@@ -93,7 +93,7 @@ describe("a leader's quorum read of a key", () => {
     told([0, 1, 2]);
     told([0, 1], false, LEASE + 1);
     expect(stateOf(entry).heard).toBe(true);
-    leaseReads.begin();
+    knownKeys.begin();
     told([0, 1], false, LEASE + 2);
     expect(stateOf(entry).heard).toBe(false);
   });

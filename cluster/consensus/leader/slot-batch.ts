@@ -129,7 +129,7 @@ export class SlotBatch extends Batch {
       task.passedOver = true;
       this.again.push(task);
     } else {
-      // Write again the records that are not yet safe to show (see `LeaseReads`), so that no later read can
+      // Write again the records that are not yet safe to show (see `KnownKeys`), so that no later read can
       // miss what this task returns.
       const unstable = entries.filter((entry) => stateOf(entry).unstable && !this.written.has(entry));
       // A request that uses the register only for atomicity (`isJoint`) promises no more than a quorum read.

@@ -105,7 +105,7 @@ export class SlotLeader extends Leader {
 
   private proposeAll({ written, waiting }: Batch): void {
     const keys = written.values();
-    this.leaseReads.proposes(keys.map(({ entry }) => entry!));
+    this.knownKeys.proposes(keys.map(({ entry }) => entry!));
     this.propose(keys, waiting);
   }
 

@@ -13,7 +13,7 @@ import { type Ask, countIntact, isAwaited, mergeAnswers } from './rounds.js';
  * Writing the record again solves both: any proposal that has not seen that write becomes an orphan
  * (`pending-proposals.ts`).
  */
-export class LeaseReads {
+export class KnownKeys {
   /**
    * The replicas that have reported their pending proposals since this node became leader. Anything that they
    * accept later is from this leader, or ends its lease.
