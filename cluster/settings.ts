@@ -84,6 +84,8 @@ export interface ClusterSettings {
    * per second; 0 disables such handovers.
    */
   readonly handoverMinWrites: () => number;
+  /** Whether the leader of an unsharded cluster answers reads alone, under a lease. */
+  readonly readLease: () => boolean;
   /** The share of a busy node's time that rebalancing or a snapshot can use, in percent. */
   readonly streamShare: () => number;
   readonly eviction: EvictionSettings;

@@ -101,6 +101,7 @@ export class RegistersBench {
       reads: () => ({ start: () => {} }),
       diskLags: () => {},
       currentHold: () => null,
+      isLeased: () => false,
       replyRoom: { hasRoomFor: () => true, ran: () => {} },
       ping: (_, done) => done(true),
       leaseVersion: () => this.topology.membershipVersion,

@@ -33,6 +33,7 @@ import {
   rebased,
   sameProposal,
 } from './proposal.js';
+import { Grants } from './read-lease/grants.js';
 import { DamagedKeyRecovery } from './recovery/damaged-key-recovery.js';
 import { UnreadableProposals } from './recovery/unreadable-proposals.js';
 import { NOT_REPLICA, TOO_LARGE } from './refusals.js';
@@ -68,6 +69,7 @@ export class Registers implements SerialOperations {
   keysRun = 0;
   readonly held: PendingProposals;
   readonly acceptor: Acceptor;
+  readonly grants: Grants;
   /** Restores this node's damaged records from the other replicas. */
   readonly recoveries: DamagedKeyRecovery;
   private readonly leaders = new Map<number, Leader>();
@@ -101,7 +103,10 @@ export class Registers implements SerialOperations {
       whenRecordSettles: (entry, run, certainty) => this.held.readers.add(entry, run, certainty),
     });
     const mayVote = (slot: number): boolean => !this.isClosed && options.mayVote(slot);
-    this.acceptor = new Acceptor(store, this.held, mayVote, options.fetchFrom);
+    this.grants = new Grants(clock);
+    this.acceptor = new Acceptor(store, this.held, mayVote, options.fetchFrom, (proposer, send) =>
+      this.isUnsharded ? this.grants.beforePromise(proposer, send) : send(),
+    );
     this.voter = new Voter(options, this.wire, this.acceptor, (proposal) => this.admits([proposal], []));
     this.messages = [Message.Promise, Message.Accepted, ...this.voter.messages];
     this.abandoned = new AbandonedProposals(options, this.acceptor);
@@ -120,6 +125,11 @@ export class Registers implements SerialOperations {
     let count = this.held.size;
     for (const leader of this.leaders.values()) count += leader.waiting;
     return count;
+  }
+
+  /** This node's leader of the only register. Use it only in an unsharded cluster. */
+  get groupLeader(): GroupLeader {
+    return this.leaderOf(ONLY_GROUP) as GroupLeader;
   }
 
   /** Whether this node leads an unsharded cluster and its data rows contain every chosen write. */

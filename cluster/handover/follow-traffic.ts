@@ -48,6 +48,7 @@ export interface FollowSettings {
 
 interface FollowParts extends LeaderCatchUpParts {
   readonly node: HandoverNode & SuccessionNode & { readonly traffic: Traffic };
+  readonly registers: { readonly held: { readonly taken: number } };
 }
 
 /**
@@ -65,6 +66,8 @@ export class FollowTraffic implements NodePart {
   private readonly traffic: Traffic;
   private readonly leaderCatchUp: LeaderCatchUp;
   private periodSinceMs = 0;
+  /** The number of proposals that this node had accepted when the period began. */
+  private proposalsBefore = 0;
   /** How many periods in a row have favoured a handover. */
   private streak = 0;
   private isAsking = false;
@@ -73,7 +76,7 @@ export class FollowTraffic implements NodePart {
 
   constructor(
     private readonly context: NodeContext,
-    parts: FollowParts,
+    private readonly parts: FollowParts,
     private readonly settings: FollowSettings,
   ) {
     this.node = parts.node;
@@ -95,7 +98,9 @@ export class FollowTraffic implements NodePart {
     this.handover.tick();
     this.succession.tick(elapsedMs);
     if (elapsedMs - this.periodSinceMs < PERIOD_MS) return;
-    this.traffic.endPeriod(elapsedMs - this.periodSinceMs);
+    const { taken } = this.parts.registers.held;
+    this.traffic.endPeriod(elapsedMs - this.periodSinceMs, taken > this.proposalsBefore);
+    this.proposalsBefore = taken;
     this.periodSinceMs = elapsedMs;
     if (this.handover.isBusy) this.streak = 0;
     else if (!this.isAsking && elapsedMs >= this.notBeforeMs) this.consider(this.context.topology());

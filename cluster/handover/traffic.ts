@@ -1,5 +1,5 @@
 import { SLOTS } from '../../storage/values/index.js';
-import type { Topology } from '../ring/index.js';
+import { ONLY_GROUP, type Topology } from '../ring/index.js';
 
 /** How a change of coordinators would affect requests. Both figures are per second. */
 export interface Effect {
@@ -25,14 +25,25 @@ export class Traffic {
   /** The request counts, by slot, of the last completed period that had any requests. */
   private counted = new Uint32Array(SLOTS);
   private countedMs = 0;
+  private reads = 0;
 
   count(slot: number): void {
     this.counting[slot]++;
     this.anyCounting = true;
   }
 
-  /** Ends the current counting period, which has lasted `ms`. */
-  endPeriod(ms: number): void {
+  /** Counts a read that needs no coordinator, but that the leader of an unsharded cluster answers faster. */
+  countRead(): void {
+    this.reads++;
+  }
+
+  /** Ends the current counting period, which has lasted `ms`. Lone reads count only if nobody has written. */
+  endPeriod(ms: number, hasWrites = true): void {
+    if (!hasWrites && this.reads > 0) {
+      this.counting[ONLY_GROUP] += this.reads;
+      this.anyCounting = true;
+    }
+    this.reads = 0;
     this.countedMs = this.anyCounting ? ms : 0;
     if (!this.anyCounting) return;
     [this.counted, this.counting] = [this.counting, this.counted.fill(0)];

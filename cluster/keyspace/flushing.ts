@@ -1,6 +1,7 @@
 import { jsonRow, metaKey, type RecordStore, storedDatabases } from '../../storage/records/index.js';
 import type { Clock } from '../environment.js';
 import { Spreader } from '../facts/index.js';
+import { READ_LEASE_MS } from '../paxos/index.js';
 import type { WritePause } from '../replication/index.js';
 import { majority } from '../ring/index.js';
 import type { CallDone, Peers } from '../rpc/index.js';
@@ -24,9 +25,9 @@ const ON_ITS_WAY_MS = 50;
 const MAX_LEAD_MS = 200;
 /**
  * How long the reply to a flush is delayed so that peers can forward the mark to nodes that this node cannot
- * reach, in ms.
+ * reach, in ms. A leader that nobody reaches has lost its read lease by then.
  */
-const PASSED_ON_MS = 250;
+const PASSED_ON_MS = READ_LEASE_MS;
 export const FLUSH_ROW = metaKey('flush-marks');
 
 type Failure = string | null;

@@ -2,7 +2,7 @@ import type { Done } from '../../storage/engine/index.js';
 import { HintStore } from '../../storage/indexes/index.js';
 import type { RecordStore } from '../../storage/records/index.js';
 import { ChangeFeed } from '../change-feed/index.js';
-import { Registers, SerialNames, VoteRecovery } from '../consensus/index.js';
+import { LeasedReads, ReadLease, Registers, SerialNames, VoteRecovery } from '../consensus/index.js';
 import { EVICT_QUERY, Eviction } from '../eviction/index.js';
 import { USERS_QUERY, type VotedFact } from '../facts/index.js';
 import { FollowTraffic, HANDOVER_QUERY } from '../handover/index.js';
@@ -89,6 +89,7 @@ export class Assembly {
   readonly regrouping: Regrouping;
   readonly migrationTasks: MigrationTasks;
   readonly changes: ChangeFeed;
+  private readonly leasedReads: LeasedReads;
   readonly followTraffic: FollowTraffic;
   readonly eviction: Eviction;
   readonly snapshots: Snapshots;
@@ -175,6 +176,7 @@ export class Assembly {
     const planChanges = turn.addOnDemand('disk', () => this.changes.flush());
     this.changes = this.add(new ChangeFeed(this.context, planChanges));
     this.keyspace = this.add(this.makeKeyspace());
+    this.leasedReads = this.add(this.makeLeasedReads());
     this.followTraffic = this.add(new FollowTraffic(this.context, this, settings));
     this.eviction = this.add(new Eviction(this.context, this.node, counts, settings));
     turn.addStage('disk', () => this.eviction.enforce());
@@ -323,6 +325,7 @@ export class Assembly {
       reads: () => this.node.coordinator.reads,
       diskLags: () => this.slowMembers.diskLags(),
       currentHold: () => this.node.coordinator.holds.current,
+      isLeased: (request) => this.leasedReads.covers(request),
       replyRoom: this.node.coordinator.replyRoom,
       ping: (peer, done) => this.node.calls.ping(peer, done),
       leaseVersion: () => this.node.absences.leaseVersion,
@@ -330,6 +333,15 @@ export class Assembly {
       mayVote: (slot) => this.voteRecovery.mayVote(slot) && !this.ownClock.mayBeAhead,
       doubt: (slot) => this.voteRecovery.doubt(slot),
     });
+  }
+
+  private makeLeasedReads(): LeasedReads {
+    const { nodeId, startNumber, settings } = this.inputs;
+    const { coordinator, traffic } = this.node;
+    const lease = this.add(new ReadLease(this.context, this.registers, proposerName(nodeId, startNumber)));
+    const reads = new LeasedReads(this.context, lease, coordinator, settings, traffic);
+    coordinator.readLeased = (request) => reads.serve(request);
+    return reads;
   }
 
   private makeForgetting(): ForgettingParts {

@@ -10,6 +10,7 @@ export {
   readBallot,
   writeBallot,
 } from './ballot.js';
+export { READ_LEASE_MS } from './read-lease.js';
 export { Backoff, Resending } from './retry.js';
 export { type Phase, Round, type Vote } from './round.js';
 export {

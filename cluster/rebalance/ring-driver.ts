@@ -1,5 +1,6 @@
 import type { Log } from '../environment.js';
 import type { MemberView } from '../membership/index.js';
+import { READ_LEASE_MS } from '../paxos/index.js';
 import { advanced, DEFAULT, type Level, type RingState, rolledBack, type Topology } from '../ring/index.js';
 import { MAX_WAIT_MS, type Progress } from '../rpc/index.js';
 import { costsQuorum } from './costs-quorum.js';
@@ -150,8 +151,10 @@ export class RingDriver {
       return this.propose(topology.epoch, rolledBack);
     }
     this.freeMs ??= elapsedMs;
-    if (elapsedMs - this.freeMs < rank * STAGGER_MS) return;
     const { phase, regrouping } = topology.ring;
+    // A leader that is cut off may read under grants of the old replicas, which the new ones know nothing of.
+    const leaseMs = phase === 'sealed' && topology.unsharded && !regrouping ? READ_LEASE_MS : 0;
+    if (elapsedMs - this.freeMs < leaseMs + rank * STAGGER_MS) return;
     if (phase === 'sealed' && !regrouping && !this.world.hasCarriedUsers()) return;
     this.propose(topology.epoch, advanced);
   }

@@ -45,6 +45,7 @@ export class Coordinator extends Versioning {
   readonly counters = {
     quorumReads: 0,
     localReads: 0,
+    leasedReads: 0,
     speculativeReads: 0,
     speculationsHeldBack: 0,
     repairs: 0,
@@ -58,6 +59,8 @@ export class Coordinator extends Versioning {
   writing = 0;
   /** The total number of keys in the requests that this coordinator has started. */
   begun = 0;
+  /** Takes over a read that the leader of an unsharded cluster can answer alone, or returns false. */
+  readLeased: (request: Request) => boolean = () => false;
   readonly shipments: Shipments;
   readonly reads: QuorumReads;
   readonly flow: WriteFlow;
@@ -148,6 +151,7 @@ export class Coordinator extends Versioning {
     const topology = this.topology();
     this.begun += request.keys.count;
     if (!request.isWrite && this.readsAtOnce(request, topology)) return;
+    if (!request.isWrite && !request.serial && this.readLeased(request)) return;
     const operation = new Operation(request, this, this.store.committedSeq);
     operation.isBegun = true;
     this.underWay++;

@@ -60,6 +60,8 @@ export interface Request extends Route {
    * true.
    */
   readonly repeatable?: 'yes' | 'reads' | 'no';
+  /** True if the request changes nothing and need not be linearizable, even if it goes through a register. */
+  readonly isPlainRead?: boolean;
   /** True for a write whose effect does not depend on the old values of its keys (see `overwrite.ts`). */
   readonly overwrites?: boolean;
   /**

@@ -53,6 +53,8 @@ export const ClusterLevel = {
   SplitRows: 12,
   /** From this level, a leader may hand a step that needs much memory back to its sender (`OUTGROWN`). */
   OutgrownSteps: 12,
+  /** From this level, voters grant read leases, and wait for their end (`consensus/read-lease/`). */
+  ReadLease: 13,
 } as const;
 
 /**

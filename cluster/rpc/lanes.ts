@@ -53,6 +53,10 @@ export class Lane {
 
   constructor(private readonly emptied: () => void) {}
 
+  get isEmpty(): boolean {
+    return this.laneEntries.length === 0;
+  }
+
   /** Resets an empty lane for reuse. */
   renew(): void {
     this.hasWrites = false;
@@ -137,6 +141,11 @@ export class Lanes {
    * so it is kept even when empty.
    */
   private first: Lane | undefined;
+
+  /** Whether the connection has an unanswered step of an unsharded cluster. */
+  get hasSteps(): boolean {
+    return this.first?.isEmpty === false;
+  }
 
   enter(slot: number): LaneEntry {
     return (slot === ONLY_GROUP && this.first !== undefined ? this.first : this.of(slot)).enter();

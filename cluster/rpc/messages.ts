@@ -334,4 +334,10 @@ export const Message = {
    * the receiver's vote completes a majority.
    */
   LeaderVote: 85,
+  /** epoch:u32 number:f64 proposer -- Asks a voter for a read lease (`consensus/read-lease/`). */
+  LeaseAsk: 105,
+  /** The same fields -- Grants that request. A refusal is not answered. */
+  LeaseGrant: 106,
+  /** The same fields -- Says that the proposer does not use the grants for its requests up to `number`. */
+  LeaseReturn: 107,
 } as const;

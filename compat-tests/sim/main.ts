@@ -53,6 +53,7 @@ interface Options {
   readonly commands?: true;
   readonly steps?: true;
   readonly service?: true;
+  readonly leases?: true;
   readonly plain?: true;
   readonly unsharded?: true;
   readonly sharded?: true;
@@ -94,6 +95,7 @@ const options = new Command('simulate')
   .option('--commands', "clients that send pipelines, and commands of every family, to the server's own code")
   .option('--steps', 'only steps over slots and databases, while the ring or the mode changes: cheap seeds')
   .option('--service', 'busy nodes, heavy commands and a failing minority, and no error allowed: cheap seeds')
+  .option('--leases', 'only readers on three nodes with wrong clocks, while the lead is taken: cheap seeds')
   .option('--plain', 'none of these kinds (without any of these flags each seed has its own mix of them)')
   .option('--key <key>', 'with --seed: the key whose timeline is shown')
   .option('--lines <n>', 'lines of a timeline, at most', whole, 80)

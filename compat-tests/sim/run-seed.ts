@@ -1,3 +1,4 @@
+import { Takeovers } from './read-lease/takeovers.js';
 import { type Report, simulate } from './simulation.js';
 import { swarmPlan } from './swarm.js';
 import type { SwarmOptions } from './swarm-options.js';
@@ -26,6 +27,8 @@ export interface SeedResult {
 }
 
 export interface RunOptions extends SwarmOptions {
+  /** If true, the seed is a run of `Takeovers`, and the other options do not apply. */
+  readonly leases?: true;
   /** The key whose timeline is recorded. */
   readonly key?: string;
   /** Most lines of the timeline to return. 0 disables it. */
@@ -38,6 +41,7 @@ const ALL_KEYS = '';
 
 export function runSeed(options: RunOptions): SeedResult {
   const { seed, key, lines, twice } = options;
+  if (options.leases) return runTakeovers(seed);
   const first = run(options, key);
   if ('error' in first) return broken(seed, first.error);
   const { report } = first;
@@ -70,6 +74,19 @@ export function runSeed(options: RunOptions): SeedResult {
   };
 }
 
+function runTakeovers(seed: number): SeedResult {
+  const { violations, world, acknowledged, reads, leasedReads } = new Takeovers(seed);
+  return {
+    ...emptyResult(seed, violations),
+    simulatedMinutes: world.queue.now / 60_000,
+    acknowledged,
+    reads,
+    freshReads: reads,
+    struck: Object.fromEntries(world.struck),
+    most: { 'leased reads': leasedReads },
+  };
+}
+
 function run(options: RunOptions, traced: string | undefined): { report: Report } | { error: Error } {
   try {
     return { report: simulate({ ...swarmPlan(options), traced }) };
@@ -80,10 +97,14 @@ function run(options: RunOptions, traced: string | undefined): { report: Report 
 
 /** Returns the result for a seed whose run was aborted by an error. */
 export function broken(seed: number, error: Error): SeedResult {
+  return emptyResult(seed, [`the run broke off: ${error.stack}`]);
+}
+
+function emptyResult(seed: number, violations: readonly string[]): SeedResult {
   return {
     seed,
     hash: 0,
-    violations: [`the run broke off: ${error.stack}`],
+    violations,
     simulatedMinutes: 0,
     acknowledged: 0,
     reads: 0,

@@ -39,6 +39,7 @@ export function clusterSettings(settings: Settings, policies: string | undefined
     repairInterval: () => values.repairInterval,
     repairThrottle: () => values.repairThrottle,
     streamThrottle: () => values.streamThrottle,
+    readLease: () => values.readLease,
     handoverMinWrites: () => values.handoverMinWrites,
     streamShare: () => values.streamShare,
     eviction: values,

@@ -80,6 +80,8 @@ export class Acceptor {
      */
     private readonly remembersAll: (slot: number) => boolean,
     fetchFrom: FetchFrom,
+    /** Calls `send` when a promise to this proposer may leave the acceptor (`read-lease/grants.ts`). */
+    private readonly beforePromise = (_proposer: string, send: () => void): void => send(),
   ) {
     this.bases = new ProposalBases(store, held, fetchFrom);
   }
@@ -137,14 +139,20 @@ export class Acceptor {
     return this.promises.get(slot)?.ballot ?? NO_BALLOT;
   }
 
+  /** Whether this node votes in the slot, and its latest promise is to this proposer. */
+  follows(slot: number, proposer: string): boolean {
+    return this.promised(slot).proposer === proposer && this.mayVote(slot);
+  }
+
   prepare(slot: number, ballot: Ballot, done: (vote: Vote) => void): void {
     if (!this.mayVote(slot)) return done(NO_VOTE);
     const promised = this.promiseOf(slot);
     const refused = refusal(ballot, promised.ballot);
     if (refused !== undefined) return done(refused);
     promised.ballot = ballot;
-    if (compareBallots(promised.safe, ballot) >= 0) return done({ vote: 'yes', promised: ballot });
-    this.persist(slot, promised, promised.checking(done));
+    const answer = (vote: Vote): void => this.beforePromise(ballot.proposer, () => done(vote));
+    if (compareBallots(promised.safe, ballot) >= 0) return answer({ vote: 'yes', promised: ballot });
+    this.persist(slot, promised, promised.checking(answer));
   }
 
   /** Votes on a proposal. `encoded` is the proposal in its wire form. */

@@ -24,6 +24,11 @@ import { noteProgress } from './waiting.js';
  * when needed.
  */
 const FORGET_MS = 5000;
+/**
+ * Readers make a node run for the lead at most this often, in ms. Two nodes that each take the other for dead
+ * would otherwise keep deposing each other.
+ */
+const READERS_ELECT_MS = 5000;
 
 /**
  * Leads the single register of an unsharded cluster. Operations run in order of arrival. Every proposal
@@ -62,6 +67,9 @@ export class GroupLeader extends Leader {
   private hasFetched = false;
   /** The last time (`Clock.elapsed`) at which `advance` found this node to be the cluster's coordinator. */
   private ledMs = Number.NEGATIVE_INFINITY;
+  /** When readers last made this node run for the lead, and whether they wait for its first proposal. */
+  private electedMs = Number.NEGATIVE_INFINITY;
+  private isLinkWanted = false;
 
   constructor(world: LeaderHost) {
     super(ONLY_GROUP, world);
@@ -84,6 +92,34 @@ export class GroupLeader extends Leader {
 
   get isCaughtUp(): boolean {
     return this.lease !== 0 && this.catchUp.isDone(this.lease);
+  }
+
+  /** The number of the lease if this node has every chosen write and knows of no rival, and otherwise 0. */
+  get steadyLease(): number {
+    return this.isSteady && this.isCaughtUp && this.hasOwnPromise ? this.lease : 0;
+  }
+
+  /** Works towards a `steadyLease` although no operation may be waiting. Call it repeatedly. */
+  becomeSteady(): void {
+    const { world } = this;
+    if (!super.idle || world.store.writeError !== null) return;
+    if (!this.hasOwnPromise || !isMajority(world.topology(), ONLY_GROUP, this.promised)) {
+      if (world.elapsedMs() - this.electedMs < READERS_ELECT_MS || lacksWriters(world.topology())) return;
+      if (this.isRunning || this.confirming.length > 0) return;
+      this.electedMs = world.elapsedMs();
+      this.endLease();
+    }
+    this.isLinkWanted = true;
+    this.wanted = true;
+    world.plan(this);
+  }
+
+  private get hasOwnPromise(): boolean {
+    return this.world.acceptor.follows(ONLY_GROUP, this.world.proposer);
+  }
+
+  private get isSteady(): boolean {
+    return this.isLinked && !this.inherited.any && this.world.leaseVersion() === this.membershipVersion;
   }
 
   private get isLinked(): boolean {
@@ -124,8 +160,8 @@ export class GroupLeader extends Leader {
   private readEarly(): void {
     const { world, replyLogs, isBlocked, lacks } = this;
     this.hasNewReads = false;
-    const isSteady = this.isLinked && !this.inherited.any && world.leaseVersion() === this.membershipVersion;
-    if (!isSteady || this.senders.isAsking || world.store.writeError !== null || world.isPaused(this)) return;
+    if (!this.isSteady || this.senders.isAsking || world.store.writeError !== null || world.isPaused(this))
+      return;
     const tasks = this.queue.first();
     const replyLogEntries = pinReplyLogs(world.store, tasks);
     const batch = new ReadBatch(world, tasks, {
@@ -154,11 +190,24 @@ export class GroupLeader extends Leader {
    * One such check runs at a time, in parallel with rounds, and covers the tasks that had run when it began.
    */
   private confirm(tasks: readonly Task[]): void {
+    const isFirst = this.confirming.length === 0;
     this.confirming = this.confirming.concat(tasks);
+    if (isFirst) this.answerLeased();
     if (this.confirming.length === 0 || this.leaseCheck.id !== undefined) return;
     const { round, proposer } = this.ballot;
     this.beforeCheck = this.confirming.length;
     this.leaseCheck.start({ round: round - 1, proposer }, [], [], false, this.first);
+  }
+
+  /**
+   * Answers the first tasks as far as the read lease covers them. None may pass a task that can run again.
+   */
+  private answerLeased(): void {
+    const { confirming, world } = this;
+    const asking = confirming.findIndex(({ operation }) => !world.isLeased(operation.request));
+    const tasks = this.takeConfirming(asking === -1 ? confirming.length : asking);
+    noteProgress(world, tasks[0]);
+    for (const task of tasks) world.end(task, null);
   }
 
   private confirmed({ answers }: Ask): void {
@@ -227,6 +276,7 @@ export class GroupLeader extends Leader {
 
   protected override endLease(): void {
     super.endLease();
+    this.isLinkWanted = false;
     this.leaseCheck.drop();
     this.queue.putFirst(this.takeConfirming(this.confirming.length));
     this.replyLogs.clear();
@@ -236,10 +286,11 @@ export class GroupLeader extends Leader {
   protected runNext(): void {
     const { world } = this;
     const first = this.queue.first();
-    // A suspended script proposes nothing until it ends, but needs the catch-up that follows the first
-    // proposal.
-    const mustLink = this.suspended !== null && !this.isLinked && world.store.writeError === null;
+    // Readers and a suspended script propose nothing, but need the catch-up that follows the first proposal.
+    const needsCatchUp = this.isLinkWanted || this.suspended !== null;
+    const mustLink = needsCatchUp && !this.isLinked && world.store.writeError === null;
     if (first.length === 0 && !mustLink) return;
+    this.wanted = mustLink && this.isLinkWanted;
     // With a failing disk this node cannot vote, and the round would end in doubt. Let another replica lead.
     if (world.store.writeError !== null) return this.handOn(NO_VOTES);
     const chain = new Chain(world.store);

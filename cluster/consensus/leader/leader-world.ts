@@ -1,5 +1,5 @@
 import type { NodeContext } from '../../node-part.js';
-import type { Hold, ReplyRoom, UrgentCopies } from '../../replication/index.js';
+import type { Hold, ReplyRoom, Request, UrgentCopies } from '../../replication/index.js';
 import type { Bounce, Failure } from '../../rpc/index.js';
 import type { HybridClock } from '../../versions/index.js';
 import type { Acceptor } from '../acceptor/acceptor.js';
@@ -24,6 +24,8 @@ export interface LeaderContext extends Pick<NodeContext, 'store' | 'progress' | 
   requestTimeout(): number;
   /** Reports that this node's disk is holding up a round, so that another replica should lead. */
   diskLags(): void;
+  /** Whether the read lease covers this request, so that no majority need confirm what it has read. */
+  isLeased(request: Request): boolean;
   readonly replyRoom: Pick<ReplyRoom, 'hasRoomFor' | 'ran'>;
   /** Returns the locks of the long script that runs on this node, or null. */
   currentHold(): Hold | null;

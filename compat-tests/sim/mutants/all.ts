@@ -1,5 +1,6 @@
 import { longScriptMutants } from '../commands/long-script-mutants.js';
 import { valueMutants } from '../large-values/mutants.js';
+import { leaseMutants } from '../read-lease/mutants.js';
 import { blockingMutants } from './blocking-mutants.js';
 import { collectionMutants } from './collection-mutants.js';
 import { commandMutants } from './command-mutants.js';
@@ -57,6 +58,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     logMutants,
     commandMutants,
     groupMutants,
+    leaseMutants,
     evictionMutants,
     userMutants,
     snapshotMutants,

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { IS_LONG } from '../../harness/long.js';
 import { longScriptMutants } from '../commands/long-script-mutants.js';
 import { valueMutants } from '../large-values/mutants.js';
+import { leaseMutants } from '../read-lease/mutants.js';
 import { MUTANTS } from './all.js';
 import { commandMutants } from './command-mutants.js';
 import { groupMutants } from './group-mutants.js';
@@ -62,6 +63,7 @@ describe('a deliberate mistake in the protocol is found (all of them: npm run si
     ...[
       ...commandMutants,
       ...groupMutants,
+      ...leaseMutants,
       ...longScriptMutants,
       ...replicasMutants,
       ...userMutants,

@@ -110,6 +110,13 @@ export class ProcessClock implements Clock {
    * this time.
    */
   taskEndsAt = 0;
+  /** How fast both clocks run since `rateSince`, and how far earlier rates have put them ahead, in ms. */
+  private rate = 1;
+  private rateSince = 0;
+  private driftMs = 0;
+  /** The time for which the machine has been suspended. Only the wall clock shows it. */
+  private sleptMs = 0;
+  private isAsleep = false;
   private heldSince = 0;
   private held: Timer[] | null = null;
 
@@ -129,11 +136,29 @@ export class ProcessClock implements Clock {
   }
 
   now(): number {
-    return Math.floor(WORLD_BEGINS + this.elapsed() + this.skewMs());
+    return Math.floor(WORLD_BEGINS + this.elapsed() + this.sleptMs + this.skewMs());
   }
 
   elapsed(): number {
+    const { trueMs } = this;
+    return trueMs + this.driftMs + (trueMs - this.rateSince) * (this.rate - 1) - this.sleptMs;
+  }
+
+  /** The simulated time, whatever the clocks of the process show. */
+  get trueMs(): number {
     return Math.max(this.queue.now, this.taskEndsAt);
+  }
+
+  runAt(rate: number): void {
+    this.driftMs += (this.trueMs - this.rateSince) * (this.rate - 1);
+    this.rateSince = this.trueMs;
+    this.rate = rate;
+  }
+
+  /** Suspends the machine until `thaw`. Its monotonic clock stands still, so the process notices no pause. */
+  sleep(): void {
+    this.freeze();
+    this.isAsleep = true;
   }
 
   defer(run: () => void): void {
@@ -142,7 +167,7 @@ export class ProcessClock implements Clock {
 
   setTimer(ms: number, run: () => void): TimerHandle {
     const timer: Timer = { run };
-    this.queue.at(this.elapsed() + ms, () => this.due(timer));
+    this.queue.at(this.trueMs + ms / this.rate, () => this.due(timer));
     return timer;
   }
 
@@ -172,7 +197,9 @@ export class ProcessClock implements Clock {
   }
 
   private account(): void {
-    if (this.frozen) this[this.isWorking ? 'processorMs' : 'stoppedMs'] += this.queue.now - this.heldSince;
+    if (this.isAsleep) this.sleptMs += (this.queue.now - this.heldSince) * this.rate;
+    else if (this.frozen)
+      this[this.isWorking ? 'processorMs' : 'stoppedMs'] += this.queue.now - this.heldSince;
     this.heldSince = this.queue.now;
   }
 
@@ -180,6 +207,7 @@ export class ProcessClock implements Clock {
   thaw(before: () => void = () => {}): void {
     this.account();
     this.isWorking = false;
+    this.isAsleep = false;
     const due = this.held ?? [];
     this.held = null;
     before();

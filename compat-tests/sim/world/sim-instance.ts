@@ -77,6 +77,7 @@ export interface SimSettings {
   readonly repairThrottle: number;
   readonly streamThrottle: number;
   readonly handoverMinWrites: number;
+  readonly readLease: boolean;
   /**
    * If true, simulates a rolling upgrade. Initial nodes may start with a build of the oldest cluster level,
    * and any restart may upgrade them.
@@ -117,6 +118,7 @@ export const USUAL: SimSettings = {
   repairThrottle: 10 << 20,
   streamThrottle: 24 << 20,
   handoverMinWrites: 100,
+  readLease: true,
   mixedVersions: false,
   commitLog: null,
   servesCommands: false,
@@ -210,6 +212,7 @@ export class SimInstance {
         repairInterval: () => settings.repairIntervalSeconds,
         repairThrottle: () => settings.repairThrottle,
         streamThrottle: () => settings.streamThrottle,
+        readLease: () => settings.readLease,
         handoverMinWrites: () => settings.handoverMinWrites,
         streamShare: () => 20,
         eviction: parts.eviction,

@@ -92,7 +92,8 @@ export class SimNode {
   takenOut = false;
   /** The start count, incarnation and clean-shutdown flag that the data folder records. */
   folder = NEW_FOLDER;
-  private clock: ProcessClock | undefined;
+  /** The clock of the running process. */
+  clock: ProcessClock | undefined;
   private transport: SimTransport | undefined;
   private logged: LoggedEngine | undefined;
   private stopping = false;
@@ -289,7 +290,7 @@ export class SimNode {
     if (clock === undefined || (clock.frozen && !clock.isWorking)) return;
     const { queue, service, tell } = this.world;
     tell(`${this.address} is busy for ${Math.round(ms)} ms ${what}`);
-    const endsAt = clock.elapsed() + Math.min(ms, HANG_TIMEOUT_MS);
+    const endsAt = clock.trueMs + Math.min(ms, HANG_TIMEOUT_MS);
     clock.work();
     clock.taskEndsAt = endsAt;
     service.noteBusy(endsAt);

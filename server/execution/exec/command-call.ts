@@ -323,8 +323,8 @@ export class CommandCall extends KeyAccess implements ServerCall {
   }
 
   get outgrowsStep(): boolean {
-    const isPlainRead = !this.isWrite && this.isPromoted && this.keys.count === 1 && this.step !== undefined;
-    return isPlainRead && this.reply.errorLine?.startsWith(`-${NEEDS_MEMORY} `) === true;
+    if (!this.isPlainRead || this.keys.count !== 1 || this.step === undefined) return false;
+    return this.reply.errorLine?.startsWith(`-${NEEDS_MEMORY} `) === true;
   }
 
   later(): LateReply {

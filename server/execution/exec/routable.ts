@@ -43,6 +43,10 @@ export abstract class Routable implements Request {
   /** Called once when the command finishes. Only a command that has outgrown its first way has one. */
   onFinish: (() => void) | undefined;
 
+  get isPlainRead(): boolean {
+    return !this.isWrite && (!this.serial || this.isPromoted);
+  }
+
   abstract run(operation: Operation): void;
   abstract finish(failure: Failure | null): void;
   /** Reserves memory on the client's node for a script that has turned out to be large. */

@@ -20,7 +20,8 @@ export function route(host: ExecHost, request: Routable, lanes?: Lanes): void {
   else if (!topology.unsharded && !keys.inOneSlot) request.finish(Failure.of(Errors.crossSlot));
   // Linearizable requests always use the forwarder, which can retry on another leader.
   else if (!serial && forwarder.runsHere(keys.slot)) coordinator.begin(request);
-  else forwarder.start(new Forwarded(host, request, lanes !== undefined), lanes);
+  else if (request.isWrite || lanes?.hasSteps || !coordinator.readLeased(request))
+    forwarder.start(new Forwarded(host, request, lanes !== undefined), lanes);
 }
 
 /**

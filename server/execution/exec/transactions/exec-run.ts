@@ -106,6 +106,13 @@ export class ExecRun extends AtomicRun implements PacedRun {
     return this.input.queued.some(({ row }) => row.isWrite) ? 'no' : 'reads';
   }
 
+  override get isPlainRead(): boolean {
+    const { queued, watches, settings } = this.input;
+    return (
+      watches.length === 0 && !queued.some(({ row, argv }) => row.isWrite || isSerial(row, argv, settings))
+    );
+  }
+
   /** Encodes only the commands with keys for forwarding. Those without keys run on the client's node. */
   encode(): TextParts | undefined {
     const { settings, watches } = this.input;

@@ -4,6 +4,12 @@ import { mutable, mutableBytes, mutableMs, row } from '../setting-row.js';
 /** The settings for quorums, durability, conflicts, hints and repair. */
 export const REPLICATION = {
   'read-quorum': row(level(), 'quorum', 'R: replicas that must answer a read.', mutable),
+  'read-lease': row(
+    yesNo(),
+    'yes',
+    'The leader of an unsharded cluster answers quorum reads alone, under a short lease that relies on its clocks. no = every such read asks a majority.',
+    mutable,
+  ),
   'write-quorum': row(
     level(),
     'quorum',

@@ -1,0 +1,139 @@
+import type { RecordEntry } from '../../../storage/records/index.js';
+import type { KeyRecord } from '../../../storage/values/index.js';
+import type { NodeContext, NodePart } from '../../node-part.js';
+import {
+  awaitsSweep,
+  type Coordinator,
+  hasLargeValue,
+  Operation,
+  type Request,
+  type StoredKey,
+} from '../../replication/index.js';
+import { ALL, DEFAULT, type Level, ONLY_GROUP } from '../../ring/index.js';
+import { stateOf } from '../../versions/index.js';
+import { isChosen } from '../acceptor/pending.js';
+import type { ReadLease } from './read-lease.js';
+
+/** A read that has waited this long for this node's disk asks the other replicas instead, in ms. */
+const SLOW_DISK_MS = 50;
+
+interface LeaseSettings {
+  readonly readLease: () => boolean;
+  readonly readQuorum: () => Level;
+}
+
+/**
+ * Answers reads from the leader's own records while it holds the read lease. A read that it does not serve
+ * takes its usual way: as a quorum read, or as a step.
+ */
+export class LeasedReads implements NodePart {
+  /** The reads that wait for the disk, each with the time at which it began to. */
+  private readonly loading = new Map<{ readonly request: Request }, number>();
+  /** The read that is starting again after that wait. */
+  private resumed: Request | null = null;
+
+  constructor(
+    private readonly context: Pick<NodeContext, 'store' | 'clock' | 'topology'>,
+    private readonly lease: ReadLease,
+    private readonly coordinator: Coordinator,
+    private readonly settings: LeaseSettings,
+    private readonly traffic: { count(slot: number): void; countRead(): void },
+  ) {}
+
+  /** Whether a step that has only read may be answered without asking a majority. */
+  covers(request: Request): boolean {
+    const isCovered = this.suits(request) && this.lease.isHeld();
+    if (isCovered) this.coordinator.counters.leasedReads++;
+    return isCovered;
+  }
+
+  /**
+   * Returns true if it has taken over a command's read. Its connection must have no step under way. A read
+   * that would be a step is answered at once or not at all, so it keeps its place in its pipeline.
+   */
+  serve(request: Request): boolean {
+    if (request.readAtOnce === undefined || !this.suits(request)) return false;
+    const { keys, serial } = request;
+    if (!serial && request !== this.resumed) this.traffic.countRead();
+    if (!this.lease.isHeld()) return false;
+    if (keys.count > 1) return this.serveSeveral(request);
+    const record = this.recordFor(request, keys.at(0));
+    if (record === undefined) return !serial && request !== this.resumed && this.loadFor(request);
+    this.count(request);
+    request.readAtOnce(record);
+    return true;
+  }
+
+  tick(_: number, elapsedMs: number): void {
+    for (const [read, sinceMs] of this.loading) if (elapsedMs - sinceMs >= SLOW_DISK_MS) this.resume(read);
+  }
+
+  private suits(request: Request): boolean {
+    if (!this.lease.isPossible || request.isPlainRead !== true || !this.settings.readLease()) return false;
+    const topology = this.context.topology();
+    const level = request.readLevel === DEFAULT ? this.settings.readQuorum() : request.readLevel;
+    return level !== ALL && topology.needed(ONLY_GROUP, level, level) === topology.majorityOf(ONLY_GROUP);
+  }
+
+  private serveSeveral(request: Request): boolean {
+    const operation = new Operation(request, this.coordinator);
+    for (const place of operation.places) {
+      const record = this.recordFor(request, place);
+      if (record === undefined) return false;
+      place.found = record;
+    }
+    this.count(request);
+    request.run(operation);
+    request.finish(null);
+    return true;
+  }
+
+  private count({ serial, keys }: Request): void {
+    this.coordinator.counters.leasedReads++;
+    if (!serial) return;
+    this.traffic.count(ONLY_GROUP);
+    this.coordinator.begun += keys.count;
+  }
+
+  /** Returns the key's record, or undefined if the request would have to wait for anything. */
+  private recordFor({ serial, now }: Request, { db, slot, key }: StoredKey): KeyRecord | null | undefined {
+    const { store } = this.context;
+    const entry = store.pin(db, slot, key);
+    const record = this.isFinal(entry) ? entry.record : undefined;
+    store.unpin(entry);
+    // A step waits for its pages, and for room to build its reply.
+    return hasLargeValue(record) && (serial || awaitsSweep(record!, now)) ? undefined : record;
+  }
+
+  /** Whether no proposal or long script is changing the key, and its record would survive a crash. */
+  private isFinal(entry: RecordEntry): boolean {
+    if (entry.unsettled || stateOf(entry).held) return false;
+    return entry.dirtySeq <= this.context.store.committedSeq || isChosen(entry);
+  }
+
+  /** Loads the read's key and then starts the read again. Returns false if the key is loaded already. */
+  private loadFor(request: Request): boolean {
+    const { store, clock } = this.context;
+    const { db, slot, key } = request.keys.at(0);
+    if (store.peek(db, key) !== undefined) return false;
+    const read = {
+      request,
+      loaded: (entry: RecordEntry): void => {
+        this.resume(read);
+        store.unpin(entry);
+      },
+    };
+    const entry = store.pin(db, slot, key);
+    this.loading.set(read, clock.elapsed());
+    if (entry.record === undefined) store.load(entry, read);
+    else read.loaded(entry);
+    return true;
+  }
+
+  private resume(read: { readonly request: Request }): void {
+    if (!this.loading.delete(read)) return;
+    this.resumed = read.request;
+    this.coordinator.begin(read.request);
+    this.resumed = null;
+  }
+}
