@@ -1,4 +1,4 @@
-import { loadAll, type RecordEntry } from '../../storage/records/index.js';
+import { INTERNAL_DB, loadAll, type RecordEntry } from '../../storage/records/index.js';
 import { CORRUPT, countWork, dropBuffer, type KeyRecord } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
 import {
@@ -240,7 +240,9 @@ export class Registers implements SerialOperations {
     // the batch.
     if (leader instanceof GroupLeader && leader.isRunning)
       return this.options.clock.defer(() => this.whenCurrent(run));
-    const last = this.held.of(ONLY_GROUP).findLast(({ open }) => open);
+    const last = this.held
+      .of(ONLY_GROUP)
+      .findLast(({ open, entries }) => open && entries.some(({ db }) => db !== INTERNAL_DB));
     if (last === undefined || !this.isUnsharded) run();
     else this.held.readers.add(last.entries.at(-1)!, run);
   }

@@ -5,11 +5,13 @@ import { expect, it, onTestFailed, onTestFinished } from 'vitest';
 import { NEWEST_CLUSTER_LEVEL } from '../../cluster/ring/index.js';
 import { leaderOf } from '../harness/cluster-sight.js';
 import { MAIN, RingCluster, type RingNode } from '../harness/servers.js';
-import { becomes } from '../harness/waiting.js';
+import { becomes, until } from '../harness/waiting.js';
 import { Workload } from '../workload/workload.js';
 
 /** A built checkout of 0.14.0 or later. */
 const OLDER = process.env['OLDER_BUILD'];
+/** A built checkout of 0.18.0 or later. */
+const RECENT = process.env['RECENT_BUILD'];
 /** A built checkout from before 0.14.0. */
 const REFUSED = process.env['REFUSED_BUILD'];
 /** Builds up to 0.14.0 take a busy node for dead, and fail commands that wait for it. */
@@ -151,5 +153,50 @@ it.runIf(OLDER && REFUSED)(
     await nodes[0].process.says(/cluster formed/);
     await restart(nodes[0], mainOf(OLDER!));
     for (const node of nodes) await becomes(node, ['KV.NODES'], ALL_UP);
+  },
+);
+
+it.runIf(RECENT)(
+  'an upgrade with default timeouts gives no error and no stale read',
+  { timeout: 300_000 },
+  async () => {
+    const cluster = await RingCluster.start(3, { sharding: 'no' }, undefined, mainOf(RECENT!));
+    onTestFinished(() => cluster.stop());
+    const { nodes } = cluster;
+    let highest = 0;
+    const during = async (some: readonly RingNode[], change: () => Promise<void>): Promise<void> => {
+      let isOver = false;
+      const client = async (node: RingNode, argv: string[]): Promise<void> => {
+        const connection = await node.connect();
+        while (!isOver) {
+          const least = highest;
+          const reply = await connection.command(...argv);
+          const value = Number(/[:\n](\d+)\r\n$/.exec(reply)?.[1]);
+          expect(value, reply).toBeGreaterThanOrEqual(least);
+          highest = Math.max(highest, value);
+        }
+        connection.close();
+      };
+      const commands = [
+        ['INCR', 'n'],
+        ['GET', 'n'],
+        ['MGET', 'none', 'n'],
+      ];
+      const clients = some.flatMap((node) => commands.map((argv) => client(node, argv)));
+      await Promise.all([...clients, change().finally(() => (isOver = true))]);
+    };
+    await nodes[0].command('INCR', 'n');
+    for (const node of nodes)
+      await during(
+        nodes.filter((one) => one !== node),
+        async () => {
+          await restart(node, MAIN);
+          for (const one of nodes) await becomes(one, ['KV.NODES'], ALL_UP);
+        },
+      );
+    const infos = () => Promise.all(nodes.map((node) => node.command('INFO', 'everything')));
+    await during(nodes, () =>
+      until(async () => /coordinator_leased_reads:[1-9]/.test(String(await infos()))),
+    );
   },
 );

@@ -7,6 +7,8 @@ import { temporaryFolder } from '../harness/servers.js';
 const RELEASES = {
   /** Version 0.14.0, from which clusters upgrade without a stop. */
   OLDER_BUILD: '328e7e3',
+  /** Version 0.18.0, from which clusters upgrade with their default timeouts. */
+  RECENT_BUILD: 'c7c01f9',
   /** Version 0.13.0, the last that is refused as a peer. */
   REFUSED_BUILD: '40fbadf2',
 };

@@ -1,5 +1,5 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
-import type { KeyRecord } from '../../../storage/values/index.js';
+import { isSerial, type KeyRecord } from '../../../storage/values/index.js';
 import type { NodeContext, NodePart } from '../../node-part.js';
 import {
   awaitsSweep,
@@ -16,6 +16,8 @@ import type { ReadLease } from './read-lease.js';
 
 /** A read that has waited this long for this node's disk asks the other replicas instead, in ms. */
 const SLOW_DISK_MS = 50;
+/** After that, uncached keys are read from a quorum at once for this many ms. */
+const AVOID_DISK_MS = 5000;
 
 interface LeaseSettings {
   readonly readLease: () => boolean;
@@ -31,6 +33,7 @@ export class LeasedReads implements NodePart {
   private readonly loading = new Map<{ readonly request: Request }, number>();
   /** The read that is starting again after that wait. */
   private resumed: Request | null = null;
+  private avoidsDiskUntilMs = 0;
 
   constructor(
     private readonly context: Pick<NodeContext, 'store' | 'clock' | 'topology'>,
@@ -65,7 +68,11 @@ export class LeasedReads implements NodePart {
   }
 
   tick(_: number, elapsedMs: number): void {
-    for (const [read, sinceMs] of this.loading) if (elapsedMs - sinceMs >= SLOW_DISK_MS) this.resume(read);
+    for (const [read, sinceMs] of this.loading) {
+      if (elapsedMs - sinceMs < SLOW_DISK_MS) return;
+      this.avoidsDiskUntilMs = elapsedMs + AVOID_DISK_MS;
+      this.resume(read);
+    }
   }
 
   private suits(request: Request): boolean {
@@ -101,8 +108,15 @@ export class LeasedReads implements NodePart {
     const entry = store.pin(db, slot, key);
     const record = this.isFinal(entry) ? entry.record : undefined;
     store.unpin(entry);
+    if (record != null && !serial && this.needsWriteBack(record)) return undefined;
     // A step waits for its pages, and for room to build its reply.
     return hasLargeValue(record) && (serial || awaitsSweep(record!, now)) ? undefined : record;
+  }
+
+  /** A strict quorum read shows a write from below a majority only once every later read will find it. */
+  private needsWriteBack(record: KeyRecord): boolean {
+    const { topology, store } = this.context;
+    return !topology().sloppy && !record.siblings.every(({ writer }) => isSerial(store.writers, writer));
   }
 
   /** Whether no proposal or long script is changing the key, and its record would survive a crash. */
@@ -111,11 +125,11 @@ export class LeasedReads implements NodePart {
     return entry.dirtySeq <= this.context.store.committedSeq || isChosen(entry);
   }
 
-  /** Loads the read's key and then starts the read again. Returns false if the key is loaded already. */
+  /** Loads the read's key and then starts the read again. Returns false if that would not help. */
   private loadFor(request: Request): boolean {
     const { store, clock } = this.context;
     const { db, slot, key } = request.keys.at(0);
-    if (store.peek(db, key) !== undefined) return false;
+    if (store.peek(db, key) !== undefined || clock.elapsed() < this.avoidsDiskUntilMs) return false;
     const read = {
       request,
       loaded: (entry: RecordEntry): void => {

@@ -45,10 +45,14 @@ export class ReadLease implements NodePart {
     registers.grants.onPromise = () => this.tick();
   }
 
-  /** Whether the cluster is in a state in which its leader may have a lease. */
+  /**
+   * Whether the cluster is in a state in which its leader may have a lease. With an even number of replicas,
+   * a quorum read must also see the writes at half of them, which do not go through the register.
+   */
   get isPossible(): boolean {
-    const { hasSteps, ring, clusterLevel } = this.context.topology();
-    return hasSteps && ring.phase === 'stable' && clusterLevel >= ClusterLevel.ReadLease;
+    const topology = this.context.topology();
+    if (!topology.hasSteps || topology.sizeOf(ONLY_GROUP) % 2 === 0) return false;
+    return topology.ring.phase === 'stable' && topology.clusterLevel >= ClusterLevel.ReadLease;
   }
 
   /**

@@ -82,3 +82,25 @@ it('a flush is answered only when a leader that is cut off has lost its lease', 
   expect(scene.ask(first, 'GET k')).toMatch(/^NOQUORUM/);
   expect(world.checker.violations).toEqual([]);
 });
+
+it('a strict read does not show a write that only the leader has', () => {
+  const scene = new LeaseScene(1, { sloppy: false });
+  const { first } = scene;
+  scene.ask(first, 'KV.AT ONE SET k old');
+  expect(scene.leased(first, ['GET begun'])).toBe(1);
+  scene.isolate(first);
+  expect(scene.ask(first, 'KV.AT ONE SET k new')).toBe('OK');
+  expect(scene.ask(first, 'GET k')).toMatch(/^NOQUORUM/);
+});
+
+it('DBSIZE does not wait for the proposal by which readers take the lead', () => {
+  const scene = new LeaseScene(1);
+  const { first, second, third, world } = scene;
+  first.crash();
+  world.runFor(NOTICED_MS);
+  third.disk.delay = () => 1500;
+  scene.read(second, 1800);
+  const begunAt = world.queue.now;
+  expect(scene.ask(second, 'DBSIZE')).toBe('1');
+  expect(world.queue.now - begunAt).toBeLessThan(100);
+});
