@@ -29,5 +29,9 @@ export const BENCHMARKS: Programs = {
   ring: ['bench/ring.ts', 'slot placement with up to 1,000 nodes'],
   serial: ['bench/serial/run.ts', 'linearizability while nodes are killed, stopped and cut off'],
   soak: ['bench/soak.ts', 'the mixed workload on a machine that other processes keep busy'],
+  steady: [
+    'bench/work/steady.ts',
+    'the latency of reads and writes at a steady rate, beside three synced Redis',
+  ],
   work: ['bench/work/run.ts', 'bytes, rows, messages and syncs of one request, beside three synced Redis'],
 };

@@ -23,6 +23,7 @@ const command = new Command('npm run bench -- work')
   .option('--rounds <n>', 'of each load', Number, 3)
   .option('--seconds <n>', 'of a round', Number, 2)
   .option('--only <pattern>', 'loads whose titles match', '')
+  .option('--beside-one', 'compare with a single node of this build too')
   .option('--no-peers', 'measure RingKV alone')
   .option('--save <section>', 'the section of RESULTS.md that the table replaces')
   .parse();
@@ -34,6 +35,7 @@ const options = command.opts<{
   rounds: number;
   seconds: number;
   only: string;
+  besideOne?: true;
   peers: boolean;
   save?: string;
 }>();
@@ -47,6 +49,7 @@ const systems: Measured[] = [];
 const bars: Bar[] = [];
 try {
   for (const checkout of ['.', ...command.args]) await startBuild(checkout);
+  if (options.besideOne) systems.push(await ringkv(1));
   if (options.peers) systems.push(...(options.nodes === 1 ? await others() : [await threeRedis()]));
   for (const system of systems) await warmUp(system);
   const report = new Report();

@@ -15,7 +15,8 @@ function named(...titles: readonly string[]): Load[] {
 
 /** Their number of requests is a first guess: a round is sized by time. */
 export const WORK_LOADS: readonly Load[] = [
-  ...named('SET', 'SET `-P 16`', 'SET, 1 client', 'GET', 'GET `-P 16`'),
+  ...named('SET', 'SET `-P 16`', 'SET, 1 client', 'GET', 'GET `-P 16`', 'GET, 1 client'),
+  benchmark('MGET of 10 keys', { test: ['MGET', ...Array<string>(10).fill(KEY)], requests: 60_000 }),
   timed('MGET beside writers', 5000, readBesideWriters),
   ...named('HSET', 'LPUSH', 'ZADD', 'EVAL, two calls', 'BullMQ jobs'),
   benchmark('EVAL `-P 16`', {
