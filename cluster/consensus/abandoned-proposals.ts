@@ -49,7 +49,9 @@ export class AbandonedProposals {
     if (rank < 0 || now - sinceMs <= patienceMs) return false;
     if (!this.isLedElsewhere(held)) return true;
     // Taking over from a leader that is only busy would repeat its work.
-    return sinceMs <= progress.cutoff(patienceMs) && now - sinceMs > patienceMs + travelMs(proposal);
+    return (
+      sinceMs <= progress.cutoff(patienceMs) && now - sinceMs > patienceMs + travelMs(proposal, held.bytes)
+    );
   }
 
   /**

@@ -86,10 +86,11 @@ const SLOW_WIRE = 1250;
 
 /**
  * How long the proposal takes to cross a slow link, in ms. One replica may receive it this much later than
- * another.
+ * another. `encodedLength` is 0 if it is not known. The estimate alone misses elements that are replaced.
  */
-export function travelMs({ keys }: Proposal): number {
-  return keys.reduce((bytes, key) => bytes + bytesToSend(key), 0) / SLOW_WIRE;
+export function travelMs({ keys }: Proposal, encodedLength: number): number {
+  const estimate = keys.reduce((bytes, key) => bytes + bytesToSend(key), 0);
+  return Math.max(estimate, encodedLength) / SLOW_WIRE;
 }
 
 /** Estimates the bytes sent for this key: the whole record, or only its growth if it has a base. */

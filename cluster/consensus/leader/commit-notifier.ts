@@ -25,6 +25,7 @@ const STRAGGLES_MS = 5000;
 interface Told {
   /** It loses its records when `patienceMs` is set, so that a slow replica does not keep them in memory. */
   proposal: Proposal | ProposalOutline;
+  readonly bytes: number;
   /** The replicas that have not yet accepted the proposal. */
   readonly late: Set<number>;
   readonly sinceMs: number;
@@ -69,7 +70,7 @@ export class CommitNotifier {
    * Announces that the round was chosen. Returns false if a replica is down or has failed, so that the caller
    * must replicate the records.
    */
-  chosen({ id, proposal, yes, failed }: Round): boolean {
+  chosen({ id, proposal, bytes, yes, failed }: Round): boolean {
     const { world, slot } = this;
     const told = otherReplicas(world.topology(), slot);
     // Notify even if the records will follow, since they may take long. Meanwhile a replica that has accepted
@@ -82,7 +83,7 @@ export class CommitNotifier {
     }
     const late = new Set(told.filter((replica) => !yes.has(replica)));
     if (late.size === 0) world.over(id);
-    else this.rounds.set(id, { proposal, late, sinceMs: world.elapsedMs() });
+    else this.rounds.set(id, { proposal, bytes, late, sinceMs: world.elapsedMs() });
     if (this.rounds.size > MAX_LATE) this.trim();
     return true;
   }
@@ -104,7 +105,7 @@ export class CommitNotifier {
     for (const [id, told] of this.rounds) {
       if (told.patienceMs === undefined) {
         const whole = told.proposal as Proposal;
-        told.patienceMs = LATE_MS + travelMs(whole);
+        told.patienceMs = LATE_MS + travelMs(whole, told.bytes);
         told.proposal = { ...whole, keys: whole.keys.map(({ db, key }) => ({ db, key })) };
       }
       if (now - told.sinceMs >= told.patienceMs && !this.isAwaited(told)) this.spread(id);

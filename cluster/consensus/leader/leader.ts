@@ -402,6 +402,7 @@ export abstract class Leader {
     let isNow = true;
     const bytes = world.encode(proposal);
     if (bytes === undefined) return this.refusedHere(round, NO_VOTE);
+    round.bytes = bytes.length;
     const isVoteFirst = this.commitNotifier.hasStraggler && votesFirst(world, proposal);
     world.acceptor.accept(proposal, bytes, (vote) => {
       if (isVoteFirst && vote.vote === 'yes' && this.round === round) round.send(bytes, true);

@@ -85,6 +85,8 @@ export class Round {
   readonly yes = new Set<number>();
   readonly failed = new Set<number>();
   readonly time: RoundTime;
+  /** The length of the encoded proposal. */
+  bytes = 0;
   /**
    * The least time before the proposal is resent, in ms: a tenth of its transfer time on a slow link
    * (`travelMs`).
@@ -118,7 +120,7 @@ export class Round {
 
   /** Sends the proposal again to the replicas that may have missed it. */
   resend(now: number): void {
-    this.workMs ??= travelMs(this.proposal) / 10;
+    this.workMs ??= travelMs(this.proposal, this.bytes) / 10;
     this.world.sendAgain(this.time.again(now, this.workMs), this.id, this.proposal);
   }
 

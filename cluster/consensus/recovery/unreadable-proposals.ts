@@ -1,5 +1,5 @@
 import { largeOf, largeSiblings, verifiedContent } from '../../../storage/records/index.js';
-import { UnreadablePage } from '../../../storage/values/index.js';
+import { dropBuffer, LONG_BYTES, UnreadablePage } from '../../../storage/values/index.js';
 import type { NodeContext } from '../../node-part.js';
 import { isHuge } from '../../replication/index.js';
 import type { Acceptor } from '../acceptor/acceptor.js';
@@ -50,7 +50,9 @@ export class UnreadableProposals {
 
   tick(now: number): void {
     this.acceptor.held.forEach((held) => {
-      if (held.open && now >= (this.checked.get(held)?.nextMs ?? held.sinceMs + CHECK_MS))
+      // A long proposal is slow without any damage, and a check encodes it once more.
+      const firstMs = held.bytes > LONG_BYTES ? READABLE_WAIT_MS : CHECK_MS;
+      if (held.open && now >= (this.checked.get(held)?.nextMs ?? held.sinceMs + firstMs))
         this.check(held, now);
     });
   }
@@ -74,7 +76,7 @@ export class UnreadableProposals {
     const keys = proposal.keys.filter(hasPages);
     try {
       for (const key of keys) readChange(key);
-      if (keys.length > 0) rebased({ ...proposal, keys }, this.world.store);
+      if (keys.length > 0) dropBuffer(rebased({ ...proposal, keys }, this.world.store).bytes);
       return false;
     } catch (error) {
       if (error instanceof UnreadablePage) return error.isDamage;
