@@ -9,6 +9,7 @@ import { isUnwritten } from '../cluster/replication/index.js';
 import { ClusterLevel, writesStamps } from '../cluster/ring/index.js';
 import { RateLimitedLog, type SocketListenerOptions } from '../cluster/transport/index.js';
 import { Turn } from '../cluster/turn.js';
+import { beforeLongBuffer } from '../storage/values/index.js';
 import { BackPressure, ClientPorts, firstClientId, otherNode } from './connections/net/index.js';
 import { Monitor, SentinelPort, SingleMaster } from './connections/sentinel/index.js';
 import { answered, Question, type SavedRows } from './execution/node/index.js';
@@ -62,6 +63,7 @@ export class ServerAssembly {
   private readonly limitedLog: RateLimitedLog;
   readonly cluster: Assembly;
   private readonly frontend: Frontend;
+  private readonly garbage: Garbage;
   private readonly timers: NodeJS.Timeout[] = [];
   private readonly ports: ClientPorts;
   private readonly monitor: Monitor | undefined;
@@ -76,6 +78,7 @@ export class ServerAssembly {
     const { settings, log } = opened;
     this.clientPort = settings.values.port;
     this.limitedLog = new RateLimitedLog(log, systemClock);
+    this.garbage = new Garbage(memoryLimitOf(opened.settings.values));
     this.cluster = this.makeCluster();
     this.frontend = this.makeFrontend();
     const { server, listener } = this.frontend;
@@ -216,7 +219,7 @@ export class ServerAssembly {
       return folder.hasSplitRows;
     };
     return new Assembly({
-      settings: clusterSettings(settings, policyWatch.name),
+      settings: clusterSettings(settings, policyWatch.name, this.garbage),
       engine,
       transport: bus.transport,
       clock: systemClock,
@@ -350,8 +353,10 @@ export class ServerAssembly {
       opened.policyWatch.warnOfMismatch(gossip.views());
       if (node.ready) ringMeter.sample(systemClock.elapsed(), node.topology, gossip.views());
     };
-    const garbage = new Garbage(memoryLimitOf(settings.values));
+    const { garbage } = this;
     node.coordinator.ledger.onGarbage = garbage.check;
+    // The last step of a long value has usually left it behind twice, as bytes and as text.
+    beforeLongBuffer((bytes) => garbage.check(2 * bytes));
     this.timers.push(
       setInterval(garbage.check, SAMPLE_EVERY_MS),
       setInterval(everySecond, SYNC_EVERY_MS),

@@ -4,7 +4,11 @@ import { cacheBytes, rowCacheBytes, type SettingName, type Settings } from '../s
 import { VERSION } from '../version.js';
 
 /** Extracts the settings that the cluster layer needs. `policies` identifies the node's conflict policies. */
-export function clusterSettings(settings: Settings, policies: string | undefined): ClusterSettings {
+export function clusterSettings(
+  settings: Settings,
+  policies: string | undefined,
+  memory = { cacheShare: 1 },
+): ClusterSettings {
   const { values } = settings;
   return {
     replicas: values.replicas,
@@ -25,7 +29,9 @@ export function clusterSettings(settings: Settings, policies: string | undefined
     heartbeatInterval: values.heartbeatInterval,
     phiThreshold: () => values.phiThreshold,
     gossipInterval: () => values.gossipInterval,
-    cacheSize: () => cacheBytes(values),
+    cacheSize: () =>
+      cacheBytes(values) *
+      (memory.cacheShare < 1 && settings.isDefault('cache-size') ? memory.cacheShare : 1),
     rowCacheSize: () => rowCacheBytes(values),
     appendfsync: () => values.appendfsync,
     gcGrace: () => (values.gcGrace === 'auto' ? 'auto' : values.gcGrace * 1000),

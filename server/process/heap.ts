@@ -45,6 +45,10 @@ export async function shrinkHeap(): Promise<void> {
 const TIGHT_SHARE = 0.5;
 /** Above this share the heap is also shrunk, which takes about three times as long. */
 const SHRINK_SHARE = 0.7;
+/** Above this share the record cache makes way too: it keeps `CACHE_KEPT` of its size for so many checks. */
+const SHORT_SHARE = 0.8;
+const CACHE_KEPT = 1 / 4;
+const SHORT_CHECKS = 600;
 /** Memory must also have grown by this share of the limit since the last collection of that kind. */
 const GROWN_SHARE = 0.1;
 
@@ -59,6 +63,7 @@ export class Garbage {
   private leastBytes = Number.POSITIVE_INFINITY;
   /** The least memory of the process since the heap was last shrunk. */
   private leastResident = Number.POSITIVE_INFINITY;
+  private shortChecks = 0;
 
   constructor(
     private readonly limitBytes: number,
@@ -66,9 +71,14 @@ export class Garbage {
     private readonly measure: () => Usage | undefined = memoryInUse,
   ) {}
 
+  /** The share of its size that the record cache may use. */
+  get cacheShare(): number {
+    return this.shortChecks > 0 ? CACHE_KEPT : 1;
+  }
+
   /**
-   * Call this when the ledger has released a large request, whose `releasedBytes` may all be garbage, and
-   * several times a second for the requests of other nodes.
+   * Call this when the ledger has released a large request, whose `releasedBytes` may all be garbage, before
+   * a long buffer is allocated, and several times a second for the requests of other nodes.
    */
   readonly check = (releasedBytes = 0): void => {
     const usage = this.measure();
@@ -77,6 +87,7 @@ export class Garbage {
     const { rss, external, heapUsed } = usage;
     this.leastBytes = Math.min(this.leastBytes, external + heapUsed);
     this.leastResident = Math.min(this.leastResident, rss);
+    if (this.shortChecks > 0) this.shortChecks--;
     const shrinks = rss >= SHRINK_SHARE * limitBytes;
     const garbage = Math.max(
       external + heapUsed - this.leastBytes,
@@ -85,6 +96,7 @@ export class Garbage {
       shrinks ? rss - this.leastResident : 0,
     );
     if (rss < TIGHT_SHARE * limitBytes || garbage < GROWN_SHARE * limitBytes) return;
+    if (rss >= SHORT_SHARE * limitBytes) this.shortChecks = SHORT_CHECKS;
     this.collect(shrinks);
     const after = this.measure() ?? usage;
     this.leastBytes = after.external + after.heapUsed;

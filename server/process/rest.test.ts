@@ -98,3 +98,20 @@ it('the heap is shrunk when the process has grown near its limit, even if the he
   for (rss of [300, 650, 720, 800, 830, 400, 710]) garbage.check();
   expect(shrunkAt).toEqual([720, 830, 710]);
 });
+
+it('the cache makes way for a while after the process has come close to its limit', () => {
+  let rss = 0;
+  const garbage = new Garbage(
+    1000,
+    () => {},
+    () => ({ rss, external: 0, heapUsed: 0 }),
+  );
+  const shareAfter = (megabytes: number, checks: number) => {
+    rss = megabytes;
+    for (let i = 0; i < checks; i++) garbage.check();
+    return garbage.cacheShare;
+  };
+  expect([shareAfter(300, 1), shareAfter(750, 1), shareAfter(850, 500), shareAfter(850, 200)]).toEqual([
+    1, 1, 0.25, 1,
+  ]);
+});

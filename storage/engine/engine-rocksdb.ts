@@ -78,10 +78,10 @@ export class RocksEngine implements StorageEngine {
   private readonly thread = rocksThread();
   private readonly id = this.thread.newNumber();
   /**
-   * A reusable buffer for the rows of a batch, shared with RocksDB's thread. Null until the first batch has
-   * been written, and while a batch is using the buffer.
+   * The free buffers for the rows of a batch, shared with RocksDB's thread. Two are kept, because the parts
+   * of a long row are written while its batch is open. A dropped one stays until both threads collect it.
    */
-  private batchRoom: Buffer | null = null;
+  private readonly batchRooms: Buffer[] = [];
   private isOpen = false;
   /**
    * What RocksDB dropped from its log at this or an earlier open. Null if it has dropped nothing since
@@ -159,11 +159,10 @@ export class RocksEngine implements StorageEngine {
   }
 
   batch(): WriteBatch {
-    const room = this.batchRoom ?? Buffer.from(new SharedArrayBuffer(BATCH_ROOM_BYTES));
-    this.batchRoom = null;
+    const room = this.batchRooms.pop() ?? Buffer.from(new SharedArrayBuffer(BATCH_ROOM_BYTES));
     return new RocksBatch(new Packer(room), (rows, sync, done) =>
       this.write(rows, sync, (error) => {
-        this.batchRoom = room;
+        if (this.batchRooms.length < 2) this.batchRooms.push(room);
         done(error);
       }),
     );

@@ -11,7 +11,7 @@ export type Packed = PackedMemory | string;
 interface PackedMemory {
   readonly bytes: Uint8Array;
   /**
-   * The buffers of at least `LONG_BYTES`, which are not packed into `bytes`. Each has its own memory, which
+   * The buffers of at least `APART_BYTES`, which are not packed into `bytes`. Each has its own memory, which
    * is transferred to the other thread instead of copied.
    */
   readonly apart: readonly Uint8Array[];
@@ -22,7 +22,7 @@ type Part = Buffer | undefined;
 const ABSENT = 0;
 const APART = 1;
 const MARK_BYTES = 8;
-const LONG_BYTES = 256 * 1024;
+export const APART_BYTES = 256 * 1024;
 /**
  * A list that fits in this buffer is sent as a latin1 string, which costs a third as much as transferring a
  * buffer.
@@ -30,7 +30,7 @@ const LONG_BYTES = 256 * 1024;
 const scratch = Buffer.allocUnsafeSlow(16 * 1024);
 
 function packedSize(part: Part): number {
-  return MARK_BYTES + (part === undefined || part.length >= LONG_BYTES ? 0 : padded(part.length));
+  return MARK_BYTES + (part === undefined || part.length >= APART_BYTES ? 0 : padded(part.length));
 }
 
 function padded(length: number): number {
@@ -64,7 +64,7 @@ export class Packer {
       full.copy(this.room, 0, 0, at);
     }
     if (part === undefined) this.room.writeUInt32LE(ABSENT, at);
-    else if (part.length >= LONG_BYTES) {
+    else if (part.length >= APART_BYTES) {
       this.room.writeUInt32LE(APART, at);
       this.apart.push(this.takesOver ? part : copyOf(part));
     } else {

@@ -1,5 +1,5 @@
 import zlib from 'node:zlib';
-import { keepBuffer, LONG_BYTES } from '../values/index.js';
+import { keepBuffer, LONG_BYTES, takeBuffer } from '../values/index.js';
 
 export const CRC_BYTES = 4;
 
@@ -12,7 +12,7 @@ const rows = new WeakMap<Buffer, Buffer>();
  */
 export function newContent(bytes: number): Buffer {
   if (bytes <= LONG_BYTES) return Buffer.allocUnsafe(bytes);
-  const row = Buffer.allocUnsafe(CRC_BYTES + bytes);
+  const row = takeBuffer(CRC_BYTES + bytes);
   const content = row.subarray(CRC_BYTES);
   rows.set(content, row);
   return content;

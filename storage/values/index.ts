@@ -153,6 +153,7 @@ export {
 export { addShare, baseAt, type Counter, encodeCounter, nothingAt } from './counter.js';
 export { addDecimals, type Int, negated, plainDecimal } from './decimal.js';
 export { reconciled, withLatestExpiry } from './expiry-merge.js';
+export { freeMemory } from './free-memory.js';
 export { hlcFromMs, hlcToMs } from './hlc-time.js';
 export type { KeyRecord, Stamps, Version } from './key-record.js';
 export { PackedBranch, type PageCodec } from './pages/packed-pages.js';
@@ -194,7 +195,14 @@ export { firstVersion, hasOneWriter, SingleRecord, seenOf } from './single-recor
 export { DamagedSketch, isSketch, REGISTERS, Sketch } from './sketch.js';
 export { checksum, Slices } from './slices.js';
 export { SLOTS } from './slots.js';
-export { dropBuffer, giveBuffer, keepBuffer, LONG_BYTES, takeBuffer } from './spare-buffers.js';
+export {
+  beforeLongBuffer,
+  dropBuffer,
+  giveBuffer,
+  keepBuffer,
+  LONG_BYTES,
+  takeBuffer,
+} from './spare-buffers.js';
 export {
   flagged,
   readStamps,

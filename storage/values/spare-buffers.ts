@@ -15,8 +15,19 @@ const MOST_OF_A_SIZE = 8;
  */
 const spare = new Map<number, WeakRef<Buffer>[]>();
 
+let makeRoom: (bytes: number) => void = () => {};
+
+/**
+ * Sets the listener that runs before a long buffer is allocated, so that it can collect the garbage of the
+ * running task. It must change nothing that the task can see.
+ */
+export function beforeLongBuffer(listener: (bytes: number) => void): void {
+  makeRoom = listener;
+}
+
 /** Returns an uninitialised buffer of at least this length. It shares its memory with no other buffer. */
 export function takeBuffer(bytes: number): Buffer {
+  if (bytes > LONG_BYTES) makeRoom(bytes);
   if (bytes < LEAST_BYTES || bytes > LONG_BYTES) return Buffer.allocUnsafeSlow(bytes);
   const size = 1 << (32 - Math.clz32(bytes - 1));
   return spare.get(size)?.pop()?.deref() ?? Buffer.allocUnsafeSlow(size);

@@ -8,7 +8,7 @@ const long = (letter: string) => `${letter}123456`.repeat(20);
 const INNER = ['\xff', '\xff'.repeat(17)] as const;
 
 async function open(database = new MemoryEngine(setImmediate)) {
-  const engine = new SplittingEngine(database, setImmediate, { aboveBytes: 40, partBytes: 4 });
+  const engine = new SplittingEngine(database, setImmediate, { aboveBytes: 40, partBytes: 8 });
   engine.maySplit = async () => true;
   await engine.open();
   const innerRows = async () => (await all(database, ...INNER)).length;
@@ -22,7 +22,7 @@ it('stores a long row in parts, and deletes them with the row, also after a rest
     ['a', long('a')],
     ['b', long('b')],
   ]);
-  expect(await first.innerRows()).toBe(2 * 36);
+  expect(await first.innerRows()).toBe(2 * 19);
   const { engine, innerRows } = await first.afterCrash();
   await write(engine, [['a', long('c')]]);
   expect(engine.getManyNow(['a', 'b'].map(bytes)).map(text)).toEqual([long('c'), long('b')]);
@@ -101,7 +101,7 @@ it.each([0, 1, 2, 3, 4].flatMap((nth) => [[nth, false] as const, [nth, true] as 
       expect(await getMany(engine, 'a', 'b')).toEqual([long(letter), letter]);
       await write(engine, batchOf('z'));
       expect(await getMany(engine, 'a')).toEqual([long('z')]);
-      expect(await innerRows()).toBe(36);
+      expect(await innerRows()).toBe(19);
     }
   },
 );

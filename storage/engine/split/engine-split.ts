@@ -1,10 +1,14 @@
 import { dropBuffer, keepBuffer } from '../../values/index.js';
 import type { Done, EngineIterator, EngineStats, Range, StorageEngine, WriteBatch } from '../engine.js';
+import { APART_BYTES } from '../packed-buffers.js';
 import { JoiningIterator, join, joinNow, PARTS_AT_ONCE } from './join.js';
 import { DIRECTORY_RANGE, SplitRow } from './split-row.js';
 
-/** A value of more than `aboveBytes` is stored in parts of `partBytes`. */
-const SIZES = { aboveBytes: 2 << 20, partBytes: 128 * 1024 };
+/**
+ * A value of more than `aboveBytes` is stored in parts of `partBytes`. RocksDB's thread hands each such part
+ * over in memory of its own, which is freed at once.
+ */
+const SIZES = { aboveBytes: 2 << 20, partBytes: APART_BYTES };
 const ENTRIES_AT_ONCE = 1000;
 
 /** The keys of a batch that get a long value, or with null only lose one. */

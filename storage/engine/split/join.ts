@@ -1,9 +1,12 @@
 // Reads rows that are stored in parts.
+
+import { freeMemory, takeBuffer } from '../../values/index.js';
 import type { Done, EngineIterator, Entry, RowsRead, StorageEngine } from '../engine.js';
+import { APART_BYTES } from '../packed-buffers.js';
 import { isReference, SplitRow } from './split-row.js';
 
 /** The number of parts in one read or write of the database. */
-export const PARTS_AT_ONCE = 16;
+export const PARTS_AT_ONCE = 8;
 
 type Values = (Buffer | undefined)[];
 
@@ -12,12 +15,13 @@ function* joining(values: Values): Generator<Buffer[], Error | null, Values> {
   for (const [i, value] of values.entries()) {
     if (!isReference(value)) continue;
     const row = SplitRow.of(value);
-    const whole = Buffer.allocUnsafeSlow(row.length);
+    const whole = takeBuffer(row.length).subarray(0, row.length);
     for (let at = 0; at < row.length; )
       for (const part of yield row.partKeys(at, PARTS_AT_ONCE)) {
         if (part?.length !== Math.min(row.partBytes, row.length - at))
           return new Error('Corruption: a part of a long row is missing');
         at += part.copy(whole, at);
+        if (part.length >= APART_BYTES) freeMemory([part.buffer as ArrayBuffer]);
       }
     values[i] = whole;
   }
