@@ -4,6 +4,9 @@ import type { Failure } from './failure.js';
 import type { LaneEntry } from './lanes.js';
 import type { Bounce, Step, StepWindow } from './steps.js';
 
+/** What has become of an `OUTGROWN` step: a plain read has answered it, it has room, or nobody wants it. */
+export type Outgrown = 'answered' | 'again' | 'dropped';
+
 /**
  * A request that must run on the node that coordinates its slot, which may be this node. It ends exactly
  * once.
@@ -115,15 +118,16 @@ export abstract class ForwardedRequest {
    * Handles an `OUTGROWN` step: after the earlier steps of its connection have been answered, and before the
    * later ones are sent again. `again` sends the step once more.
    */
-  outgrowInTurn(elapsedMs: () => number, again: () => void): void {
+  outgrowInTurn(elapsedMs: () => number, again: () => void, fail: () => void): void {
     const { laneEntry } = this;
     if (laneEntry?.lane.admits(laneEntry, NOBODY, -1 - laneEntry.place) === false) {
-      laneEntry.goOn = () => this.outgrowInTurn(elapsedMs, again);
+      laneEntry.goOn = () => this.outgrowInTurn(elapsedMs, again, fail);
       return;
     }
-    this.outgrow((isAnswered) => {
+    this.outgrow((end) => {
+      if (end === 'dropped') return fail();
       if (laneEntry !== null) laneEntry.lane.answeredMs = elapsedMs();
-      if (!isAnswered) return again();
+      if (end === 'again') return again();
       this.window?.end(this.number);
       laneEntry?.lane.leave(laneEntry, 'done');
       laneEntry?.lane.move();
@@ -131,8 +135,8 @@ export abstract class ForwardedRequest {
   }
 
   /** Either answers the request by a plain read on this node, or reserves the memory that it needs. */
-  protected outgrow(done: (isAnswered: boolean) => void): void {
-    done(false);
+  protected outgrow(done: (end: Outgrown) => void): void {
+    done('again');
   }
 
   /** Encodes the request for the coordinator. Returns undefined if it is too long to send. */

@@ -416,17 +416,21 @@ export class Forwarder {
    * is a replica that cannot lead the register, because its disk is full or it reaches too few of the others.
    */
   private declined(request: ForwardedRequest, owner: PeerId, bounce: Bounce): void {
-    if (bounce === OUTGROWN)
-      return request.outgrowInTurn(this.elapsedMs, () => {
-        request.deadline = this.elapsedMs() + this.requestTimeout();
-        this.again(request, NO_OWNER);
-      });
+    if (bounce === OUTGROWN) return this.outgrown(request);
     const isRefused = bounce === DECLINED && request.isJointWrite && !request.doubtful;
     if (isRefused || bounce === NOT_JOINT) return this.fail(request, JOINT_REFUSED);
     if (bounce === IN_DOUBT) request.lose();
     if (request.serial && bounce !== OUT_OF_TURN) request.passedBy = new Set(request.passedBy).add(owner);
     if (!this.isLate(request)) this.counters.retried++;
     this.again(request, bounce === IN_DOUBT ? CALL_FAILURES.timeout : NO_OWNER);
+  }
+
+  private outgrown(request: ForwardedRequest): void {
+    const again = (): void => {
+      request.deadline = this.elapsedMs() + this.requestTimeout();
+      this.again(request, NO_OWNER);
+    };
+    request.outgrowInTurn(this.elapsedMs, again, () => this.fail(request, TOO_OLD));
   }
 
   private isLate(request: ForwardedRequest): boolean {

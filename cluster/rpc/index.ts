@@ -3,7 +3,7 @@
 
 export { type CallHandlers, Calls, NO_ROOM, TOO_LONG } from './calls.js';
 export { Effect, Failure, tooFewReachable } from './failure.js';
-export { ForwardedRequest } from './forwarded-request.js';
+export { ForwardedRequest, type Outgrown } from './forwarded-request.js';
 export { Forwarder, type TopologyWaiter } from './forwarder.js';
 export { FrameReader } from './frame-reader.js';
 export { FrameWriter } from './frame-writer.js';

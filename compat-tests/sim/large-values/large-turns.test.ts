@@ -1,5 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { LargeTurns } from '../../../cluster/node/large-turns.js';
+import { ClientLink } from '../commands/client-link.js';
 import { ThreeNodes } from '../unsharded/three-nodes.js';
 import type { SimNode } from '../world/sim-node.js';
 
@@ -115,4 +116,58 @@ it('a read of very many keys needs a turn only if their values are long', () => 
   expect(ledgerOf(scene.second).waiting).toBe(1);
   release();
   expect(reply()).toBe('60');
+});
+
+it('a large request does not wait for the commands behind a script that waits for it', () => {
+  const scene = smallNodes();
+  const { second, world } = scene;
+  const release = occupy(scene);
+  scene.ask(second, 'CONFIG SET max-requests 500');
+  const large = scene.send(second, LARGE);
+  world.runFor(100);
+  const pipeline = scene.send(second, GROWING, ...Array(600).fill('INCR n'));
+  world.runFor(500);
+  release();
+  expect([large(), pipeline().slice(-4)]).toEqual(['1', ' 600']);
+});
+
+it('an upload does not wait for the bytes of a script that waits for it', () => {
+  const scene = new ThreeNodes(1);
+  const { second, world } = scene;
+  const { input, large, commands } = ledgerOf(second);
+  input.bytes += input.share;
+  const link = new ClientLink(second);
+  link.send([['MULTI'], ['SET', 'k', 'v'.repeat(100_000)]], () => {});
+  world.runUntil(() => large.bytes > 0);
+  commands.bytes += commands.share;
+  const done = vi.fn();
+  link.send([['EXEC']], done);
+  world.runFor(1000);
+  expect(done).toHaveBeenCalledWith([['OK']]);
+});
+
+it('a script is dropped with the writes behind it if its client has left during a long wait', () => {
+  const scene = smallNodes();
+  const release = occupy(scene);
+  const link = new ClientLink(scene.second);
+  link.send([GROWING.split(' '), ['SET', 'x', 'old']], () => {});
+  scene.world.runFor(100);
+  link.close();
+  scene.world.runFor(15_000);
+  release();
+  scene.world.runFor(1000);
+  expect(scene.ask(scene.first, 'EXISTS runs x')).toBe('0');
+  expect(ledgerOf(scene.second).bytes).toBe(0);
+});
+
+it('a slow proposal that replaces a long element is sent only once', () => {
+  const scene = new ThreeNodes(1);
+  const { first, second, third } = scene;
+  scene.ask(first, `HSET h f ${'a'.repeat(6e6)}`);
+  scene.world.runFor(1000);
+  for (const { disk } of [second, third]) disk.delay = () => 400;
+  const { counters } = first.instance!.assembly.registers;
+  const before = counters.proposals;
+  expect(scene.ask(first, `HSET h f ${'b'.repeat(6e6)}`)).toBe('0');
+  expect(counters.proposals - before).toBe(2);
 });

@@ -70,10 +70,14 @@ export class Admission {
 
   /** Whether the session may start a command of this weight. If not, it is retried when its turn comes. */
   admits(session: Applicant, { bytes, readKeys, isLarge, isEstimate }: Weight): boolean {
-    const { ledger, hasCommandsLeft } = this;
+    const { ledger } = this;
+    const { input } = session;
+    // A script may hold the other limits while it waits for `large`. So a command that holds that account, or
+    // is in its line, does not wait for them.
+    if (!isLarge && input?.account === ledger.large) return true;
+    const hasCommandsLeft = isLarge || this.hasCommandsLeft;
     if (readKeys > 0 && !this.admitsRead(session)) return false;
     const account = isLarge ? ledger.large : ledger.commands;
-    const { input } = session;
     const held = input?.account === account ? input.bytes : 0;
     const { isBackedUp } = ledger;
     const hasRoom = !isBackedUp && (isLarge ? ledger.fits(bytes, held, isEstimate) : ledger.hasRoom(account));

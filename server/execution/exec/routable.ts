@@ -50,7 +50,7 @@ export abstract class Routable implements Request {
   abstract run(operation: Operation): void;
   abstract finish(failure: Failure | null): void;
   /** Reserves memory on the client's node for a script that has turned out to be large. */
-  makeRoom?(done: () => void): void;
+  makeRoom?(done: (isWanted: boolean) => void): void;
   wholeAnswer?(): string | null;
   /** Encodes the request for `RemoteCommands` on another node. Returns undefined if it is too long. */
   abstract encode(): TextParts | undefined;

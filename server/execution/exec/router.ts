@@ -1,5 +1,12 @@
 import { ONLY_GROUP, type Topology } from '../../../cluster/ring/index.js';
-import { type Bounce, Failure, ForwardedRequest, type Lanes, type Step } from '../../../cluster/rpc/index.js';
+import {
+  type Bounce,
+  Failure,
+  ForwardedRequest,
+  type Lanes,
+  type Outgrown,
+  type Step,
+} from '../../../cluster/rpc/index.js';
 import type { TextParts } from '../../../storage/values/index.js';
 import { Errors } from '../../protocol/resp/index.js';
 import type { Levels } from '../../services/table/index.js';
@@ -83,11 +90,12 @@ export class Forwarded extends ForwardedRequest {
     this.host.coordinator.begin(request);
   }
 
-  protected override outgrow(done: (isAnswered: boolean) => void): void {
+  protected override outgrow(done: (end: Outgrown) => void): void {
     const { request } = this;
-    if (request.makeRoom !== undefined) return request.makeRoom(() => done(false));
+    if (request.makeRoom !== undefined)
+      return request.makeRoom((isWanted) => done(isWanted ? 'again' : 'dropped'));
     request.demote();
-    request.onFinish = () => done(true);
+    request.onFinish = () => done('answered');
     this.host.coordinator.begin(request);
   }
 

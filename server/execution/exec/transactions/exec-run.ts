@@ -19,7 +19,7 @@ import { argumentBytes } from '../request-memory.js';
 import type { Routable } from '../routable.js';
 import { callerToForward } from '../scripts/script-caller.js';
 import type { PacedRun } from '../scripts/script-pace.js';
-import { makeRoom, NeedsRoom } from '../scripts/script-room.js';
+import { CLIENT_LEFT, makeRoom, NeedsRoom } from '../scripts/script-room.js';
 import { stepBytes } from '../working-set.js';
 import { type AttemptEnd, ExecAttempt, PAUSED } from './exec-attempt.js';
 import { LongAttempt } from './long-attempt.js';
@@ -119,7 +119,7 @@ export class ExecRun extends AtomicRun implements PacedRun {
     for (const { row, argv } of this.withKeys)
       if (row.isScript) this.executor.server.scripts.keepForwarded(row.spec.name, argv[1], this.rights);
     const caller = callerToForward(this.input);
-    const stage = this.isJoint ? 'joint' : this.needs.hasRoom && this.hasTurns ? 'large' : undefined;
+    const stage = this.isJoint ? 'joint' : this.needs.hasRoom ? 'large' : undefined;
     return encodeExec(stage ? { ...settings, stage } : settings, watches, this.withKeys, caller);
   }
 
@@ -244,11 +244,14 @@ export class ExecRun extends AtomicRun implements PacedRun {
     return this.outcome instanceof NeedsRoom;
   }
 
-  override makeRoom(done: () => void): void {
-    makeRoom(this.executor, this.call!, () => {
-      this.needs.hasRoom = true;
-      this.now = this.executor.server.nowMs();
-      done();
+  override makeRoom(done: (isWanted: boolean) => void): void {
+    const { executor, needs, call } = this;
+    if (needs.hasRoom) return done(true);
+    makeRoom(executor, call!, (isWanted) => {
+      needs.hasRoom = true;
+      if (!isWanted) needs.killed = CLIENT_LEFT;
+      this.now = executor.server.nowMs();
+      done(isWanted);
     });
   }
 
