@@ -3,7 +3,6 @@
 
 import { connect } from 'node:net';
 import { Command } from 'commander';
-import { lackingMallocVariables } from '../../server/process/malloc.js';
 import { commandBytes } from '../../server/tools/operator/index.js';
 import { residentMB } from '../measure.js';
 import { ringkv } from '../systems.js';
@@ -140,7 +139,11 @@ async function trial(kinds: readonly string[]): Promise<void> {
 }
 
 // The image and the systemd unit set these too.
-Object.assign(process.env, lackingMallocVariables(process.env, LIMIT_MB * MB));
+Object.assign(process.env, {
+  MALLOC_MMAP_THRESHOLD_: '262144',
+  MALLOC_TRIM_THRESHOLD_: '4194304',
+  MALLOC_ARENA_MAX: '2',
+});
 const removeCap = options.cgroup === undefined ? undefined : capNodes(options.cgroup, LIMIT_MB * MB);
 const chosen = options.only?.split(',') ?? Object.keys(KINDS);
 for (const kinds of options.each ? chosen.map((kind) => [kind]) : [chosen]) await trial(kinds);

@@ -29,7 +29,7 @@ export class Task {
    */
   decided = false;
   /** True once a run of the task has produced a reply. The task may still have to run again. */
-  hasRun = false;
+  hasRun?: boolean;
   /** The proposal with the task's writes, until it is chosen or cannot be chosen. Null at other times. */
   undecided: Proposal | null = null;
   /**

@@ -37,7 +37,7 @@ beforeEach(() => {
 });
 
 function round(yes: readonly number[], failed: readonly number[] = [], id = 5): Round {
-  return { id, proposal: PROPOSAL, yes: new Set(yes), failed: new Set(failed) } as unknown as Round;
+  return { id, proposal: PROPOSAL, bytes: 0, yes: new Set(yes), failed: new Set(failed) } as unknown as Round;
 }
 
 describe('a proposal that was chosen', () => {

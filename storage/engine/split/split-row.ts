@@ -2,7 +2,7 @@
 // row but those of the commit log.
 //
 //     <the row's own key>        its reference: MARK id:u48 length:u32 partBytes:u32
-//     PREFIX 0 id:u48            its directory entry: the reference, then the row's key while that refers to it
+//     PREFIX 0 id:u48            its directory entry: the reference, then the key that refers to it
 //     PREFIX 1 id:u48 from:u32   the part that begins at this byte
 import type { Range } from '../engine.js';
 
