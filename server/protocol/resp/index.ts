@@ -4,6 +4,6 @@ export { CommandError, isRefusal, Refusal, reasonOf } from './command-error.js';
 export { ProtocolError, RequestDecoder, SkippedCommand } from './decoder.js';
 export { beforeNul, Errors, wrongType } from './errors.js';
 export { splitArguments } from './inline.js';
-export { sliceOfArgument } from './pieced-argument.js';
+export { freeArgumentUpTo, sliceOfArgument } from './pieced-argument.js';
 export { isError, type ReplyBytes, ReplyWriter, type RespVersion } from './reply.js';
 export { fromWire, toWire } from './wire-text.js';

@@ -25,3 +25,14 @@ export function sliceOfArgument(argv: readonly string[], index: number, from: nu
   const touched = found.pieces.slice(Math.floor(from / PIECE_BYTES), Math.ceil(to / PIECE_BYTES));
   return touched.join('').slice(offset, offset + to - from);
 }
+
+/**
+ * Frees the pieces of `argv[index]` that end before `upTo`, except the first. The argument keeps its length
+ * and its beginning, which is what SLOWLOG and MONITOR show. The freed part must not be read again.
+ */
+export function freeArgumentUpTo(argv: readonly string[], index: number, upTo: number): void {
+  const found = pieced.get(argv);
+  if (found?.index !== index) return;
+  const count = Math.min(Math.floor(upTo / PIECE_BYTES), found.pieces.length - 1);
+  setPieces(argv as string[], index, [...found.pieces].fill(found.pieces[0], 0, count));
+}

@@ -1,6 +1,6 @@
 import { slotOf, tagOf } from '../../../../cluster/ring/index.js';
 import { Effect, Failure } from '../../../../cluster/rpc/index.js';
-import { type ReplyBytes, sliceOfArgument } from '../../../protocol/resp/index.js';
+import { freeArgumentUpTo, type ReplyBytes, sliceOfArgument } from '../../../protocol/resp/index.js';
 import type { CommandCall } from '../command-call.js';
 import { hasChunks } from '../long-value.js';
 import { CommandPieces } from './pieces.js';
@@ -31,20 +31,22 @@ export class LongSet extends CommandPieces {
   protected override readonly locks = false;
   protected override readonly isStaged = true;
   private readonly valueAt = this.whole.row.spec.valueAt!;
-  private readonly value = this.whole.argv[this.valueAt];
+  private readonly bytes = this.whole.argv[this.valueAt].length;
   private readonly name =
-    `${tagOf(slotOf(this.whole.argv[1]))}staged ${this.executor.coordinator.uniqueName()} ${this.value.length}`;
+    `${tagOf(slotOf(this.whole.argv[1]))}staged ${this.executor.coordinator.uniqueName()} ${this.bytes}`;
   private stagedBytes = 0;
 
   protected begin(_ran: () => void, ended: () => void): boolean {
-    const { executor, whole, name, value, stagedBytes: from } = this;
+    const { executor, whole, name, stagedBytes: from } = this;
     const { server } = executor;
-    const isLast = from >= value.length;
+    const isLast = from >= this.bytes;
     if (isLast) this.at = this.length;
     this.stagedBytes += LONG_SET.pieceBytes;
     const argv = isLast
       ? whole.argv.with(this.valueAt, name)
       : ['KV.STAGE', name, String(from), sliceOfArgument(whole.argv, this.valueAt, from, this.stagedBytes)];
+    // The staged pieces take memory again until they are stored.
+    freeArgumentUpTo(whole.argv, this.valueAt, from);
     const done = (reply: ReplyBytes): void => {
       const failure = Failure.inReply(reply);
       if (isLast) whole.reply.raw(reply);
