@@ -444,7 +444,9 @@ export class Assembly {
     /** Handles a peer's query. Returns false if the query is of a kind that it does not handle. */
     answered: (question: number, payload: string, reply: (answer: string) => void) => boolean = () => false,
   ): void {
-    const largeTurns = this.add(new LargeTurns(this.context, this.node, this.node.coordinator.ledger));
+    const { context, node, registers } = this;
+    const isStoring = (): boolean => registers.held.pace.busySlot !== undefined;
+    const largeTurns = this.add(new LargeTurns(context, node, node.coordinator.ledger, isStoring));
     this.node.start({
       forwarded,
       query: (kind, payload, reply, from) => {

@@ -39,6 +39,8 @@ export class LargeTurns implements NodePart, ClusterTurn {
       query(peer: PeerId, kind: number, payload: string, done: CallDone): void;
     },
     private readonly ledger: MemoryLedger,
+    /** Whether a long proposal is still being stored. Its request has ended, but its memory is not free. */
+    private readonly isStoring: () => boolean,
   ) {
     ledger.turn = this;
   }
@@ -81,6 +83,7 @@ export class LargeTurns implements NodePart, ClusterTurn {
   }
 
   private grant(): void {
+    if (this.isStoring()) return;
     this.tell(this.line.values().next().value, this.line.size > 1 ? GO_AND_YIELD : GO);
   }
 

@@ -171,3 +171,16 @@ it('a slow proposal that replaces a long element is sent only once', () => {
   expect(scene.ask(first, `HSET h f ${'b'.repeat(6e6)}`)).toBe('0');
   expect(counters.proposals - before).toBe(2);
 });
+
+it('the next turn begins only when a slow disk has stored the last long proposal', () => {
+  const scene = new ThreeNodes(1);
+  const { first, second, world } = scene;
+  const { held } = first.instance!.assembly.registers;
+  for (const { disk } of world.nodes) disk.delay = () => 300;
+  scene.send(first, `HSET h f ${'a'.repeat(9e6)}`);
+  world.runUntil(() => held.pace.busySlot !== undefined);
+  const run = vi.fn();
+  ledgerOf(second).whenTurn(() => run(held.pace.busySlot));
+  world.runFor(3000);
+  expect(run.mock.calls).toEqual([[undefined]]);
+});
