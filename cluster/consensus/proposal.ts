@@ -7,6 +7,7 @@ import {
   encodeRecord,
   fnv1a,
   type KeyRecord,
+  SingleRecord,
   Slices,
   seenOf,
   WRITER_BYTES,
@@ -18,9 +19,11 @@ import {
   canBuildOn,
   decodeChange,
   encodeChange,
+  encodeKeptString,
   encodeOnVersion,
   isHuge,
   isNeverWhole,
+  keepsString,
 } from '../replication/index.js';
 import { mayBeIn, slotOf } from '../ring/index.js';
 
@@ -38,7 +41,7 @@ export interface ProposalKey {
   readonly writer: number;
   readonly hlc: number;
   /**
-   * The earlier record of a large collection that the new record builds on. A replica that has this base
+   * The earlier record of a large value that the new record builds on. A replica that has this base
    * needs only the difference. Undefined if the record must be sent whole.
    */
   readonly base?: KeyRecord | undefined;
@@ -93,10 +96,15 @@ export function travelMs({ keys }: Proposal, encodedLength: number): number {
   return Math.max(estimate, encodedLength) / SLOW_WIRE;
 }
 
-/** Estimates the bytes sent for this key: the whole record, or only its growth if it has a base. */
+/**
+ * Estimates the bytes sent for this key: the whole record, or only its growth if it has a base. A kept string
+ * counts whole, because its data row is written again.
+ */
 export function bytesToSend({ record, base }: ProposalKey): number {
   const bytes = encodedBytes(record);
-  return base === undefined ? bytes : Math.max(0, bytes - encodedBytes(base));
+  return base === undefined || record instanceof SingleRecord
+    ? bytes
+    : Math.max(0, bytes - encodedBytes(base));
 }
 
 const COUNT_BYTES = 4;
@@ -119,9 +127,10 @@ const LENGTH = HAS_SOURCE - 1;
  * (`replication/large/collection-change.ts`). Throws `UnreadablePage`.
  */
 export function encodeProposal({ keys }: Proposal, writers: WriterTable, withChanges = false): Buffer {
-  const changes = keys.map(({ base, record, key }) =>
-    withChanges && base !== undefined ? encodeChange(base, record, fnv1a(key), writers) : undefined,
-  );
+  const changes = keys.map(({ base, record, key }) => {
+    if (!withChanges || base === undefined) return undefined;
+    return (keepsString(base, record) ? encodeKeptString : encodeChange)(base, record, fnv1a(key), writers);
+  });
   return encodeKeys(keys, changes, writers);
 }
 

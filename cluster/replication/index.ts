@@ -12,7 +12,9 @@ export {
   canBuildOn,
   decodeChange,
   encodeChange,
+  encodeKeptString,
   encodeOnVersion,
+  keepsString,
   withChange,
 } from './large/collection-change.js';
 export { type CopyOrder, LONG_COPY_MS, type Pace } from './large/copies.js';

@@ -55,6 +55,8 @@ export const ClusterLevel = {
   OutgrownSteps: 12,
   /** From this level, voters grant read leases, and wait for their end (`consensus/read-lease/`). */
   ReadLease: 13,
+  /** From this level, a proposal leaves out a string that it does not change (`keepsString`). */
+  KeptStrings: 13,
 } as const;
 
 /**

@@ -9,7 +9,14 @@ import {
   TOMBSTONE,
   visible,
 } from '../../../storage/values/index.js';
-import { canBuildOn, hasLargeValue, isHuge, type Operation, Overlay } from '../../replication/index.js';
+import {
+  canBuildOn,
+  hasLargeValue,
+  isHuge,
+  keepsString,
+  type Operation,
+  Overlay,
+} from '../../replication/index.js';
 import { ClusterLevel } from '../../ring/index.js';
 import { Effect, Failure, MAX_WAIT_MS, type StepId } from '../../rpc/index.js';
 import { contextDominates, highestHlc, merge, supersede, witnessed } from '../../versions/index.js';
@@ -292,9 +299,14 @@ export abstract class Batch {
     assert(hlc > seenOf(own, writer), 'no dot is issued twice');
     const isChange = isHuge(record)
       ? own !== null && canBuildOn(own, record)
-      : isLarge(record) && isLarge(own);
+      : (isLarge(record) && isLarge(own)) || (keepsString(own, record) && this.mayLeaveOutString);
     this.add(entry, { db, key, record, writer, hlc, base: isChange ? own! : undefined, entry });
     if (isLarge(record) || largeSiblings(own) !== undefined) this.findMoves(entry, record);
+  }
+
+  /** The length of a proposal paces the replicas, so only its first strings are left out. */
+  private get mayLeaveOutString(): boolean {
+    return this.bytes < PROPOSAL_BYTES && this.world.topology().clusterLevel >= ClusterLevel.KeptStrings;
   }
 
   private findMoves(entry: RecordEntry, record: KeyRecord): void {

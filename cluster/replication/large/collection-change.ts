@@ -18,6 +18,7 @@ import {
   type PagedType,
   packDifferences,
   readStamps,
+  SingleRecord,
   STAMPED,
   STAMPS_BYTES,
   STRING,
@@ -64,6 +65,9 @@ interface Digests {
  */
 export const NO_BASE: Digests = { a: 0, b: 0 };
 
+/** A shorter string is sent again, which costs a replica less than to look for its base. */
+const KEPT_STRING_BYTES = 8192;
+
 const CONTEXT_ENTRY_BYTES = WRITER_BYTES + 8;
 const HEAD_BYTES = 4 + 8 + 1 + 2 + 8 + 8 + 2 + 2;
 
@@ -95,8 +99,7 @@ export function encodeChange(
     return undefined;
   const differences = ifReadable(() => old.differencesTo(young));
   if (differences === undefined) return undefined;
-  const builtOn = { a: digestA(base, writers), b: digestB(base, writers) };
-  return encodeDifferences(builtOn, next, differences, keyHash, writers);
+  return encodeDifferences(digestsOf(base, writers), next, differences, keyHash, writers);
 }
 
 /**
@@ -113,7 +116,28 @@ export function encodeOnVersion(
   const version = versionToBuildOn(base, next);
   if (version !== undefined) return encodeChange(alone(version), next, keyHash, writers);
   if (!haveSameVersions(base, next)) return undefined;
-  return encode({ a: digestA(base, writers), b: digestB(base, writers) }, next, [], [], keyHash, writers);
+  return encode(digestsOf(base, writers), next, [], [], keyHash, writers);
+}
+
+/** Whether both records hold the same unchunked string, as after `EXPIRE`, and it is worth leaving out. */
+export function keepsString(base: KeyRecord | null, next: KeyRecord): boolean {
+  if (!(next instanceof SingleRecord) || next.payload.length < KEPT_STRING_BYTES) return false;
+  if (!(base instanceof SingleRecord) || base.type !== STRING || next.type !== STRING) return false;
+  return base.payload === next.payload;
+}
+
+/** Encodes a change for which `keepsString` holds. It has no elements, and no context for them. */
+export function encodeKeptString(
+  base: KeyRecord,
+  next: KeyRecord,
+  keyHash: number,
+  writers: WriterTable,
+): Buffer {
+  return encode(digestsOf(base, writers), next, [], [], keyHash, writers);
+}
+
+function digestsOf(record: KeyRecord | null, writers: WriterTable): Digests {
+  return { a: digestA(record, writers), b: digestB(record, writers) };
 }
 
 /** Whether `encodeOnVersion` finds a base for a change from `base` to `next`. */
@@ -189,9 +213,9 @@ function encode(
   keyHash: number,
   writers: WriterTable,
 ): Buffer {
-  const after = next.siblings.find(
-    (one) => isCollection(one.type) || one instanceof LargeVersion || isHead(one),
-  )!;
+  const after =
+    next.siblings.find((one) => isCollection(one.type) || one instanceof LargeVersion || isHead(one)) ??
+    next.siblings[0];
   const contexts = ((next.context.length + collectionContext.length) >> 1) * CONTEXT_ENTRY_BYTES;
   const room = HEAD_BYTES + contexts + stampsBytes(after);
   const bytes = packDifferences(room, differences, writers);
@@ -277,6 +301,7 @@ export function withChange(
   const version = isBase(record) ? siblings.at(0) : siblings.find((one) => isBase(alone(one)));
   if (version === undefined) return undefined;
   const { type, expireAt, collectionContext: context } = change;
+  if (type === STRING && context.length === 0) return withKeptString(version, change);
   const large = treeOf(version, type, writers);
   if (large === undefined) return undefined;
   return ifReadable(() => {
@@ -284,6 +309,12 @@ export function withChange(
     const next = collectionVersion(change, type, expireAt, { context, elements }, writers);
     return makeRecord(change.context, [next]);
   });
+}
+
+function withKeptString(version: Version, change: CollectionChange): KeyRecord | undefined {
+  if (version.type !== STRING || version instanceof LargeVersion) return undefined;
+  const { context, writer, hlc, expireAt, stamps } = change;
+  return makeRecord(context, [{ writer, hlc, type: STRING, expireAt, stamps, payload: version.payload }]);
 }
 
 /**
