@@ -7,9 +7,12 @@ import {
   encodeRecord,
   fnv1a,
   type KeyRecord,
+  makeRecord,
+  NEVER_WRITTEN,
   SingleRecord,
   Slices,
   seenOf,
+  TOMBSTONE,
   WRITER_BYTES,
   type WriterTable,
 } from '../../storage/values/index.js';
@@ -142,7 +145,8 @@ export function encodeProposal({ keys }: Proposal, writers: WriterTable, withCha
 export function rebased(proposal: Proposal, store: RecordStore): { proposal: Proposal; bytes: Buffer } {
   const { writers } = store;
   const changes: (Buffer | undefined)[] = [];
-  const keys = proposal.keys.map((one, i) => {
+  const keys = proposal.keys.map((proposed, i) => {
+    const one = isHuge(proposed.record) ? withoutFlushed(proposed, store) : proposed;
     const { db, key, record } = one;
     if (!isHuge(record)) return one;
     const own = store.peek(db, key)?.record;
@@ -154,6 +158,15 @@ export function rebased(proposal: Proposal, store: RecordStore): { proposal: Pro
     return base === undefined ? one : { ...one, base, source };
   });
   return { proposal: { ...proposal, keys }, bytes: encodeKeys(keys, changes, writers) };
+}
+
+/** Leaves out what a flush has removed. If that is everything, a tombstone keeps the proposal's dot. */
+function withoutFlushed(one: ProposalKey, store: RecordStore): ProposalKey {
+  const { db, key, record, writer, hlc } = one;
+  const left = store.admit(db, record);
+  if (left === record) return one;
+  const gone = { writer, hlc, type: TOMBSTONE, expireAt: 0, payload: NEVER_WRITTEN } as const;
+  return { db, key, writer, hlc, record: left ?? makeRecord(record.context, [gone]) };
 }
 
 /**

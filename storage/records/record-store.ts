@@ -422,6 +422,7 @@ export class RecordStore implements CommitHost {
       // count them again here.
       if (left !== null) this.observer.changed(db, entry.slot, entry.hash, null, left, entry.key);
     });
+    this.listener.flushed(db);
   }
 
   /**

@@ -41,6 +41,8 @@ export interface StoreListener {
    * because a newer record may exist.
    */
   unsettledPut(entry: RecordEntry): void;
+  /** A flush has removed the database's cached records. Its mark is written after this call. */
+  flushed(db: number): void;
   /**
    * Calls `run` once an `unsettled` entry, for which a newer record may exist, is safe to read or the wait
    * has timed out. The call may be synchronous.
@@ -62,6 +64,7 @@ export const NO_LISTENER: StoreListener = {
   mend: (_, done) => done(),
   healed: ignore,
   unsettledPut: ignore,
+  flushed: ignore,
   whenRecordSettles: (_, run) => run(true),
 };
 

@@ -229,6 +229,17 @@ export class PendingProposals {
   }
 
   /**
+   * Rewrites the rows whose changes build on records of a flushed database, also those of decided proposals.
+   * The next start could not read them, and would lose their other keys.
+   */
+  flushed(db: number): void {
+    const losesBase = (one: ProposalKey): boolean => one.db === db || one.source?.db === db;
+    this.forEach((held) => {
+      if (held.isChange && held.proposal.keys.some(losesBase)) this.writeWhole(held);
+    });
+  }
+
+  /**
    * Whether this entry's new record might decide the proposal. This avoids a full check for each changed key,
    * which would take quadratic time.
    */

@@ -28,8 +28,8 @@ export type FetchFrom = (peer: number, entry: RecordEntry, done: (isThere: boole
  * (`rebased`).
  *
  * Guarantee: a row that holds only changes can be rebuilt at the next start. Its base reaches the disk first,
- * in a data row or in the row of a chosen proposal. If the base is replaced while the proposal is pending,
- * the row is rewritten in the same commit, whole or `rebased` (`PendingProposals.changed`).
+ * in a data row or in the row of a chosen proposal. If the base is replaced or flushed meanwhile, the row
+ * is rewritten in the same commit, whole or `rebased` (`PendingProposals.changed` and `flushed`).
  */
 export class ProposalBases {
   private readonly cold: ColdChanges;
