@@ -24,6 +24,7 @@ import {
   STRING,
   type Stamps,
   stampsBytes,
+  stampsOf,
   unpackDifferences,
   type Version,
   WRITER_BYTES,
@@ -119,11 +120,11 @@ export function encodeOnVersion(
   return encode(digestsOf(base, writers), next, [], [], keyHash, writers);
 }
 
-/** Whether both records hold the same unchunked string, as after `EXPIRE`, and it is worth leaving out. */
+/** Whether `next` has kept the unchunked string of `base`, as in `EXPIRE`, and it is worth leaving out. */
 export function keepsString(base: KeyRecord | null, next: KeyRecord): boolean {
   if (!(next instanceof SingleRecord) || next.payload.length < KEPT_STRING_BYTES) return false;
   if (!(base instanceof SingleRecord) || base.type !== STRING || next.type !== STRING) return false;
-  return base.payload === next.payload;
+  return stampsOf(next).valueAt < next.hlc && base.payload === next.payload;
 }
 
 /** Encodes a change for which `keepsString` holds. It has no elements, and no context for them. */

@@ -99,7 +99,7 @@ it('a value that expires while its new expiry is on the way to a slow follower i
   const { first, third, world } = scene;
   scene.ask(first, set('a'), 'PEXPIRE session 50');
   world.runFor(10);
-  world.network.delay = (_, to) => (to === third.address ? 250 : 1);
+  world.network.lag(first.address, third.address, 250);
   expect(scene.ask(first, 'PERSIST session')).toBe('1');
   world.runFor(NOTICED_MS);
   expect(copies(scene)).toEqual(Array(3).fill(`a ${LENGTH} 0`));
