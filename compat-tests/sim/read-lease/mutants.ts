@@ -9,6 +9,7 @@ import { inScene, type Mutant, replace, replaceGetter, type Undo } from '../muta
 import {
   expiryUnderProposal,
   handoverWithoutWait,
+  lateGrant,
   leaderThatMissedWrite,
   olderMembers,
   readBehindWrite,
@@ -72,7 +73,7 @@ export const leaseMutants: readonly Mutant[] = [
       });
     },
   ),
-  inScene('read lease: from the answer', 'a lease begins when its grant arrives', under('late grants'), () =>
+  inScene('read lease: from the answer', 'a lease begins when its grant arrives', lateGrant, () =>
     after(ReadLease.prototype, 'count', ({ granted, context: { clock } }: Inner) =>
       Object.assign(granted ?? {}, { elapsedMs: clock.elapsed(), nowMs: clock.now() }),
     ),

@@ -79,6 +79,29 @@ export function handoverWithoutWait(seed: number): readonly string[] {
   return scene.violations;
 }
 
+/** A grant is long on its way. The lease must end before the grant does at its voter. */
+export function lateGrant(seed: number): readonly string[] {
+  const scene = new LeaseScene(seed);
+  const { first, second, third, world } = scene;
+  const { counters } = first.instance!.node.coordinator;
+  const isLeased = (): boolean => {
+    const before = counters.leasedReads;
+    scene.send(first, 'GET k');
+    world.runFor(10);
+    return counters.leasedReads > before;
+  };
+  scene.read(first, 100);
+  world.runFor(2 * READ_LEASE_MS);
+  for (const { address } of [second, third]) world.network.lag(address, first.address, 150);
+  isLeased();
+  for (const { address } of [second, third]) world.network.cut(first.address, address);
+  world.runFor(160);
+  scene.expect('a leased read during the grant', `${isLeased()}`, 'true');
+  world.runFor(80);
+  scene.expect('a leased read after the grant', `${isLeased()}`, 'false');
+  return scene.violations;
+}
+
 /** An older voter would not wait for a lease. */
 export function olderMembers(seed: number): readonly string[] {
   const scene = new LeaseScene(seed, {}, ClusterLevel.ReadLease - 1);
