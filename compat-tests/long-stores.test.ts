@@ -93,15 +93,15 @@ it('a union of few long members', async () => {
 });
 
 it('other clients are served during a long store, and see all of it or nothing', async () => {
-  const [reader, writer] = await Promise.all([ring.nodes[0].connect(), ring.nodes[0].connect()]);
+  const [reader, watcher] = await Promise.all([ring.nodes[0].connect(), ring.nodes[0].connect()]);
   let isOver = false;
   let served = 0;
-  const renamed = ours.command('RENAME', 'hash', 'other').finally(() => (isOver = true));
+  const copied = ours.command('COPY', 'hash', 'other').finally(() => (isOver = true));
   const watching = (async () => {
-    while (!isOver) expect(await writer.command('EXISTS', 'hash', 'other')).toBe(':1\r\n');
+    while (!isOver) expect([':0\r\n', `:${SIZE}\r\n`]).toContain(await watcher.command('HLEN', 'other'));
   })();
   for (; !isOver; served++) await reader.command('GET', 'bystander');
   await watching;
-  expect(await renamed).toBe('+OK\r\n');
+  expect(await copied).toBe(':1\r\n');
   expect(served).toBeGreaterThan(10);
 });
