@@ -375,3 +375,16 @@ it('megabytes of new elements go straight into pages, not into one journal row',
   expect(bench.pages.checkpoints).toBe(2);
   expect(elementsOf(bench.stored('set'))!.get('new 7')?.payload === value).toBe(true);
 });
+
+it('a clean stop leaves no long journal, also of a collection whose commit is under way', () => {
+  const bench = new Bench();
+  bench.cacheBytes = 1 << 26;
+  const changes = Object.fromEntries(Array.from({ length: 500 }, (_, i) => [`new ${i}`, 'x']));
+  const record = bench.changed(bench.many('set', 20_000), changes);
+  const entry = bench.pinLoaded('set');
+  bench.store.put(entry, record);
+  bench.endTurn();
+  bench.store.seal(() => {});
+  bench.settle();
+  expect(entry.body!.paged!.changedBytes).toBe(0);
+});

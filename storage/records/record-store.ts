@@ -466,7 +466,8 @@ export class RecordStore implements CommitHost {
    */
   seal(done: () => void): void {
     this.sealing = done;
-    this.upkeep.checkpointAll();
+    // A record whose commit is under way cannot be given a checkpoint yet.
+    this.whenSettled(() => this.upkeep.checkpointAll());
     this.hurry();
     this.plan();
   }
