@@ -36,7 +36,8 @@ export class CollectionView implements Elements {
 
   slice(start: number, end: number): readonly (readonly [string, string])[] {
     const { large } = this;
-    if (large === undefined) return [...this].slice(start, end).map(([name, text]) => [name, text]);
+    if (large === undefined)
+      return [...this.names()].slice(start, end).map((name) => [name, this.get(name)!]);
     return copies(this, Math.min(end, this.size) - start, walk(this, start, end));
   }
 

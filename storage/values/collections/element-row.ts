@@ -77,7 +77,14 @@ export function unpackDifferences(
     const length = bytes.readUInt32BE(at - 4);
     let element: Element | undefined;
     if (length !== GONE) {
-      element = decodeElement(name, hashOf(name, areByName), bytes.subarray(at, at + length), writers);
+      element = decodeElement(
+        name,
+        hashOf(name, areByName),
+        bytes,
+        writers,
+        at,
+        Math.min(at + length, bytes.length),
+      );
       if (element === undefined) return undefined;
       at += length;
     }
@@ -100,15 +107,18 @@ export function decodeElement(
   place: number,
   bytes: Buffer,
   writers: WriterTable,
+  at = 0,
+  end = bytes.length,
 ): Element | undefined {
-  const kind = bytes[4] & ~STAMPED;
-  const payloadAt = kind === bytes[4] ? HEADER_BYTES : HEADER_BYTES + STAMPS_BYTES;
-  if (bytes.length < payloadAt || kind > COUNTED) return undefined;
-  if (bytes.readUInt32BE(0) !== checksum(bytes, 4, bytes.length, fnv1a(name))) return undefined;
-  const hlc = bytes.readDoubleBE(5 + WRITER_BYTES);
-  const expireAt = bytes.readDoubleBE(13 + WRITER_BYTES);
+  const kind = bytes[at + 4] & ~STAMPED;
+  const isStamped = kind !== bytes[at + 4];
+  const payloadAt = at + HEADER_BYTES + (isStamped ? STAMPS_BYTES : 0);
+  if (end < payloadAt || kind > COUNTED) return undefined;
+  if (bytes.readUInt32BE(at) !== checksum(bytes, at + 4, end, fnv1a(name))) return undefined;
+  const hlc = bytes.readDoubleBE(at + 5 + WRITER_BYTES);
+  const expireAt = bytes.readDoubleBE(at + 13 + WRITER_BYTES);
   const type = kind === COUNTED ? COUNTER : STRING;
-  const payload = bytes.latin1Slice(payloadAt);
-  const stamps = payloadAt === HEADER_BYTES ? undefined : readStamps(bytes, HEADER_BYTES);
-  return new Element(name, place, writers.indexAt(bytes, 5), hlc, type, expireAt, payload, stamps);
+  const payload = bytes.latin1Slice(payloadAt, end);
+  const stamps = isStamped ? readStamps(bytes, at + HEADER_BYTES) : undefined;
+  return new Element(name, place, writers.indexAt(bytes, at + 5), hlc, type, expireAt, payload, stamps);
 }

@@ -44,13 +44,16 @@ export function signing(writers: WriterTable): Signing<Element, Signature> {
   };
 }
 
+const NOTHING: Sum = { bytes: 0, checksum: 0, oldest: 0, newest: 0, firstExpiry: 0, writers: [] };
+
 function sumOf(elements: readonly Element[]): Sum {
+  if (elements.length === 0) return NOTHING;
   let bytes = 0;
   let checksum = 0;
   let oldest = 0;
   let newest = 0;
   let firstExpiry = 0;
-  const writers: number[] = [];
+  const writers = [elements[0].writer];
   for (const element of elements) {
     const { name, hlc, writer, expireAt } = element;
     bytes += elementBytes(name, element);

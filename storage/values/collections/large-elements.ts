@@ -198,8 +198,9 @@ export class LargeElements implements ElementMap {
 
   withAll(versions: ReadonlyMap<string, Version>): LargeElements {
     if (versions.size === 0) return this;
-    const all: Element[] = [];
-    for (const [name, version] of versions) all.push(elementOf(name, this.areByName, version));
+    const all = new Array<Element>(versions.size);
+    let at = 0;
+    for (const name of versions.keys()) all[at++] = elementOf(name, this.areByName, versions.get(name)!);
     return this.withElements(all);
   }
 
@@ -362,6 +363,8 @@ export class LargeElements implements ElementMap {
 }
 
 export function elementOf(name: string, areByName: boolean, version: Version): Element {
+  const hash = hashOf(name, areByName);
+  if (version instanceof Element && version.name === name && version.hash === hash) return version;
   const { writer, hlc, type, expireAt, payload, stamps } = version;
-  return new Element(name, hashOf(name, areByName), writer, hlc, type, expireAt, payload, stamps);
+  return new Element(name, hash, writer, hlc, type, expireAt, payload, stamps);
 }

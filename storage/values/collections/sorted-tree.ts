@@ -254,21 +254,27 @@ export class SortedTree<K, E extends K> {
 
 export function measured<K, E extends K, M>(node: BTreeNode<K, E>, how: Measure<E, M>): M {
   if (node.measured !== undefined) return node.measured as M;
-  node.measured =
-    byExchange(node, how) ??
-    (node.height === 0
-      ? how.ofItems(itemsOf(node))
-      : how.join(childrenOf(node).map((one) => measured(one, how))));
+  node.measured = byExchange(node, how) ?? byParts(node, how);
   node.exchange = undefined;
   return node.measured as M;
+}
+
+function byParts<K, E extends K, M>(node: BTreeNode<K, E>, how: Measure<E, M>): M {
+  return node.height === 0
+    ? how.ofItems(itemsOf(node))
+    : how.join(childrenOf(node).map((one) => measured(one, how)));
+}
+
+function measuredPart<K, E extends K, M>(part: readonly E[] | BTreeNode<K, E>, how: Measure<E, M>): M {
+  return 'height' in part ? measured(part, how) : how.ofItems(part);
 }
 
 function byExchange<K, E extends K, M>(node: BTreeNode<K, E>, how: Measure<E, M>): M | undefined {
   const { exchange } = node;
   if (exchange === undefined) return undefined;
-  const part = (one: readonly E[] | BTreeNode<K, E>): M =>
-    'height' in one ? measured(one, how) : how.ofItems(one);
-  const [all, gone, come] = [measured(exchange.before, how), part(exchange.gone), part(exchange.come)];
+  const all = measured(exchange.before, how);
+  const gone = measuredPart(exchange.gone, how);
+  const come = measuredPart(exchange.come, how);
   const found = how.exchanged(all, gone, come);
   if (found !== undefined || node.height > 0) return found;
   // The incremental update failed, for example because the oldest item was removed. Its neighbours are

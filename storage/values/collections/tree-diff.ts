@@ -117,7 +117,8 @@ export class TreeDiff<K, E extends K> {
     for (const one of young) this.visitNode?.(one, true);
     if (this.visit === undefined) return;
     if (old.length !== 1 || young.length !== 1) return this.ofItems(allItems(old), allItems(young));
-    const [before, after] = [itemsIn(old[0]), itemsIn(young[0])];
+    const before = itemsIn(old[0]);
+    const after = itemsIn(young[0]);
     if (!isPacked(before) || !isPacked(after)) return this.ofItems(itemsOf(old[0]), itemsOf(young[0]));
     const [start, end] = before.sharedEnds(after);
     this.ofItems(before.slice(start, before.length - end), after.slice(start, after.length - end));
@@ -157,7 +158,7 @@ function allItems<K, E extends K>(leaves: readonly BTreeNode<K, E>[]): readonly 
   const all: E[] = [];
   for (let i = 0; i < leaves.length; i++) {
     readAhead(leaves, i, leaves.length);
-    for (const item of itemsOf(leaves[i])) all.push(item);
+    all.push(...itemsOf(leaves[i]));
   }
   return all;
 }

@@ -186,7 +186,16 @@ export function inserted<K, E extends K>(
   const child = children.at(at);
   const made = inserted(child, item, order);
   if (made.length === 1) return [withChild(node, children, at, child, made[0])];
-  const all = children.slots.toSpliced(at, 1, ...made);
+  return withSplitChild(node, children, at, made);
+}
+
+function withSplitChild<K, E extends K>(
+  node: BTreeNode<K, E>,
+  children: Children<K, E>,
+  at: number,
+  parts: readonly BTreeNode<K, E>[],
+): readonly BTreeNode<K, E>[] {
+  const all = children.slots.toSpliced(at, 1, ...parts);
   return (all.length <= NODES.most ? [all] : halves(all, at)).map((some) => rebuilt(node, children, some));
 }
 
@@ -204,11 +213,8 @@ function insertedInLeaf<K, E extends K>(
   if (size <= NODES.items * (isPacked(old) ? OVERFILL : 1) && weight <= NODES.leafBytes)
     return [withItem(node, splicedLeaf(node, old, at, replaced, weight, item), gone, item)];
   if (size === 1) return [withItem(node, leaf<K, E>([item], weight), gone, item)];
-  const items = old.slice().toSpliced(at, replaced, item);
-  return packedLike(
-    old,
-    halves(items, at).flatMap((half) => leavesOf(half, order)),
-  );
+  const [left, right] = halves(old.slice().toSpliced(at, replaced, item), at);
+  return packedLike(old, [...leavesOf(left, order), ...leavesOf(right, order)]);
 }
 
 /** Like `inserted`, for many sorted items. */
@@ -219,22 +225,28 @@ export function merged<K, E extends K>(
 ): readonly BTreeNode<K, E>[] {
   // Use `inserted` for one item, because it updates the sums incrementally without reading the other items.
   if (items.length === 1) return inserted(node, items[0], order);
-  if (node.height === 0) return mergedInLeaf(node, items, order);
+  return node.height === 0 ? mergedInLeaf(node, items, order) : mergedInBranch(node, items, order);
+}
+
+function mergedInBranch<K, E extends K>(
+  node: BTreeNode<K, E>,
+  items: readonly E[],
+  order: Order<K, E>,
+): readonly BTreeNode<K, E>[] {
   const children = childrenIn(node);
   const { slots } = children;
-  const all: Slot<K, E>[] = [];
-  let kept = 0;
+  let all = slots.slice();
   let only: BTreeNode<K, E> | undefined;
   eachRun(children, items, order, (at, from, to) => {
     const child = children.at(at);
     const made = merged(child, items.slice(from, to), order);
     if (to - from === items.length && made.length === 1) only = withChild(node, children, at, child, made[0]);
-    while (kept < at) all.push(slots[kept++]);
-    for (const part of made) all.push(part);
-    kept++;
+    const place = at + all.length - slots.length;
+    if (made.length === 1) all[place] = made[0];
+    else all = all.slice(0, place).concat(made, all.slice(place + 1));
   });
   if (only !== undefined) return [only];
-  while (kept < slots.length) all.push(slots[kept++]);
+  if (all.length <= NODES.most) return [rebuilt(node, children, all)];
   return splitEvenly(all).map((some) => rebuilt(node, children, some));
 }
 

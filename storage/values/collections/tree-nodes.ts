@@ -215,7 +215,9 @@ export class Children<K, E extends K> {
   }
 
   slice(start = 0, end = this.length): BTreeNode<K, E>[] {
-    return this.slots.slice(start, end).map((slot) => this.nodeOf(slot));
+    const nodes = new Array<BTreeNode<K, E>>(Math.min(end, this.length) - start);
+    for (let i = 0; i < nodes.length; i++) nodes[i] = this.at(start + i);
+    return nodes;
   }
 
   /**
@@ -223,7 +225,8 @@ export class Children<K, E extends K> {
    * decoding them.
    */
   shares(index: number, other: Children<K, E>, otherIndex: number): boolean {
-    const [a, b] = [this.slots[index], other.slots[otherIndex]];
+    const a = this.slots[index];
+    const b = other.slots[otherIndex];
     if (typeof a !== 'number' && typeof b !== 'number') return isShared(a, b);
     if (a === b && this.packed === other.packed) return true;
     const { body } = (typeof a === 'number' ? this : other).packed!;
