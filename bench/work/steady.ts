@@ -14,6 +14,8 @@ const KEYS = 50_000;
 const KEYS_AT_ONCE = 200;
 const VALUE = 'v'.repeat(1000);
 const WRITE_SHARE = 0.1;
+/** The systems rest this long, and are then measured at rest for as long again. */
+const IDLE_MS = 30_000;
 
 const command = new Command('npm run bench -- steady')
   .argument('[folders...]', 'built checkouts of 0.14.0 or later')
@@ -75,10 +77,18 @@ try {
   // In this round the code is compiled, and the lead comes to the clients.
   await inTurn(systems, 1, play);
   const results = await inTurn(systems, options.rounds, play);
+  await pause(IDLE_MS);
+  const before = systems.map(({ pids }) => cpuSeconds(pids));
+  await pause(IDLE_MS);
+  const idle = systems.map(({ pids }, i) => ((cpuSeconds(pids) - before[i]) * 60_000) / IDLE_MS);
   const report = new Report();
-  report.head('ms', 'GET p50', 'GET p99', 'SET p50', 'SET p99', 'processor µs');
+  report.head('ms', 'GET p50', 'GET p99', 'SET p50', 'SET p99', 'processor µs', 'idle: processor s a minute');
   for (const [i, runs] of results.entries())
-    report.row(systems[i].name, ...runs[0].map((_, at) => median(runs.map((run) => run[at])).toFixed(1)));
+    report.row(
+      systems[i].name,
+      ...runs[0].map((_, at) => median(runs.map((run) => run[at])).toFixed(1)),
+      idle[i].toFixed(1),
+    );
   if (options.save) report.save('steady');
 } finally {
   for (const system of systems) await system.stop();

@@ -108,7 +108,6 @@ it('sweeps a version that arrived while an older one with the same expiry was sw
 });
 
 it('comes back to an expired version that was on its way to the disk when it looked', () => {
-  sweep();
   bench.put('k', 'v', 1, NOW - 5000);
   bench.endTurn();
   // A look that overtakes the write finds nothing.
@@ -138,7 +137,7 @@ it('loads only a few at a time of many long values that expire together', () => 
   expect(bench.mostBytes).toBeLessThan(2_000_000);
 });
 
-it('rescans the deleted part of the index only once a minute', () => {
+it('reads an empty index twice a minute, and its deleted part once', () => {
   const looks: number[] = [];
   const { iterate } = bench.store;
   bench.store.iterate = (range) => {
@@ -146,9 +145,19 @@ it('rescans the deleted part of the index only once a minute', () => {
     return iterate.call(bench.store, range);
   };
   for (let i = 0; i < 241; i++, now += 250) sweep();
-  expect(looks.length).toBe(241);
-  expect(looks.filter((from) => from === 0).length).toBe(2);
-  expect(looks[239]).toBe(now - 250 - 250 - 250 - 1000);
+  expect(looks).toEqual([0, NOW + 29_000, 0]);
+});
+
+it('sweeps each key on time, whether it was written before or after a look ahead', () => {
+  for (const ms of [5000, 20_000, 45_000]) bench.put(`k${ms}`, 'v', 1, NOW + ms);
+  bench.settle();
+  const sweptAt: number[] = [];
+  sweeper.onExpired = () => sweptAt.push(now - NOW - 1000);
+  for (; now < NOW + 50_000; now += 250) {
+    sweep();
+    if (now === NOW + 8000) bench.put('later', 'v', 1, NOW + 9000);
+  }
+  expect(sweptAt).toEqual([5000, 9000, 20_000, 45_000]);
 });
 
 it('turns each sibling into a tombstone at its own time, and the key into one that can be collected after the last', () => {

@@ -36,6 +36,11 @@ import { stateOf } from '../versions/index.js';
  */
 const EXPIRY_GRACE_MS = 1000;
 const SWEEP_EVERY_MS = 250;
+/**
+ * After a sweep that found nothing, the next one looks this many ms ahead. The index is then left alone until
+ * its first row is due.
+ */
+const LOOK_AHEAD_MS = 30_000;
 /** The key of the row that lists the databases whose flushed records are still being deleted. */
 export const FLUSHING_ROW = metaKey('flushing');
 /** Minimum time between attempts to write to a failed disk. Each attempt may have to reopen the database. */
@@ -88,6 +93,7 @@ export class Sweeper {
    * would take 50 ms.
    */
   private nothingBefore = 0;
+  private foundExpired = false;
   private sweeps = 0;
   private flushing = false;
   private stopped = false;
@@ -182,19 +188,22 @@ export class Sweeper {
   private sweepExpired(): void {
     if (this.sweeps++ % SWEEPS_PER_WHOLE_INDEX === 0) this.nothingBefore = 0;
     const until = this.clock.now() - EXPIRY_GRACE_MS;
-    const { from, to } = expiryRange(until, Math.min(until, this.nothingBefore));
+    if (until < this.nothingBefore) return;
+    const horizon = this.foundExpired ? until : until + LOOK_AHEAD_MS;
+    const { from, to } = expiryRange(horizon, this.nothingBefore);
     // `expects` lowers this again for new writes with an earlier expiry, and for rows that this sweep has to
     // leave.
-    this.nothingBefore = until;
+    this.nothingBefore = horizon;
+    this.foundExpired = false;
     this.expiring = true;
-    this.sweepIndex(from, to);
+    this.sweepIndex(from, to, until);
   }
 
   /**
-   * Sweeps this range of the expiry index in slices. Each slice waits until the previous one is logged, so
-   * writes never pile up.
+   * Sweeps the rows of this range that are due by `until`, in slices. Each slice waits until the previous one
+   * is logged, so writes never pile up.
    */
-  private sweepIndex(from: Buffer, to: Buffer): void {
+  private sweepIndex(from: Buffer, to: Buffer, until: number): void {
     const iterator = this.store.iterate({ from, to, keysOnly: true });
     iterator.next(ROWS_PER_SLICE, (error, rows, finished) => {
       iterator.close(() => {
@@ -203,15 +212,20 @@ export class Sweeper {
           this.expects(0);
           return this.endExpiring(null);
         }
-        const due = rows.map(({ key }) => parseExpiryKey(key));
+        const all = rows.map(({ key }) => parseExpiryKey(key));
+        const due = all.filter(({ expireAt }) => expireAt <= until);
+        const isAhead = due.length < all.length;
+        if (isAhead) this.expects(all[due.length].expireAt);
+        if (due.length === 0) return this.endExpiring(null);
+        this.foundExpired = true;
         const visit = (entry: RecordEntry, i: number): boolean => {
           this.expire(entry, due[i].expireAt, rows[i].key);
           return true;
         };
         const keys = due.map(({ data }) => data);
         const settled = (failure: Error | null): void => {
-          if (finished || failure !== null || this.stopped) this.endExpiring(failure);
-          else this.sweepIndex(behind(rows[rows.length - 1].key), to);
+          if (finished || isAhead || failure !== null || this.stopped) this.endExpiring(failure);
+          else this.sweepIndex(behind(rows[rows.length - 1].key), to, until);
         };
         visitRecords(this.store, keys, visit, () => this.store.whenSettled(settled), true);
       });

@@ -69,12 +69,15 @@ export class PeerHealth {
    */
   tick(waits: ReadonlyMap<PeerId, number>, elapsedMs: number): boolean {
     this.isAnyLate = false;
+    let isAnyMarked = false;
     for (const [peer, waitMs] of waits) {
       const health = this.healthOf(peer, elapsedMs);
       health.waitMs = Math.min(waitMs, LONGEST_WAIT_MS);
       health.average += (health.waitMs - health.average) / MEMORY;
       if (health.average > SLOW_MS / TIMES_SLOWER) this.isAnyLate = true;
+      if (health.relapses > 0) isAnyMarked = true;
     }
+    if (!this.isAnyLate && !isAnyMarked) return false;
     // A single peer cannot be compared with any other, so it cannot become slow. It can still recover.
     const isOnly = waits.size === 1;
     const averages = [...waits.keys()].map((peer) => this.known.get(peer)!.average).sort((a, b) => a - b);

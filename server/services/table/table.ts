@@ -149,6 +149,7 @@ export class CommandRow {
 
 /** All commands by name. Lookups ignore case. */
 export class CommandTable {
+  private allRows: readonly CommandRow[] | undefined;
   readonly rows: readonly CommandRow[];
   /** The placeholder row for an unknown command, so that every call has a row. */
   readonly none: CommandRow;
@@ -172,12 +173,10 @@ export class CommandTable {
     return renames === this.names.renames ? this.names : new CommandNames(this, renames);
   }
 
-  /** Yields all commands and their subcommands. */
-  *everyRow(): Generator<CommandRow> {
-    for (const row of this.rows) {
-      yield row;
-      yield* row.subcommands;
-    }
+  /** Returns all commands and their subcommands. */
+  everyRow(): readonly CommandRow[] {
+    this.allRows ??= this.rows.flatMap((row) => [row, ...row.subcommands]);
+    return this.allRows;
   }
 
   lookup(name: string): CommandRow | undefined {
