@@ -9,6 +9,7 @@ const COUNTED = {
   rows: ['storage/engine/log-frame.js', / add\(key, value\) \{/, '1'],
   encodes: ['storage/values/record.js', /function encodeRecord\(.*\{/, '1'],
   messages: ['cluster/rpc/frame-writer.js', / end\(\) \{/, '1'],
+  frames: ['cluster/rpc/frame-writer.js', / take\(\) \{/, '1'],
   syncs: ['storage/engine/log-file.js', / sync\(done\) \{/, '1'],
 } as const;
 

@@ -259,8 +259,8 @@ export class RegisterWire {
    * Without `epoch`, sends `Settled`, which says that the proposal was chosen. With `epoch`, sends
    * `LeaderVote`, which says only that the leader has voted for the proposal.
    */
-  sendSettled(peer: number, { slot, ballot }: Proposal, epoch?: number): void {
-    const out = this.begin(peer, epoch === undefined ? Message.Settled : Message.LeaderVote);
+  sendSettled(peer: number, { slot, ballot }: Proposal, epoch?: number, isPatient = false): void {
+    const out = this.begin(peer, epoch === undefined ? Message.Settled : Message.LeaderVote, isPatient);
     if (out === undefined) return;
     if (epoch !== undefined) out.u32(epoch);
     out.u16(slot);
@@ -275,8 +275,8 @@ export class RegisterWire {
     return body.finished && ballot !== undefined ? { slot, ballot } : undefined;
   }
 
-  private begin(peer: number, type: number): FrameWriter | undefined {
-    const out = this.transport.writer(peer, true);
+  private begin(peer: number, type: number, isPatient = false): FrameWriter | undefined {
+    const out = this.transport.writer(peer, true, isPatient);
     out?.begin();
     out?.u8(type);
     return out;

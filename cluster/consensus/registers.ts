@@ -453,7 +453,7 @@ export class Registers implements SerialOperations {
       },
       isHeldUp: (peer) => options.transport.isHeldUp(peer),
       sendOwnVote: (peer, proposal) => wire.sendSettled(peer, proposal, options.topology().epoch),
-      sendSettled: (peer, proposal) => wire.sendSettled(peer, proposal),
+      sendSettled: (peer, proposal, isPatient) => wire.sendSettled(peer, proposal, undefined, isPatient),
       spread: (proposal) => this.spread(proposal),
       runs: (batch, operation) => this.run(batch, operation),
       end: (task, failure) => this.end(task, failure),

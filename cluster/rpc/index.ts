@@ -7,6 +7,7 @@ export { ForwardedRequest, type Outgrown } from './forwarded-request.js';
 export { Forwarder, type TopologyWaiter } from './forwarder.js';
 export { FrameReader } from './frame-reader.js';
 export { FrameWriter } from './frame-writer.js';
+export { GatheredLinks, type GatheringLink, PATIENT_MS } from './gathered-links.js';
 export { grown } from './grow-array.js';
 export type { IncomingCall } from './incoming-calls.js';
 export { Lanes } from './lanes.js';

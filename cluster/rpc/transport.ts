@@ -87,8 +87,10 @@ export interface Transport {
    * With `isEnd`, the writer is returned even if the queue is full. Set it for a message that must not be
    * dropped, such as a reply or the end of a batch: one large message may fill the queue, and is useless
    * without the rest of its batch.
+   *
+   * With `isPatient`, the message waits up to `PATIENT_MS` for the next one to this peer.
    */
-  writer(peer: PeerId, isEnd?: boolean): FrameWriter | undefined;
+  writer(peer: PeerId, isEnd?: boolean, isPatient?: boolean): FrameWriter | undefined;
   /**
    * Queues a copy of an already encoded message. Returns false if the peer is not connected, its queue is
    * full, or the message is too long.

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { FrameWriter, slicesOf } from '../rpc/frame-writer.js';
-import type { NodeIdHex, PeerId } from '../rpc/index.js';
+import type { GatheringLink, NodeIdHex, PeerId } from '../rpc/index.js';
 import { parseAddress } from './address.js';
 import type { Counters } from './counters.js';
 import { type Control, controlFrame, Handshake, type HandshakeHost, type Opening } from './handshake.js';
@@ -55,8 +55,7 @@ export class Link implements HandshakeHost {
   accepted = false;
   /** When the handshake completed, on the `Clock.elapsed` clock. */
   upSince = 0;
-  /** True while the transport has this link on its list for the next flush. */
-  dirty = false;
+  due: GatheringLink['due'] = null;
   /**
    * Counts signs of life from the peer: each chunk received, each pulse of a busy peer, and each heartbeat
    * period in which reading is paused.
@@ -141,7 +140,6 @@ export class Link implements HandshakeHost {
    * completes.
    */
   flush(): void {
-    this.dirty = false;
     if (this.phase === 'up' && this.inFlightBytes === 0 && this.out.length > 0) this.writeFrame();
   }
 

@@ -309,6 +309,27 @@ describe('speed and bounds', () => {
     expect(seen).toEqual([6, large.length, 6]);
   });
 
+  it('sends a patient message in the frame of the next one, or by itself a moment later', async () => {
+    const [a, b] = [await node('a'), await node('b')];
+    a.transport.connect(b.address);
+    await connected(a, b);
+    const sendPatient = (): void => {
+      const out = a.transport.writer(1, true, true)!;
+      out.begin();
+      out.u8(0x70);
+      out.end();
+      a.transport.flush();
+    };
+    const { writes } = a.transport.counters;
+    sendPatient();
+    expect(a.transport.counters.writes).toBe(writes);
+    a.send(b, 'next');
+    a.transport.flush();
+    await until('both came', () => b.messages.length === 2);
+    sendPatient();
+    await until('the lone one came', () => b.messages.length === 3);
+  });
+
   it('refuses what is too long and what exceeds the queue, and says how often; both pass with time', async () => {
     const bounds = { maxFrameBytes: 1000_000, maxQueuedBytes: 2_000_000 };
     const [a, b] = [await node('a', undefined, bounds), await node('b', undefined, bounds)];

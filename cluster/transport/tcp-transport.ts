@@ -4,6 +4,7 @@ import type { Clock, Log, Random } from '../environment.js';
 import {
   type DialOutcome,
   type FrameWriter,
+  GatheredLinks,
   NOT_YET,
   type NodeIdHex,
   type PeerId,
@@ -95,7 +96,7 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
    */
   private readonly outcomes = new WeakMap<Link, DialOutcome>();
   /** The links that have messages queued in this turn and need a flush. */
-  private readonly dirty: Link[] = [];
+  private readonly gathered: GatheredLinks<Link>;
 
   constructor(options: TcpTransportOptions) {
     this.nodeId = options.nodeId;
@@ -104,6 +105,7 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
     this.log = options.log;
     this.limitedLog = new RateLimitedLog(options.log, options.clock);
     this.limits = limitsWith(options.limits ?? {});
+    this.gathered = new GatheredLinks(this.clock, () => this.handlers.onGathered());
     this.dialler = new Dialler(this, options.random);
     this.tls = options.tls;
     this.socketListener = new SocketListener(
@@ -154,18 +156,14 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
     await Promise.all([this.socketListener.close(), ...ended]);
   }
 
-  writer(peer: PeerId, isEnd = false): FrameWriter | undefined {
+  writer(peer: PeerId, isEnd = false, isPatient = false): FrameWriter | undefined {
     const link = this.byPeer[peer];
     if (link === undefined) return undefined;
     if (link.queuedBytes >= this.limits.maxQueuedBytes && !isEnd) {
       this.counters.queueFull++;
       return undefined;
     }
-    if (!link.dirty) {
-      link.dirty = true;
-      this.dirty.push(link);
-      if (this.dirty.length === 1) this.handlers.onGathered();
-    }
+    this.gathered.add(link, isPatient);
     return link.out;
   }
 
@@ -180,9 +178,7 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
   }
 
   flush(): void {
-    if (this.dirty.length === 0) return;
-    for (const link of this.dirty) link.flush();
-    this.dirty.length = 0;
+    this.gathered.flush(flushLink);
   }
 
   /** Lists the established connections. `since` is on the `Clock.elapsed` clock. */
@@ -469,4 +465,8 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
       for (const link of [...this.byNode.values()]) link.tick();
     });
   }
+}
+
+function flushLink(link: Link): void {
+  link.flush();
 }

@@ -31,13 +31,21 @@ beforeEach(() => {
     progress: { cutoff: () => (isBusy ? -1 : Number.POSITIVE_INFINITY) },
     elapsedMs: () => 0,
     over: (id: number) => void log.push(`over ${id}`),
-    sendSettled: (peer: number) => void log.push(`settled ${peer}`),
+    sendSettled: (peer: number, _: Proposal, isPatient: boolean) =>
+      void log.push(`${isPatient ? 'patient' : 'settled'} ${peer}`),
     spread: () => void log.push('spread'),
   } as unknown as LeaderWorld);
 });
 
-function round(yes: readonly number[], failed: readonly number[] = [], id = 5): Round {
-  return { id, proposal: PROPOSAL, bytes: 0, yes: new Set(yes), failed: new Set(failed) } as unknown as Round;
+function round(yes: readonly number[], failed: readonly number[] = [], id = 5, startedMs = 10): Round {
+  return {
+    id,
+    proposal: PROPOSAL,
+    time: { startedMs },
+    bytes: 0,
+    yes: new Set(yes),
+    failed: new Set(failed),
+  } as unknown as Round;
 }
 
 describe('a proposal that was chosen', () => {
@@ -48,6 +56,11 @@ describe('a proposal that was chosen', () => {
     commitNotifier.answered(2, 5, YES);
     expect(log).toEqual(['settled 1', 'settled 2', 'over 5']);
     expect(commitNotifier.busy).toBe(false);
+  });
+
+  it('is announced with the next proposal only while rounds follow each other closely', () => {
+    for (const startedMs of [0, 0.5, 5]) commitNotifier.chosen(round([0, 1, 2], [], 5, startedMs));
+    expect(log.filter((line) => line.endsWith('1'))).toEqual(['settled 1', 'patient 1', 'settled 1']);
   });
 
   it.each<[string, readonly number[], () => void, readonly string[]]>([

@@ -1,3 +1,4 @@
+import { PATIENT_MS } from '../../rpc/index.js';
 import type { Vote } from '../acceptor/acceptor.js';
 import { type Proposal, type ProposalOutline, travelMs } from '../proposal.js';
 import type { LeaderWorld } from './leader-world.js';
@@ -36,8 +37,9 @@ interface Told {
 /**
  * Tells a slot's other replicas which proposals were chosen. A replica that has accepted a proposal needs
  * only this notice; if the notice is lost, it finds out the outcome as after any lost round
- * (`pending-proposals.ts`). Replicas that have yet to vote are notified too, before the client gets its
- * reply, because the client may read from them next.
+ * (`pending-proposals.ts`). Replicas that have yet to vote are notified too, because the client may read from
+ * them next. While rounds follow each other closely, the notice shares a frame with the next proposal, which
+ * spares the replicas one of three wake-ups.
  *
  * If a replica is down, fails or is late, the records go to all replicas as an ordinary replicated write,
  * with hints for those that do not confirm it.
@@ -47,6 +49,7 @@ interface Told {
  */
 export class CommitNotifier {
   private readonly rounds = new Map<number, Told>();
+  private chosenMs = Number.NEGATIVE_INFINITY;
   private missedMs = Number.NEGATIVE_INFINITY;
 
   constructor(
@@ -70,12 +73,14 @@ export class CommitNotifier {
    * Announces that the round was chosen. Returns false if a replica is down or has failed, so that the caller
    * must replicate the records.
    */
-  chosen({ id, proposal, bytes, yes, failed }: Round): boolean {
+  chosen({ id, proposal, bytes, yes, failed, time }: Round): boolean {
     const { world, slot } = this;
     const told = otherReplicas(world.topology(), slot);
+    const isNextNear = time.startedMs - this.chosenMs < PATIENT_MS / 2;
+    this.chosenMs = world.elapsedMs();
     // Notify even if the records will follow, since they may take long. Meanwhile a replica that has accepted
     // the proposal would start a round to learn its outcome.
-    for (const replica of told) world.sendSettled(replica, proposal);
+    for (const replica of told) world.sendSettled(replica, proposal, isNextNear);
     if (told.length + 1 < world.topology().sizeOf(slot) || failed.size > 0) {
       world.over(id);
       this.missedMs = world.elapsedMs();
@@ -83,7 +88,7 @@ export class CommitNotifier {
     }
     const late = new Set(told.filter((replica) => !yes.has(replica)));
     if (late.size === 0) world.over(id);
-    else this.rounds.set(id, { proposal, bytes, late, sinceMs: world.elapsedMs() });
+    else this.rounds.set(id, { proposal, bytes, late, sinceMs: this.chosenMs });
     if (this.rounds.size > MAX_LATE) this.trim();
     return true;
   }

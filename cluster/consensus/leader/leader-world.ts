@@ -67,7 +67,7 @@ export interface LeaderWorld extends LeaderContext {
    */
   isHeldUp(peer: number): boolean;
   /** Tells the peer that the proposal with this ballot was chosen. */
-  sendSettled(peer: number, proposal: Proposal): void;
+  sendSettled(peer: number, proposal: Proposal, isPatient: boolean): void;
   /**
    * Sends the current records of the proposal's keys to the other replicas, and stores hints for those that
    * do not confirm them.

@@ -48,7 +48,7 @@ type World = Pick<
  * process that voted.
  */
 export class RoundTime {
-  private readonly startedMs: number;
+  readonly startedMs: number;
   /** For each voter, the time at which its last completed ping was sent, or -1 while a ping is in flight. */
   private renewedMs: number[] | undefined;
   /**

@@ -1,4 +1,5 @@
 import { FrameWriter, LENGTH_BYTES, slicesOf } from '../../../cluster/rpc/frame-writer.js';
+import { GatheredLinks, type GatheringLink } from '../../../cluster/rpc/gathered-links.js';
 import type {
   DialOutcome,
   NodeIdHex,
@@ -15,11 +16,10 @@ const MAX_MESSAGE_BYTES = 64 * 1024 * 1024;
 const BACKOFF_MIN_MS = 50;
 const BACKOFF_MAX_MS = 2000;
 
-interface Link {
+interface Link extends GatheringLink {
   readonly connection: Connection;
   readonly end: End;
   readonly out: FrameWriter;
-  dirty: boolean;
 }
 
 interface Target {
@@ -35,7 +35,7 @@ export class SimTransport implements Transport, Endpoint {
   pulseTargets: readonly string[] = [];
   private handlers!: TransportHandlers;
   private readonly links: (Link | undefined)[] = [];
-  private dirty: Link[] = [];
+  private readonly gathered: GatheredLinks<Link>;
   private readonly targets = new Map<string, Target>();
 
   constructor(
@@ -48,7 +48,9 @@ export class SimTransport implements Transport, Endpoint {
      */
     private readonly owner: ProcessClock,
     private readonly heavy?: HeavyWork,
-  ) {}
+  ) {
+    this.gathered = new GatheredLinks(owner, () => this.handlers.onGathered());
+  }
 
   get frozen(): boolean {
     return this.owner.frozen;
@@ -63,14 +65,10 @@ export class SimTransport implements Transport, Endpoint {
     this.network.plug(this);
   }
 
-  writer(peer: PeerId): FrameWriter | undefined {
+  writer(peer: PeerId, _isEnd = false, isPatient = false): FrameWriter | undefined {
     const link = this.links[peer];
     if (link === undefined) return undefined;
-    if (!link.dirty) {
-      link.dirty = true;
-      this.dirty.push(link);
-      if (this.dirty.length === 1) this.handlers.onGathered();
-    }
+    this.gathered.add(link, isPatient);
     return link.out;
   }
 
@@ -85,11 +83,8 @@ export class SimTransport implements Transport, Endpoint {
   flush(): void {
     // A long task earlier in this turn delays the frames.
     if (this.owner.isWorking) return this.owner.enter(() => this.flush());
-    const due = this.dirty;
-    this.dirty = [];
-    for (const link of due) {
-      link.dirty = false;
-      if (link.end.closed || link.out.length === 0) continue;
+    this.gathered.flush((link) => {
+      if (link.end.closed || link.out.length === 0) return;
       const inserts = link.out.takeInserts();
       const taken = link.out.take();
       const slices = Array.from(slicesOf(taken, inserts), (one) =>
@@ -100,7 +95,7 @@ export class SimTransport implements Transport, Endpoint {
         bytes: slices.length === 1 ? slices[0] : Buffer.concat(slices),
       });
       link.out.giveBack(taken);
-    }
+    });
   }
 
   isUp(peer: PeerId): boolean {
@@ -239,7 +234,7 @@ export class SimTransport implements Transport, Endpoint {
     this.drop(end.peer, 'replaced by a new connection');
     end.up = true;
     const out = new FrameWriter(MAX_MESSAGE_BYTES);
-    this.links[end.peer] = { connection, end, out, dirty: false };
+    this.links[end.peer] = { connection, end, out, due: null };
     this.handlers.onUp(end.peer);
   }
 

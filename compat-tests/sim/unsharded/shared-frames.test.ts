@@ -1,0 +1,39 @@
+import { expect, it } from 'vitest';
+import { ClientLink } from '../commands/client-link.js';
+import { NOTICED_MS, ThreeNodes } from './three-nodes.js';
+
+const WRITES = 200;
+
+function afterWritesInARow(): { scene: ThreeNodes; frames: number } {
+  const scene = new ThreeNodes(1);
+  let frames = 0;
+  scene.world.network.meddle = (frame) => {
+    frames++;
+    return frame;
+  };
+  const link = new ClientLink(scene.first);
+  let written = 0;
+  const write = (): void => link.send([['INCR', 'count']], () => ++written < WRITES && write());
+  write();
+  while (written < WRITES) scene.world.runFor(0.1);
+  return { scene, frames };
+}
+
+it('each write of a client that writes without a pause takes four frames', () => {
+  expect(afterWritesInARow().frames / WRITES).toBeLessThan(4.5);
+});
+
+it('a follower learns of the last write, though no proposal follows', () => {
+  const { scene } = afterWritesInARow();
+  scene.world.runFor(5);
+  for (const node of [scene.first, scene.second]) node.crash();
+  scene.world.runFor(NOTICED_MS);
+  expect(scene.ask(scene.third, 'KV.AT ONE GET count')).toBe(String(WRITES));
+});
+
+it('the last write survives a leader that dies before it has announced it', () => {
+  const { scene } = afterWritesInARow();
+  scene.first.crash(true);
+  expect(scene.ask(scene.third, 'GET count')).toBe(String(WRITES));
+  expect(scene.ask(scene.second, 'INCR count')).toBe(String(WRITES + 1));
+});
