@@ -22,9 +22,9 @@ export class Kvrocks {
     return server;
   }
 
-  /** After a clean stop, on its data. */
-  async restart(): Promise<void> {
-    await this.process.stop();
+  /** Starts it again on its data. */
+  async restart(signal?: NodeJS.Signals): Promise<void> {
+    await this.process.stop(signal);
     await this.run();
   }
 

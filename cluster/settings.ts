@@ -43,7 +43,8 @@ export interface ClusterSettings {
   readonly cacheSize: () => number;
   /** The size of the cache of short records in their disk format, in bytes. */
   readonly rowCacheSize: () => number;
-  readonly appendfsync: () => SyncMode;
+  /** `usual` applies unless the setting was given. */
+  readonly appendfsync: (usual: SyncMode) => SyncMode;
   /**
    * The limit on the bytes of writes that wait for the disk. Above it, clients are throttled. Above it plus a
    * margin, this replica also asks coordinators to send their writes later.
@@ -76,9 +77,9 @@ export interface ClusterSettings {
   /** The interval between automatic repairs, in seconds; 0 disables them. */
   readonly repairInterval: () => number;
   /** The bandwidth limit for repair, in bytes per second. */
-  readonly repairThrottle: () => number;
+  readonly repairThrottle: (isIdle?: boolean) => number;
   /** The bandwidth limit for moving slots between nodes, in bytes per second. */
-  readonly streamThrottle: () => number;
+  readonly streamThrottle: (isIdle?: boolean) => number;
   /**
    * A node takes over the coordination of more slots only if that saves forwarding at least this many writes
    * per second; 0 disables such handovers.

@@ -522,7 +522,7 @@ export class Registers implements SerialOperations {
     // let the sender ask another leader. That is pointless if the step is too large, or if too few replicas
     // are up for its consistency level.
     const isOpen = failure !== null && failure !== TOO_LARGE && request.step?.id.isRetry;
-    if (isOpen && needed <= this.options.topology().liveReplicas(ONLY_GROUP))
+    if (isOpen && needed <= this.options.topology().liveReplicas(task.entries[0]?.slot ?? ONLY_GROUP))
       this.world.move(task, failure, IN_DOUBT);
     else endTask(this.options, task, failure);
   }

@@ -89,7 +89,7 @@ export class VictimDeletes {
   }
 
   /**
-   * Whether a client's DEL would run through consensus. That is so in an unsharded cluster of several nodes,
+   * Whether the deletes run through consensus. That is so in an unsharded cluster of several nodes,
    * if the default write level needs at least a majority.
    */
   isStep(): boolean {

@@ -10,6 +10,7 @@ export { FieldSweeper } from './field-sweeper.js';
 export { Filling } from './filling.js';
 export { Grace } from './grace.js';
 export { Handoff, type HandoffFigures } from './handoff.js';
+export type { ScanPlace } from './local-scan.js';
 export { ENOUGH_BYTES, type IsThere, scanLocal } from './local-scan.js';
 export { OldFolder } from './old-folder.js';
 export { OldFolderWitness } from './old-folder-witness.js';

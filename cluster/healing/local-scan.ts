@@ -23,16 +23,22 @@ const ROWS_PER_KEY = 10;
 const ROWS_AT_LEAST = 1000;
 /** The maximum number of rows that one read from the storage engine requests. */
 const MAX_ROWS_PER_READ = 1000;
+/** A scan that seeks reads this many rows after each seek, and twice as many with each further read. */
+const ROWS_PER_SEEK = 4;
 /**
  * Estimated size of a row. It limits read-ahead, so that a small scan does not fetch rows that it will
  * discard.
  */
 const ROW_BYTES = 200;
+const MOST_AHEAD_BYTES = 32 * 1024;
 /**
  * A scan returns early once its keys add up to this many bytes, because an answer to another node must fit
  * into one message.
  */
 export const ENOUGH_BYTES = 1 << 20;
+
+/** Returns the first slot from this one on that has keys of the database, or undefined if none is left. */
+export type NextSlot = (slot: number) => number | undefined;
 
 /** Whether the key exists for an ordinary client. */
 export type IsThere = (key: string, record: KeyRecord | null) => boolean;
@@ -40,7 +46,8 @@ export type IsThere = (key: string, record: KeyRecord | null) => boolean;
 /**
  * Lists the live keys of a database on this node, from the position `from` up to but excluding `endSlot`.
  * `done` receives the keys and the position at which to continue, or null at the end. Keys with the same hash
- * are always returned together, so a cursor skips none.
+ * are always returned together, so a cursor skips none. With `nextSlot` the scan seeks past the rows of other
+ * databases.
  */
 export function scanLocal(
   store: RecordStore,
@@ -50,12 +57,18 @@ export function scanLocal(
   count: number,
   isThere: IsThere,
   done: (error: Error | null, keys: string[], next: ScanPlace | null) => void,
+  nextSlot?: NextSlot,
 ): void {
   store.whenSettled(() => {
-    const rows = Math.min(MAX_ROWS_PER_READ, count + 1);
-    const aheadBytes = rows * ROW_BYTES;
-    const range = { from: dataKeyFrom(from.slot, db, from.hash), to: dataKeyFrom(endSlot), aheadBytes };
-    new LocalScan(store, store.iterate(range), rows, db, count, isThere, done).readMore();
+    const rows = nextSlot ? ROWS_PER_SEEK : Math.min(MAX_ROWS_PER_READ, count + 1);
+    const aheadBytes = Math.min(MOST_AHEAD_BYTES, rows * ROW_BYTES);
+    const range = {
+      from: dataKeyFrom(from.slot, db, from.hash),
+      to: dataKeyFrom(endSlot),
+      aheadBytes,
+      seeks: nextSlot !== undefined,
+    };
+    new LocalScan(store, store.iterate(range), rows, db, count, isThere, done, nextSlot).readMore();
   });
 }
 
@@ -65,22 +78,24 @@ class LocalScan {
   private readonly damaged: RecordEntry[] = [];
   private rowsLeft: number;
   private bytes = 0;
-  private last: ScanPlace | null = null;
+  private last: DataKey | null = null;
 
   constructor(
     private readonly store: RecordStore,
     private readonly iterator: EngineIterator,
-    private readonly rowsPerRead: number,
+    private rowsPerRead: number,
     private readonly db: number,
     private readonly count: number,
     private readonly isThere: IsThere,
     private readonly done: (error: Error | null, keys: string[], next: ScanPlace | null) => void,
+    private readonly nextSlot: NextSlot | undefined,
   ) {
     this.rowsLeft = Math.max(ROWS_AT_LEAST, count * ROWS_PER_KEY);
   }
 
   readMore(): void {
-    this.iterator.next(this.rowsPerRead, (error, rows, finished) => {
+    // With enough keys, only the next row is missing, which gives the cursor.
+    this.iterator.next(this.enough ? 1 : this.rowsPerRead, (error, rows, finished) => {
       if (error) return this.end(error, null);
       for (const { key, value } of rows) {
         const row = parseDataKey(key);
@@ -96,8 +111,20 @@ class LocalScan {
         this.bytes += row.key.length;
       }
       if (finished) this.end(null, null);
-      else this.readMore();
+      else if (this.nextSlot === undefined) this.readMore();
+      else this.skipOthers(this.last!, this.nextSlot);
     });
+  }
+
+  private skipOthers(last: DataKey, nextSlot: NextSlot): void {
+    if (last.db === this.db) this.rowsPerRead = Math.min(MAX_ROWS_PER_READ, 2 * this.rowsPerRead);
+    else {
+      const slot = nextSlot(this.placeOf(last).slot);
+      if (slot === undefined) return this.end(null, null);
+      this.rowsPerRead = ROWS_PER_SEEK;
+      this.iterator.seek(dataKeyFrom(slot, this.db));
+    }
+    this.readMore();
   }
 
   /**

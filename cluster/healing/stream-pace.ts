@@ -25,6 +25,8 @@ const MOVED_PER_SERVED = 4;
  * If a node serves clients fewer records per second than this, only `stream-throttle` limits moving slots.
  */
 const FEW_SERVED = 200;
+/** Below this rate the node is idle, and a throttle applies only if the operator has set it. */
+const IDLE_SERVED = 20;
 /**
  * Records move in bursts of this many seconds' worth, so that many small slots are read, sent and written
  * together.
@@ -34,7 +36,7 @@ const PORTION_SECONDS = 0.1;
 const LATEST = 0.25;
 
 export interface PaceOptions {
-  /** Upper limit for moving slots in bytes per second, regardless of the client load. */
+  /** Upper limit for moving slots in bytes per second. */
   readonly throttle: () => number;
   /** Share of a saturated node's work that moving slots may use, in percent. */
   readonly share: () => number;
@@ -57,6 +59,8 @@ export class StreamPace implements Throttle {
   private readonly records = new TokenBucket(() => this.perSecond, PORTION_SECONDS);
   /** The current limit for moving slots, in records per second. */
   private perSecond = FASTEST;
+  /** Whether the node has served hardly any client in the last second. */
+  isIdle = false;
   private lookedMs: number | undefined;
   private servedBefore = 0;
   private servedPerSecond = 0;
@@ -81,6 +85,7 @@ export class StreamPace implements Throttle {
     if (this.lookedMs !== undefined) {
       const servedNow = (1000 * (served - this.servedBefore)) / tookMs;
       this.servedPerSecond += (servedNow - this.servedPerSecond) * LATEST;
+      this.isIdle = servedNow < IDLE_SERVED;
       this.perSecond = this.next(busy, servedNow, (1000 * this.taken) / tookMs);
     }
     this.taken = 0;

@@ -2,7 +2,7 @@ import type { LiveCounts } from '../../storage/indexes/index.js';
 import type { RecordEntry, RecordStore } from '../../storage/records/index.js';
 import { type KeyRecord, presence, SLOTS, STRING, type VersionType } from '../../storage/values/index.js';
 import type { Clock } from '../environment.js';
-import { ENOUGH_BYTES, type IsThere, scanLocal } from '../healing/index.js';
+import { ENOUGH_BYTES, type IsThere, type ScanPlace, scanLocal } from '../healing/index.js';
 import { LongWork } from '../long-work.js';
 
 /**
@@ -13,6 +13,14 @@ export const HASHES = 2 ** 32;
 const MOST_STRETCHES = 256;
 /** The number of cached keys examined in one slice of work. */
 const CACHED_AT_ONCE = 2000;
+/** A seek costs as much as reading so many rows. */
+const ROWS_PER_SEEK = 32;
+/**
+ * Or as examining so many cached keys. A scan looks at the cache only if the database has at most
+ * `MOST_CACHED`.
+ */
+const CACHED_PER_SEEK = 100;
+const MOST_CACHED = 20_000;
 
 /** Lets scans find keys that a conflict policy shows although their newest version is deleted or expired. */
 export interface ShownByPolicy {
@@ -50,16 +58,23 @@ export class LocalKeyspace {
    * Visits a database's keys from the cache, which is ten times as fast as a disk scan. `isAll` is false if
    * the cache lacks some keys, there are more than `most`, or a commit failed meanwhile.
    */
-  eachCached(db: number, most: number, visit: (key: string) => void, done: (isAll: boolean) => void): void {
+  eachCached(
+    db: number,
+    most: number,
+    visit: (key: string, place: ScanPlace) => void,
+    done: (isAll: boolean) => void,
+    type?: VersionType,
+  ): void {
     const { store } = this;
-    const entries = this.counts.total(db) > most ? undefined : store.allOf(db);
+    const entries = this.counts.total(db) > most ? undefined : store.allOf(db, 2 * most);
     if (entries === undefined) return done(false);
     const { failedSeq } = store;
-    const isThere = this.thereIn(db, undefined);
+    const isThere = this.thereIn(db, type);
     let isAll = true;
-    const look = ({ key, record }: RecordEntry): void => {
+    const look = (entry: RecordEntry): void => {
+      const { key, record } = entry;
       if (record === undefined) isAll = false;
-      else if (isThere(key, record)) visit(key);
+      else if (isThere(key, record)) visit(key, entry);
     };
     // The cache can be ahead of the log, so report the result only once pending writes are logged.
     const end = (): void => store.whenSettled(() => done(isAll && store.failedSeq === failedSeq));
@@ -79,18 +94,52 @@ export class LocalKeyspace {
     done: LocalDone,
     type?: VersionType,
   ): void {
-    let first = slot;
-    while (first < end && this.isEmpty(db, first)) first++;
-    if (first === end) return done(null, [], end === SLOTS ? 0 : end * HASHES);
+    const nextSlot = (start: number): number | undefined => {
+      for (let next = start; next < end; next++) if (!this.isEmpty(db, next)) return next;
+      return undefined;
+    };
+    const first = nextSlot(slot);
+    if (first === undefined) return done(null, [], end === SLOTS ? 0 : end * HASHES);
     const from = first === slot ? { slot, hash } : { slot: first, hash: 0 };
-    scanLocal(this.store, db, from, end, count, this.thereIn(db, type), (error, keys, next) => {
+    const scanned = (error: Error | null, keys: string[], next: ScanPlace | null): void => {
       if (error !== null) {
         this.unreadable(error);
         return done(`ERR read failed: ${error.message}`, [], 0);
       }
-      const cursor = next === null ? end * HASHES : next.slot * HASHES + next.hash;
+      const cursor = next === null ? end * HASHES : cursorOf(next);
       done(null, keys, cursor >= SLOTS * HASHES ? 0 : cursor);
-    });
+    };
+    const isSparse = this.isSparse(db);
+    const fromDisk = (): void =>
+      scanLocal(
+        this.store,
+        db,
+        from,
+        end,
+        count,
+        this.thereIn(db, type),
+        scanned,
+        isSparse ? nextSlot : undefined,
+      );
+    if (!isSparse) return fromDisk();
+    const found: Placed[] = [];
+    const visit = (key: string, place: ScanPlace): void => {
+      if (cursorOf(place) >= cursorOf(from) && place.slot < end) found.push({ key, place });
+    };
+    const most = Math.min(MOST_CACHED, CACHED_PER_SEEK * count);
+    this.eachCached(
+      db,
+      most,
+      visit,
+      (isAll) => (isAll ? scanned(null, ...firstOf(found, count)) : fromDisk()),
+      type,
+    );
+  }
+
+  /** Whether seeking to each slot of the database costs less than reading the rows of the other databases. */
+  private isSparse(db: number): boolean {
+    const keys = this.counts.total(db);
+    return this.counted.known && this.counts.ofClients('total') > ROWS_PER_SEEK * keys;
   }
 
   /**
@@ -164,3 +213,26 @@ export class LocalKeyspace {
 }
 
 const UNCOUNTED_SLOTS = 1024;
+
+interface Placed {
+  readonly key: string;
+  readonly place: ScanPlace;
+}
+
+function cursorOf({ slot, hash }: ScanPlace): number {
+  return slot * HASHES + hash;
+}
+
+/** Returns what `scanLocal` would: the first keys in scan order, and the place of the next one. */
+function firstOf(found: Placed[], count: number): [keys: string[], next: ScanPlace | null] {
+  found.sort((a, b) => a.place.slot - b.place.slot || a.place.hash - b.place.hash);
+  const keys: string[] = [];
+  let bytes = 0;
+  for (const { key, place } of found) {
+    const isEnough = keys.length >= count || bytes >= ENOUGH_BYTES;
+    if (isEnough && cursorOf(place) !== cursorOf(found[keys.length - 1].place)) return [keys, place];
+    keys.push(key);
+    bytes += key.length;
+  }
+  return [keys, null];
+}

@@ -13,6 +13,7 @@ import {
   namesOf,
   OLDEST_CLUSTER_LEVEL,
   placedAlone,
+  promisesOf,
   type RingState,
   type SavedRing,
   seatAll,
@@ -434,6 +435,7 @@ export class Membership {
     const { epoch, unsharded, replicas } = ring;
     this.adopt({
       ...firstRing([member], unsharded),
+      ...promisesOf(ring),
       epoch: epoch + 1,
       ...(replicas && { replicas: [replicas[0], replicas[0]] }),
     });

@@ -111,6 +111,8 @@ export class Assembly {
       },
       unreadable: (error) => this.filling.unreadable(error),
       mayChunk: () => this.node.ready && this.node.topology.clusterLevel >= ClusterLevel.Chunks,
+      hasFoundDamage: () => this.damaged.counters.found > 0,
+      hasSerialWrites: () => this.node.ready && this.node.topology.hasSerialWrites,
       isWatched: (key) => this.node.watched.has(key),
       isAlone: () => this.node.ready && this.node.topology.alone && this.registers.held.size === 0,
     });
@@ -354,9 +356,9 @@ export class Assembly {
 
   private makePace(): StreamPace {
     return new StreamPace({
-      throttle: this.inputs.settings.streamThrottle,
+      throttle: () => this.inputs.settings.streamThrottle(this.pace.isIdle),
       share: this.inputs.settings.streamShare,
-      served: () => servedBy(this.node.coordinator, this.node.replica),
+      served: () => servedBy(this.node.coordinator, this.node.replica) + this.registers.held.taken,
       busy: this.inputs.busy,
     });
   }
@@ -366,10 +368,10 @@ export class Assembly {
     const { topology } = this.context;
     return new AntiEntropy(this.context, this.records.summaries, this.records.hlc, {
       ready: () => this.records.recounter.known,
-      exact: () => this.damaged.counters.found === 0 && this.store.counters.failedCommits === 0,
+      exact: () => this.records.isUnharmed,
       handedOver: (peer) => this.hints.countOf(topology().members[peer].name) === 0,
       interval: repairInterval,
-      throttle: repairThrottle,
+      throttle: () => repairThrottle(this.pace.isIdle),
       pace: this.pace,
       complete: (peer, entry, done, pace) => this.node.replica.bases.ask(peer, entry, done, pace),
     });
@@ -483,12 +485,7 @@ export class Assembly {
    */
   saveFacts(done: Done): void {
     this.store.seal(() => {
-      // Save the key counts and Merkle trees only if they are exact. A damaged row might read correctly next
-      // time, and a failed write might be on disk after all.
-      const isExact =
-        this.records.recounter.exact &&
-        this.damaged.counters.found === 0 &&
-        this.store.counters.failedCommits === 0;
+      const isExact = this.records.recounter.exact && this.records.isUnharmed;
       const summaries = isExact ? this.records.summaries.save() : undefined;
       writeFacts(this.inputs.engine, this.records.hlc, summaries, done);
     });

@@ -6,6 +6,7 @@ import {
   Scrub,
   SlotTrees,
   Summaries,
+  SummaryJournal,
 } from '../../storage/indexes/index.js';
 import { type RecordEntry, RecordStore, storedDatabases } from '../../storage/records/index.js';
 import { SLOTS, WriterTable, writerId } from '../../storage/values/index.js';
@@ -35,6 +36,8 @@ interface StoreEvents {
    * format.
    */
   readonly mayChunk: () => boolean;
+  readonly hasFoundDamage: () => boolean;
+  readonly hasSerialWrites: () => boolean;
   readonly isWatched: (key: string) => boolean;
 }
 
@@ -56,6 +59,7 @@ export class LocalStore {
   readonly store: RecordStore;
   readonly quarantine: Quarantine;
   readonly recounter: Recounter;
+  private readonly journal: SummaryJournal;
   readonly scrub: Scrub;
   private readonly forkRows: ForkRows;
   readonly grace: Grace;
@@ -72,14 +76,26 @@ export class LocalStore {
     this.hlc = new HybridClock(saved.clock, settings.maxClockDrift, saved.abandoned);
     this.siblings = new SiblingWatch(this.summaries, settings.maxSiblings, clock, log);
     this.grace = new Grace(settings, clock);
+    const newNumber = (): number => Math.floor(random.next() * 2 ** 48);
+    this.journal = new SummaryJournal(
+      this.summaries,
+      {
+        isExact: () => this.recounter.isRight && this.isUnharmed,
+        hasFailed: () => this.store.writeError !== null,
+        newLap: newNumber,
+      },
+      saved.summaries?.journal,
+    );
+    this.summaries.listener = this.journal;
     this.store = new RecordStore(inputs.engine, this.writers, this.siblings, {
+      journal: this.journal,
       Entry: ReplicaEntry,
       cacheBytes: settings.cacheSize,
       rowCacheBytes: settings.rowCacheSize,
-      syncMode: settings.appendfsync,
+      syncMode: () => settings.appendfsync(events.hasSerialWrites() ? 'always' : 'everysec'),
       turnBytes: settings.turnWriteBytes,
       plan: () => turn.plan(),
-      newBody: () => Math.floor(random.next() * 2 ** 48),
+      newBody: newNumber,
       admit: (db, record) => this.marks.admit(db, record),
       flushedUpTo: (db) => this.marks.all[db] ?? 0,
       tombstoneSince: () => this.grace.index(),
@@ -104,8 +120,17 @@ export class LocalStore {
     turn.addStage('disk', () => this.store.flush());
   }
 
+  /**
+   * False once the summaries may differ from the disk unnoticed. A damaged row might read correctly next
+   * time, and a failed write might be on disk after all.
+   */
+  get isUnharmed(): boolean {
+    return !this.events.hasFoundDamage() && this.store.counters.failedCommits === 0;
+  }
+
   tick(elapsedMs: number, isCalm: boolean, isMended: boolean): void {
     this.recounter.tick(elapsedMs, isCalm);
+    if (this.journal.wantsCommit) this.store.probe();
     this.store.upkeep.tick();
     this.store.cache.tick();
     this.scrub.tick(isMended);

@@ -5,7 +5,7 @@ import { jsonRow } from '../../storage/records/index.js';
 import { MEMORY_ROW, WHOLE } from '../consensus/index.js';
 import { MARKS_ROW, MEMBERS_ROW } from '../membership/index.js';
 import { NO_VOTES_YET, RING_VOTES_ROW } from '../rebalance/index.js';
-import { firstRing, type Member, type SavedRing, SLOTS, Topology } from '../ring/index.js';
+import { firstRing, type Member, promisesOf, type SavedRing, SLOTS, Topology } from '../ring/index.js';
 import type { SavedFacts } from './saved-facts.js';
 
 export interface Survivor {
@@ -44,6 +44,7 @@ export function writeNewCluster(engine: StorageEngine, survivor: Survivor, name:
   const { epoch, unsharded, replicas } = survivor.ring.ring;
   const ring = {
     ...firstRing([self], unsharded),
+    ...promisesOf(survivor.ring.ring),
     epoch: epoch + 1,
     ...(replicas && { replicas: [replicas[0], replicas[0]] as const }),
   };

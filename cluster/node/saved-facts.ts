@@ -1,5 +1,10 @@
 import type { Done, StorageEngine } from '../../storage/engine/index.js';
-import { type SavedSummaries, SCRUB_ROW } from '../../storage/indexes/index.js';
+import {
+  COUNTS_ROW,
+  readSummaryJournal,
+  type SavedSummaries,
+  SCRUB_ROW,
+} from '../../storage/indexes/index.js';
 import {
   checked,
   DamagedRow,
@@ -27,7 +32,6 @@ import type { HybridClock } from '../versions/index.js';
 
 const CLOCK_ROW = metaKey('clock');
 const ABANDONED_ROW = metaKey('abandoned clock');
-const COUNTS_ROW = metaKey('counts');
 const TREES_ROW = metaKey('trees');
 /**
  * The row with the summary of which keys can be on disk. It starts with the checksums of the key counts and
@@ -81,13 +85,13 @@ export interface SavedFacts {
   readonly users: SavedVoted;
   /** True if the disk may have lost rows, so large values must be checked for missing pages. See `Scrub`. */
   readonly isScrubDue: boolean;
-  /** The saved key counts and Merkle trees. They exist only after a clean shutdown. */
+  /** The saved key counts and Merkle trees. Without them the records must be counted. */
   readonly summaries: SavedSummaries | undefined;
 }
 
 /**
- * Reads the node's saved state at startup. It deletes the saved key counts and Merkle trees, which are valid
- * only right after a clean shutdown. It fails if a flush mark (the time of a database's last flush) has no
+ * Reads the node's saved state at startup. It deletes the key counts and Merkle trees of a clean shutdown,
+ * which the next write outdates. It fails if a flush mark (the time of a database's last flush) has no
  * checksum and is above `latestMark`, a hybrid clock reading.
  */
 export function readFacts(
@@ -119,11 +123,13 @@ export function readFacts(
     const folderMarks = marksRow && (parseJsonRow(marksRow) as SavedMarks | undefined);
     readRegisters(engine, (failed, registers) => {
       if (registers === undefined) return done(failed, undefined);
-      finish(registers);
+      if (counts === undefined || trees === undefined)
+        readSummaryJournal(engine, counts, (summaries) => finish(registers, summaries));
+      else finish(registers, { counts, trees, keys: keys && keysOf({ counts, trees }, keys) });
     });
-    const finish = (registers: SavedRegisters): void => {
+    const finish = (registers: SavedRegisters, summaries: SavedSummaries | undefined): void => {
       const batch = engine.batch();
-      batch.del(COUNTS_ROW);
+      if (summaries?.journal === undefined) batch.del(COUNTS_ROW);
       batch.del(TREES_ROW);
       batch.del(KEYS_ROW);
       const reading = clock === undefined ? 0 : readClock(clock);
@@ -148,10 +154,7 @@ export function readFacts(
           users: readVoted(users, caughtUp),
           crossSlot: (uses && (parseJsonRow(uses) as CrossSlotUse[] | undefined)) ?? [],
           isScrubDue: scrub !== undefined,
-          summaries:
-            counts === undefined || trees === undefined
-              ? undefined
-              : { counts, trees, keys: keys && keysOf({ counts, trees }, keys) },
+          summaries,
         };
       } catch (damage) {
         return done(damage as Error, undefined);
@@ -191,7 +194,8 @@ export function writeFacts(
   const batch = engine.batch();
   batch.put(CLOCK_ROW, checked(reading));
   if (abandoned > 0) batch.put(ABANDONED_ROW, jsonRow(abandoned));
-  if (summaries !== undefined) {
+  if (summaries === undefined) batch.del(COUNTS_ROW);
+  else {
     batch.put(COUNTS_ROW, summaries.counts);
     batch.put(TREES_ROW, summaries.trees);
     if (summaries.keys !== undefined)

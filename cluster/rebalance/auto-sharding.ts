@@ -1,5 +1,5 @@
 import type { Clock, Log } from '../environment.js';
-import { membersToBe, replicasToBe, type Sharding, type Topology } from '../ring/index.js';
+import { ClusterLevel, membersToBe, replicasToBe, type Sharding, type Topology } from '../ring/index.js';
 import type { CrossSlotUses } from './cross-slot-uses.js';
 import type { RingControl } from './ring-control.js';
 
@@ -14,6 +14,8 @@ const NAMED_USES = 3;
 
 const SHARDS_FIRST =
   'the cluster is switching to sharded mode to make room for this node, which then joins by itself';
+const OLD_MEMBERS =
+  'a member runs a version before 0.23.0, so the sharded cluster syncs writes as appendfsync says, and only conditional writes, scripts and level SERIAL are linearizable: set appendfsync always, and use level SERIAL for queues and counters';
 
 export interface AutoShardingWorld {
   readonly topology: () => Topology;
@@ -107,7 +109,8 @@ export class AutoSharding {
     const { control, clock, log } = this.world;
     this.isAsking = true;
     this.isOwnChange = true;
-    control.regroup(false, (failure) => {
+    const keepsPromises = this.world.topology().clusterLevel >= ClusterLevel.SerialWrites;
+    const decided = (failure: string | null): void => {
       this.isAsking = false;
       this.failure = failure;
       if (failure !== null) return this.ringChanged(this.world.topology());
@@ -115,8 +118,10 @@ export class AutoSharding {
         { node: name },
         'the cluster is switching to sharded mode to make room for a new node; once sharded, it refuses commands that need keys of several slots together',
       );
+      if (!keepsPromises) log.warn({}, OLD_MEMBERS);
       this.notBeforeMs = clock.elapsed() + this.pauseMs;
       this.pauseMs = Math.min(2 * this.pauseMs, LONGEST_PAUSE_MS);
-    });
+    };
+    control.regroup(false, decided, keepsPromises);
   }
 }

@@ -65,7 +65,12 @@ export function nextRingFor(ring: RingState, change: RingChange<Member>, founded
 }
 
 /** Computes the ring that starts sharding or unsharding the cluster. */
-export function nextRingForMode(ring: RingState, unsharded: boolean, founded: RingShape): Outcome {
+export function nextRingForMode(
+  ring: RingState,
+  unsharded: boolean,
+  founded: RingShape,
+  serialWrites = false,
+): Outcome {
   const replicas = replicasToBe(ring, founded.replicas);
   const isSo = (ring.unsharded === true) === unsharded;
   if (ring.regrouping) return isSo ? WAIT : null;
@@ -73,7 +78,7 @@ export function nextRingForMode(ring: RingState, unsharded: boolean, founded: Ri
   const { length } = membersToBe(ring);
   if (unsharded && length > replicas)
     return `an unsharded cluster has at most ${replicas} members, the number of replicas, and this one has ${length}`;
-  return regrouped(ring) ?? WAIT;
+  return regrouped(ring, serialWrites) ?? WAIT;
 }
 
 /** Computes the ring that starts changing the number of replicas. */

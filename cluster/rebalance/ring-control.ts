@@ -113,11 +113,11 @@ export class RingControl {
    * Unshards the cluster (all slots share one register) or shards it (each slot has its own). Commands with
    * keys pause briefly.
    */
-  regroup(unsharded: boolean, done: RingControlDone): void {
+  regroup(unsharded: boolean, done: RingControlDone, serialWrites = false): void {
     const { register, shape, topology } = this.world;
     register.change(
       (ring) => {
-        const next = nextRingForMode(ring, unsharded, shape);
+        const next = nextRingForMode(ring, unsharded, shape, serialWrites);
         return next === null || typeof next === 'string'
           ? next
           : (this.absentMemberError('changing the sharding') ?? next);

@@ -175,8 +175,12 @@ export class Coordinator extends Versioning {
 
   private agree(operation: Operation, topology: Topology): void {
     const { request } = operation;
-    const above = topology.unsharded && (request.isWrite || request.step) ? this.aboveMajority(request) : 0;
-    operation.needed = above > 0 ? topology.majorityOf(ONLY_GROUP) + above : 0;
+    const keepsLevel = topology.unsharded
+      ? request.isWrite || request.step
+      : request.isWrite && topology.hasSerialWrites;
+    const group = topology.unsharded ? ONLY_GROUP : request.keys.slot;
+    const above = keepsLevel ? this.aboveMajority(request, group) : 0;
+    operation.needed = above > 0 ? topology.majorityOf(group) + above : 0;
     this.registers!.begin(operation);
   }
 

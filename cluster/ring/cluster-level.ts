@@ -57,6 +57,8 @@ export const ClusterLevel = {
   ReadLease: 13,
   /** From this level, a proposal leaves out a string that it does not change (`keepsString`). */
   KeptStrings: 13,
+  /** From this level, a cluster that shards itself keeps its promises (`RingState.serialWrites`). */
+  SerialWrites: 14,
 } as const;
 
 /**

@@ -43,6 +43,7 @@ export {
   MAX_REPLICAS,
   membersToBe,
   type Phase,
+  promisesOf,
   type RingState,
   regrouped,
   replicasToBe,

@@ -1,4 +1,4 @@
-import { MAX_REPLICAS, modeOf, type Phase, type RingState } from './ring-state.js';
+import { MAX_REPLICAS, modeOf, type Phase, promisesOf, type RingState } from './ring-state.js';
 import { isWeight } from './ring-tokens.js';
 import type { Member } from './topology.js';
 
@@ -36,6 +36,7 @@ export function ringOf(value: unknown): RingState | undefined {
     gone = [],
     unsharded,
     regrouping,
+    serialWrites,
     replicas,
   } = value as Partial<RingState>;
   if (!Number.isSafeInteger(epoch) || epoch! < 1 || epoch! > 0xffffffff) return undefined;
@@ -45,7 +46,8 @@ export function ringOf(value: unknown): RingState | undefined {
   // An older ring may list a node that died while joining as gone. Drop such names, since no quorum waits for
   // that node.
   const lost = gone.filter((name) => current.some((one) => one.name === name));
-  if ([unsharded, regrouping].some((flag) => flag !== undefined && flag !== true)) return undefined;
+  if ([unsharded, regrouping, serialWrites].some((flag) => flag !== undefined && flag !== true))
+    return undefined;
   if (replicas !== undefined && !areSides(replicas, phase)) return undefined;
   return canonical({ ...value, epoch: epoch!, phase, current, other: other!, gone: lost });
 }
@@ -83,6 +85,7 @@ function canonical(ring: RingState): RingState {
     phase,
     ...members,
     ...modeOf(unsharded),
+    ...promisesOf(ring),
     ...(regrouping && { regrouping }),
     ...(replicas && { replicas }),
   };

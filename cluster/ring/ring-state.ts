@@ -37,6 +37,12 @@ export interface RingState {
   /** If set, all slots form one group (`groups.ts`). Otherwise each slot is its own group. */
   readonly unsharded?: true;
   /**
+   * Set if the cluster has sharded itself, and so keeps within each slot what it promised before: writes are
+   * synced, and those that depend on the old value are linearizable. It means nothing while the ring is
+   * unsharded.
+   */
+  readonly serialWrites?: true;
+  /**
    * Set in `joint` and `sealed` while the cluster switches between sharded and unsharded. The members stay
    * the same.
    */
@@ -90,6 +96,11 @@ export function modeOf(unsharded: boolean | undefined): Pick<RingState, 'unshard
   return unsharded ? { unsharded } : {};
 }
 
+/** Returns the field that a later ring of the same cluster takes over, if the ring has it. */
+export function promisesOf({ serialWrites }: RingState): Pick<RingState, 'serialWrites'> {
+  return serialWrites ? { serialWrites } : {};
+}
+
 /**
  * Returns the ring that starts moving slots to `members`. The target may still be changed during `copying`.
  * Returns null in later phases.
@@ -109,7 +120,8 @@ export function advanced(ring: RingState): RingState | null {
   const epoch = ring.epoch + 1;
   if (phase === 'copying') return { ...ring, epoch, phase: 'joint' };
   if (phase === 'joint') return { ...ring, epoch, phase: 'sealed' };
-  const mode = modeOf(ring.regrouping ? !ring.unsharded : ring.unsharded);
+  const unsharded = ring.regrouping ? !ring.unsharded : ring.unsharded;
+  const mode = unsharded ? modeOf(true) : promisesOf(ring);
   if (phase === 'sealed') {
     const swapped = replicas && { replicas: [replicas[1], replicas[0]] as const };
     return { epoch, phase: 'clearing', current: other!, other: current, gone: [], ...mode, ...swapped };
@@ -142,9 +154,11 @@ export function resized(ring: RingState, from: number, to: number): RingState | 
  * Returns the ring that starts switching between sharded and unsharded, which needs no copying. Returns null
  * if another change is under way.
  */
-export function regrouped(ring: RingState): RingState | null {
+export function regrouped(ring: RingState, serialWrites = false): RingState | null {
   if (ring.phase !== 'stable') return null;
-  return { ...ring, epoch: ring.epoch + 1, phase: 'joint', other: ring.current, regrouping: true };
+  const { serialWrites: _, ...plain } = ring;
+  const promised = ring.unsharded ? { ...plain, ...(serialWrites && { serialWrites }) } : ring;
+  return { ...promised, epoch: ring.epoch + 1, phase: 'joint', other: ring.current, regrouping: true };
 }
 
 /** Whether both the old and the new members serve as replicas in this phase. */

@@ -96,7 +96,7 @@ export function placedAlone(saved: SavedRing, { rack, weight }: Pick<Member, 'ra
  * cluster that grows from this node inherits the mode.
  */
 export function inModeAlone(saved: SavedRing, unsharded: boolean): SavedRing {
-  const { unsharded: _, ...ring } = saved.ring;
+  const { unsharded: _, serialWrites: __, ...ring } = saved.ring;
   if (ring.phase !== 'stable' || ring.current.length > 1) return saved;
   return { ...saved, ring: { ...ring, ...modeOf(unsharded) } };
 }

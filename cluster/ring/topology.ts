@@ -219,6 +219,11 @@ export class Topology {
     return this.unsharded && !this.alone;
   }
 
+  /** Whether the cluster is sharded, and keeps the promises of `RingState.serialWrites`. */
+  get hasSerialWrites(): boolean {
+    return this.ring.serialWrites === true && !this.unsharded && !this.alone;
+  }
+
   /** Returns the slot's replicas, in order of preference. */
   replicas(slot: number): Uint16Array {
     return this.listOf(slot).replicas;

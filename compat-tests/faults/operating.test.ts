@@ -44,6 +44,7 @@ const NOT_CARRIED_OUT: Readonly<Record<string, readonly string[]>> = {
     'From 0.19.0',
     'From 0.20.0',
     'From 0.21.0',
+    'From 0.22.0',
   ],
   'export.test.ts and export-whole.test.ts have its cases': ['What an export holds'],
   'bgsave.test.ts has its cases': ['Scheduled backups'],

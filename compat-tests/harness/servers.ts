@@ -105,7 +105,10 @@ export class RingCluster {
     private readonly folder: { readonly path: string; remove(): void },
   ) {}
 
-  /** `seedHost`: how the seeds spell this machine. `ofEach`: settings of single nodes. */
+  /**
+   * `seedHost`: how the seeds spell this machine. `ofEach`: settings of single nodes. One node with a
+   * `cluster-secret` can be joined.
+   */
   static async start(
     count: number,
     settings: Record<string, string> = {},
@@ -117,7 +120,8 @@ export class RingCluster {
     const folder = temporaryFolder();
     const buses = ports.slice(count);
     const seeds = buses.map((port) => `${seedHost}:${port}`).join(',');
-    const ofCluster: Record<string, string> = count > 1 ? { seeds, 'cluster-secret': 'of the tests' } : {};
+    const ofCluster: Record<string, string> =
+      count > 1 || 'cluster-secret' in settings ? { seeds, 'cluster-secret': 'of the tests' } : {};
     const shared = { ...ofCluster, ...settings };
     const nodes = buses.map(
       (bus, i) =>

@@ -54,6 +54,7 @@ interface Options {
   readonly steps?: true;
   readonly service?: true;
   readonly leases?: true;
+  readonly growth?: true;
   readonly plain?: true;
   readonly unsharded?: true;
   readonly sharded?: true;
@@ -96,6 +97,7 @@ const options = new Command('simulate')
   .option('--steps', 'only steps over slots and databases, while the ring or the mode changes: cheap seeds')
   .option('--service', 'busy nodes, heavy commands and a failing minority, and no error allowed: cheap seeds')
   .option('--leases', 'only readers on three nodes with wrong clocks, while the lead is taken: cheap seeds')
+  .option('--growth', 'only a queue and a counter, while three nodes grow to up to six and coordinators fail')
   .option('--plain', 'none of these kinds (without any of these flags each seed has its own mix of them)')
   .option('--key <key>', 'with --seed: the key whose timeline is shown')
   .option('--lines <n>', 'lines of a timeline, at most', whole, 80)

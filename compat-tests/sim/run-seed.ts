@@ -1,3 +1,4 @@
+import { Growth } from './growth/growth.js';
 import { Takeovers } from './read-lease/takeovers.js';
 import { type Report, simulate } from './simulation.js';
 import { swarmPlan } from './swarm.js';
@@ -29,6 +30,8 @@ export interface SeedResult {
 export interface RunOptions extends SwarmOptions {
   /** If true, the seed is a run of `Takeovers`, and the other options do not apply. */
   readonly leases?: true;
+  /** The same for `Growth`. */
+  readonly growth?: true;
   /** The key whose timeline is recorded. */
   readonly key?: string;
   /** Most lines of the timeline to return. 0 disables it. */
@@ -42,6 +45,7 @@ const ALL_KEYS = '';
 export function runSeed(options: RunOptions): SeedResult {
   const { seed, key, lines, twice } = options;
   if (options.leases) return runTakeovers(seed);
+  if (options.growth) return runGrowth(seed);
   const first = run(options, key);
   if ('error' in first) return broken(seed, first.error);
   const { report } = first;
@@ -84,6 +88,16 @@ function runTakeovers(seed: number): SeedResult {
     freshReads: reads,
     struck: Object.fromEntries(world.struck),
     most: { 'leased reads': leasedReads },
+  };
+}
+
+function runGrowth(seed: number): SeedResult {
+  const { violations, world, acknowledged } = new Growth(seed);
+  return {
+    ...emptyResult(seed, violations),
+    simulatedMinutes: world.queue.now / 60_000,
+    acknowledged,
+    struck: Object.fromEntries(world.struck),
   };
 }
 

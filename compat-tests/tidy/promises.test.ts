@@ -15,7 +15,7 @@ const PROMISES = {
   'Every node shows the cluster in a browser': 'http page',
   'is atomic for every client': 'faults/unsharded',
   "If any node dies, the others' clients notice only a pause": 'faults/node-death faults/rolling-restart',
-  'A fourth node shards the cluster': 'faults/sharding',
+  'A fourth node shards the cluster': 'faults/sharding faults/growing',
   'other nodes stand in for dead ones': 'faults/node-death',
   'both sides of a partition take writes': 'siblings faults/merges',
   'are linearizable in every cluster': 'cas faults/serial faults/serial-faults faults/serial-lock',

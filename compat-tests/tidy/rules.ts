@@ -27,7 +27,7 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
   ],
   [
     /^cluster\/transport\//,
-    /^(cluster\/(transport\/|rpc\/(transport|frame-writer)\.ts$|environment\.ts$)|storage\/values\/spare-buffers\.ts$|node:(net|dns|tls|crypto|buffer|events|worker_threads)$)/,
+    /^(cluster\/(transport\/|rpc\/(transport|frame-writer|gathered-links)\.ts$|environment\.ts$)|storage\/values\/spare-buffers\.ts$|node:(net|dns|tls|crypto|buffer|events|worker_threads)$)/,
   ],
   [SIMULATOR_PROGRAM, /^(compat-tests\/sim\/|cluster\/|node:(child_process|os|url)$|commander$)/],
   // Simulated nodes run the server's own sessions and commands.

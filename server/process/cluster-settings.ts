@@ -3,6 +3,9 @@ import type { ClusterSettings } from '../../cluster/settings.js';
 import { cacheBytes, rowCacheBytes, type SettingName, type Settings } from '../settings/config/index.js';
 import { VERSION } from '../version.js';
 
+/** The bytes a second that a node without clients may copy, unless a throttle is set. */
+const IDLE_THROTTLE = 1 << 30;
+
 /** Extracts the settings that the cluster layer needs. `policies` identifies the node's conflict policies. */
 export function clusterSettings(
   settings: Settings,
@@ -33,7 +36,7 @@ export function clusterSettings(
       cacheBytes(values) *
       (memory.cacheShare < 1 && settings.isDefault('cache-size') ? memory.cacheShare : 1),
     rowCacheSize: () => rowCacheBytes(values),
-    appendfsync: () => values.appendfsync,
+    appendfsync: (usual) => (settings.isDefault('appendfsync') ? usual : values.appendfsync),
     gcGrace: () => (values.gcGrace === 'auto' ? 'auto' : values.gcGrace * 1000),
     hintThrottle: () => values.hintThrottle,
     hintWindow: () => values.hintWindow,
@@ -43,8 +46,10 @@ export function clusterSettings(
     maxHintsBytes: () => values.maxHintsBytes,
     maxSiblings: () => values.maxSiblings,
     repairInterval: () => values.repairInterval,
-    repairThrottle: () => values.repairThrottle,
-    streamThrottle: () => values.streamThrottle,
+    repairThrottle: (isIdle) =>
+      isIdle && settings.isDefault('repair-throttle') ? IDLE_THROTTLE : values.repairThrottle,
+    streamThrottle: (isIdle) =>
+      isIdle && settings.isDefault('stream-throttle') ? IDLE_THROTTLE : values.streamThrottle,
     readLease: () => values.readLease,
     handoverMinWrites: () => values.handoverMinWrites,
     streamShare: () => values.streamShare,

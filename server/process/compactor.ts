@@ -1,21 +1,32 @@
 import type { Assembly } from '../../cluster/node/index.js';
 import { Compactor } from '../../storage/engine/compactor.js';
 import type { DiskEngine } from '../../storage/engine/engine-disk.js';
-import { DATABASES, dataKeyFrom } from '../../storage/records/index.js';
+import { bodyKey, DATABASES, dataKeyFrom } from '../../storage/records/index.js';
 import { SLOTS } from '../../storage/values/index.js';
 
-/** A full compaction splits the records into this many slot ranges. */
-const PARTS = 2;
+/**
+ * A full compaction goes through ranges of slots with about so many bytes, because none can be interrupted.
+ */
+const PART_BYTES = 256 << 20;
+
+/** Returns the keys at which the records, and in a large database the pages too, are split into parts. */
+function bordersFor(tableBytes: number): Buffer[] {
+  const parts = Math.min(SLOTS, Math.max(2, Math.ceil(tableBytes / PART_BYTES)));
+  const slots = Array.from({ length: parts - 1 }, (_, i) => Math.floor(((i + 1) * SLOTS) / parts));
+  const ofPages = parts > 2 ? [0, ...slots].map((slot) => bodyKey({ slot, db: 0, hash: 0 }, 0)) : [];
+  return [...slots.map((slot) => dataKeyFrom(slot)), ...ofPages];
+}
 
 export function compactorOf({ records, store }: Assembly, engine: DiskEngine): Compactor {
   const { counts, recounter } = records;
-  const borders = Array.from({ length: PARTS - 1 }, (_, i) => dataKeyFrom(((i + 1) * SLOTS) / PARTS));
   const keys = (): number =>
     Array.from({ length: DATABASES }, (_, db) => counts.total(db)).reduce((a, b) => a + b);
   return new Compactor({
     tableBytes: () => engine.tableBytes,
-    compact: () => engine.compact(borders),
+    hasRoom: () => engine.mayCompact,
+    compact: () => engine.compact(bordersFor(engine.tableBytes)),
     live: () => (recounter.known && counts.isMeasured ? { keys: keys(), bytes: counts.bytes } : undefined),
+    marks: store.bodies.reclaimer.marks,
     removed: () => store.counters.removedRecords,
   });
 }

@@ -13,7 +13,8 @@ it.each([
   ['many keys were removed, and the tables are large', { removed: 600, tableBytes: 300 * MB }, 1],
   ['few keys were removed', { removed: 400, tableBytes: 300 * MB }, 0],
   ['the tables are small', { removed: 600, tableBytes: 150 * MB }, 0],
-  ['there is much live data', { removed: 600, tableBytes: 9000 * MB, bytes: 2000 * MB }, 0],
+  ['a start finds mostly dead rows', { removed: 0, tableBytes: 9000 * MB, bytes: 2000 * MB }, 1],
+  ['there is much live data', { removed: 600, tableBytes: 6000 * MB, bytes: 2000 * MB }, 0],
 ])('merges when %s: %o, %i times', async (_, given, times) => {
   const { removed, tableBytes, bytes } = { bytes: 100 * MB, ...given };
   let merges = 0;
@@ -22,11 +23,67 @@ it.each([
     compact: async () => void merges++,
     live: () => ({ keys: 1000, bytes }),
     removed: () => removed,
+    marks: { queued: 0, ended: 0 },
+    hasRoom: () => true,
   });
   compactor.tick();
   await new Promise(setImmediate);
   compactor.tick();
   expect(merges).toBe(times);
+});
+
+/** A database whose compactions leave `keptBytes`. */
+function database(liveBytes: number, tableBytes: number) {
+  const state = {
+    liveBytes,
+    tableBytes,
+    keptBytes: tableBytes,
+    queued: 0,
+    ended: 0,
+    hasRoom: true,
+    merges: 0,
+  };
+  const compactor = new Compactor({
+    tableBytes: () => state.tableBytes,
+    compact: async () => void Object.assign(state, { tableBytes: state.keptBytes, merges: state.merges + 1 }),
+    live: () => ({ keys: 1000, bytes: state.liveBytes }),
+    removed: () => 0,
+    marks: state,
+    hasRoom: () => state.hasRoom,
+  });
+  compactor.tick();
+  return async (changes: Partial<typeof state>) => {
+    Object.assign(state, { queued: 1, ended: 1 }, changes);
+    compactor.tick();
+    await new Promise(setImmediate);
+    return state.merges;
+  };
+}
+
+it.each([100 * MB, 100_000 * MB])(
+  'merges after most pages of %i bytes were deleted or rewritten',
+  async (bytes) => {
+    expect(await database(bytes, bytes)({ liveBytes: bytes / 3 })).toBe(1);
+    expect(await database(bytes, bytes)({ tableBytes: 2.1 * bytes })).toBe(1);
+  },
+);
+
+it('waits for the deletion of the freed pages, but not of later ones, and repeats a useless merge once', async () => {
+  const mergesAfter = database(200 * MB, 200 * MB);
+  const merges = [];
+  for (let ended = 0; ended < 6; ended++)
+    merges.push(await mergesAfter({ liveBytes: MB, queued: ended + 1, ended }));
+  expect(merges).toEqual([0, 1, 1, 2, 2, 2]);
+});
+
+it('merges when the disk has room again', async () => {
+  const mergesAfter = database(200 * MB, 200 * MB);
+  expect(await mergesAfter({ liveBytes: MB, hasRoom: false })).toBe(0);
+  expect(await mergesAfter({ hasRoom: true })).toBe(1);
+});
+
+it('leaves a large database alone whose tables were always far larger than its live data', async () => {
+  expect(await database(2000 * MB, 6000 * MB)({})).toBe(0);
 });
 
 it('a merge frees the room of deleted rows in every part, and a close may come at any time', async () => {

@@ -5,8 +5,8 @@
 const MOST_TIMES = 1.6;
 const SLACK_BYTES = 32 << 20;
 /**
- * With more live data than this, no full compaction is forced. RocksDB's own compactions then keep dead rows
- * to a small share, and a full one would delay them.
+ * With more live data than this, removed keys alone start no compaction. RocksDB's own compactions then keep
+ * their rows to a small share, and a full one would delay them.
  */
 const LARGEST_BYTES = 1 << 30;
 /**
@@ -14,6 +14,13 @@ const LARGEST_BYTES = 1 << 30;
  * which bounds the cost per delete.
  */
 const REMOVED_SHARE = 0.5;
+/**
+ * Or if pages were freed, and the live data has shrunk by this share of the table files, or these have
+ * doubled.
+ */
+const SHRUNK_SHARE = 0.25;
+/** A start does not know what was deleted before it. It compacts tables of this many times the live data. */
+const MOST_TIMES_AT_START = 4;
 
 export interface CompactorWorld {
   readonly tableBytes: () => number;
@@ -23,30 +30,76 @@ export interface CompactorWorld {
   readonly live: () => { readonly keys: number; readonly bytes: number } | undefined;
   /** Returns how many records have been deleted from the disk since the node started. */
   readonly removed: () => number;
+  /** The counts of the deletion marks of freed pages (`Reclaimer`). */
+  readonly marks: { readonly queued: number; readonly ended: number };
+  readonly hasRoom: () => boolean;
 }
 
 /**
- * Reclaims the space of deleted rows in a small database. RocksDB compacts its first two levels only at 128
- * and 256 MB, and its binding has no option for that. Until then a cache would use several times its size
- * limit on disk, and scans would have to skip the dead rows.
+ * Reclaims the space of deleted rows. RocksDB compacts its first two levels only at 128 and 256 MB, and its
+ * binding has no option for that. Until then a cache would use several times its size limit on disk, and
+ * scans would have to skip the dead rows. The deletions of pages are too short to start any compaction.
  */
 export class Compactor {
   private isBusy = false;
   private removedBefore = 0;
+  /** The number of deletion marks whose pages the last compaction has covered. */
+  private marksBefore = 0;
+  /** Set while a compaction is due. It starts when so many deletion marks have ended. */
+  private dueAtMarks: number | undefined;
+  /** The most live bytes since a compaction last became due. */
+  private peakBytes = 0;
+  /** The size of the table files at the start, or after the last compaction. */
+  private compactedBytes: number | undefined;
+  /**
+   * Pages that are freed while a compaction is due survive it. So they get another, for as long as that
+   * helps.
+   */
+  private mayRepeat = false;
+  private isRepeat = false;
 
   constructor(private readonly world: CompactorWorld) {}
 
   /** Starts a compaction if dead rows take too much space. Must be called about once a second. */
   tick(): void {
-    const { tableBytes, compact, live, removed } = this.world;
+    const { tableBytes, live, removed, marks, hasRoom } = this.world;
     const now = live();
-    if (this.isBusy || now === undefined || removed() - this.removedBefore <= REMOVED_SHARE * now.keys)
-      return;
-    if (now.bytes > LARGEST_BYTES || tableBytes() <= MOST_TIMES * now.bytes + SLACK_BYTES) return;
+    if (this.isBusy || now === undefined) return;
+    if (this.compactedBytes === undefined) {
+      this.compactedBytes = tableBytes();
+      if (this.compactedBytes > MOST_TIMES_AT_START * now.bytes + SLACK_BYTES) this.dueAtMarks = 0;
+    }
+    this.peakBytes = Math.max(this.peakBytes, now.bytes);
+    const hasLostKeys =
+      now.bytes <= LARGEST_BYTES && removed() - this.removedBefore > REMOVED_SHARE * now.keys;
+    if (!hasLostKeys && marks.queued === this.marksBefore && this.dueAtMarks === undefined) return;
+    const bytes = tableBytes();
+    if (bytes <= MOST_TIMES * now.bytes + SLACK_BYTES) return;
+    if (this.dueAtMarks === undefined && marks.queued > this.marksBefore) this.planForPages(bytes, now.bytes);
+    const isDue = this.dueAtMarks !== undefined && marks.ended >= this.dueAtMarks;
+    if (!(hasLostKeys || isDue) || !hasRoom()) return;
+    if (isDue) this.dueAtMarks = undefined;
+    this.compact(bytes);
+  }
+
+  private planForPages(tableBytes: number, liveBytes: number): void {
+    const hasCause =
+      this.peakBytes - liveBytes > SHRUNK_SHARE * tableBytes || tableBytes > 2 * this.compactedBytes!;
+    if (!hasCause && !this.mayRepeat) return;
+    this.isRepeat = !hasCause;
+    this.dueAtMarks = this.world.marks.queued;
+    this.peakBytes = liveBytes;
+  }
+
+  private compact(bytesBefore: number): void {
+    const { tableBytes, compact, removed, marks } = this.world;
     this.isBusy = true;
     this.removedBefore = removed();
+    this.marksBefore = marks.ended;
     void compact().finally(() => {
       this.isBusy = false;
+      this.compactedBytes = tableBytes();
+      this.mayRepeat = !this.isRepeat || this.compactedBytes < (1 - SHRUNK_SHARE) * bytesBefore;
     });
   }
 }

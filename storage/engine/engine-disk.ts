@@ -47,6 +47,10 @@ export class DiskEngine extends LoggedEngine {
     this.rocks.forgetDropped();
   }
 
+  get mayCompact(): boolean {
+    return this.rocks.mayCompact;
+  }
+
   get tableBytes(): number {
     return this.rocks.tableBytes;
   }
@@ -56,6 +60,7 @@ export class DiskEngine extends LoggedEngine {
    * little free space. `close` waits for the current range and cancels the others.
    */
   async compact(borders: readonly Buffer[]): Promise<void> {
+    await this.handOver();
     const ends = [Buffer.alloc(1), ...borders, LOGGED_ROW];
     for (let i = 1; i < ends.length && !this.isClosing; i++) {
       this.merging = this.rocks.compact({ from: ends[i - 1], to: ends[i] });

@@ -158,6 +158,11 @@ export class LoggedEngine implements StorageEngine {
     this.checkIdle();
   }
 
+  /** Hands all logged rows to the database, unless it refuses them. */
+  protected handOver(): Promise<unknown> {
+    return new Promise((resolve) => (this.isOpen ? this.backlog.settle(resolve) : resolve(null)));
+  }
+
   batch(): WriteBatch {
     return new LoggedBatch(this, new LogFrame(this.slabs));
   }

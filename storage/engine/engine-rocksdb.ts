@@ -239,6 +239,11 @@ export class RocksEngine implements StorageEngine {
     };
   }
 
+  /** Whether the disk has room for a second copy of the tables. */
+  get mayCompact(): boolean {
+    return this.health().roomBytes > this.tableBytes + ROOM_TO_OPEN_BYTES;
+  }
+
   get tableBytes(): number {
     return folderBytes(this.location, '.sst') ?? 0;
   }
@@ -250,8 +255,7 @@ export class RocksEngine implements StorageEngine {
   compact({ from, to }: Range): Promise<void> {
     return new Promise((resolve) => {
       if (this.held !== null) return void this.held.push(() => resolve(this.compact({ from, to })));
-      const hasRoom = this.health().roomBytes > this.tableBytes + ROOM_TO_OPEN_BYTES;
-      if (!hasRoom || !this.enter(() => {})) return resolve();
+      if (!this.mayCompact || !this.enter(() => {})) return resolve();
       this.compactions++;
       this.call({ op: 'compact', range: pack([from, to], false) }, () => {
         this.compactions--;

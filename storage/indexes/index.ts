@@ -14,3 +14,5 @@ export { walkRows } from './row-walk.js';
 export { SCRUB_ROW, Scrub } from './scrub.js';
 export { LEAVES, leafOf, leafRange, SlotTrees } from './slot-trees.js';
 export { type SavedSummaries, Summaries } from './summaries.js';
+export { SummaryJournal } from './summary-journal.js';
+export { COUNTS_ROW, readSummaryJournal } from './summary-rows.js';

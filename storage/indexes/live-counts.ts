@@ -92,7 +92,18 @@ export class LiveCounts implements RecordObserver {
     this.expirySums[db] = (this.expirySums[db] ?? 0) + sum;
   }
 
-  private add(db: number, slot: number, keys: number): void {
+  /** The database's live bytes, its keys with an expiry, and the sum of their expiry times. */
+  totalsOf(db: number): readonly number[] {
+    return [this.sizes[db], this.expiring[db] ?? 0, this.expirySums[db] ?? 0];
+  }
+
+  setTotals(db: number, bytes: number, expiring: number, expirySum: number): void {
+    this.sizes[db] = bytes;
+    this.expiring[db] = expiring;
+    this.expirySums[db] = expirySum;
+  }
+
+  add(db: number, slot: number, keys: number): void {
     this.slots[db] ??= new Int32Array(this.slotCount);
     this.slots[db][slot] += keys;
     this.totals[db] = (this.totals[db] ?? 0) + keys;

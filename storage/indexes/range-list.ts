@@ -143,6 +143,7 @@ class Listing {
       const more = { a: differenceA[leaf] | 0, b: differenceB[leaf] | 0 };
       if (more.a === 0 && more.b === 0) continue;
       summaries.trees.add(db, slot, leaf, more.a, more.b);
+      summaries.listener?.changed(db, slot, leaf);
       summaries.rectified[db]++;
     }
     return true;

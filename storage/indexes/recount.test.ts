@@ -299,7 +299,9 @@ describe('a flush', () => {
 
   it('of an empty database leaves nothing to be counted', () => {
     const bench = new Bench();
-    bench.recounter.start({ counts: bench.counts.save(), trees: bench.trees.save() });
+    bench.put('before the start', 'v');
+    bench.settle();
+    bench.recounter.start({ counts: bench.counts.save(), trees: bench.trees.save(), keys: Buffer.alloc(0) });
     bench.put('key 1', 'x');
     bench.store.readmit(1, 9);
     expect(bench.recounter.known).toBe(true);
@@ -593,4 +595,26 @@ describe('a list of a range', () => {
     bench.list();
     expect(bench.said).toEqual(bench.truth);
   });
+});
+
+it('a flush leaves the records of a commit that spans turns in that commit, whose summaries count them', () => {
+  let isFlushed = false;
+  const bench = new StoreBench((_, record) => (isFlushed ? null : record));
+  bench.turnBytes = 1;
+  const entries = ['a', 'b', 'c'].map((key) => bench.pinLoaded(key));
+  for (const entry of entries) bench.store.put(entry, bench.record('v'));
+  bench.endTurn();
+  isFlushed = true;
+  bench.store.readmit(0, 9);
+  bench.settle();
+  expect(bench.rowsIn({ from: Buffer.from('d'), to: Buffer.from('e') })).toHaveLength(3);
+});
+
+it('saved summaries without a key filter get one, and need no recount when a new database is flushed', () => {
+  const bench = new StoreBench();
+  const recounter = new Recounter(bench.store, bench.summaries, () => {});
+  recounter.start(bench.summaries.save());
+  expect(bench.store.uncached.isVoid(2, 0)).toBe(true);
+  bench.settle();
+  expect(bench.store.uncached.lacks(1)).toBe(true);
 });

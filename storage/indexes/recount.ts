@@ -23,6 +23,12 @@ const RETRY_MS = 60_000;
 const FLUSH_SWEEP_WAIT_MS = 10_000;
 /** If more Merkle leaves than this wait to be recomputed, all records are recounted instead. */
 const MAX_DOUBTS = 1000;
+/**
+ * A crash loses the filter of uncached keys, and only a recount builds one. With up to this many keys it runs
+ * at once. With more, it waits until the reads that the filter would have spared have cost as much.
+ */
+const FEW_KEYS = 50_000;
+const ROWS_PER_READ = 2;
 
 /**
  * What a database's summaries are based on: nothing yet, a flush that left only cached records, or a count of
@@ -31,7 +37,7 @@ const MAX_DOUBTS = 1000;
 type Basis = 'nothing' | 'flush' | 'rows';
 
 /**
- * Keeps the key counts and Merkle trees correct. It loads those saved at a clean shutdown, or else recounts
+ * Keeps the key counts and Merkle trees correct. It loads the saved ones, or else recounts
  * all records in the background while the node serves. It also recounts after a flush that may have left
  * uncached records, and recomputes the leaves of damaged records.
  *
@@ -45,13 +51,15 @@ type Basis = 'nothing' | 'flush' | 'rows';
 export class Recounter {
   /**
    * The number of full recounts and of recomputations of single Merkle leaves, including those that failed.
+   * `mismatches` counts the recounts that contradicted summaries which were taken for right.
    */
-  readonly counters = { recounts: 0, leaves: 0 };
+  readonly counters = { recounts: 0, leaves: 0, mismatches: 0 };
   private counted = false;
   private readonly bases: Basis[] = Array(DATABASES).fill('nothing');
   private busy = false;
-  /** True if the latest recount was started only to measure bytes. */
+  /** True if the latest recount was started only to measure bytes, or to build the key filter. */
   private isMeasuring = false;
+  private lacksFilter = false;
   private retryAt = 0;
   /** The time at which a postponed recount starts regardless, or null if none is postponed. */
   private patientUntil: number | null = null;
@@ -76,8 +84,11 @@ export class Recounter {
   start(saved: SavedSummaries | undefined): void {
     if (saved !== undefined && this.summaries.restore(saved)) {
       if (saved.keys !== undefined) this.store.uncached.restoreKeys(saved.keys);
+      this.lacksFilter = saved.keys === undefined;
+      this.store.uncached.restrictTo(this.summaries.trees.databases);
       this.bases.fill('rows');
       this.ended();
+      if (this.isFilterDue) this.recount(0);
     } else {
       this.recount(0);
     }
@@ -121,7 +132,16 @@ export class Recounter {
       this.sumNextDoubt(now);
     } else if (!this.summaries.counts.isMeasured && isDeletionIdle) {
       this.recount(now, true);
+    } else if (this.isFilterDue && isDeletionIdle) {
+      this.recount(now);
     }
+  }
+
+  private get isFilterDue(): boolean {
+    return (
+      this.lacksFilter &&
+      this.summaries.counts.ofClients('total') <= FEW_KEYS + ROWS_PER_READ * this.store.counters.loadsInVain
+    );
   }
 
   private doubt(db: number, slot: number, leaf: number): void {
@@ -153,7 +173,7 @@ export class Recounter {
 
   private recount(now: number, withBodies = false): void {
     this.busy = true;
-    this.isMeasuring = withBodies;
+    this.isMeasuring = this.known;
     this.patientUntil = null;
     this.store.whenSettled(() => {
       const ahead = this.store.aheadOfDisk;
@@ -172,6 +192,7 @@ export class Recounter {
     const rectified = [...this.summaries.rectified];
     for (const { db } of this.doubts.values()) this.bases[db] = 'nothing';
     this.doubts.clear();
+    this.store.counters.recounts++;
     uncached.begin();
     // Clear `mayBeTooHigh` before the scan, so that a damaged record which is replaced during the scan sets
     // it again.
@@ -209,6 +230,7 @@ export class Recounter {
       if (error !== null) this.retry(error, now);
       else {
         uncached.end();
+        this.lacksFilter = false;
         this.take(before, found, rectified);
       }
       this.ended();
@@ -226,7 +248,7 @@ export class Recounter {
 
   /** Applies the result of a recount, except for databases that were flushed or corrected while it ran. */
   private take(before: Summaries, found: Summaries, rectified: readonly number[]): void {
-    const { summaries, bases } = this;
+    const { summaries, bases, isRight } = this;
     for (let db = 0; db < DATABASES; db++) {
       if (summaries.rectified[db] === rectified[db]) {
         summaries.rectified[db]++;
@@ -236,6 +258,8 @@ export class Recounter {
         found.cleared(db);
       }
     }
+    if (isRight && !areSame(before, found)) this.counters.mismatches++;
+    summaries.listener?.corrected();
     summaries.addAll(before, -1);
     summaries.addAll(found, 1);
     summaries.counts.isMeasured = found.counts.isMeasured;
@@ -256,4 +280,11 @@ export class Recounter {
     this.counted = true;
     for (const run of this.waiting.splice(0)) run();
   }
+}
+
+function areSame(a: Summaries, b: Summaries): boolean {
+  for (let slot = 0; slot < SLOTS; slot++)
+    if (a.trees.slotA(slot) !== b.trees.slotA(slot) || a.counts.inSlot(slot) !== b.counts.inSlot(slot))
+      return false;
+  return true;
 }

@@ -12,7 +12,7 @@ const BYTES_AT_ONCE = 256 * 1024;
 /**
  * Scans the data rows of a range in key order, in small batches, so that neither memory nor the event loop is
  * overloaded. `visit` returns false to stop. `between` runs after each batch, and the scan waits for it.
- * `done` is called once at the end.
+ * `done` is called once at the end. Reading ahead stops after `expectedRows`.
  */
 export function walkRows(
   store: RecordStore,
@@ -20,9 +20,11 @@ export function walkRows(
   visit: (row: DataKey, value: Buffer) => boolean,
   done: (error: Error | null) => void,
   between: (goOn: (error: Error | null) => void) => void = (goOn) => goOn(null),
+  expectedRows = Number.POSITIVE_INFINITY,
 ): void {
   const iterator = store.iterate(range);
   let wanted = FIRST_ROWS;
+  let left = expectedRows;
   const readMore = (): void => {
     iterator.next(wanted, (error, rows, finished) => {
       let bytes = 1;
@@ -36,6 +38,8 @@ export function walkRows(
         if (error !== null || failure !== null || enough || finished)
           return iterator.close(() => done(error ?? failure));
         wanted = Math.max(1, Math.min(MAX_ROWS, Math.floor((BYTES_AT_ONCE * rows.length) / bytes)));
+        left -= rows.length;
+        if (left > 0) wanted = Math.min(wanted, left);
         readMore();
       });
     });

@@ -1,14 +1,34 @@
 import { DATABASES, type RecordObserver } from '../records/index.js';
 import { type KeyRecord, UNKNOWN } from '../values/index.js';
 import type { LiveCounts } from './live-counts.js';
-import type { SlotTrees } from './slot-trees.js';
+import { leafOf, type SlotTrees } from './slot-trees.js';
 
-/** The key counts and Merkle trees as saved at a clean shutdown, so that the next start need not recount. */
+/** The place of the summary journal's next row. */
+export interface JournalPlace {
+  readonly lane: number;
+  /** A random number that tells this lap's rows from those that earlier laps have left in the lane. */
+  readonly lap: number;
+  index: number;
+  /** The next slot that the lap copies, as `db * SLOTS + slot`. */
+  cursor: number;
+}
+
+/** The key counts and Merkle trees as a start finds them, so that it need not recount. */
 export interface SavedSummaries {
   readonly counts: Buffer;
   readonly trees: Buffer;
   /** A summary of which keys may exist on the disk (see `Uncached`). */
   readonly keys?: Buffer | undefined;
+  /** Set after a crash, when they come from the summary journal. */
+  readonly journal?: JournalPlace;
+}
+
+/** Hears of each change of the summaries. */
+export interface SummaryListener {
+  changed(db: number, slot: number, leaf: number): void;
+  cleared(db: number): void;
+  /** Any part may have changed. */
+  corrected(): void;
 }
 
 /** The key counts and Merkle trees of all records on this node, kept up to date with every change. */
@@ -33,6 +53,7 @@ export class Summaries implements RecordObserver {
    * may exist.
    */
   knownKeys: () => Buffer | undefined = () => undefined;
+  listener: SummaryListener | undefined;
 
   constructor(
     readonly counts: LiveCounts,
@@ -51,6 +72,7 @@ export class Summaries implements RecordObserver {
     // A damaged record's old share of the tree is unknown, so nothing is subtracted. Its leaf is recomputed
     // later.
     this.trees.changed(db, slot, hash, before === UNKNOWN ? null : before, after);
+    this.listener?.changed(db, slot, leafOf(hash));
   }
 
   cleared(db: number, isAll = false): void {
@@ -58,6 +80,7 @@ export class Summaries implements RecordObserver {
     this.rectified[db]++;
     this.counts.cleared(db);
     this.trees.cleared(db);
+    this.listener?.cleared(db);
   }
 
   doubted(db: number, slot: number, hash: number): void {

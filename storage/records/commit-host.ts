@@ -1,11 +1,21 @@
-import type { Done } from '../engine/index.js';
+import type { Done, WriteBatch } from '../engine/index.js';
 import type { BodyFormat } from './bodies.js';
 import type { RecordEntry } from './record-cache.js';
 import type { StoreListener } from './store-listener.js';
 
 export type SyncMode = 'always' | 'everysec' | 'no';
 
+/** Adds rows to each commit that describe the state after it. */
+export interface CommitJournal {
+  /** All puts so far belong to this commit or an earlier one, and all later puts do not. */
+  commitBegins(): void;
+  /** The commit deletes the entry's row in place of writing its tombstone. */
+  vanishes(entry: RecordEntry): void;
+  addTo(batch: WriteBatch): void;
+}
+
 export interface GroupCommitOptions {
+  readonly journal?: CommitJournal | undefined;
   readonly syncMode: () => SyncMode;
   /**
    * The bytes of records after which one event-loop turn stops adding to a batch. The rest of the commit

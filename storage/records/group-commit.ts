@@ -283,17 +283,29 @@ export class GroupCommit {
   flush(): void {
     if (this.writing || (this.filling === null && !this.hurried)) return;
     const commit = this.filling ?? this.begin();
+    this.rowsSeq = commit.seq;
+    this.fill(commit, this.options.turnBytes());
+    if (commit.next === commit.entries.length) this.write(commit);
+    else this.host.plan();
+    this.rowsSeq = this.currentSeq;
+  }
+
+  /** Must be called before a flush replaces cached records, which the commit being filled may still need. */
+  beforeReadmit(): void {
+    if (this.filling === null) return;
+    this.rowsSeq = this.filling.seq;
+    this.fill(this.filling, Number.POSITIVE_INFINITY);
+    this.rowsSeq = this.currentSeq;
+  }
+
+  private fill(commit: Commit, bytes: number): void {
     const { seq, entries } = commit;
-    this.rowsSeq = seq;
-    let room = this.options.turnBytes();
+    let room = bytes;
     while (commit.next < entries.length && room > 0) {
       const entry = entries[commit.next++];
       // An entry with another `dirtySeq` was overwritten, and `beforePut` has already added its old record.
       if (entry.dirtySeq === seq) room -= this.addToBatch(commit, entry);
     }
-    if (commit.next === entries.length) this.write(commit);
-    else this.host.plan();
-    this.rowsSeq = this.currentSeq;
   }
 
   /** Syncs the log if anything was written since the last sync, and calls `done` once that is durable. */
@@ -315,12 +327,9 @@ export class GroupCommit {
     });
   }
 
-  /**
-   * If the last commit failed and none is pending, writes a dummy row to find out whether the disk works
-   * again.
-   */
+  /** Unless a commit is pending, starts one with a dummy row. */
   probe(): void {
-    if (this.writeError !== null && this.idle) this.putRow(PROBE_ROW, EMPTY);
+    if (this.idle) this.putRow(PROBE_ROW, EMPTY);
   }
 
   private begin(): Commit {
@@ -342,6 +351,7 @@ export class GroupCommit {
     this.gatheringSynced = false;
     this.hurried = false;
     this.gatheringBatch = null;
+    this.options.journal?.commitBegins();
     this.host.listener.commitBegins(commit.seq);
     return commit;
   }
@@ -381,6 +391,7 @@ export class GroupCommit {
     commit.bytes = Math.max(0, commit.bytes - sizeOf(entry));
     if (entry.body !== null) commit.onEnd.push(this.bodies.write(commit.batch, entry, null).over);
     this.remove(commit, entry);
+    this.options.journal?.vanishes(entry);
     commit.vanishing.push(entry);
     return 0;
   }
@@ -448,6 +459,7 @@ export class GroupCommit {
       else batch.put(row.key, row.value);
       if (row.isGiven) dropBuffer(row.value!);
     }
+    this.options.journal?.addTo(batch);
     const sync = synced || this.options.syncMode() === 'always';
     const { firstExpiry } = this;
     if (this.gatheringBatch === null) this.firstExpiry = Number.POSITIVE_INFINITY;

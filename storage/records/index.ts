@@ -11,7 +11,7 @@ export {
   parseJsonRow,
   verifiedContent,
 } from './checked-row.js';
-export type { SyncMode } from './commit-host.js';
+export type { CommitJournal, SyncMode } from './commit-host.js';
 export {
   allElements,
   bodyKey,

@@ -76,6 +76,8 @@ export class Reclaimer {
    * when a search starts.
    */
   hasForkMarks = false;
+  /** The number of deletion marks that were queued, and of those that are done with. */
+  readonly marks = { queued: 0, ended: 0 };
   private ticks = 0;
   /** The tick at which the scan for the deletion marks of earlier runs starts, or resumes after a failure. */
   private scanTick = SCAN_TICK;
@@ -108,6 +110,7 @@ export class Reclaimer {
   add(key: Buffer, body: number, isRead = true): Mark {
     const mark: Mark = { key, body, since: isRead ? this.ticks : Number.NEGATIVE_INFINITY, state: 'waiting' };
     this.queue.add(mark);
+    this.marks.queued++;
     return mark;
   }
 
@@ -170,6 +173,7 @@ export class Reclaimer {
   }
 
   private next(): void {
+    this.marks.ended = this.marks.queued - this.size;
     const due = this.due.splice(-MARKS_AT_ONCE);
     this.isBusy = due.length > 0;
     if (!this.isBusy) return;

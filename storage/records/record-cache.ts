@@ -326,7 +326,8 @@ export class RecordCache {
     this.uncached.addKey(entry.hash);
   }
 
-  entriesOf(db: number): RecordEntry[] {
+  entriesOf(db: number, most: number): RecordEntry[] | undefined {
+    if ((this.dbs[db]?.size ?? 0) > most) return undefined;
     return [...(this.dbs[db]?.values() ?? [])];
   }
 

@@ -40,6 +40,8 @@ export class StoreCounters {
   removedRecords = 0;
   corrupt = 0;
   failedCommits = 0;
+  /** The walks over all records that `Recounter` has begun. */
+  recounts = 0;
 }
 
 /**
@@ -122,10 +124,10 @@ export class RecordStore implements CommitHost {
 
   /**
    * Returns all entries of a database if it is fully cached. Returns undefined if the disk may hold further
-   * keys.
+   * keys, or if there are more than `most` entries.
    */
-  allOf(db: number): RecordEntry[] | undefined {
-    return this.uncached.isVoid(db, this.flushedUpTo(db)) ? this.cache.entriesOf(db) : undefined;
+  allOf(db: number, most: number): RecordEntry[] | undefined {
+    return this.uncached.isVoid(db, this.flushedUpTo(db)) ? this.cache.entriesOf(db, most) : undefined;
   }
 
   /**
@@ -412,6 +414,7 @@ export class RecordStore implements CommitHost {
    * resets the observer's counts.
    */
   readmit(db: number, mark: number): void {
+    this.commits.beforeReadmit();
     this.observer.cleared(db, this.uncached.isVoid(db, mark));
     this.cache.forEach((entry) => {
       if (entry.record == null || entry.db !== db) return;
@@ -434,8 +437,8 @@ export class RecordStore implements CommitHost {
   }
 
   /**
-   * After a failed commit, writes a dummy row to test the disk. Background tasks wait for a successful write,
-   * and clients may send none.
+   * Starts a commit, if need be with a dummy row, for example to test a disk that has failed. Background
+   * tasks wait for a successful write, and clients may send none.
    */
   probe(): void {
     this.commits.probe();

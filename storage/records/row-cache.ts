@@ -8,6 +8,8 @@ interface Entry {
   readonly record: KeyRecord | null | undefined;
   readonly body: object | null;
   readonly inRows: boolean;
+  /** Set if no client has used the record, which then takes no room from those that clients use. */
+  readonly passing?: boolean;
 }
 
 /** The size of a segment. When the cache is full, it evicts one whole segment at a time. */
@@ -102,7 +104,8 @@ export class RowCache {
       if (entry.inRows && place > (this.oldest + this.next) / 2) return;
       this.segmentOf(place).words[((place % SEGMENT_BYTES) >> 2) + KIND] = GONE;
     }
-    if (isShort(entry)) this.append(entry, entry.record as SingleRecord);
+    if (isShort(entry) && (place !== NOWHERE || !entry.passing))
+      this.append(entry, entry.record as SingleRecord);
   }
 
   private append({ db, key, hash }: Entry, record: SingleRecord): void {

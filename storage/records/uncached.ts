@@ -82,6 +82,11 @@ export class Uncached {
     return this.keys?.save();
   }
 
+  /** Notes that no other database has records on disk. */
+  restrictTo(dbs: readonly number[]): void {
+    for (let db = 0; db < DATABASES; db++) if (!dbs.includes(db)) this.newest[db] = 0;
+  }
+
   restoreKeys(saved: Buffer): void {
     const keys = this.newFilter();
     if (keys.restore(saved)) this.keys = keys;

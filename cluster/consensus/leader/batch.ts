@@ -17,14 +17,14 @@ import {
   type Operation,
   Overlay,
 } from '../../replication/index.js';
-import { ClusterLevel } from '../../ring/index.js';
-import { Effect, Failure, MAX_WAIT_MS, type StepId } from '../../rpc/index.js';
+import { ClusterLevel, ONLY_GROUP } from '../../ring/index.js';
+import { Effect, Failure, MAX_WAIT_MS, type StepId, tooFewReachable } from '../../rpc/index.js';
 import { contextDominates, highestHlc, merge, supersede, witnessed } from '../../versions/index.js';
 import { isChosen } from '../acceptor/pending.js';
 import { bytesToSend, type ProposalKey } from '../proposal.js';
 import { NOT_KEPT, ReplyLog } from '../reply-log.js';
 import { knowsMoreSerial } from '../serial-names.js';
-import { isInOrder, type Task } from '../task.js';
+import { isInOrder, notApplied, type Task } from '../task.js';
 import { answerKey, type ReplyLogEntries } from './internal-keys.js';
 import { keyRefusal, reachKey } from './key-reach.js';
 import type { LeaderWorld } from './leader-world.js';
@@ -346,8 +346,18 @@ export abstract class Batch {
 
   protected refusal({ operation, entries }: Task): Failure | null {
     const reason = this.refusalReason(operation, entries);
-    if (reason === null) return null;
+    if (reason === null) return this.unreachable(operation, entries[0]?.slot ?? ONLY_GROUP);
     return Failure.of(`NOQUORUM ${reason}`, operation.isWrite ? Effect.NotApplied : Effect.NothingRead);
+  }
+
+  /**
+   * Returns an error if the operation's level needs more than a majority, and too few replicas are up for it.
+   */
+  private unreachable(operation: Operation, slot: number): Failure | null {
+    if (operation.needed === 0) return null;
+    const live = this.world.topology().liveReplicas(slot);
+    if (live >= operation.needed) return null;
+    return notApplied(tooFewReachable(live, operation.needed), operation);
   }
 
   private refusalReason({ deadline }: Operation, entries: readonly RecordEntry[]): string | null {

@@ -1,8 +1,8 @@
-import { ClusterLevel, ONLY_GROUP } from '../../ring/index.js';
-import { type Failure, OUT_OF_TURN, OUTGROWN, type StepId, tooFewReachable } from '../../rpc/index.js';
+import { ClusterLevel } from '../../ring/index.js';
+import { OUT_OF_TURN, OUTGROWN, type StepId } from '../../rpc/index.js';
 import { bytesToSend } from '../proposal.js';
 import { IN_OWN_KEY, type ReplyLog } from '../reply-log.js';
-import { isRead, notApplied, pinAdded, type Task } from '../task.js';
+import { isRead, pinAdded, type Task } from '../task.js';
 import { BATCH_MS, Batch, GIVEN_UP, MAX_PROPOSAL_BYTES, PROPOSAL_BYTES } from './batch.js';
 
 /**
@@ -64,7 +64,7 @@ export class GroupBatch extends Batch {
     this.checkSuspension(task);
     const replyLog = id && this.replyLogOf(id);
     if (id !== undefined && this.isDecided(task, id, replyLog!)) return;
-    const refusal = this.refusal(task) ?? this.unreachable(task);
+    const refusal = this.refusal(task);
     if (refusal !== null) return this.world.end(task, refusal);
     if (this.waitsForRoom(task)) return this.hold(task, id);
     // Refresh the time. The operation may have waited, and must not find a key alive that an earlier
@@ -117,16 +117,6 @@ export class GroupBatch extends Batch {
     if (id.after === 0 || (replyLog.hasRun(id.after) && !isTooEarly)) return false;
     this.world.move(task, GIVEN_UP, OUT_OF_TURN);
     return true;
-  }
-
-  /**
-   * Returns an error if the operation's level needs more than a majority, and too few replicas are up for it.
-   */
-  private unreachable({ operation }: Task): Failure | null {
-    if (operation.needed === 0) return null;
-    const live = this.world.topology().liveReplicas(ONLY_GROUP);
-    if (live >= operation.needed) return null;
-    return notApplied(tooFewReachable(live, operation.needed), operation);
   }
 
   private hold(task: Task, id: StepId | undefined): void {

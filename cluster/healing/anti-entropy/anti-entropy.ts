@@ -36,7 +36,7 @@ export interface AntiEntropyOptions {
    */
   readonly throttle: () => number;
   /** Throttles the data of moving slots, sent and received, for all peers together. */
-  readonly pace: Throttle;
+  readonly pace: Throttle & { readonly isIdle?: boolean };
   /** Fetches from a peer the parts of a large collection that this node lacks (see `MissingBases`). */
   readonly complete: (peer: PeerId, entry: RecordEntry, done: Resume, pace: Pace) => void;
 }
@@ -149,6 +149,7 @@ export class AntiEntropy {
       elapsed,
       peerTime: this.peerTime,
       ready: options.ready,
+      isIdle: () => options.pace.isIdle === true,
       exact: () => options.ready() && options.exact(),
       past: new TreeSnapshots(summaries.trees, () => options.ready() && options.exact()),
       shared: (peer: PeerId) => this.shared(peer),

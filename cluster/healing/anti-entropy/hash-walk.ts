@@ -22,6 +22,7 @@ export function walkHashes(
   wanted: Hashes | null,
   visit: (range: number, hash: number, found: readonly Found[]) => boolean,
   done: (error: Error | null) => void,
+  expectedRows?: number,
 ): void {
   let at = 0;
   let hash = -1;
@@ -53,6 +54,8 @@ export function walkHashes(
         if (error === null && !enough) next();
         done(error);
       },
+      undefined,
+      expectedRows,
     );
   });
 }

@@ -25,6 +25,9 @@ export type Complete = (peer: PeerId, entry: RecordEntry, done: (isThere: boolea
  */
 type Done = (taken: Taken, seq: number) => void;
 
+/** Of the records that are copied into empty ranges, only so many stay in the cache. */
+const CACHED_COPIES = 10_000;
+
 /** Merges records received through repair into the local store. */
 export class Intake {
   readonly counters = { driftRefused: 0 };
@@ -33,6 +36,7 @@ export class Intake {
    * offer the same versions, so one fetch serves all.
    */
   private readonly fetching = new Map<RecordEntry, (() => void)[]>();
+  private copied = 0;
 
   constructor(
     private readonly store: RecordStore,
@@ -59,7 +63,11 @@ export class Intake {
       else this.apply(entry, sent.record, done);
     };
     if (entry.record === undefined && isAbsent) this.store.adoptAbsence(entry);
-    if (entry.record !== undefined) loaded();
+    if (isAbsent && entry.record === null && !isOffer(sent)) {
+      // A copy of much data must not push the clients' records out of the cache.
+      entry.passing = entry.pins === 1 && ++this.copied > CACHED_COPIES;
+      this.apply(entry, sent.record, done, sent.encoded);
+    } else if (entry.record !== undefined) loaded();
     else this.store.loadWhole(entry, { loaded });
   }
 
@@ -87,9 +95,9 @@ export class Intake {
     });
   }
 
-  private apply(entry: RecordEntry, record: KeyRecord, done: Done): void {
+  private apply(entry: RecordEntry, record: KeyRecord, done: Done, encoded?: Buffer): void {
     const isNew = entry.record == null;
-    const changed = applyRecord(this.store, entry, record);
+    const changed = applyRecord(this.store, entry, record, encoded);
     const seq = entry.dirtySeq;
     // The key has a record, so its Merkle leaf must not be empty. Repair compares no key lists for empty
     // leaves, so it would never correct the sums: have them recomputed.

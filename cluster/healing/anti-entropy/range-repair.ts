@@ -17,6 +17,8 @@ import { LISTED } from './worker.js';
  * is at most this many bytes.
  */
 const SMALL_BYTES = 4096;
+/** While more bytes than this wait for the disk, no further records are fetched. */
+const UNWRITTEN_BYTES = 2 << 20;
 
 /**
  * Makes one range of keys equal on this node and a peer. The two key lists are compared page by page. For
@@ -183,7 +185,9 @@ export class RangeRepair {
     if (this.taking > 0 || this.afterTaking === null || this.session.closed) return;
     const goOn = this.afterTaking;
     this.afterTaking = null;
-    goOn();
+    const { store } = this.session.ground;
+    if (store.gatheringBytes > UNWRITTEN_BYTES) store.whenSettled(goOn);
+    else goOn();
   }
 
   /** Pushes the local records of `hashes`, starting at index `at`, unless they equal the peer's by now. */

@@ -36,6 +36,8 @@ const MAX_OPEN = 64;
 export const RECORD_BYTES = 1 << 20;
 /** A batch ends once it has at least this many records, so that the throttle also works for small records. */
 export const RECORDS_AT_ONCE = 512;
+/** A node without clients sends longer batches, because each batch costs a disk scan of its own. */
+const RECORDS_IF_IDLE = 2048;
 /** Interval at which a waiting peer is told that its request is still being worked on. */
 const WORKING_EVERY_MS = 1000;
 /**
@@ -106,6 +108,7 @@ export interface RepairContext {
   readonly ready: () => boolean;
   /** Whether an empty tree leaf proves that no record is stored there. */
   readonly exact: () => boolean;
+  readonly isIdle: () => boolean;
   /** The slots' Merkle sums from the moment when the old owners of moved slots began to drop them. */
   readonly past: TreeSnapshots;
   readonly shared: (peer: PeerId) => SharedSlots;
@@ -369,6 +372,7 @@ export class Responder {
     done: (bytes: number, records: number, answered: number) => void,
   ): void {
     const { store, wire } = this.ground;
+    const most = this.ground.isIdle() ? RECORDS_IF_IDLE : RECORDS_AT_ONCE;
     const counts = asked.map(() => 0);
     let bytes = 0;
     let records = 0;
@@ -392,13 +396,13 @@ export class Responder {
           unloaded.push({ at, entry: store.pin(db, slot, key) });
         else send(at, key, record, isHead);
       }
-      if (bytes < RECORD_BYTES && records + unloaded.length < RECORDS_AT_ONCE) return true;
+      if (bytes < RECORD_BYTES && records + unloaded.length < most) return true;
       last = at;
       upTo = hash;
       return false;
     };
     const ranges = asked.map(({ range }) => range);
-    walkHashes(store, ranges, wanted, visit, (error) => {
+    const walked = (error: Error | null): void => {
       const finish = (): void => {
         for (const { at, entry } of unloaded) {
           const { key, record } = entry;
@@ -419,7 +423,8 @@ export class Responder {
       };
       const entries = unloaded.map(({ entry }) => entry);
       loadAll(store, entries, finish, true);
-    });
+    };
+    walkHashes(store, ranges, wanted, visit, walked, most + 1);
   }
 
   private sendUnreadable(peer: PeerId, request: number): number {

@@ -77,6 +77,8 @@ export interface SentRecord {
   readonly slot: number;
   readonly key: string;
   readonly record: KeyRecord;
+  /** The record's bytes as they arrived. They are valid only while the message is handled. */
+  readonly encoded?: Buffer;
 }
 
 /**
@@ -210,13 +212,12 @@ export class Wire {
     const key = body.latin1();
     const bytes = body.bytes(body.left);
     if (!body.ok) return undefined;
-    const place = { request, pushed, db, slot, key };
     if (type === Message.RepairOffer) {
       const offer = decodeChange(bytes, fnv1a(key), this.writers);
-      return offer && { ...place, record: offer };
+      return offer && { request, pushed, db, slot, key, record: offer };
     }
     const record = decodeRecord(fnv1a(key), this.writers, bytes, 0, bytes.length);
-    return record === CORRUPT ? undefined : { ...place, record };
+    return record === CORRUPT ? undefined : { request, pushed, db, slot, key, record, encoded: bytes };
   }
 }
 

@@ -148,6 +148,11 @@ function compareTrees(world: SimWorld): void {
     world.nodes.every(({ instance }) => instance!.assembly.records.recounter.known);
   if (!settles(world, counted))
     world.checker.violation('a node does not come to an end with counting its records');
+  for (const { address, instance } of world.nodes) {
+    const { recounter, isUnharmed } = instance!.assembly.records;
+    if (isUnharmed && recounter.counters.mismatches > 0)
+      world.checker.violation(`the summaries that ${address} had saved differ from its records`);
+  }
   settles(world, () => treesDiffer(world).length === 0, SAME_WITHIN_MS);
   for (const [one, other] of treesDiffer(world))
     world.checker.violation(`the trees of ${one.address} and ${other.address} differ`);

@@ -1,4 +1,5 @@
 import { longScriptMutants } from '../commands/long-script-mutants.js';
+import { growthMutants } from '../growth/mutants.js';
 import { valueMutants } from '../large-values/mutants.js';
 import { leaseMutants } from '../read-lease/mutants.js';
 import { blockingMutants } from './blocking-mutants.js';
@@ -59,6 +60,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     commandMutants,
     groupMutants,
     leaseMutants,
+    growthMutants,
     evictionMutants,
     userMutants,
     snapshotMutants,

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { IS_LONG } from '../../harness/long.js';
 import { longScriptMutants } from '../commands/long-script-mutants.js';
+import { growthMutants } from '../growth/mutants.js';
 import { valueMutants } from '../large-values/mutants.js';
 import { leaseMutants } from '../read-lease/mutants.js';
 import { MUTANTS } from './all.js';
@@ -64,6 +65,7 @@ describe('a deliberate mistake in the protocol is found (all of them: npm run si
       ...commandMutants,
       ...groupMutants,
       ...leaseMutants,
+      ...growthMutants,
       ...longScriptMutants,
       ...replicasMutants,
       ...userMutants,

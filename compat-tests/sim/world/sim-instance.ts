@@ -199,7 +199,7 @@ export class SimInstance {
         gossipInterval: () => settings.gossipIntervalMs,
         cacheSize: () => settings.cacheBytes,
         rowCacheSize: () => settings.rowCacheBytes,
-        appendfsync: () => settings.syncMode,
+        appendfsync: (usual) => (settings.syncMode === 'everysec' ? usual : settings.syncMode),
         maxPendingWriteBytes: () => PENDING_BYTES,
         turnWriteBytes: () => settings.turnWriteBytes,
         gcGrace: () => (settings.gcGraceMs === AUTO_GRACE ? 'auto' : settings.gcGraceMs),

@@ -64,7 +64,11 @@ function writeRing(
   const objection = swapped ?? server.shardingObjection();
   writeMap(
     reply,
-    { ...figuresOf(figures), ...(objection !== null && { 'join-objection': objection }) },
+    {
+      ...figuresOf(figures),
+      ...(withVotes && topology.hasSerialWrites && { 'serial-writes': 1 }),
+      ...(objection !== null && { 'join-objection': objection }),
+    },
     withVotes ? 8 : 4,
   );
   reply.bulk('waiting-for');

@@ -42,12 +42,13 @@ export function mayTouchAnything({ argv, row, server }: CommandCall): boolean {
 }
 
 /**
- * Returns the slot whose register could run this script as a step, or undefined if there is none. This works
- * before the call's keys are added.
+ * Returns the slot whose register could run this script or promoted write as a step, or undefined if there is
+ * none. This works before the call's keys are added.
  */
-export function slotForSteps({ argv, row, serial, server }: CommandCall): number | undefined {
-  if (!serial || !row.isScript || !row.isWrite || !(Number(argv[2]) > 0) || argv.length < 4) return undefined;
-  const slot = slotOf(argv[3]);
+export function slotForSteps({ argv, row, serial, isPromoted, server }: CommandCall): number | undefined {
+  if (!serial || !row.isWrite) return undefined;
+  if (row.isScript ? !(Number(argv[2]) > 0) || argv.length < 4 : !isPromoted || !row.oneKey) return undefined;
+  const slot = slotOf(argv[row.isScript ? 3 : 1]);
   const topology = server.topology();
   return topology !== null && hasSlotSteps(topology, slot) ? slot : undefined;
 }

@@ -38,6 +38,8 @@ export class PendingSlots {
   /** The number of pending commands, not counting the steps of an unsharded cluster. */
   size = 0;
   steps = 0;
+  /** How many of the `size` commands are a `slot step`. */
+  slotSteps = 0;
   /** How many of the `size` commands hold their slots as a `read`, and how many as a `wide read`. */
   private reads = 0;
   private wideReads = 0;
@@ -89,7 +91,7 @@ export class PendingSlots {
   add(command: Pending, hold: Hold): void {
     command.slotHold = hold;
     command.countedKeys = 0;
-    this.countReads(hold, 1);
+    this.countKind(hold, 1);
     if (hold === 'step') this.steps++;
     else if (this.size++ === 0) this.uncounted = command;
     else this.count(command);
@@ -98,7 +100,7 @@ export class PendingSlots {
   /** Releases the command's slots. Returns false if the command was not pending. */
   remove(command: Pending): boolean {
     if (command.slotHold === null) return false;
-    this.countReads(command.slotHold, -1);
+    this.countKind(command.slotHold, -1);
     if (command === this.uncounted) this.uncounted = null;
     if (command.slotHold === 'step') this.steps--;
     else if (--this.size === 0) this.counts = null;
@@ -107,9 +109,10 @@ export class PendingSlots {
     return true;
   }
 
-  private countReads(hold: Hold, by: 1 | -1): void {
+  private countKind(hold: Hold, by: 1 | -1): void {
     if (hold === 'read') this.reads += by;
     else if (hold === 'wide read') this.wideReads += by;
+    else if (hold === 'slot step') this.slotSteps += by;
   }
 
   /**

@@ -1,5 +1,11 @@
 import { slotOf } from '../../../cluster/ring/index.js';
-import { type CallOwner, type CommandCall, type Executor, runsAlone } from '../../execution/exec/index.js';
+import {
+  type CallOwner,
+  type CommandCall,
+  type Executor,
+  promoteIfDependent,
+  runsAlone,
+} from '../../execution/exec/index.js';
 import {
   Errors,
   ProtocolError,
@@ -489,8 +495,10 @@ export class Session implements CallOwner, Applicant {
       (this.underWay > 1 || this.decoder.buffered > 0) && !isLongGet(call, this.host.executor);
     if (isStep(call, this.host.executor)) return this.slots.size === 0;
     if (this.slots.steps > 0) return !row.hasKeys;
+    promoteIfDependent(this.host.executor, call, this.slots.slotSteps > 0);
     const slot = slotForSteps(call);
-    call.isSlotStep = slot !== undefined && this.slots.isBusy(slot);
+    call.isSlotStep =
+      slot !== undefined && ((call.isPromoted && call.isPipelined) || this.slots.isBusy(slot));
     if (this.slots.size === 0) return true;
     if (row.reaches && mayTouchAnything(call)) return false;
     const hold = holdOf(call);

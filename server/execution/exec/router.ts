@@ -45,14 +45,17 @@ export function routeAnySize(host: ExecHost, request: Routable, commands: Comman
 /**
  * Whether an unsharded cluster sends a request through its register although the request need not be
  * linearizable. It does so for every write whose level is a majority or more. It does so for a read at such a
- * level only if `isJoint`: the read must be consistent with other keys or commands.
+ * level only if `isJoint`: the read must be consistent with other keys or commands. See `serial-writes.ts`
+ * for a cluster that has sharded itself.
  */
 export function becomesStep(
   host: ExecHost,
   request: Levels & { readonly isWrite: boolean },
   isJoint: boolean,
 ): boolean {
-  if (!host.node.topology.hasSteps || !(request.isWrite || isJoint)) return false;
+  const { topology } = host.node;
+  if (request.isWrite ? !topology.hasSteps && !topology.hasSerialWrites : !topology.hasSteps || !isJoint)
+    return false;
   return host.coordinator.aboveMajority(request) >= 0;
 }
 

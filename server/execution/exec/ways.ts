@@ -14,6 +14,7 @@ import { needsMeasuring } from './large-steps.js';
 import { canBeCut, isLong } from './pieces/long-command.js';
 import { isLongSet } from './pieces/long-set.js';
 import { becomesStep } from './router.js';
+import { dependsOnValue, promoteIfDependent } from './serial-writes.js';
 import type { ExecRun } from './transactions/exec-run.js';
 
 /**
@@ -52,6 +53,7 @@ export function wayOfCommand(host: ExecHost, call: CommandCall): CommandWay {
   const { topology } = host.node;
   if (isLongSet(call)) return 'staged';
   if (host.isStep(call)) call.promote();
+  else promoteIfDependent(host, call);
   if (row.reaches) return 'as a run';
   if (row.oneKey) call.takeOwnKeys();
   else {
@@ -113,7 +115,8 @@ export function wayOfRun(
     if (!run.isKeyless && !unsharded && !keys.inOneSlot)
       return mayBeCut(call, input) ? 'by slot' : Failure.of(Errors.crossSlot);
     const isWrite = run.isKeyless ? run.isWrite : run.repeatable === 'no';
-    run.serial ||= becomesStep(executor, { ...input.settings, isWrite }, true);
+    if (unsharded || (!run.isTrial && input.queued.some(dependsOnValue)))
+      run.serial ||= becomesStep(executor, { ...input.settings, isWrite }, true);
   }
   // A transaction over several slots is not atomic anyway, and would need a consensus round in each slot.
   if (!isPart && !run.isTrial) promoteIfJoint(executor.node, run);

@@ -43,7 +43,10 @@ export function persistence(server: ServerContext, engine: StorageEngine, store:
     aof_last_write_status: store.writeError === null ? 'ok' : 'err',
     aof_current_size: diskBytes,
     aof_buffer_length: store.gatheringBytes,
-    appendfsync: server.settings.values.appendfsync,
+    appendfsync:
+      server.topology()?.hasSerialWrites && server.settings.isDefault('appendfsync')
+        ? 'always'
+        : server.settings.values.appendfsync,
     disk_bytes: diskBytes,
     ...Object.fromEntries(
       Object.entries(details).map(([name, value]) => [`rocksdb_${name.replaceAll('-', '_')}`, value]),

@@ -6,7 +6,7 @@ import { progressTo, RingWatch } from './follow.js';
 import { missingCommand } from './missing-command.js';
 import { type NodeAddress, NodeLink } from './node-link.js';
 import type { RingView } from './ring-view.js';
-import { shardCheck, shardCheckText } from './shard-check.js';
+import { SHARDING_WEAKENS, shardCheck, shardCheckText } from './shard-check.js';
 import { ringText, statusText, toleranceText } from './tables.js';
 
 /**
@@ -105,7 +105,10 @@ export function rollBack(options: OperatorOptions): Promise<void> {
 
 /** Runs `ringkv shard` or `ringkv unshard`. */
 export function setMode(options: OperatorOptions, mode: 'sharded' | 'unsharded'): Promise<void> {
-  return change(options, () => ({
+  return change(options, (before) => ({
+    ...(mode === 'sharded' &&
+      before.mode !== mode &&
+      before.members.length > 1 && { effect: () => SHARDING_WEAKENS }),
     command: [mode === 'sharded' ? 'KV.SHARD' : 'KV.UNSHARD'],
     title: `the cluster is ${mode}`,
     holds: (view) => view.mode === mode,
@@ -123,6 +126,7 @@ export function checkSharding(options: OperatorOptions): Promise<void> {
     const check = shardCheck(await link.command('KV.SHARD', 'CHECK'));
     link.close();
     say(options.json ? JSON.stringify(check) : shardCheckText(check));
+    if (!options.json && check.mode !== 'sharded') say(SHARDING_WEAKENS);
     if (check.refused.length > 0) process.exit(EXIT_WOULD_REFUSE);
   });
 }

@@ -43,6 +43,8 @@ export interface RingView {
   readonly phase: string;
   /** `sharded` or `unsharded`. */
   readonly mode: string;
+  /** Set if the cluster has sharded itself, and keeps its promises within each slot. */
+  readonly serialWrites?: true;
   /**
    * The number of replicas of each key (N). A new value appears when its ring change enters the `clearing`
    * phase. Undefined if the node is too old to report it.
@@ -83,6 +85,7 @@ export function ringView(reply: Reply): RingView {
     epoch: number('epoch'),
     phase: String(fields.get('phase')),
     mode: String(fields.get('mode') ?? 'sharded'),
+    ...(fields.has('serial-writes') && { serialWrites: true }),
     ...(fields.has('replicas') && { replicas: number('replicas') }),
     change: String(fields.get('change')),
     slotsLeft: number('slots-left'),

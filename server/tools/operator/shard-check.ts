@@ -1,6 +1,12 @@
 import type { Reply } from './node-link.js';
 import { fieldsOf } from './ring-view.js';
-import { columns } from './tables.js';
+import { columns, promisesText } from './tables.js';
+
+/** What `ringkv shard` changes besides the commands that it makes the cluster refuse. */
+export const SHARDING_WEAKENS = [
+  `After \`ringkv shard\`, writes at QUORUM are ${promisesText({ mode: 'sharded' })}.`,
+  'While a coordinator changes, two INCRs may get one number, and two LPOPs one element. Level SERIAL prevents this.',
+].join('\n');
 
 /** The reply of KV.SHARD CHECK. */
 export interface ShardCheck {

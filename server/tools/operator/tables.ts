@@ -29,6 +29,7 @@ export function statusText(view: RingView): string {
     ...(view.joinObjection === undefined ? [] : [`no node can join: ${view.joinObjection}`]),
     ...copiesLines(view),
     ...serviceLines(view),
+    ...(view.members.length > 1 && view.replicas !== 1 ? [`writes at QUORUM: ${promisesText(view)}`] : []),
     '',
     ...columns(head, rows),
   ].join('\n');
@@ -158,4 +159,11 @@ export function columns(head: readonly string[], rows: readonly (readonly string
       .join('  ')
       .trimEnd();
   return [line(head), ...rows.map(line)];
+}
+
+export function promisesText({ mode, serialWrites }: Pick<RingView, 'mode' | 'serialWrites'>): string {
+  if (mode === 'unsharded') return 'synced and linearizable, with any keys';
+  if (serialWrites)
+    return 'synced, unless appendfsync is set; linearizable within a slot, except overwrites such as SET, and a DEL of many keys';
+  return 'synced as appendfsync says; only scripts and conditional writes are linearizable';
 }

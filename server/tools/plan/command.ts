@@ -10,14 +10,15 @@ export function addPlanCommand(program: Command, wrongSettings: number): void {
     .option(`--${KEYS.name} <value>`, KEYS.title);
   for (const { name, title, byDefault } of QUESTIONS)
     command.option(`--${name} <value>`, `${title} (default: ${byDefault})`);
-  command.option('--json', 'print JSON instead of text', false).action(({ json, ...given }) => {
+  command.option('--unsharded', 'check whether an unsharded cluster of such machines is enough', false);
+  command.option('--json', 'print JSON instead of text', false).action(({ json, unsharded, ...given }) => {
     const answers: Answers = Object.fromEntries(
       Object.entries<string>(given).map(([name, value]) => [
         name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`),
         value,
       ]),
     );
-    const result = planned(answers);
+    const result = planned(answers, unsharded);
     if (typeof result === 'string') {
       process.stderr.write(`ringkv: ${result}\n`);
       process.exit(wrongSettings);

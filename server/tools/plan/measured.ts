@@ -25,7 +25,11 @@ export const MEASURED = {
   nodeBytes: 450 * 1024 ** 2,
   /** The memory that RocksDB's index needs per key. */
   indexBytes: 1.5,
-  /** The rate at which a new node receives its data, which is the default of `stream-throttle`. */
+  /** The CPU times of a read and a write on three unsharded nodes, whose leader bears most of them. */
+  unsharded: { readUs: 53, writeUs: 156 },
+  /** The keys a second that a new node receives, from `npm run bench -- scale`. */
+  fillKeysPerSecond: 30_000,
+  /** The default of `stream-throttle`, which bounds that rate for long values. */
   fillBytesPerSecond: 24 * 1024 ** 2,
   /** The largest number of nodes with which the ring has been tested. */
   nodes: 1000,

@@ -32,7 +32,7 @@ export function repairLines({ repair }: Plan): string[] {
   const { missedInAnHour, refill, refillSeconds } = repair;
   return [
     `A machine that was away for an hour gets ${size(missedInAnHour)} of missed writes.`,
-    `A machine that replaces a dead one gets ${size(refill)}, in about ${time(Math.ceil(refillSeconds))} (stream-throttle sets the pace).`,
+    `A machine that replaces a dead one gets ${size(refill)}, in about ${time(Math.ceil(refillSeconds))} (longer if the nodes are busy).`,
   ];
 }
 

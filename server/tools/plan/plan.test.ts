@@ -86,3 +86,18 @@ describe('the plan', () => {
     expect(Math.abs((1 + MEASURED.awayTimes) / 2 / (six / three) - 1)).toBeLessThan(0.25);
   });
 });
+
+it('an unsharded plan has one machine for each copy, or names what is too small', () => {
+  expect(planned({ reads: '2k', writes: '500' }, true)).toMatchObject({
+    plan: { machines: 3, nodesEach: 1 },
+  });
+  expect(planned({ reads: '100k', cores: '64' }, true)).toMatch(/overloaded \(processor \d+ %\)/);
+  expect(planned({ reads: '1k', data: '2TB', hot: '0%' }, true)).toMatch(/overloaded \(disk \d+ %\)/);
+});
+
+it('the number of keys bounds the replacement of a machine with short values', () => {
+  const answers = { keys: '300M', 'value-size': '10', reads: '0', writes: '0' };
+  expect(planned(answers, true)).toMatchObject({
+    plan: { repair: { refillSeconds: expect.closeTo(3e8 / MEASURED.fillKeysPerSecond) } },
+  });
+});

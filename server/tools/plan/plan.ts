@@ -15,6 +15,8 @@ export interface Work {
   readonly months: number;
   /** The fraction of the data that gets nearly all requests, and so should fit in memory. */
   readonly hot: number;
+  /** Set to plan an unsharded cluster, in which one node runs all commands. */
+  readonly unsharded?: true;
 }
 
 export interface Machine {
@@ -84,6 +86,7 @@ const MOST_MACHINES = 1e6;
  */
 export function planFor(today: Work, machine: Machine): Plan | string {
   const work = grown(today);
+  if (work.unsharded) return unshardedPlan(work, machine);
   const fits = (machines: number): boolean => isWithin(loadsOf(work, machine, Math.max(1, machines - 1)));
   const least = work.replicas;
   if (!fits(MOST_MACHINES))
@@ -98,6 +101,14 @@ export function planFor(today: Work, machine: Machine): Plan | string {
   return described(work, machine, high);
 }
 
+function unshardedPlan(work: Work, machine: Machine): Plan | string {
+  const plan = described(work, machine, work.replicas);
+  const over = RESOURCES.filter((one) => plan.loads[one] > LIMITS[one]);
+  if (over.length === 0) return plan;
+  const parts = over.map((one) => `${one} ${Math.round(100 * plan.loads[one])} %`);
+  return `An unsharded cluster of such machines would be overloaded (${parts.join(', ')}): each holds all data, and one core runs all commands. Use larger machines, or plan a sharded cluster.`;
+}
+
 function described(work: Work, machine: Machine, machines: number): Plan {
   const loads = loadsOf(work, machine, machines);
   const oneDown = loadsOf(work, machine, Math.max(1, machines - 1));
@@ -107,6 +118,7 @@ function described(work: Work, machine: Machine, machines: number): Plan {
   )[0];
   const nodesEach = nodesOn(work, machine, Math.max(1, machines - 1));
   const disk = loads.disk * machine.disk;
+  const fillRate = Math.min(MEASURED.fillBytesPerSecond, MEASURED.fillKeysPerSecond * recordBytes(work));
   return {
     ...{ machines, nodesEach, loads, oneDown, oneLess },
     boundBy: oneLess === null ? 'copies' : tightest,
@@ -114,7 +126,7 @@ function described(work: Work, machine: Machine, machines: number): Plan {
     repair: {
       missedInAnHour: work.writes * 3600 * recordBytes(work) * held(work, machines),
       refill: disk,
-      refillSeconds: disk / Math.min(nodesEach * MEASURED.fillBytesPerSecond, machine.network),
+      refillSeconds: disk / Math.min(nodesEach * fillRate, machine.network),
     },
     formulas: formulasOf(work),
   };
@@ -139,11 +151,11 @@ function loadsOf(work: Work, machine: Machine, machines: number): Loads {
   const data = work.keys * recordBytes(work) * share;
   const index = work.keys * MEASURED.indexBytes * share;
   return {
-    processor: coresOf(work, machines) / machines / machine.cores,
+    processor: coresOf(work, machines) / (work.unsharded ? 1 : machines * machine.cores),
     memory:
       (nodesOn(work, machine, machines) * MEASURED.nodeBytes + index + work.hot * data) / machine.memory,
     disk: data / machine.disk,
-    network: wireBytes(work, machines) / machines / machine.network,
+    network: wireBytes(work, machines) / (work.unsharded ? 1 : machines) / machine.network,
   };
 }
 
@@ -152,11 +164,12 @@ const held = ({ replicas }: Work, machines: number): number => Math.min(replicas
 const recordBytes = ({ keyBytes, valueBytes }: Work): number => keyBytes + valueBytes + MEASURED.recordBytes;
 const isWithin = (loads: Loads): boolean => RESOURCES.every((one) => loads[one] <= LIMITS[one]);
 
-function costUs({ valueBytes }: Work): { read: number; write: number } {
+function costUs({ valueBytes, unsharded }: Work): { read: number; write: number } {
+  const { readUs, writeUs } = unsharded ? MEASURED.unsharded : MEASURED;
   const more = Math.max(0, valueBytes - 100) / 1024;
   return {
-    read: MEASURED.readUs + more * MEASURED.readUsPerKb,
-    write: MEASURED.writeUs + more * MEASURED.writeUsPerKb,
+    read: readUs + more * MEASURED.readUsPerKb,
+    write: writeUs + more * MEASURED.writeUsPerKb,
   };
 }
 
@@ -168,6 +181,7 @@ function coresOf(work: Work, machines: number): number {
 }
 
 function nodesOn(work: Work, { cores }: Machine, machines: number): number {
+  if (work.unsharded) return 1;
   return Math.min(cores, Math.max(1, Math.ceil(coresOf(work, machines) / machines / LIMITS.processor)));
 }
 
@@ -184,16 +198,19 @@ function formulasOf(work: Work): Plan['formulas'] {
   const { read, write } = costUs(work);
   const { recordBytes: record, messageBytes, indexBytes, nodeBytes } = MEASURED;
   const us = (time: number): string => `${Math.round(time)} µs`;
+  const spread = work.unsharded
+    ? '/ one core'
+    : `× (1 to ${MEASURED.awayTimes}, the more keys a node lacks) / machines / cores`;
   return [
-    [
-      'processor',
-      `(reads × ${us(read)} + writes × ${us(write)}) × (1 to ${MEASURED.awayTimes}, the more keys a node lacks) / machines / cores`,
-    ],
+    ['processor', `(reads × ${us(read)} + writes × ${us(write)}) ${spread}`],
     ['disk', `keys × (key + value + ${record} bytes) × copies / machines`],
     [
       'memory',
       `nodes × ${nodeBytes / 1024 ** 2} MB + keys × copies / machines × ${indexBytes} bytes + the hot part of the disk's data`,
     ],
-    ['network', `(key + value + ${messageBytes} bytes) × (2 × reads + copies × writes) / machines`],
+    [
+      'network',
+      `(key + value + ${messageBytes} bytes) × (2 × reads + copies × writes)${work.unsharded ? '' : ' / machines'}`,
+    ],
   ];
 }

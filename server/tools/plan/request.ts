@@ -47,7 +47,10 @@ export type Answers = Readonly<Record<string, string | undefined>>;
  * Parses the answers, and returns the workload, the machine and the plan. Returns an error message if an
  * answer is invalid or no plan exists.
  */
-export function planned(answers: Answers): { work: Work; machine: Machine; plan: Plan } | string {
+export function planned(
+  answers: Answers,
+  unsharded = false,
+): { work: Work; machine: Machine; plan: Plan } | string {
   const values: Record<string, number> = {};
   for (const question of [...QUESTIONS, KEYS]) {
     const text = answers[question.name] ?? question.byDefault;
@@ -69,6 +72,7 @@ export function planned(answers: Answers): { work: Work; machine: Machine; plan:
       months: values['months'],
       hot: values['hot'],
     },
+    ...(unsharded && { unsharded }),
   };
   if (work.hot > 1) return 'hot: it is a share of the data, so it can be at most 100%';
   if (work.months > 120) return 'months: it can be at most 120';

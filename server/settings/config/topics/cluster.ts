@@ -85,7 +85,7 @@ export const CLUSTER = {
   'stream-throttle': row(
     memory(1024, 64 * GB),
     '24mb',
-    'Bytes per second that a node may send and receive while slots move.',
+    'Bytes per second that a node may send and receive while slots move. The default applies only while the node serves clients.',
     mutableBytes,
   ),
   'stream-share': row(

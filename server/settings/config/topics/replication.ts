@@ -37,7 +37,7 @@ export const REPLICATION = {
   appendfsync: row(
     oneOf('everysec', 'always', 'no'),
     'everysec',
-    'When the log is synced to disk: once a second, before each acknowledgement, or when the system decides.',
+    'When the log is synced to disk: once a second, before each acknowledgement, or when the system decides. If it is not set, a cluster that has sharded itself uses always.',
     mutable,
   ),
   'request-timeout': row(
@@ -82,7 +82,12 @@ export const REPLICATION = {
     'How often replicas compare and repair their data; 0 = only on KV.REPAIR.',
     { mutable: true, unit: 's' },
   ),
-  'repair-throttle': row(memory(1024, 64 * GB), '10mb', 'Repair traffic, per second.', mutableBytes),
+  'repair-throttle': row(
+    memory(1024, 64 * GB),
+    '10mb',
+    'Repair traffic, per second. The default applies only while the node serves clients.',
+    mutableBytes,
+  ),
   'gc-grace': row(
     orAuto(integer(1, 31_536_000)),
     'auto',

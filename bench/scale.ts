@@ -1,0 +1,153 @@
+// `npm run bench -- scale`: what grows with the data. One node is filled, killed, and joined by two more.
+import { randomBytes } from 'node:crypto';
+import { setTimeout as pause } from 'node:timers/promises';
+import { Command } from 'commander';
+import { Redis } from 'ioredis';
+import { RespConnection } from '../compat-tests/harness/connection.js';
+import { RingCluster } from '../compat-tests/harness/servers.js';
+import { fill, filledKey } from './fill.js';
+import { Kvrocks } from './kvrocks.js';
+import { cpuSeconds } from './measure.js';
+import { Report, whole } from './report.js';
+import { redis, ringkv } from './systems.js';
+
+const VALUE_BYTES = 200;
+const SCANNED = { many: 200_000, few: 5000, count: 1000 };
+const REWRITTEN = { bytes: 20 << 20, times: 10, waitMs: 40_000 };
+
+const options = new Command('npm run bench -- scale')
+  .description('With KVROCKS=/path/to/kvrocks, its restart and full sync are measured too.')
+  .option('--keys <list>', 'the sizes', '2000000,20000000')
+  .option('--only <pattern>', 'of growth, scan and space', '')
+  .option('--save', 'write the tables into RESULTS.md')
+  .parse()
+  .opts<{ keys: string; only: string; save?: true }>();
+const report = new Report();
+
+async function secondsOf(work: () => Promise<unknown>): Promise<number> {
+  const began = performance.now();
+  await work();
+  return (performance.now() - began) / 1000;
+}
+
+async function says(port: number, reply: RegExp, ...argv: string[]): Promise<void> {
+  while (!reply.test(await RespConnection.once(port, argv).catch(String))) await pause(100);
+}
+
+function addRow(name: string, keys: number, restart: number, join: number, cpu: number): void {
+  const megabytes = (2 * keys * (VALUE_BYTES + filledKey(0).length)) / 1e6;
+  report.row(
+    `${name}, ${whole(keys)}`,
+    ...[restart, join, megabytes / join, (1e6 * cpu) / (2 * keys)].map((one) => one.toFixed(1)),
+  );
+}
+
+async function growRingKV(keys: number): Promise<void> {
+  const cluster = await RingCluster.start(1, { 'cluster-secret': 'of the benchmark' });
+  try {
+    const [first] = cluster.nodes;
+    const nodes = [first];
+    const cpu = (): number => cpuSeconds(nodes.map(({ process }) => process.pid));
+    await fill(first.port, keys, undefined, VALUE_BYTES, true);
+    const restart = await secondsOf(async () => {
+      await first.process.stop('SIGKILL');
+      await first.start();
+      await says(first.port, new RegExp(`^:${keys}\r`), 'DBSIZE');
+    });
+    const cpuBefore = cpu();
+    const join = await secondsOf(async () => {
+      nodes.push(...(await Promise.all([cluster.join(), cluster.join()])));
+      for (const { port } of nodes) await says(port, new RegExp(`db0:keys=${keys},`), 'INFO', 'keyspace');
+      await says(first.port, /ring_phase:stable/, 'INFO');
+    });
+    addRow('RingKV', keys, restart, join, cpu() - cpuBefore);
+  } finally {
+    await cluster.stop();
+  }
+}
+
+async function growKvrocks(program: string, keys: number): Promise<void> {
+  const servers = [await Kvrocks.start(program)];
+  try {
+    const [first] = servers;
+    const cpu = (): number => cpuSeconds(servers.map(({ process }) => process.pid));
+    await fill(first.port, keys, undefined, VALUE_BYTES, true);
+    const restart = await secondsOf(() => first.restart('SIGKILL'));
+    const cpuBefore = cpu();
+    const join = await secondsOf(async () => {
+      while (servers.length < 3)
+        servers.push(await Kvrocks.start(program, { slaveof: `127.0.0.1 ${first.port}` }));
+      for (const { port } of servers) await says(port, /^:1/, 'EXISTS', filledKey(keys - 1));
+    });
+    addRow('Kvrocks', keys, restart, join, cpu() - cpuBefore);
+  } finally {
+    for (const server of servers) await server.stop();
+  }
+}
+
+async function growth(): Promise<void> {
+  const { KVROCKS: kvrocks } = process.env;
+  report.head(
+    'keys',
+    'from `kill -9` to service, s',
+    'two nodes join, s',
+    'MB a second',
+    'processor µs for a copy',
+  );
+  for (const keys of options.keys.split(',').map(Number)) {
+    await growRingKV(keys);
+    if (kvrocks !== undefined) await growKvrocks(kvrocks, keys);
+  }
+}
+
+/** Returns the best of three times for the large database, and for the small one beside it. */
+async function scanSeconds(port: number): Promise<number[]> {
+  const clients = [0, 1].map((db) => new Redis(port, '127.0.0.1', { db }));
+  await fill(port, SCANNED.many, undefined, VALUE_BYTES, true);
+  await clients[1].mset(Array.from({ length: SCANNED.few }, (_, i) => [filledKey(i), 'v']).flat());
+  const best: number[] = [];
+  for (const client of clients) {
+    const once = (): Promise<number> =>
+      secondsOf(() => client.scanStream({ count: SCANNED.count }).toArray());
+    best.push(Math.min(await once(), await once(), await once()));
+    client.disconnect();
+  }
+  return best;
+}
+
+async function scan(): Promise<void> {
+  const systems = [await ringkv(3), await redis()];
+  try {
+    const [ours, theirs] = [await scanSeconds(systems[0].ports[0]), await scanSeconds(systems[1].ports[0])];
+    const [many, few] = ours.map(
+      (seconds, i) => `${whole(1000 * seconds)} ms (${(seconds / theirs[i]).toFixed(1)} times Redis)`,
+    );
+    report.say(
+      `\n\`SCAN\` of ${whole(SCANNED.many)} keys: ${many}; of ${whole(SCANNED.few)} beside them: ${few}.`,
+    );
+  } finally {
+    for (const system of systems) await system.stop();
+  }
+}
+
+async function space(): Promise<void> {
+  const system = await ringkv(3);
+  const client = new Redis(system.ports[0], '127.0.0.1');
+  try {
+    await fill(system.ports[0], 10_000, undefined, VALUE_BYTES, true);
+    for (let i = 0; i < REWRITTEN.times; i++) await client.set('long', randomBytes(REWRITTEN.bytes));
+    await client.del('long');
+    await pause(REWRITTEN.waitMs);
+    const infos = await Promise.all(system.nodes.map((node) => node.command('INFO', 'persistence')));
+    const most = Math.max(...infos.map((info) => Number(/\ndisk_bytes:(\d+)/.exec(info)![1])));
+    report.say(
+      `The largest folder, ${REWRITTEN.waitMs / 1000} s after the deletion: ${whole(most / 1e6)} MB.`,
+    );
+  } finally {
+    client.disconnect();
+    await system.stop();
+  }
+}
+
+for (const part of [growth, scan, space]) if (new RegExp(options.only).test(part.name)) await part();
+if (options.save) report.save('scale');

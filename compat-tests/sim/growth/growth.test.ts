@@ -1,0 +1,119 @@
+import { describe, expect, it } from 'vitest';
+import { ClusterLevel } from '../../../cluster/ring/index.js';
+import { andIfLong } from '../../harness/long.js';
+import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
+import { crashedSummaries } from './crashed-summaries.js';
+import { Growth } from './growth.js';
+
+it.each(andIfLong([1, 2], [3, 4, 5]))(
+  'seed %i: a queue and a counter stay exact while three nodes grow under faults',
+  (seed) => {
+    const { violations, acknowledged } = new Growth(seed);
+    expect(violations).toEqual([]);
+    expect(acknowledged).toBeGreaterThan(50);
+  },
+);
+
+it.each([1, 3])('a start after a crash finds the right counts and trees, on %i nodes', (nodes) => {
+  for (const seed of [1, 2, 3]) expect(crashedSummaries(seed, nodes)).toEqual([]);
+});
+
+function grown(scene = new ThreeNodes(1), supportedLevel?: number): ThreeNodes {
+  const { world } = scene;
+  world.addNode({ seeds: world.nodes.map(({ address }) => address), supportedLevel }).start();
+  expect(world.runUntil(() => world.settled, 60_000)).toBe(true);
+  return scene;
+}
+
+/** The number of rounds that the commands take. */
+function roundsOf(scene: ThreeNodes, ...lines: string[]): number {
+  const accepted = () =>
+    scene.world.nodes.reduce((sum, { instance }) => sum + instance!.assembly.registers.held.taken, 0);
+  const before = accepted();
+  expect(scene.ask(scene.third, ...lines)).not.toMatch(/ERR|CROSSSLOT|NOQUORUM/);
+  scene.world.runFor(50);
+  return (accepted() - before) / 3;
+}
+
+describe('a cluster that has sharded itself', () => {
+  it('agrees on the writes that depend on the old value, unless their level is lower', () => {
+    const scene = grown();
+    const isAgreed = (lines: string) => roundsOf(scene, ...lines.split('; ')) > 0;
+    const agreed = [
+      'INCR a',
+      'SET a 2 KEEPTTL',
+      'EXPIRE a 100',
+      'DEL a',
+      'RPUSH l 1 2 3 4',
+      'BLPOP l 1',
+      'LMOVE l {l}m LEFT LEFT',
+      'KV.AT ALL INCR a',
+      'XGROUP CREATE s g 0 MKSTREAM',
+      'XADD s * f v',
+      'XREADGROUP GROUP g c STREAMS s >',
+      'MULTI; INCR a; EXEC',
+      'MULTI; INCR a; LPOP l; EXEC',
+    ];
+    const plain = [
+      'SET b 1',
+      'SETEX b 100 1',
+      'MSET b 1 c 2',
+      'GET a',
+      'SORT l BY w* GET x*',
+      'KV.AT ONE INCR b',
+      'MULTI; SET b 1; EXEC',
+    ];
+    expect([...agreed, ...plain].filter(isAgreed)).toEqual(agreed);
+  });
+
+  it("keeps a pipeline's order, and lets its writes share rounds", () => {
+    const scene = grown();
+    for (const node of scene.world.nodes)
+      expect(
+        scene.ask(
+          node,
+          'SET n 5',
+          'INCR n',
+          'INCR n',
+          'INCR n',
+          'GET n',
+          'SET n 1',
+          'INCR n',
+          'DEL n',
+          'GET n',
+        ),
+      ).toBe('OK 6 7 8 8 OK 2 1 nil');
+    expect(roundsOf(scene, ...Array(100).fill('INCR n'))).toBeLessThan(10);
+  });
+
+  it('applies no write at ALL while a replica is down', () => {
+    const scene = grown();
+    const [first, , last] = scene.world.replicasOf('n');
+    for (const node of scene.world.nodes)
+      if (node === last || !scene.world.replicasOf('n').includes(node)) node.freeze();
+    scene.world.runFor(NOTICED_MS);
+    expect(scene.ask(first, 'KV.AT ALL INCR n')).toMatch(/^NOQUORUM.*not applied/);
+    expect(scene.ask(first, 'GET n')).toBe('nil');
+  });
+
+  it.each(['HSET K f v', 'SET K v'])('runs a pipeline of %s and EXPIRE on many keys at once', (write) => {
+    const scene = grown();
+    const began = scene.world.queue.now;
+    const lines = Array.from({ length: 100 }, (_, i) => [write.replace('K', `k${i}`), `EXPIRE k${i} 100`]);
+    expect(scene.ask(scene.first, ...lines.flat())).toMatch(/^((1|OK) 1 ?){100}$/);
+    expect(scene.world.queue.now - began).toBeLessThan(60);
+  });
+
+  it('says so', () => {
+    const scene = grown();
+    expect(scene.ask(scene.first, 'KV.RING VOTES')).toContain('serial-writes 1');
+  });
+});
+
+it('a cluster that an operator has sharded, or that has older members, writes without a register', () => {
+  const byOperator = new ThreeNodes(1);
+  byOperator.ask(byOperator.first, 'KV.SHARD');
+  const older = ClusterLevel.SerialWrites - 1;
+  for (const scene of [grown(byOperator), grown(new ThreeNodes(1, {}, older), older)])
+    expect(roundsOf(scene, 'INCR a')).toBe(0);
+});

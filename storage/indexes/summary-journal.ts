@@ -1,0 +1,172 @@
+import type { WriteBatch } from '../engine/index.js';
+import { type CommitJournal, DATABASES, jsonRow, type RecordEntry } from '../records/index.js';
+import { SLOTS } from '../values/index.js';
+import { LEAVES, leafOf } from './slot-trees.js';
+import type { JournalPlace, Summaries, SummaryListener } from './summaries.js';
+import { COUNTS_ROW, type JournalHead, SummaryRowWriter, summaryRowKey } from './summary-rows.js';
+
+/** How many bytes of slots one commit copies. Tests lower them. */
+export const LAPS = {
+  /** Slots are copied once so many bytes of changes were logged. */
+  stepBytes: 16 * 1024,
+  /** The first lap copies so many with each commit, because the journal is useless until its end. */
+  firstStepBytes: 256 * 1024,
+};
+/** Replaying a row costs as much as so many bytes of entries. */
+const ROW_BYTES = 128;
+const LEAVES_PER_DB = SLOTS * LEAVES;
+const END = DATABASES * SLOTS;
+
+export interface SummaryJournalWorld {
+  /** Whether the summaries describe exactly the records that were put. */
+  readonly isExact: () => boolean;
+  /** Whether the last commit failed. */
+  readonly hasFailed: () => boolean;
+  /** Returns a random number below 2^48. */
+  readonly newLap: () => number;
+}
+
+/**
+ * Keeps the key counts and Merkle trees on disk, so that a start after a crash need not read the records.
+ *
+ * Promise: after each commit, the journal describes exactly the records on disk, or it has no head.
+ *
+ * Each commit has a row with the new values of the leaves that it changes. For each byte of these, the
+ * journal also copies one byte of the other slots, in turn. After such a *lap* over all slots, the rows of
+ * earlier laps are obsolete. Laps alternate between two *lanes* of row keys, and overwrite the rows there. So
+ * the journal's size depends on the number of leaves, not of keys, and no commit has to save all of them.
+ */
+export class SummaryJournal implements CommitJournal, SummaryListener {
+  /** The leaves that the gathering commit changes, counted over all databases. */
+  private readonly leaves = new Set<number>();
+  private readonly flushed: number[] = [];
+  private readonly row = new SummaryRowWriter();
+  /** Where the row of the commit that is being filled goes. Undefined if it has none. */
+  private filling: JournalPlace | undefined;
+  private hasHead: boolean;
+  private dropsHead = false;
+  /** The bytes of changes for which no slots were copied yet. */
+  private owedBytes = 0;
+
+  constructor(
+    private readonly summaries: Summaries,
+    private readonly world: SummaryJournalWorld,
+    /** Undefined while there is no journal to continue. */
+    private place: JournalPlace | undefined,
+  ) {
+    this.hasHead = place !== undefined;
+  }
+
+  /** Whether a commit is needed to complete or withdraw the journal, even if no record changes. */
+  get wantsCommit(): boolean {
+    if (this.world.hasFailed()) return false;
+    return this.world.isExact() ? !this.hasHead || this.place === undefined : this.hasHead;
+  }
+
+  changed(db: number, slot: number, leaf: number): void {
+    this.leaves.add(db * LEAVES_PER_DB + slot * LEAVES + leaf);
+  }
+
+  cleared(db: number): void {
+    if (!this.flushed.includes(db)) this.flushed.push(db);
+  }
+
+  corrected(): void {
+    this.place = undefined;
+  }
+
+  commitBegins(): void {
+    const { world, leaves, flushed } = this;
+    const isExact = world.isExact();
+    if (!isExact) this.place = undefined;
+    this.dropsHead = this.place === undefined && (this.hasHead || world.hasFailed());
+    if (this.dropsHead) this.hasHead = false;
+    if (isExact) this.place ??= { lane: 0, lap: world.newLap(), index: 0, cursor: 0 };
+    this.filling = !this.hasHead || leaves.size + flushed.length > 0 ? this.place : undefined;
+    if (this.filling !== undefined) {
+      this.addChanges();
+      this.copySlots(this.filling);
+    }
+    if (leaves.size > 0) leaves.clear();
+    flushed.length = 0;
+  }
+
+  vanishes({ db, slot, hash, record }: RecordEntry): void {
+    const { trees } = this.summaries;
+    if (this.filling !== undefined)
+      this.row.vanished(
+        db,
+        slot * LEAVES + leafOf(hash),
+        trees.hashA(db, hash, record!),
+        trees.hashB(db, hash, record!),
+      );
+  }
+
+  addTo(batch: WriteBatch): void {
+    const { filling } = this;
+    if (this.dropsHead) batch.del(COUNTS_ROW);
+    if (filling === undefined) return;
+    const { lane, lap } = filling;
+    const { isMeasured, mayBeTooHigh } = this.summaries.counts;
+    const isCurrent = filling === this.place;
+    batch.put(
+      summaryRowKey(lane, filling.index++),
+      this.row.take(filling, isCurrent && isMeasured && !mayBeTooHigh),
+    );
+    if (filling.cursor < END || !isCurrent) return;
+    const head: JournalHead = { lane, lap, rows: filling.index, nextLap: this.world.newLap() };
+    batch.put(COUNTS_ROW, jsonRow(head));
+    this.hasHead = true;
+    this.place = { lane: 1 - lane, lap: head.nextLap, index: 0, cursor: 0 };
+  }
+
+  private addChanges(): void {
+    const { row } = this;
+    for (const db of this.flushed) row.cleared(db);
+    let lastDb = -1;
+    for (const leaf of this.leaves) {
+      const db = Math.floor(leaf / LEAVES_PER_DB);
+      if (db !== lastDb) row.totals(db, this.summaries.counts.totalsOf(db));
+      lastDb = db;
+      this.addLeaf(db, Math.floor(leaf / LEAVES) % SLOTS, leaf % LEAVES);
+    }
+    this.owedBytes += ROW_BYTES + row.length;
+  }
+
+  private copySlots(place: JournalPlace): void {
+    if (this.hasHead && this.owedBytes < LAPS.stepBytes) return;
+    const { row } = this;
+    const { counts, trees } = this.summaries;
+    const enough = row.length + (this.hasHead ? this.owedBytes : LAPS.firstStepBytes);
+    this.owedBytes = 0;
+    for (const db of trees.databases) {
+      const first = Math.max(0, place.cursor - db * SLOTS);
+      if (first === 0) row.totals(db, counts.totalsOf(db));
+      for (let slot = first; slot < SLOTS; slot++) {
+        if (trees.isEmpty(db, slot)) continue;
+        this.copySlot(db, slot);
+        place.cursor = db * SLOTS + slot + 1;
+        if (row.length >= enough) return;
+      }
+    }
+    place.cursor = END;
+  }
+
+  private copySlot(db: number, slot: number): void {
+    const { trees } = this.summaries;
+    for (let leaf = 0; leaf < LEAVES; leaf++)
+      if (trees.leafA(db, slot, leaf) !== 0 || trees.leafB(db, slot, leaf) !== 0)
+        this.addLeaf(db, slot, leaf);
+  }
+
+  private addLeaf(db: number, slot: number, leaf: number): void {
+    const { counts, trees } = this.summaries;
+    this.row.leaf(
+      db,
+      slot * LEAVES + leaf,
+      trees.leafA(db, slot, leaf),
+      trees.leafB(db, slot, leaf),
+      counts.slot(db, slot),
+    );
+  }
+}

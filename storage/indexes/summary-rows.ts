@@ -1,0 +1,172 @@
+import type { Done, StorageEngine } from '../engine/index.js';
+import { checked, metaKey, parseJsonRow, verifiedContent } from '../records/index.js';
+import { SLOTS, WriterTable } from '../values/index.js';
+import { LiveCounts } from './live-counts.js';
+import { LEAVES, SlotTrees } from './slot-trees.js';
+import { type JournalPlace, type SavedSummaries, Summaries } from './summaries.js';
+
+/**
+ * The rows of the summary journal (`summary-journal.ts`):
+ *
+ *     'm' 'summary ' lane:u8 index:u32   ->   crc:u32 lap:u48 cursor:u32 isMeasured:u8 entries
+ *
+ * An entry is its kind and database, followed by:
+ *
+ *     LEAF       leaf:u32 a:u32 b:u32 keys:u32     the sums of a leaf, and the key count of its slot
+ *     VANISHED   leaf:u32 a:u32 b:u32              the share of a tombstone that was not written
+ *     TOTALS     three f64                         `LiveCounts.totalsOf`
+ *     CLEARED                                      a flush
+ */
+const [LEAF, VANISHED, TOTALS, CLEARED] = [1, 2, 3, 4];
+const ENTRY_BYTES = [0, 18, 14, 26, 2];
+const HEADER_BYTES = 11;
+const PREFIX = metaKey('summary ');
+const ROWS_AT_ONCE = 1000;
+const USUAL_ROW_BYTES = 64 * 1024;
+
+/**
+ * Holds the `JournalHead` while the node runs, and the key counts after a clean stop. Releases without a
+ * journal delete this row at their start, so a journal that has missed their writes is never read.
+ */
+export const COUNTS_ROW = metaKey('counts');
+
+/** Names the last complete lap, and the one that follows it in the other lane. */
+export interface JournalHead {
+  readonly lane: number;
+  readonly lap: number;
+  readonly rows: number;
+  readonly nextLap: number;
+}
+
+export function summaryRowKey(lane: number, index: number): Buffer {
+  const key = Buffer.allocUnsafe(PREFIX.length + 5);
+  key.set(PREFIX);
+  key.writeUInt32BE(index, key.writeUInt8(lane, PREFIX.length));
+  return key;
+}
+
+/** Builds one row after another. A `leaf` is counted over all slots of its database. */
+export class SummaryRowWriter {
+  private readonly usual = Buffer.allocUnsafeSlow(USUAL_ROW_BYTES);
+  private out = this.usual;
+  /** The bytes of the entries so far. */
+  length = 0;
+
+  leaf(db: number, leaf: number, a: number, b: number, keys: number): void {
+    const at = this.sums(LEAF, db, leaf, a, b);
+    this.out.writeUInt32BE(keys, at);
+  }
+
+  vanished(db: number, leaf: number, a: number, b: number): void {
+    this.sums(VANISHED, db, leaf, a, b);
+  }
+
+  totals(db: number, totals: readonly number[]): void {
+    let at = this.begin(TOTALS, db);
+    for (const total of totals) at = this.out.writeDoubleBE(total, at);
+  }
+
+  cleared(db: number): void {
+    this.begin(CLEARED, db);
+  }
+
+  take({ lap, cursor }: JournalPlace, isMeasured: boolean): Buffer {
+    const { out, length } = this;
+    out.writeUInt8(Number(isMeasured), out.writeUInt32BE(cursor, out.writeUIntBE(lap, 0, 6)));
+    this.out = this.usual;
+    this.length = 0;
+    return checked(out.subarray(0, HEADER_BYTES + length));
+  }
+
+  private sums(kind: number, db: number, leaf: number, a: number, b: number): number {
+    const at = this.begin(kind, db);
+    const { out } = this;
+    return out.writeUInt32BE(b, out.writeUInt32BE(a, out.writeUInt32BE(leaf, at)));
+  }
+
+  private begin(kind: number, db: number): number {
+    const at = HEADER_BYTES + this.length;
+    this.length += ENTRY_BYTES[kind];
+    if (HEADER_BYTES + this.length > this.out.length)
+      this.out = Buffer.concat([this.out], 2 * this.out.length);
+    this.out[at] = kind;
+    this.out[at + 1] = db;
+    return at + 2;
+  }
+}
+
+/**
+ * Replays the journal that `countsRow` names. `done` gets undefined if it names none, or if a row is damaged
+ * or cannot be read.
+ */
+export function readSummaryJournal(
+  engine: StorageEngine,
+  countsRow: Buffer | undefined,
+  done: (saved: SavedSummaries | undefined) => void,
+): void {
+  const head =
+    countsRow && verifiedContent(countsRow) && (parseJsonRow(countsRow) as JournalHead | undefined);
+  if (head === undefined) return done(undefined);
+  // A replay sets sums, and hashes no record.
+  const trees = new SlotTrees(SLOTS, { a: () => 0, b: () => 0 });
+  const summaries = new Summaries(new LiveCounts(SLOTS, new WriterTable()), trees);
+  const complete = { lane: head.lane, lap: head.lap, index: 0, cursor: 0 };
+  const journal = { lane: 1 - head.lane, lap: head.nextLap, index: 0, cursor: 0 };
+  replayLap(engine, complete, summaries, (error) => {
+    if (error !== null || complete.index !== head.rows) return done(undefined);
+    replayLap(engine, journal, summaries, (failure) =>
+      done(failure === null ? { ...summaries.save(), journal } : undefined),
+    );
+  });
+}
+
+/** Applies the rows of a lap, and moves `place` behind them. */
+function replayLap(engine: StorageEngine, place: JournalPlace, summaries: Summaries, done: Done): void {
+  const iterator = engine.iterate({
+    from: summaryRowKey(place.lane, 0),
+    to: summaryRowKey(place.lane + 1, 0),
+  });
+  const end: Done = (error) => iterator.close(() => done(error));
+  const readMore = (): void =>
+    iterator.next(ROWS_AT_ONCE, (error, rows, finished) => {
+      for (const { key, value } of rows) {
+        const row = verifiedContent(value);
+        if (
+          row === undefined ||
+          row.length < HEADER_BYTES ||
+          !key.equals(summaryRowKey(place.lane, place.index))
+        )
+          return end(new Error('a row of the summary journal is damaged or missing'));
+        if (row.readUIntBE(0, 6) !== place.lap) return end(null);
+        place.index++;
+        place.cursor = row.readUInt32BE(6);
+        summaries.counts.isMeasured = row[10] === 1;
+        for (let at = HEADER_BYTES; at < row.length; at += ENTRY_BYTES[row[at]])
+          applyEntry(row, at, summaries);
+      }
+      if (error !== null || finished) end(error);
+      else readMore();
+    });
+  readMore();
+}
+
+function applyEntry(row: Buffer, at: number, summaries: Summaries): void {
+  const { counts, trees } = summaries;
+  const kind = row[at];
+  const db = row[at + 1];
+  if (kind === CLEARED) return summaries.cleared(db);
+  if (kind === TOTALS)
+    return counts.setTotals(
+      db,
+      row.readDoubleBE(at + 2),
+      row.readDoubleBE(at + 10),
+      row.readDoubleBE(at + 18),
+    );
+  const slot = Math.floor(row.readUInt32BE(at + 2) / LEAVES);
+  const leaf = row.readUInt32BE(at + 2) % LEAVES;
+  const a = row.readUInt32BE(at + 6);
+  const b = row.readUInt32BE(at + 10);
+  if (kind === VANISHED) return trees.add(db, slot, leaf, -a, -b);
+  trees.add(db, slot, leaf, a - trees.leafA(db, slot, leaf), b - trees.leafB(db, slot, leaf));
+  counts.add(db, slot, row.readUInt32BE(at + 14) - counts.slot(db, slot));
+}
