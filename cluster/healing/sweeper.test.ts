@@ -296,3 +296,18 @@ it('moves the index row of a prolonged key only when the row is due, and sweeps 
   sweepAt(11_000);
   expect([indexed(), sweeper.counters.expired]).toEqual([[], 1]);
 });
+
+it('does not read through a large database to sweep a small one', () => {
+  for (let i = 0; i < 20_000; i++) {
+    const entry = bench.store.pin(i < 8 ? 1 : 2 * (i % 2), (i >> 1) % 4, `k${i}`);
+    bench.store.adoptAbsence(entry);
+    bench.store.put(entry, bench.record('v'));
+    bench.store.unpin(entry);
+  }
+  bench.settle();
+  forget();
+  flushed = true;
+  sweeper.flushed([1]);
+  for (let i = 0; i < 2; i++) sweep();
+  expect([sweeper.isFlushDone, sweeper.counters.flushed]).toEqual([true, 8]);
+});

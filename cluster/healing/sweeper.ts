@@ -1,5 +1,6 @@
 import { type Entry, sizeOf } from '../../storage/engine/index.js';
 import {
+  DATABASES,
   type DataKey,
   dataKeyFrom,
   expiryKey,
@@ -61,6 +62,9 @@ const SWEEPS_PER_WHOLE_INDEX = 240;
  */
 const ROWS_PER_SWEEP = 2000;
 const BYTES_PER_SWEEP = 16 << 20;
+/** A sweep reads this many rows at first and after each seek, and twice as many with each further read. */
+const ROWS_PER_SEEK = 16;
+const AHEAD_BYTES = 8 * 1024;
 
 /**
  * Removes in the background the data that readers can no longer see. Expired versions, found through the
@@ -270,19 +274,29 @@ export class Sweeper {
 
   private sweepFlushed(): void {
     const from = this.flushFrom!;
-    const iterator = this.store.iterate({ from, to: dataKeyFrom(SLOTS) });
+    const iterator = this.store.iterate({
+      from,
+      to: dataKeyFrom(SLOTS),
+      seeks: true,
+      aheadBytes: AHEAD_BYTES,
+    });
     this.flushFrom = null;
     this.flushing = true;
     let rowsLeft = ROWS_PER_SWEEP;
     let bytesLeft = BYTES_PER_SWEEP;
-    const readMore = (): void => {
-      iterator.next(rowsLeft, (error, rows, finished) => {
+    const readMore = (wanted: number): void => {
+      iterator.next(Math.min(wanted, rowsLeft), (error, rows, finished) => {
         for (const row of rows) {
           this.clearFlushed(row);
           bytesLeft -= sizeOf(row);
         }
         rowsLeft -= rows.length;
-        if (error === null && !finished && rowsLeft > 0 && bytesLeft > 0) return readMore();
+        if (error === null && !finished && rowsLeft > 0 && bytesLeft > 0) {
+          const next = this.behindOtherDatabase(rows);
+          if (next === undefined) return readMore(2 * wanted);
+          iterator.seek(next);
+          return readMore(ROWS_PER_SEEK);
+        }
         // Use `??=`, because a flush during this sweep has reset the position to the beginning.
         if (error !== null) this.flushFrom ??= from;
         else if (!finished) this.flushFrom ??= behind(rows[rows.length - 1].key);
@@ -293,7 +307,18 @@ export class Sweeper {
         });
       });
     };
-    readMore();
+    readMore(ROWS_PER_SEEK);
+  }
+
+  /**
+   * If the rows end with many of one slot and of a database that was not flushed, returns the key behind all
+   * of its rows in that slot. So flushing a small database does not read a large one.
+   */
+  private behindOtherDatabase(rows: readonly Entry[]): Buffer | undefined {
+    if (rows.length === 0) return undefined;
+    const [some, { slot, db }] = [rows.length >> 1, rows.length - 1].map((i) => parseDataKey(rows[i].key));
+    if (this.flushedDbs.has(db) || some.slot !== slot || some.db !== db) return undefined;
+    return db + 1 < DATABASES ? dataKeyFrom(slot, db + 1) : dataKeyFrom(slot + 1);
   }
 
   private allFlushed(): void {

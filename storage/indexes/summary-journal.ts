@@ -7,13 +7,17 @@ import { COUNTS_ROW, type JournalHead, SummaryRowWriter, summaryRowKey } from '.
 
 /** How many bytes of slots one commit copies. Tests lower them. */
 export const LAPS = {
-  /** Slots are copied once so many bytes of changes were logged. */
+  /** Slots are copied once so many bytes of copies are due. */
   stepBytes: 16 * 1024,
   /** The first lap copies so many with each commit, because the journal is useless until its end. */
   firstStepBytes: 256 * 1024,
 };
 /** Replaying a row costs as much as so many bytes of entries. */
-const ROW_BYTES = 128;
+const ROW_BYTES = 512;
+/**
+ * One byte of slots is copied for so many bytes of changes. More make writes cheaper, and a replay longer.
+ */
+const CHANGES_PER_COPY = 4;
 const LEAVES_PER_DB = SLOTS * LEAVES;
 const END = DATABASES * SLOTS;
 
@@ -31,21 +35,20 @@ export interface SummaryJournalWorld {
  *
  * Promise: after each commit, the journal describes exactly the records on disk, or it has no head.
  *
- * Each commit has a row with the new values of the leaves that it changes. For each byte of these, the
- * journal also copies one byte of the other slots, in turn. After such a *lap* over all slots, the rows of
+ * Each commit has a row with the new values of the leaves that it changes. In proportion to these, the
+ * journal also copies the other slots, in turn. After such a *lap* over all slots, the rows of
  * earlier laps are obsolete. Laps alternate between two *lanes* of row keys, and overwrite the rows there. So
  * the journal's size depends on the number of leaves, not of keys, and no commit has to save all of them.
  */
 export class SummaryJournal implements CommitJournal, SummaryListener {
-  /** The leaves that the gathering commit changes, counted over all databases. */
-  private readonly leaves = new Set<number>();
+  private readonly leaves = new ChangedLeaves();
   private readonly flushed: number[] = [];
   private readonly row = new SummaryRowWriter();
   /** Where the row of the commit that is being filled goes. Undefined if it has none. */
   private filling: JournalPlace | undefined;
   private hasHead: boolean;
   private dropsHead = false;
-  /** The bytes of changes for which no slots were copied yet. */
+  /** The bytes of slots that are due to be copied. */
   private owedBytes = 0;
 
   constructor(
@@ -87,8 +90,8 @@ export class SummaryJournal implements CommitJournal, SummaryListener {
       this.addChanges();
       this.copySlots(this.filling);
     }
-    if (leaves.size > 0) leaves.clear();
-    flushed.length = 0;
+    leaves.clear();
+    if (flushed.length > 0) flushed.length = 0;
   }
 
   vanishes({ db, slot, hash, record }: RecordEntry): void {
@@ -124,13 +127,14 @@ export class SummaryJournal implements CommitJournal, SummaryListener {
     const { row } = this;
     for (const db of this.flushed) row.cleared(db);
     let lastDb = -1;
-    for (const leaf of this.leaves) {
+    for (let i = 0; i < this.leaves.size; i++) {
+      const leaf = this.leaves.list[i];
       const db = Math.floor(leaf / LEAVES_PER_DB);
       if (db !== lastDb) row.totals(db, this.summaries.counts.totalsOf(db));
       lastDb = db;
       this.addLeaf(db, Math.floor(leaf / LEAVES) % SLOTS, leaf % LEAVES);
     }
-    this.owedBytes += ROW_BYTES + row.length;
+    this.owedBytes += Math.ceil((ROW_BYTES + row.length) / CHANGES_PER_COPY);
   }
 
   private copySlots(place: JournalPlace): void {
@@ -164,9 +168,39 @@ export class SummaryJournal implements CommitJournal, SummaryListener {
     this.row.leaf(
       db,
       slot * LEAVES + leaf,
-      trees.leafA(db, slot, leaf),
-      trees.leafB(db, slot, leaf),
+      // As signed numbers, the sums are not boxed.
+      trees.leafA(db, slot, leaf) | 0,
+      trees.leafB(db, slot, leaf) | 0,
       counts.slot(db, slot),
     );
+  }
+}
+
+/**
+ * The leaves that the gathering commit changes, counted over all databases. A `Set` would allocate for each.
+ */
+class ChangedLeaves {
+  readonly list: number[] = [];
+  size = 0;
+  /** One bit for each leaf. */
+  private bits = new Uint8Array(0);
+
+  add(leaf: number): void {
+    const at = leaf >> 3;
+    const bit = 1 << (leaf & 7);
+    if (at >= this.bits.length) this.grow(2 * at + 1);
+    if ((this.bits[at] & bit) !== 0) return;
+    this.bits[at] |= bit;
+    this.list[this.size++] = leaf;
+  }
+
+  clear(): void {
+    while (this.size > 0) this.bits[this.list[--this.size] >> 3] = 0;
+  }
+
+  private grow(length: number): void {
+    const bits = new Uint8Array(length);
+    bits.set(this.bits);
+    this.bits = bits;
   }
 }

@@ -47,14 +47,14 @@ export function summaryRowKey(lane: number, index: number): Buffer {
 
 /** Builds one row after another. A `leaf` is counted over all slots of its database. */
 export class SummaryRowWriter {
-  private readonly usual = Buffer.allocUnsafeSlow(USUAL_ROW_BYTES);
+  private readonly usual = new DataView(new ArrayBuffer(USUAL_ROW_BYTES));
   private out = this.usual;
   /** The bytes of the entries so far. */
   length = 0;
 
   leaf(db: number, leaf: number, a: number, b: number, keys: number): void {
     const at = this.sums(LEAF, db, leaf, a, b);
-    this.out.writeUInt32BE(keys, at);
+    this.out.setUint32(at, keys);
   }
 
   vanished(db: number, leaf: number, a: number, b: number): void {
@@ -62,8 +62,8 @@ export class SummaryRowWriter {
   }
 
   totals(db: number, totals: readonly number[]): void {
-    let at = this.begin(TOTALS, db);
-    for (const total of totals) at = this.out.writeDoubleBE(total, at);
+    const at = this.begin(TOTALS, db);
+    for (let i = 0; i < totals.length; i++) this.out.setFloat64(at + 8 * i, totals[i]);
   }
 
   cleared(db: number): void {
@@ -71,26 +71,32 @@ export class SummaryRowWriter {
   }
 
   take({ lap, cursor }: JournalPlace, isMeasured: boolean): Buffer {
-    const { out, length } = this;
+    const out = Buffer.from(this.out.buffer, 0, HEADER_BYTES + this.length);
     out.writeUInt8(Number(isMeasured), out.writeUInt32BE(cursor, out.writeUIntBE(lap, 0, 6)));
     this.out = this.usual;
     this.length = 0;
-    return checked(out.subarray(0, HEADER_BYTES + length));
+    return checked(out);
   }
 
   private sums(kind: number, db: number, leaf: number, a: number, b: number): number {
     const at = this.begin(kind, db);
     const { out } = this;
-    return out.writeUInt32BE(b, out.writeUInt32BE(a, out.writeUInt32BE(leaf, at)));
+    out.setUint32(at, leaf);
+    out.setInt32(at + 4, a);
+    out.setInt32(at + 8, b);
+    return at + 12;
   }
 
   private begin(kind: number, db: number): number {
     const at = HEADER_BYTES + this.length;
     this.length += ENTRY_BYTES[kind];
-    if (HEADER_BYTES + this.length > this.out.length)
-      this.out = Buffer.concat([this.out], 2 * this.out.length);
-    this.out[at] = kind;
-    this.out[at + 1] = db;
+    if (HEADER_BYTES + this.length > this.out.byteLength) {
+      const longer = new Uint8Array(2 * this.out.byteLength);
+      longer.set(new Uint8Array(this.out.buffer));
+      this.out = new DataView(longer.buffer);
+    }
+    this.out.setUint8(at, kind);
+    this.out.setUint8(at + 1, db);
     return at + 2;
   }
 }

@@ -4,6 +4,7 @@ import { andIfLong } from '../../harness/long.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import { crashedSummaries } from './crashed-summaries.js';
 import { Growth } from './growth.js';
+import { INTERRUPTIONS, interruptedRefill } from './refill.js';
 
 it.each(andIfLong([1, 2], [3, 4, 5]))(
   'seed %i: a queue and a counter stay exact while three nodes grow under faults',
@@ -16,6 +17,10 @@ it.each(andIfLong([1, 2], [3, 4, 5]))(
 
 it.each([1, 3])('a start after a crash finds the right counts and trees, on %i nodes', (nodes) => {
   for (const seed of [1, 2, 3]) expect(crashedSummaries(seed, nodes)).toEqual([]);
+});
+
+it.each(INTERRUPTIONS)('a refill brings every value, in spite of %s in its middle', (by) => {
+  expect(interruptedRefill(1, by)).toEqual([]);
 });
 
 function grown(scene = new ThreeNodes(1), supportedLevel?: number): ThreeNodes {

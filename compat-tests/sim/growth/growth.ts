@@ -3,6 +3,7 @@ import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import type { SimNode } from '../world/sim-node.js';
 import { SimRandom } from '../world/sim-random.js';
 import type { SimWorld } from '../world/sim-world.js';
+import { awaitRefill, startEmpty } from './refill.js';
 
 const JOBS = 1000;
 const FAULTS = 5;
@@ -21,7 +22,8 @@ const PIPELINES: readonly (readonly Command[])[] = [
 
 /**
  * Three nodes grow to between four and six, and shard themselves. Meanwhile clients count, take jobs and
- * write new keys, and the coordinators of their keys fail.
+ * write new keys, and the coordinators of their keys fail. One node loses its disk, before or after the
+ * growth.
  */
 export class Growth {
   readonly world: SimWorld;
@@ -41,6 +43,8 @@ export class Growth {
     const { world, scene, random } = this;
     scene.ask(scene.first, `RPUSH jobs ${Array.from({ length: JOBS }, (_, i) => `job${i}`).join(' ')}`);
     this.workFor(1000);
+    const isLossFirst = random.chance(0.5);
+    if (isLossFirst) this.refill();
     const seeds = world.nodes.map(({ address }) => address);
     for (let more = 1 + random.below(3); more > 0; more--) world.addNode({ seeds }).start();
     for (let i = 0; i < FAULTS; i++) {
@@ -48,6 +52,7 @@ export class Growth {
       this.strike(world.replicasOf(random.pick(['count', 'jobs']))[0]);
     }
     this.settle();
+    if (!isLossFirst) this.refill();
     this.workFor(500);
     for (const node of world.nodes) node.crash(true);
     world.startAll();
@@ -61,6 +66,16 @@ export class Growth {
 
   get acknowledged(): number {
     return this.given.size + this.written.length;
+  }
+
+  private refill(): void {
+    const { world, random } = this;
+    const node = random.pick(world.replicasOf('jobs'));
+    world.struck.set('lost disk', 1);
+    startEmpty(world, node);
+    this.workFor(random.between(0, 300));
+    this.strike(random.pick(world.nodes));
+    awaitRefill(world, node);
   }
 
   private strike(node: SimNode): void {

@@ -1,9 +1,16 @@
+import { EmptyRangeFill } from '../../../cluster/healing/anti-entropy/empty-range-fill.js';
+import { Intake } from '../../../cluster/healing/anti-entropy/intake.js';
+import type { DifferingRange } from '../../../cluster/healing/anti-entropy/leaf-compare.js';
+import { RangeRepair } from '../../../cluster/healing/anti-entropy/range-repair.js';
 import { RingControl } from '../../../cluster/rebalance/ring-control.js';
 import { SummaryJournal } from '../../../storage/indexes/summary-journal.js';
 import { SummaryRowWriter } from '../../../storage/indexes/summary-rows.js';
+import type { RecordEntry, RecordStore } from '../../../storage/records/index.js';
+import type { KeyRecord } from '../../../storage/values/index.js';
 import { inScene, type Mutant, replace } from '../mutants/mutant.js';
 import { crashedSummaries } from './crashed-summaries.js';
 import { Growth } from './growth.js';
+import { interruptedRefill } from './refill.js';
 
 const without = (name: string, mistake: string, prototype: object, method: string): Mutant =>
   inScene(
@@ -23,6 +30,43 @@ export const growthMutants: readonly Mutant[] = [
   ),
   without('no copies', 'a lap has only the leaves that changed', SummaryJournal.prototype, 'copySlot'),
   without('no totals', 'bytes and expiries are not logged', SummaryRowWriter.prototype, 'totals'),
+  inScene(
+    'copy: newer record replaced',
+    'a range that was empty is taken to stay empty',
+    (seed) => interruptedRefill(seed, 'writes'),
+    () => replace(EmptyRangeFill.prototype, 'holdsOnlyStreamed', () => () => true),
+  ),
+  inScene(
+    'copy: flush marks ignored',
+    'a copied record is stored though the receiver has flushed it',
+    (seed) => interruptedRefill(seed, 'a flush'),
+    () =>
+      replace<{ store: RecordStore }, [RecordEntry, KeyRecord], void>(
+        Intake.prototype,
+        'apply',
+        (original) =>
+          function (...given) {
+            const [entry, record] = given;
+            if (entry.record === null) this.store.put(entry, record);
+            original.apply(this, given);
+          },
+      ),
+  ),
+  inScene(
+    'copy: not resumed',
+    'a range that a crash has left half copied is taken for complete',
+    (seed) => interruptedRefill(seed, 'a crash of the receiver'),
+    () =>
+      replace<{ range: DifferingRange; done: () => void }, [], void>(
+        RangeRepair.prototype,
+        'start',
+        (original) =>
+          function () {
+            if (this.range.empty === 'ours' || this.range.empty === 'theirs') original.call(this);
+            else this.done();
+          },
+      ),
+  ),
   inScene(
     'growth: promises dropped',
     'a cluster shards itself as an operator would',
