@@ -27,7 +27,7 @@ export const BENCHMARKS: Programs = {
   repair: ['bench/repair.ts', 'comparing and repairing a million keys'],
   requests: ['bench/paged/requests.ts', 'the memory of nodes whose clients all send the largest requests'],
   ring: ['bench/ring.ts', 'slot placement with up to 1,000 nodes'],
-  scale: ['bench/scale.ts', 'a crash, joins, SCAN and disk space with much data, beside Kvrocks'],
+  scale: ['bench/scale/run.ts', 'a crash, joins, SCAN and disk space with much data, beside Kvrocks'],
   serial: ['bench/serial/run.ts', 'linearizability while nodes are killed, stopped and cut off'],
   soak: ['bench/soak.ts', 'the mixed workload on a machine that other processes keep busy'],
   steady: [

@@ -1,15 +1,18 @@
 // `npm run bench -- scale`: what grows with the data. One node is filled, killed, and joined by two more.
+
 import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';
 import { Redis } from 'ioredis';
-import { RespConnection } from '../compat-tests/harness/connection.js';
-import { RingCluster } from '../compat-tests/harness/servers.js';
-import { fill, filledKey } from './fill.js';
-import { Kvrocks } from './kvrocks.js';
-import { cpuSeconds } from './measure.js';
-import { Report, whole } from './report.js';
-import { redis, ringkv } from './systems.js';
+import { RingCluster } from '../../compat-tests/harness/servers.js';
+import { fill, filledKey } from '../fill.js';
+import { Kvrocks } from '../kvrocks.js';
+import { cpuSeconds } from '../measure.js';
+import { Report, whole } from '../report.js';
+import { redis, ringkv } from '../systems.js';
+import { chores } from './chores.js';
+import { copiesUnderLoad } from './loaded-copies.js';
+import { holds, says, secondsOf } from './waiting.js';
 
 const VALUE_BYTES = 200;
 const SCANNED = { many: 200_000, few: 5000, count: 1000 };
@@ -18,21 +21,12 @@ const REWRITTEN = { bytes: 20 << 20, times: 10, waitMs: 40_000 };
 const options = new Command('npm run bench -- scale')
   .description('With KVROCKS=/path/to/kvrocks, its restart and full sync are measured too.')
   .option('--keys <list>', 'the sizes', '2000000,20000000')
-  .option('--only <pattern>', 'of growth, scan and space', '')
+  .option('--only <pattern>', 'of growth, load, scan and space', '')
   .option('--save', 'write the tables into RESULTS.md')
   .parse()
   .opts<{ keys: string; only: string; save?: true }>();
+const sizes = options.keys.split(',').map(Number);
 const report = new Report();
-
-async function secondsOf(work: () => Promise<unknown>): Promise<number> {
-  const began = performance.now();
-  await work();
-  return (performance.now() - began) / 1000;
-}
-
-async function says(port: number, reply: RegExp, ...argv: string[]): Promise<void> {
-  while (!reply.test(await RespConnection.once(port, argv).catch(String))) await pause(100);
-}
 
 function addRow(name: string, keys: number, restart: number, join: number, cpu: number): void {
   const megabytes = (2 * keys * (VALUE_BYTES + filledKey(0).length)) / 1e6;
@@ -42,7 +36,7 @@ function addRow(name: string, keys: number, restart: number, join: number, cpu: 
   );
 }
 
-async function growRingKV(keys: number): Promise<void> {
+async function growRingKV(keys: number): Promise<Map<string, string>> {
   const cluster = await RingCluster.start(1, { 'cluster-secret': 'of the benchmark' });
   try {
     const [first] = cluster.nodes;
@@ -57,10 +51,11 @@ async function growRingKV(keys: number): Promise<void> {
     const cpuBefore = cpu();
     const join = await secondsOf(async () => {
       nodes.push(...(await Promise.all([cluster.join(), cluster.join()])));
-      for (const { port } of nodes) await says(port, new RegExp(`db0:keys=${keys},`), 'INFO', 'keyspace');
+      for (const { port } of nodes) await holds(port, keys);
       await says(first.port, /ring_phase:stable/, 'INFO');
     });
     addRow('RingKV', keys, restart, join, cpu() - cpuBefore);
+    return await chores(nodes, keys);
   } finally {
     await cluster.stop();
   }
@@ -94,10 +89,18 @@ async function growth(): Promise<void> {
     'MB a second',
     'processor µs for a copy',
   );
-  for (const keys of options.keys.split(',').map(Number)) {
-    await growRingKV(keys);
+  const columns: Map<string, string>[] = [];
+  for (const keys of sizes) {
+    columns.push(await growRingKV(keys));
     if (kvrocks !== undefined) await growKvrocks(kvrocks, keys);
   }
+  report.say('');
+  report.head('then, on these three nodes', ...sizes.map(whole));
+  for (const chore of columns[0].keys()) report.row(chore, ...columns.map((column) => column.get(chore)!));
+}
+
+function load(): Promise<void> {
+  return copiesUnderLoad(report, sizes[0] / 2, VALUE_BYTES);
 }
 
 /** Returns the best of three times for the large database, and for the small one beside it. */
@@ -149,5 +152,5 @@ async function space(): Promise<void> {
   }
 }
 
-for (const part of [growth, scan, space]) if (new RegExp(options.only).test(part.name)) await part();
+for (const part of [growth, load, scan, space]) if (new RegExp(options.only).test(part.name)) await part();
 if (options.save) report.save('scale');
