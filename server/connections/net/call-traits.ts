@@ -3,8 +3,8 @@ import { hasSlotSteps } from '../../../cluster/rpc/index.js';
 import { argumentBytes, type CommandCall, type Executor } from '../../execution/exec/index.js';
 import { hasPeers } from '../../services/call/index.js';
 import { countedKeys, type WaitGroup } from '../../services/table/index.js';
+import { carriedBy } from './command-checks.js';
 import type { Hold } from './pending-slots.js';
-import { carriedBy } from './write-checks.js';
 
 /**
  * Whether the call's reply may contain data from these slots. Always true for a script, which can read
@@ -65,7 +65,7 @@ export function holdOf(call: CommandCall): Hold {
 /** Whether the command may write, including through the commands inside an EXEC or KV.AT. */
 export function mayWrite(call: CommandCall): boolean {
   if (!call.row.alone || call.row.spec.carries === undefined) return call.row.isWrite;
-  return carriedBy(call, call.client, call.server).some(({ row }) => row.isWrite);
+  return carriedBy(call).some(({ row }) => row.isWrite);
 }
 
 /**

@@ -1,18 +1,26 @@
+// Decides whether a client may run a command. The client's node checks `maxmemory`, `min-replicas-to-write`
+// and CLIENT PAUSE WRITE once, before the command begins, so a change of these conditions does not stop a
+// command, transaction or script half-way.
+import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { denialOf } from '../../commands/index.js';
+import type { CommandCall } from '../../execution/exec/index.js';
 import { Errors } from '../../protocol/resp/index.js';
 import { denialLine } from '../../services/acl/index.js';
-import { LOADING_FILES, NO_REPLICAS, type ServerContext } from '../../services/call/index.js';
-import type { ClientState } from '../../services/client/index.js';
-import type { CommandRow } from '../../services/table/index.js';
-import { isOutOfMemory, lacksReplicas } from './write-checks.js';
+import {
+  asksForReplicas,
+  hasPeers,
+  haveTooFewReplicas,
+  LOADING_FILES,
+  NO_REPLICAS,
+  type ServerContext,
+} from '../../services/call/index.js';
+import { needsMemory } from '../../services/scripts/index.js';
+
+type Command = Pick<CommandCall, 'row' | 'argv'>;
 
 /** Returns the error line if the client may not run this command in its current state, and otherwise null. */
-export function objectionTo(
-  row: CommandRow,
-  argv: readonly string[],
-  client: ClientState,
-  server: ServerContext,
-): string | null {
+export function objectionTo(call: CommandCall): string | null {
+  const { row, argv, client, server } = call;
   if (client.isLoader) return null;
   if (!client.authenticated && !row.noAuth) return Errors.noAuth;
   if (row.noMulti && client.transaction.active) return Errors.notInMulti;
@@ -22,12 +30,11 @@ export function objectionTo(
   if (denial !== null && (denial.reason !== 'pattern' || !client.transaction.active))
     return denialLine(denial, user.name);
   // Check memory here only for a command that is being queued. Other commands are checked when they start.
-  if (client.transaction.takes(row) && isOutOfMemory({ row, argv }, client, server))
-    return Errors.outOfMemory;
+  if (client.transaction.takes(row) && isOutOfMemory(call)) return Errors.outOfMemory;
   if (client.subscribed && client.resp === 2 && !row.subscribes && !row.spec.whileSubscribed)
     return Errors.onlySubscribed(row.spec.name);
   if (server.origin.isLoading && !row.spec.flags.includes('loading')) return LOADING_FILES;
-  if (lacksReplicas({ row, argv }, client, server)) return NO_REPLICAS;
+  if (lacksReplicas(call)) return NO_REPLICAS;
   const { long } = server.scripts;
   return long.refuses(client) && !row.spec.flags.includes('allow_busy') ? long.busyLine : null;
 }
@@ -38,4 +45,56 @@ export function objectionTo(
  */
 export function isWebBrowser(command: string): boolean {
   return /^(post|host:)$/i.test(command);
+}
+
+/**
+ * Whether `maxmemory` refuses the command. It does so as soon as any one node of the cluster is full, because
+ * a script or a cross-slot transaction may write to any node.
+ */
+export function isOutOfMemory(call: CommandCall): boolean {
+  if (!call.server.memory.isOverBound || call.client.isLoader) return false;
+  return carriedBy(call).some((one) =>
+    one.row.isScript ? needsMemory(flagsOf(one, call.server)) : one.row.spec.flags.includes('denyoom'),
+  );
+}
+
+/**
+ * Whether `min-replicas-to-write` refuses the command. A script without flags may start, and its writes are
+ * refused one by one (`ScriptCaller`), unless a member is too old for that.
+ */
+function lacksReplicas(call: CommandCall): boolean {
+  const { client, server } = call;
+  if (!asksForReplicas(server)) return false;
+  const hasOlderNodes = hasPeers(server) && server.topology()!.clusterLevel < ClusterLevel.Progress;
+  const commands = carriedBy(call);
+  const isWrite = (one: Command): boolean =>
+    mayWrite(one, server) && (!one.row.isScript || hasOlderNodes || flagsOf(one, server) !== null);
+  if (!commands.some(isWrite)) return false;
+  const keys = commands.flatMap(({ row, argv }) => (row.hasKeys ? row.keysOf(argv, client.db) : []));
+  return haveTooFewReplicas(keys, server);
+}
+
+/** Whether CLIENT PAUSE WRITE holds the command. */
+export function mayReplicate(call: CommandCall): boolean {
+  return carriedBy(call).some(
+    (one) => mayWrite(one, call.server) || one.row.spec.publishes || one.row.spec.pausesAsWrite,
+  );
+}
+
+/** Returns the commands inside an EXEC or KV.AT, or else the command itself. */
+export function carriedBy(call: CommandCall): readonly Command[] {
+  const { carries } = call.row.spec;
+  if (carries === 'queue') return call.client.transaction.commands;
+  if (carries === undefined) return [call];
+  const argv = call.argv.slice(2);
+  const row = call.server.table.find(argv);
+  return row?.arityFits(argv.length) ? [{ row, argv }] : [];
+}
+
+function mayWrite(command: Command, server: ServerContext): boolean {
+  return command.row.isWrite && !(command.row.isScript && flagsOf(command, server)?.has('no-writes'));
+}
+
+function flagsOf({ row, argv }: Command, { scripts }: ServerContext): ReadonlySet<string> | null {
+  return scripts.flagsOf(row.spec.name, argv[1]);
 }

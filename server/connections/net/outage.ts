@@ -1,6 +1,6 @@
 // How a node that is cut off from too many other nodes answers its clients.
 import { votingTrouble } from '../../../cluster/ring/index.js';
-import { type ReplyWriter, toWire } from '../../protocol/resp/index.js';
+import { type ReplyBytes, ReplyWriter, toWire } from '../../protocol/resp/index.js';
 import type { ServerContext } from '../../services/call/index.js';
 import type { ClientState } from '../../services/client/index.js';
 
@@ -39,4 +39,49 @@ export function explainOutage(reply: ReplyWriter, client: ClientState, server: S
   // Insert the cause in the middle, because programs read the error code at the start of the line and the
   // outcome at its end.
   reply.raw(line.replace(/(;[^;]*)?\r\n$/, (outcome) => ` (${toWire(trouble)})${outcome}`));
+}
+
+/**
+ * The interval between two batches of `NOQUORUM` replies to one client, in ms. A batch is sent sooner if its
+ * buffer is full or another message has to follow it.
+ */
+const PACE_MS = 100;
+
+/**
+ * Delays the `NOQUORUM` replies of a client that has just had one. A node that is cut off refuses at once, so
+ * a client that retries at once would keep both busy.
+ *
+ * A client's first refusal is sent at once. No refusal waits longer than `PACE_MS`, however many there are.
+ * Other replies are never delayed.
+ */
+export class RefusalPace {
+  private readonly held = new ReplyWriter();
+  /** True if refusals were sent less than `PACE_MS` ago. */
+  private isWaiting = false;
+
+  constructor(
+    private readonly server: Pick<ServerContext, 'setTimer'>,
+    private readonly send: (bytes: ReplyBytes) => void,
+  ) {}
+
+  get isHolding(): boolean {
+    return !this.held.empty;
+  }
+
+  refuse(reply: ReplyBytes): void {
+    this.held.raw(reply);
+    if (!this.isWaiting) this.sendAndWait();
+    else if (this.held.full) this.release();
+  }
+
+  /** Sends the delayed refusals. Call this before sending anything else, so that replies keep their order. */
+  release(): void {
+    if (this.isHolding) this.send(this.held.take());
+  }
+
+  private sendAndWait(): void {
+    this.isWaiting = this.isHolding;
+    if (this.isWaiting) this.server.setTimer(PACE_MS, () => this.sendAndWait());
+    this.release();
+  }
 }

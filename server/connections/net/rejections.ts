@@ -1,12 +1,7 @@
 import { refuseByRights } from '../../commands/index.js';
-import {
-  type CallOwner,
-  type CommandCall,
-  type Executor,
-  tooLargeLine,
-  unreadMemory,
-} from '../../execution/exec/index.js';
+import { type CommandCall, tooLargeLine, unreadMemory } from '../../execution/exec/index.js';
 import { isRefusal, type SkippedCommand } from '../../protocol/resp/index.js';
+import type { ServerContext } from '../../services/call/index.js';
 import type { ClientState } from '../../services/client/index.js';
 
 /**
@@ -39,27 +34,17 @@ export function enqueue(call: CommandCall): void {
  * Returns the error line for a command that was too long to read, and refuses the client's open transaction
  * with the same error.
  */
-export function skippedLine(
-  { name, count, bytes }: SkippedCommand,
-  client: ClientState,
-  { server }: Executor,
-): string {
-  const memory = unreadMemory(server, client, name, count, bytes);
+export function skippedLine(command: SkippedCommand, client: ClientState, server: ServerContext): string {
+  const memory = unreadMemory(server, client, command.name, command.count, command.bytes);
   return client.transaction.refuse(tooLargeLine(server, client, memory));
 }
 
-/**
- * Uses a fresh call to send a protocol error, after which the connection closes. With an empty message it
- * closes without a reply.
- */
-export function endStream(call: CommandCall, client: ClientState, owner: CallOwner, message: string): void {
-  const { server } = call;
-  call.init(['?'], server.table.none, client, owner, server.nowMs());
-  call.startedAt = server.preciseNow();
-  client.closeAfterReply = true;
-  if (message === '') server.stats.inputLimitCloses++;
-  if (message === '') call.finish(null);
-  else call.fail(message);
+/** Sends a protocol error, after which the connection closes. An empty message closes it without a reply. */
+export function endStream(call: CommandCall, message: string): void {
+  call.client.closeAfterReply = true;
+  if (message !== '') return call.fail(message);
+  call.server.stats.inputLimitCloses++;
+  call.finish(null);
 }
 
 /**

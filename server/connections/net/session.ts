@@ -16,7 +16,7 @@ import {
 } from '../../protocol/resp/index.js';
 import type { User } from '../../services/acl/index.js';
 import type { ClientState } from '../../services/client/index.js';
-import type { WaitGroup } from '../../services/table/index.js';
+import type { CommandRow, WaitGroup } from '../../services/table/index.js';
 import type { Admission, Applicant } from './admission.js';
 import {
   countsForAdmission,
@@ -33,14 +33,12 @@ import {
   usesKeys,
   waitGroupOf,
 } from './call-traits.js';
-import { isWebBrowser, objectionTo } from './command-checks.js';
+import { isOutOfMemory, isWebBrowser, mayReplicate, objectionTo } from './command-checks.js';
 import { LongReplies, type SendPart } from './long-replies.js';
-import { explainOutage } from './outage.js';
+import { explainOutage, RefusalPace } from './outage.js';
 import { PendingSlots } from './pending-slots.js';
-import { RefusalPace } from './refusal-pace.js';
 import { endStream, enqueue, redirect, reject, skippedLine } from './rejections.js';
 import { isLongGet, Weight } from './weights.js';
-import { isOutOfMemory, mayReplicate } from './write-checks.js';
 
 /** What a session needs of its server. */
 export interface SessionHost {
@@ -171,7 +169,7 @@ export class Session implements CallOwner, Applicant {
   }
 
   private pauses(call: CommandCall): boolean {
-    return this.host.paused(true) && this.host.paused(mayReplicate(call, this.client, call.server));
+    return this.host.paused(true) && this.host.paused(mayReplicate(call));
   }
 
   /** Whether the session's only remaining work is a command that CLIENT PAUSE holds back. */
@@ -380,6 +378,7 @@ export class Session implements CallOwner, Applicant {
 
   private startNext(): boolean {
     const { waiting, client } = this;
+    const { server } = this.host.executor;
     if (waiting !== null && client.closeAfterReply) {
       // Drop the waiting command. The previous one may have ended without a reply, and the client would
       // mistake this command's reply for that one.
@@ -388,10 +387,9 @@ export class Session implements CallOwner, Applicant {
       return false;
     }
     if (waiting !== null) {
-      const { server } = this.host.executor;
       if (client.user !== this.checkedAs && waiting.row !== server.table.none) {
         this.checkedAs = client.user;
-        waiting.refusal = objectionTo(waiting.row, waiting.argv, client, server);
+        waiting.refusal = objectionTo(waiting);
       }
       if (!this.mayStart(waiting)) return false;
       this.waiting = null;
@@ -409,14 +407,8 @@ export class Session implements CallOwner, Applicant {
     if (this.unreadMs > 0 && client.bytesIn - this.decoder.buffered >= this.unreadUpTo) this.unreadMs = 0;
     const argv = this.decoder.next();
     if (argv === null) return false;
-    if (argv instanceof ProtocolError) {
-      const call = this.host.executor.newCall();
-      this.queue.push(call);
-      endStream(call, client, this, argv.message);
-      return false;
-    }
-    if (argv instanceof SkippedCommand)
-      this.accept([argv.name], skippedLine(argv, client, this.host.executor));
+    if (argv instanceof ProtocolError) endStream(this.addCall(['?'], server.table.none), argv.message);
+    else if (argv instanceof SkippedCommand) this.accept([argv.name], skippedLine(argv, client, server));
     else this.accept(argv);
     return true;
   }
@@ -428,38 +420,33 @@ export class Session implements CallOwner, Applicant {
   private accept(argv: string[], refusal?: string): void {
     const { client, host } = this;
     const { server } = host.executor;
-    const now = server.nowMs();
-    client.lastCommandMs = now;
     const found = refusal ?? (client.isLoader ? server.table : server.table.names).resolve(argv);
-    const call = this.free.pop() ?? host.executor.newCall();
-    if (this.tidied > this.free.length) this.tidied = this.free.length;
     const row = typeof found === 'string' ? server.table.none : found;
-    call.init(argv, row, client, this, now);
-    call.startedAt = server.preciseNow();
-    this.queue.push(call);
+    const call = this.addCall(argv, row);
+    client.lastCommandMs = call.now;
     const tooLarge = this.weight.take(call, host.executor);
     if (tooLarge !== null) call.row = server.table.none;
-    const objection =
-      typeof found === 'string' ? found : (tooLarge ?? objectionTo(row, argv, client, server));
-    call.refusal = objection;
-    if (objection !== null) {
-      if (isWebBrowser(argv[0])) return client.kill();
-    } else {
+    call.refusal = typeof found === 'string' ? found : (tooLarge ?? objectionTo(call));
+    if (call.refusal === null) {
       client.lastCommand = row.spec.name;
-    }
-    const isLone = this.underWay === 1 && this.decoder.buffered === 0;
-    const elsewhere =
-      objection === null ? host.executor.redirects.objection(client, row, argv, isLone) : null;
-    if (elsewhere !== null) {
-      redirect(call, elsewhere);
-    } else if (objection === null && client.transaction.takes(row)) {
-      enqueue(call);
-    } else if (this.mayStart(call)) {
-      this.launch(call);
-    } else {
-      this.waiting = call;
-      this.checkedAs = client.user;
-    }
+      const isLone = this.underWay === 1 && this.decoder.buffered === 0;
+      const elsewhere = host.executor.redirects.objection(client, row, argv, isLone);
+      if (elsewhere !== null) return redirect(call, elsewhere);
+      if (client.transaction.takes(row)) return enqueue(call);
+    } else if (isWebBrowser(argv[0])) return client.kill();
+    if (this.mayStart(call)) return this.launch(call);
+    this.waiting = call;
+    this.checkedAs = client.user;
+  }
+
+  /** Adds a call to the end of the queue, which gives its reply a place in the order. */
+  private addCall(argv: string[], row: CommandRow): CommandCall {
+    const call = this.free.pop() ?? this.host.executor.newCall();
+    if (this.tidied > this.free.length) this.tidied = this.free.length;
+    call.init(argv, row, this.client, this, call.server.nowMs());
+    call.startedAt = call.server.preciseNow();
+    this.queue.push(call);
+    return call;
   }
 
   /**
@@ -489,7 +476,7 @@ export class Session implements CallOwner, Applicant {
       return mayJoin(call, this.group) && !this.isHeldUp(call);
     if (this.alone !== null || this.isHeldUp(call)) return false;
     // Wait until this is the only call in the queue. When memory is full, the earlier commands may free some.
-    if (runsAlone(call) || isOutOfMemory(call, this.client, call.server)) return this.underWay === 1;
+    if (runsAlone(call) || isOutOfMemory(call)) return this.underWay === 1;
     if (this.underWay > 1 && mayBeDiverted(call, this.host.executor)) return false;
     call.isPipelined =
       (this.underWay > 1 || this.decoder.buffered > 0) && !isLongGet(call, this.host.executor);
@@ -517,7 +504,7 @@ export class Session implements CallOwner, Applicant {
     this.hasLaunched = true;
     if (this.underWay === 1) this.group = waitGroupOf(call);
     if (call.refusal !== null) return reject(call, call.refusal);
-    if (isOutOfMemory(call, this.client, call.server)) return reject(call, Errors.outOfMemory);
+    if (isOutOfMemory(call)) return reject(call, Errors.outOfMemory);
     if (runsAlone(call)) this.alone = call;
     else endCaching(call);
     const { executor } = this.host;
@@ -548,7 +535,7 @@ export class Session implements CallOwner, Applicant {
   }
 
   private send(reply: ReplyWriter): void {
-    if (RefusalPace.isRefusal(reply.errorLine)) {
+    if (reply.errorLine?.startsWith('-NOQUORUM ')) {
       this.refusals ??= new RefusalPace(this.host.executor.server, (bytes) => this.add(bytes));
       return this.refusals.refuse(reply.take());
     }
