@@ -63,10 +63,12 @@ export interface CallOwner {
   finished(call: CommandCall): void;
 }
 
+export type ReplyDone = (reply: ReplyBytes) => void;
+
 export const NO_OWNER: CallOwner = { ran: () => {}, finished: () => {} };
 
 /** Returns an owner that passes the final reply to `done`, and does nothing else. */
-export function replyingTo(done: (reply: ReplyBytes) => void): CallOwner {
+export function replyingTo(done: ReplyDone): CallOwner {
   return { ran: NO_OWNER.ran, finished: (call) => done(call.reply.take()) };
 }
 
@@ -417,7 +419,8 @@ export class CommandCall extends KeyAccess implements ServerCall {
     return encodeCommand(this.settings, this.argv);
   }
 
-  answered(answer: string): void {
+  /** Finishes the call with the reply of another node, or of a request that has run on its behalf. */
+  answered(answer: ReplyBytes): void {
     // Discard any reply that an attempt on this node wrote before the call was passed on to another node.
     this.reply.take();
     this.notices = null;

@@ -1,10 +1,9 @@
 import type { LongWork } from '../../../cluster/long-work.js';
 import type { Node } from '../../../cluster/node/index.js';
 import type { Coordinator } from '../../../cluster/replication/index.js';
-import type { ReplyBytes } from '../../protocol/resp/index.js';
 import type { ServerContext } from '../../services/call/index.js';
 import type { CommandRow } from '../../services/table/index.js';
-import type { CommandCall } from './command-call.js';
+import type { CommandCall, ReplyDone } from './command-call.js';
 
 /** The part of the `Executor` that running commands use. */
 export interface ExecHost {
@@ -23,12 +22,7 @@ export interface ExecHost {
    * Creates a call for a part of `whole`, with the same client, database and consistency levels. The caller
    * starts it.
    */
-  partOf(
-    whole: CommandCall,
-    argv: readonly string[],
-    done: (reply: ReplyBytes) => void,
-    row?: CommandRow,
-  ): CommandCall;
+  partOf(whole: CommandCall, argv: readonly string[], done: ReplyDone, row?: CommandRow): CommandCall;
   isStep(call: CommandCall): boolean;
   objection(call: CommandCall): string | null;
   start(call: CommandCall): void;

@@ -3,11 +3,10 @@ import { LongWork } from '../../../cluster/long-work.js';
 import type { Node } from '../../../cluster/node/index.js';
 import type { Coordinator } from '../../../cluster/replication/index.js';
 import { DEFAULT, type Level, ONE, parseLevel, replicasNeeded } from '../../../cluster/ring/index.js';
-import type { ReplyBytes } from '../../protocol/resp/index.js';
 import { LOADING_FILES, type ServerContext } from '../../services/call/index.js';
 import type { ClientState } from '../../services/client/index.js';
 import { Redirects } from '../node/index.js';
-import { CommandCall, replyingTo } from './command-call.js';
+import { CommandCall, type ReplyDone, replyingTo } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
 import { ForwardedRead } from './forwarded-read.js';
 import { measure } from './large-steps.js';
@@ -84,12 +83,7 @@ export class Executor implements ExecHost {
     route(this, call);
   };
 
-  partOf(
-    whole: CommandCall,
-    argv: readonly string[],
-    done: (reply: ReplyBytes) => void,
-    row = whole.row,
-  ): CommandCall {
+  partOf(whole: CommandCall, argv: readonly string[], done: ReplyDone, row = whole.row): CommandCall {
     const part = this.newCall();
     part.init(argv, row, whole.client, replyingTo(done), whole.now);
     part.startedAt = whole.startedAt;
@@ -112,12 +106,7 @@ export class Executor implements ExecHost {
    * Runs one command for a client at the given consistency level, without ordering it among the session's
    * other commands.
    */
-  execute(
-    client: ClientState,
-    argv: readonly string[],
-    level: Level,
-    done: (reply: ReplyBytes) => void,
-  ): void {
+  execute(client: ClientState, argv: readonly string[], level: Level, done: ReplyDone): void {
     const row = this.server.table.resolve(argv);
     const call = this.newCall();
     call.startedAt = this.server.preciseNow();

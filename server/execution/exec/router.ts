@@ -1,4 +1,4 @@
-import { ONLY_GROUP, type Topology } from '../../../cluster/ring/index.js';
+import { ONLY_GROUP, slotOf, type Topology } from '../../../cluster/ring/index.js';
 import {
   type Bounce,
   Failure,
@@ -59,9 +59,9 @@ export function becomesStep(
   return host.coordinator.aboveMajority(request) >= 0;
 }
 
-/** Whether the two slots can be written in one atomic operation. */
-export function inOneGroup(topology: Topology, slot: number, other: number): boolean {
-  return topology.alone || topology.groupOf(slot) === topology.groupOf(other);
+/** Whether these keys can be written in one atomic operation. */
+export function inOneGroup(topology: Topology, keys: readonly string[]): boolean {
+  return topology.alone || new Set(keys.map((key) => topology.groupOf(slotOf(key)))).size === 1;
 }
 
 /** A request that the forwarder is taking to its coordinator. */

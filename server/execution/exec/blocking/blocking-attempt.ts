@@ -32,6 +32,9 @@ export class BlockingAttempt extends CommandCall {
   /** The key from which this attempt takes an element, or undefined if the client has to wait. */
   chosen: string | undefined;
   private readonly queues = this.server.blocking.blocking.queues;
+  private readonly waiter: { readonly peer: PeerId; readonly id: number };
+  /** The keys in this attempt's slot that the client waits for. */
+  private readonly keysHere: readonly AwaitedKey[];
 
   constructor(
     { server, coordinator }: ExecHost,
@@ -39,7 +42,7 @@ export class BlockingAttempt extends CommandCall {
     private readonly awaited: Awaited,
     private readonly visit: Visit,
     /** The node that the client is connected to. */
-    private readonly peer: PeerId,
+    peer: PeerId,
     owner: CallOwner,
   ) {
     super(server, coordinator);
@@ -48,8 +51,13 @@ export class BlockingAttempt extends CommandCall {
     // An attempt that only joins the wait queues is not a write.
     this.isWrite = visit.takes;
     this.serial &&= visit.takes;
-    const keys = new Set([...this.keysHere, ...(awaited.target === undefined ? [] : [awaited.target])]);
-    this.takeKeys(Array.from(keys, (key) => ({ db: this.db, key })));
+    this.waiter = { peer, id: visit.id };
+    const { type, target, most = 1 } = awaited;
+    const place = { db: this.physical[this.db], slot: visit.slot, type, most };
+    const names = [...new Set(awaited.keys)].filter((key) => slotOf(key) === visit.slot);
+    this.keysHere = names.map((key) => ({ ...place, key, of: awaited.of?.(key) ?? '' }));
+    for (const key of names) this.takeKey(key);
+    if (target !== undefined && !names.includes(target)) this.takeKey(target);
   }
 
   override run(operation: Operation | null): void {
@@ -57,7 +65,7 @@ export class BlockingAttempt extends CommandCall {
       this.takeOrWait(operation);
     } catch (error) {
       if (!(error instanceof UnreadablePage) || operation?.wrote) throw error;
-      this.queues.leave({ peer: this.peer, id: this.visit.id });
+      this.queues.leave(this.waiter);
       this.reply.take();
       this.reply.error((withPagesExplained(error) as Error).message);
     }
@@ -66,18 +74,7 @@ export class BlockingAttempt extends CommandCall {
   private takeOrWait(operation: Operation | null): void {
     // Even an attempt that takes nothing may write: a consumer's first `XREADGROUP` creates the consumer.
     this.operation = operation;
-    const { visit, awaited, queues, peer } = this;
-    const waiter = { peer, id: visit.id };
-    const keys = this.keysHere.map(
-      (key): AwaitedKey => ({
-        db: this.physical[this.db],
-        slot: visit.slot,
-        key,
-        type: awaited.type,
-        of: awaited.of?.(key) ?? '',
-        most: awaited.most ?? 1,
-      }),
-    );
+    const { visit, awaited, queues, waiter, keysHere: keys } = this;
     this.chosen = visit.takes ? keys.find((key) => this.mayTake(key) || this.isDue(key))?.key : undefined;
     if (this.chosen !== undefined) {
       queues.leave(waiter);
@@ -96,29 +93,22 @@ export class BlockingAttempt extends CommandCall {
   }
 
   private mayTake(place: AwaitedKey): boolean {
-    const { visit, queues, peer } = this;
     const { key, type, of = '' } = place;
     const found = this.typeOf(key);
     if (type === STREAM && (found === STREAM || found === TOMBSTONE)) {
       const elements = this.elements(key, type);
       const row = rowOf(elements.large ?? { keys: () => elements.names() });
       const count = available({ row, textOf: (name) => elements.get(name) }, of);
-      return queues.mayTake(place, { peer, id: visit.id }, count);
+      return this.queues.mayTake(place, this.waiter, count);
     }
-    if (found === type) return queues.mayTake(place, { peer, id: visit.id }, this.elements(key, type).size);
+    if (found === type) return this.queues.mayTake(place, this.waiter, this.elements(key, type).size);
     // If the key has the wrong type, run the command so that it fails. A client that already waits keeps
     // waiting instead, unless it reads for a consumer group.
-    return found !== TOMBSTONE && (visit.ticket === 0 || isForGroup(of));
+    return found !== TOMBSTONE && (this.visit.ticket === 0 || isForGroup(of));
   }
 
   private isDue({ key, type }: AwaitedKey): boolean {
     const { awaited } = this;
     return awaited.isDue !== undefined && this.typeOf(key) === type && awaited.isDue(this, key);
-  }
-
-  /** The keys in this attempt's slot that the client waits for. */
-  private get keysHere(): string[] {
-    const { awaited, visit } = this;
-    return [...new Set(awaited.keys)].filter((key) => slotOf(key) === visit.slot);
   }
 }

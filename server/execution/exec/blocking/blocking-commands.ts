@@ -6,18 +6,21 @@ import {
   type Visit,
   type VisitDone,
 } from '../../../../cluster/blocking/index.js';
-import { slotOf } from '../../../../cluster/ring/index.js';
+import { DEFAULT, slotOf } from '../../../../cluster/ring/index.js';
 import { SELF } from '../../../../cluster/rpc/index.js';
 import { refuseByRights } from '../../../commands/index.js';
 import { Errors, type ReplyBytes } from '../../../protocol/resp/index.js';
-import type { Awaited, BlockingCalls, LateReply, Reading, ServerCall } from '../../../services/call/index.js';
-import { type CommandCall, replyingTo } from '../command-call.js';
+import { type Awaited, awaitedBy, type BlockingCalls, type Reading } from '../../../services/call/index.js';
+import { type Call, CommandRow, type Levels } from '../../../services/table/index.js';
+import { type CommandCall, type ReplyDone, replyingTo } from '../command-call.js';
 import type { Executor } from '../executor.js';
 import { promoteIfJoint } from '../joint.js';
 import { becomesStep, Forwarded, inOneGroup, route } from '../router.js';
 import { BlockingAttempt, WAITS } from './blocking-attempt.js';
 import { PopOutcome } from './pop-outcome.js';
-import { StreamRead } from './stream-read.js';
+
+const DEFAULT_LEVELS: Levels = { readLevel: DEFAULT, writeLevel: DEFAULT };
+const NO_ENTRIES: ReadonlySet<ReplyBytes> = new Set(['*-1\r\n', '_\r\n']);
 
 /** Runs blocking commands such as `BLPOP`, which wait until a key has an element to take. */
 export class BlockingCommands implements BlockingCalls {
@@ -28,22 +31,68 @@ export class BlockingCommands implements BlockingCalls {
     readonly blocking: Blocking,
   ) {}
 
-  start(call: ServerCall, awaited: Awaited): void {
-    const refusal = this.refusal(call as CommandCall, awaited);
+  start(call: CommandCall, awaited: Awaited): void {
+    const refusal = this.refusal(call, awaited);
+    const late = call.later();
     if (refusal !== null) {
-      const late = call.later();
       late.reply.error(refusal);
       return late.done();
     }
-    const command = new BlockedCommand(this, call as CommandCall, awaited);
-    const client = this.blocking.clients.add(command);
+    const client = this.blocking.clients.add(new BlockedCommand(this, call, awaited));
     call.client.blocked = client;
     client.go();
   }
 
-  /** Runs `XREAD` or `XREADGROUP`. With `BLOCK`, it waits if the streams have no new entries. */
-  read(call: ServerCall, reading: Reading): void {
-    new StreamRead(this, call as CommandCall, reading).start();
+  /**
+   * Runs `XREAD` or `XREADGROUP`. It first reads the streams as an ordinary command. With `BLOCK`, it waits
+   * if that finds no entries.
+   */
+  read(call: CommandCall, reading: Reading): void {
+    const { timeoutMs, fix } = reading;
+    call.later();
+    if (timeoutMs === undefined)
+      return this.executor.admit(this.readOf(call, (reply) => call.answered(reply)));
+    if (fix === undefined) return this.readOrWait(call, reading);
+    const run = (part: Call): void => {
+      call.argv = fix(part);
+      part.reply.ok();
+    };
+    const fixed = (reply: ReplyBytes): void =>
+      reply === '+OK\r\n' ? this.readOrWait(call, reading) : call.answered(reply);
+    // Look up the streams' last IDs at the default level, whatever the client's level is. That read need not
+    // be linearizable.
+    const row = new CommandRow({ ...call.row.spec, run }, undefined);
+    this.executor.admit(this.readOf(call, fixed, row, DEFAULT_LEVELS));
+  }
+
+  private readOrWait(call: CommandCall, { neverWaits }: Reading): void {
+    const { node } = this.executor;
+    if (!node.ready) return call.answered(`-${this.executor.formingText}\r\n`);
+    const awaited = awaitedBy(call.row.spec, call.argv)!;
+    // XREADGROUP is a write, so it cannot run atomically on streams whose slots do not share a register. With
+    // such streams, or with only one, it skips the first read and takes from the first stream that has
+    // entries.
+    const readsFirst = awaited.keys.length > 1 && (inOneGroup(node.topology, awaited.keys) || neverWaits);
+    if (call.row.isWrite && !readsFirst) return this.start(call, awaited);
+    const read = this.readOf(call, (reply) => {
+      if (outcome.isLost(reply)) {
+        call.client.closeAfterReply = true;
+        call.finish(null);
+      } else if (NO_ENTRIES.has(reply) && call.server.clients.has(call.client.id)) this.start(call, awaited);
+      else call.answered(reply);
+    });
+    const outcome = new PopOutcome(read);
+    this.executor.admit(read);
+  }
+
+  /** Creates a call that reads the streams without waiting. The caller starts it. */
+  private readOf(call: CommandCall, done: ReplyDone, row = call.row, levels: Levels = call): CommandCall {
+    const read = this.executor.partOf(call, call.argv, done, row);
+    read.reply.resp = call.reply.resp;
+    read.takeLevels(levels);
+    // Promote the read to a step here, because the executor does not do that for blocking commands.
+    if (this.executor.node.ready && becomesStep(this.executor, read, false)) read.promote();
+    return read;
   }
 
   /**
@@ -58,8 +107,7 @@ export class BlockingCommands implements BlockingCalls {
 
   private refusal(call: CommandCall, { keys, target }: Awaited): string | null {
     const { node } = this.executor;
-    const isFar =
-      node.ready && target !== undefined && !inOneGroup(node.topology, slotOf(target), slotOf(keys[0]));
+    const isFar = node.ready && target !== undefined && !inOneGroup(node.topology, [target, keys[0]]);
     if (isFar) return Errors.crossSlot;
     // Check the ACL again: the user's rights may have changed during the first read of an XREAD.
     return refuseByRights(call.server, call.client, call.row, call.argv) ?? this.executor.objection(call);
@@ -71,7 +119,6 @@ class BlockedCommand implements BlockingCommand {
   readonly slots: readonly number[];
   readonly timeoutMs: number;
   readonly isRestless: boolean;
-  private readonly late: LateReply;
   private reply: ReplyBytes = '';
 
   constructor(
@@ -82,7 +129,6 @@ class BlockedCommand implements BlockingCommand {
     this.slots = [...new Set(awaited.keys.map(slotOf))];
     this.timeoutMs = awaited.timeoutMs;
     this.isRestless = awaited.isDue !== undefined;
-    this.late = call.later();
   }
 
   visit(visit: Visit, done: VisitDone): void {
@@ -108,16 +154,16 @@ class BlockedCommand implements BlockingCommand {
   }
 
   ended(how: Ending): void {
-    const { call, late } = this;
+    const { call } = this;
     call.client.blocked = null;
-    if (how === 'served') late.reply.raw(this.reply);
+    if (how === 'served') call.reply.raw(this.reply);
     else if (how === 'stopping' || how === 'lost') call.client.closeAfterReply = true;
     else {
       call.startedAt = call.server.preciseNow();
-      if (typeof how !== 'string') late.reply.error(how.error);
-      else late.reply.nullArray();
+      if (typeof how !== 'string') call.reply.error(how.error);
+      else call.reply.nullArray();
     }
-    late.done();
+    call.finish(null);
   }
 
   private visited(reply: ReplyBytes, outcome: PopOutcome, done: VisitDone): void {

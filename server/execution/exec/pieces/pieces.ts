@@ -1,7 +1,6 @@
 import type { Hold } from '../../../../cluster/replication/index.js';
 import { Effect, Failure } from '../../../../cluster/rpc/index.js';
-import type { ReplyBytes } from '../../../protocol/resp/index.js';
-import type { CommandCall } from '../command-call.js';
+import type { CommandCall, ReplyDone } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
 
 /** The most pieces of one request that may be waiting for replicas or the disk at once. */
@@ -112,7 +111,7 @@ export abstract class CommandPieces extends Pieces {
   }
 
   /** Creates a call that shares the command's locks, time and databases. The caller starts it. */
-  protected partOf(argv: readonly string[], done: (reply: ReplyBytes) => void): CommandCall {
+  protected partOf(argv: readonly string[], done: ReplyDone): CommandCall {
     const { executor, whole, hold } = this;
     const part = executor.partOf(whole, argv, done);
     part.now = hold?.now ?? whole.now;

@@ -3,6 +3,7 @@ import { Failure } from '../../../../cluster/rpc/index.js';
 import { isError, type ReplyBytes, reasonOf } from '../../../protocol/resp/index.js';
 import type { ExecDone, QueuedCommand } from '../../../services/client/index.js';
 import { replyAt } from '../call-codec.js';
+import type { ReplyDone } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
 import { Pieces } from '../pieces/pieces.js';
 
@@ -11,7 +12,7 @@ export interface CrossSlotHost {
   /** Runs commands of one slot as one transaction. */
   together(commands: readonly QueuedCommand[], done: ExecDone): void;
   /** Runs one command as if it had been sent outside a transaction. */
-  alone(command: QueuedCommand, done: (reply: ReplyBytes) => void): void;
+  alone(command: QueuedCommand, done: ReplyDone): void;
   readonly executor: ExecHost;
 }
 

@@ -33,9 +33,8 @@ export function startScript(executor: ExecHost, call: CommandCall): void {
   client.scriptsUnderWay++;
   const done = withScriptReports(server, input, (outcome) => {
     client.scriptsUnderWay--;
-    if (outcome instanceof Failure) return call.finish(outcome);
-    call.reply.raw(outcome![0]);
-    call.finish(null);
+    if (outcome instanceof Failure) call.finish(outcome);
+    else call.answered(outcome![0]);
   });
   const run = new ExecRun(executor, input, call.now, done);
   run.call = call;

@@ -1,4 +1,3 @@
-import { slotOf } from '../../../../cluster/ring/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
 import type { ReplyBytes } from '../../../protocol/resp/index.js';
 import type {
@@ -197,10 +196,9 @@ export class Transaction implements ClientTransaction {
   readsWatchedKey(row: CommandRow, argv: readonly string[]): boolean {
     if (row.isWrite || !row.hasKeys) return false;
     const refs = row.keysOf(argv, this.client.db);
-    return (
-      refs.some(({ db, key }) => this.isWatched(db, key)) &&
-      refs.every(({ key }) => inOneGroup(this.executor.node.topology, slotOf(key), slotOf(refs[0].key)))
-    );
+    if (!refs.some(({ db, key }) => this.isWatched(db, key))) return false;
+    const keys = refs.map(({ key }) => key);
+    return inOneGroup(this.executor.node.topology, keys);
   }
 
   /** Runs the queued commands. `call` is the EXEC, whose reply may come later. */
