@@ -1,5 +1,6 @@
 import type { MemoryLedger, Waiter } from '../../../cluster/memory-ledger.js';
 import { TICK_MS } from '../../../cluster/node-part.js';
+import type { CommandCall } from '../../execution/exec/index.js';
 import type { Stats } from '../../services/observe/index.js';
 import { ledgerShares, READ_KEY_BYTES, type SettingValues } from '../../settings/config/index.js';
 import { ByteWindow } from './byte-window.js';
@@ -23,6 +24,8 @@ const SMALL_BYTES = 8 * 1024;
  * forward.
  */
 const OWN_SHARE = 1 / 4;
+
+type Limits = Pick<SettingValues, 'maxRequests' | 'maxLag' | 'maxPendingWriteBytes' | 'memoryLimit'>;
 
 /** The part of a session that admission control uses. */
 export interface Applicant extends Waiter {
@@ -51,10 +54,7 @@ export class Admission {
 
   constructor(
     readonly ledger: MemoryLedger,
-    private readonly limits: Pick<
-      SettingValues,
-      'maxRequests' | 'maxLag' | 'maxPendingWriteBytes' | 'memoryLimit'
-    >,
+    private readonly limits: Limits,
     /**
      * Returns the number of operations that this node is coordinating, for its own clients or for other
      * nodes, plus the calls that it has sent to other nodes and that have no reply yet.
@@ -82,12 +82,10 @@ export class Admission {
     const { isBackedUp } = ledger;
     const hasRoom = !isBackedUp && (isLarge ? ledger.fits(bytes, held, isEstimate) : ledger.hasRoom(account));
     // A read of several keys could add many unread bytes.
-    const passes = !hasRoom && session.admittedBytes + bytes <= SMALL_BYTES && !(readKeys > 2 && isBackedUp);
+    const isSmall = session.admittedBytes + bytes <= SMALL_BYTES && !(readKeys > 2 && isBackedUp);
+    const passes = isSmall && !hasRoom && hasCommandsLeft;
     const waiting = account.line.size;
-    if (
-      (passes && hasCommandsLeft) ||
-      ledger.admits(session, account, hasRoom && hasCommandsLeft, held > 0)
-    ) {
+    if (passes || ledger.admits(session, account, hasRoom && hasCommandsLeft, held > 0)) {
       if (this.lags) this.leftUntilTick--;
       return true;
     }
@@ -103,6 +101,27 @@ export class Admission {
     if (session.admittedReads > 0 && reads.bytes - this.readers * READ_KEY_BYTES >= reads.share / 2)
       return false;
     return this.ledger.admits(session, reads);
+  }
+
+  /** Books the memory of a call that has begun, until `release`. */
+  reserve(session: Applicant, call: CommandCall, { bytes, readKeys, isLarge }: Weight): void {
+    call.admittedBytes = bytes;
+    call.admittedReads = readKeys;
+    call.isLarge = isLarge;
+    call.client.largeCalls += Number(isLarge);
+    if (isLarge) this.ledger.large.bytes += bytes;
+    else this.book(session, bytes, readKeys);
+    if (call.done) this.release(session, call);
+  }
+
+  release(session: Applicant, call: CommandCall): void {
+    const { server, admittedBytes } = call;
+    call.admittedBytes = 0;
+    call.client.largeCalls -= Number(call.isLarge);
+    if (call.isLarge) return this.ledger.releaseLater(this.ledger.large, admittedBytes);
+    this.book(session, -admittedBytes, 0 - call.admittedReads);
+    // Only a cluster adjusts the byte window. A single node commits all waiting writes at once.
+    if (server.topology()?.alone === false) this.window.ended(server.preciseNow() - call.startedAt);
   }
 
   /** Books an ordinary command that has begun, or with negative numbers one that has ended. */

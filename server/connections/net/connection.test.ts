@@ -24,7 +24,6 @@ beforeEach(() => {
   const socket = {
     _handle: handle,
     writableNeedDrain: true,
-    on: () => socket,
     destroy: () => {
       ended = true;
     },
@@ -43,14 +42,12 @@ beforeEach(() => {
     },
     setTimeout: () => {},
   } as unknown as Socket;
-  const { client, decoder, session } = bench;
-  stats = { netIn: 0, netOut: 0, outputLimitCloses: 0 } as Stats;
-  connection = new Connection(socket, client, decoder, session, stats, {
-    output: () => ({ normal: limit, slave: NO_LIMIT, pubsub: NO_LIMIT }),
-    elapsedMs: () => 0,
-    buffers: new ClientBuffers(bench.admission.ledger),
-    defer: setImmediate,
+  const { server, session, settings, admission } = bench;
+  stats = Object.assign(server.stats, { netIn: 0, netOut: 0, outputLimitCloses: 0 });
+  Object.defineProperty(settings, 'clientOutputBufferLimit', {
+    get: () => ({ normal: limit, slave: NO_LIMIT, pubsub: NO_LIMIT }),
   });
+  connection = new Connection(socket, session, server, new ClientBuffers(admission.ledger), setImmediate);
 });
 
 const NO_LIMIT = { hard: 0, soft: 0, seconds: 0 };
@@ -65,7 +62,7 @@ function turn(): void {
 describe('a client that closes its sending side', () => {
   it('has all of its pipeline run, also where nothing is under way and nothing to be replied in the middle of it', () => {
     bench.client.replyMode = 'off';
-    bench.maxPipeline = 2;
+    bench.settings.maxPipeline = 2;
     connection.take(Buffer.from('SET k a\r\nSET k b\r\nSET k c\r\nSET k d\r\nSET k e\r\n'));
     for (const expected of ['ab', 'abcd', 'abcde']) {
       expect([bench.values.join(''), ended]).toEqual([expected, false]);
@@ -77,7 +74,7 @@ describe('a client that closes its sending side', () => {
   });
 
   it('has the rest of its pipeline run when it has read the replies before', () => {
-    bench.maxPipeline = 1;
+    bench.settings.maxPipeline = 1;
     connection.take(Buffer.from('SET k a\r\nSET k b\r\n'));
     unread = 2 << 20;
     bench.started[0].reply.ok();
@@ -108,7 +105,7 @@ describe('a client that closes its sending side', () => {
 });
 
 it('a connection that is to finish answers all that it has taken, and takes no more', () => {
-  bench.maxPipeline = 2;
+  bench.settings.maxPipeline = 2;
   connection.take(Buffer.from('SET k a\r\nSET k b\r\nSET k c\r\nSET k d\r\n'));
   connection.finish();
   connection.take(Buffer.from('SET k e\r\n'));
@@ -162,10 +159,6 @@ describe('a long reply that waits for its client', () => {
       coordinator: { ledger: bench.admission.ledger, hold: () => () => {} },
       work: { soon: (run: () => void) => run() },
     });
-    bench.session.sendsPartsBy(
-      (bytes, next) => connection.sendPart(bytes, next),
-      () => connection.hardLimit,
-    );
   });
   afterEach(() => void vi.useRealTimers());
 
@@ -205,6 +198,15 @@ describe('a long reply that waits for its client', () => {
     }
   });
 
+  it('goes on when the socket has drained, and leaves no timer when it has closed', () => {
+    answer(6 * MB);
+    expect(bench.client.bytesOut).toBe('slice'.length);
+    connection.drained();
+    expect([bench.client.bytesOut, vi.getTimerCount()]).toEqual([2 * 'slice'.length, 1]);
+    connection.closed();
+    expect([bench.client.bytesOut, vi.getTimerCount()]).toEqual([2 * 'slice'.length, 0]);
+  });
+
   it('waits for ten minutes if it is within the limit', () => {
     answer(6 * MB);
     expect([isClosedAfter(599), isClosedAfter(1), stats.outputLimitCloses]).toEqual([false, true, 0]);
@@ -229,7 +231,7 @@ describe('a command that waits for a node which stood still', () => {
 
   it('has waited since it was sent, also if it begins in a later turn', () => {
     goOn();
-    bench.maxPipeline = 1;
+    bench.settings.maxPipeline = 1;
     bench.now += 3000;
     connection.take(Buffer.from('SET a 1\r\nSET a 2\r\nSET a 3'));
     goOn();

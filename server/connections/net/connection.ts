@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
-import type { ReplyBytes, RequestDecoder } from '../../protocol/resp/index.js';
+import type { ReplyBytes } from '../../protocol/resp/index.js';
+import type { ServerContext } from '../../services/call/index.js';
 import type { ClientState } from '../../services/client/index.js';
-import type { Stats } from '../../services/observe/index.js';
 import type { OutputLimit, OutputLimits } from '../../settings/config/index.js';
 import {
   BEHIND_BYTES,
@@ -32,15 +32,6 @@ const STALL_SECONDS = 600;
  */
 const UNAUTHENTICATED_LIMIT: OutputLimit = { hard: 1024, soft: 0, seconds: 0 };
 
-export interface ConnectionLimits {
-  /** Returns the limits on unread output, beyond which a client is disconnected. */
-  readonly output: () => OutputLimits;
-  readonly elapsedMs: () => number;
-  readonly buffers: ClientBuffers;
-  /** Runs a function in the next turn of the event loop. */
-  readonly defer: (run: () => void) => void;
-}
-
 /** Observes a connection's traffic, and may close the connection. */
 export interface ConnectionWatcher {
   /** Called when bytes have arrived from the client. */
@@ -60,67 +51,64 @@ export class Connection implements Buffered {
   /** Set by `Draining` to observe the traffic while the node is stopping. Null until then. */
   watcher: ConnectionWatcher | null = null;
   private wholeChunks = 0;
-  /** False once the connection accepts no further commands from the socket. */
-  private takesMore = true;
+  /** True once the connection is to close after the commands that it has accepted. */
+  private isFinishing = false;
   readonly input = new ClientBuffer(this, 'input');
   readonly output = new ClientBuffer(this, 'output');
   private readonly outputLimit = new UnreadOutput();
   private readonly outbox: Outbox;
-  /** True once the client has closed its sending side. It may still read replies. */
-  private inputOver = false;
+  readonly client: ClientState;
   /** Resumes a long reply that is waiting for the client to read, or is null if none is waiting. */
   private goOn: (() => void) | null = null;
 
   constructor(
     private readonly socket: Socket,
-    readonly client: ClientState,
-    private readonly decoder: RequestDecoder,
     readonly session: Session,
-    private readonly stats: Stats,
-    private readonly limits: ConnectionLimits,
+    private readonly server: ServerContext,
+    private readonly buffers: ClientBuffers,
+    /** Runs a function in the next turn of the event loop. */
+    defer: (run: () => void) => void,
   ) {
-    this.outbox = new Outbox(socket, limits.defer);
+    this.client = session.client;
+    this.outbox = new Outbox(socket, defer);
     session.input = this.input;
+    session.long.outlet = this;
   }
 
   /** Handles a chunk of bytes from the socket. */
   take(chunk: Buffer): void {
-    if (!this.takesMore) return;
+    if (this.isFinishing || this.ended) return;
     this.watcher?.heard();
     this.client.bytesIn += chunk.length;
-    this.stats.netIn += chunk.length;
-    this.stats.socketReads++;
-    this.decoder.push(chunk);
+    this.server.stats.netIn += chunk.length;
+    this.server.stats.socketReads++;
+    this.session.decoder.push(chunk);
     this.session.pump();
     this.answer();
     this.session.tidy();
     if (chunk.length >= WHOLE_CHUNK_BYTES && ++this.wholeChunks % CHUNKS_IN_A_TURN === 0) this.giveWay();
-    const { buffered } = this.decoder;
+    const { buffered } = this.session.decoder;
     const { blocked } = this.session;
     this.noteInput();
     if (buffered > 0 || blocked) this.session.noteUnreadTime();
-    if (blocked ? buffered > this.aheadBytes : !this.mayRead()) this.pause();
+    if (blocked ? buffered > this.aheadBytes : !this.buffers.mayRead(this.input)) this.pause();
   }
 
   /** How far the socket is read while the next command cannot start. */
   private get aheadBytes(): number {
-    return this.limits.buffers.ledger.input.overdraft > 0 ? COUNTED_INPUT_BYTES : WHOLE_CHUNK_BYTES;
+    return this.buffers.ledger.input.overdraft > 0 ? COUNTED_INPUT_BYTES : WHOLE_CHUNK_BYTES;
   }
 
   private noteInput(): void {
     // The input that follows a started command needs a turn of its own.
-    if (this.session.hasLaunched) this.limits.buffers.end(this.input);
+    if (this.session.hasLaunched) this.buffers.end(this.input);
     this.session.hasLaunched = false;
-    this.limits.buffers.noteInput(this.input, this.ended ? 0 : this.session.unstartedBytes);
-  }
-
-  private mayRead(): boolean {
-    return this.limits.buffers.mayRead(this.input);
+    this.buffers.noteInput(this.input, this.ended ? 0 : this.session.unstartedBytes);
   }
 
   /** Resumes reading if the next command needs more input, and there is room for it. */
   retry(): void {
-    if (!this.paused || this.session.blocked || !this.mayRead()) return;
+    if (!this.paused || this.session.blocked || !this.buffers.mayRead(this.input)) return;
     this.paused = false;
     this.socket.resume();
   }
@@ -134,7 +122,7 @@ export class Connection implements Buffered {
   }
 
   closeAtLimit(direction: Direction): void {
-    if (!this.socket.destroyed) this.stats[`${direction}LimitCloses`]++;
+    if (!this.socket.destroyed) this.server.stats[`${direction}LimitCloses`]++;
     this.destroy();
   }
 
@@ -142,12 +130,21 @@ export class Connection implements Buffered {
   drained(): void {
     this.noteUnread(true);
     if (!this.session.isAheadOfClient) this.session.wake();
+    this.goOn?.();
+  }
+
+  /** Called when the socket has closed. Releases all that the connection holds. */
+  closed(): void {
+    this.session.close();
+    this.session.decoder.close();
+    this.buffers.end(this.input);
+    this.buffers.end(this.output);
+    this.goOn?.();
   }
 
   private noteUnread(hasRead: boolean): void {
-    const { buffers } = this.limits;
-    buffers.noteOutput(this.output, this.socket.destroyed ? 0 : this.unread, hasRead);
-    this.session.isAheadOfClient = buffers.isBehind(this.output);
+    this.buffers.noteOutput(this.output, this.socket.destroyed ? 0 : this.unread, hasRead);
+    this.session.isAheadOfClient = this.buffers.isBehind(this.output);
   }
 
   private pause(): void {
@@ -173,11 +170,9 @@ export class Connection implements Buffered {
    */
   private answer(): void {
     const { session } = this;
-    if (session.settled && !session.full && !this.client.closeAfterReply && this.watcher === null) {
-      if (session.hasReplies) this.write(session.takeReplies());
-    } else if (session.hasReplies || this.client.closeAfterReply) {
-      session.wake();
-    }
+    if (this.client.closeAfterReply) session.wake();
+    else if (session.settled && !session.out.full && this.watcher === null) this.writeReplies();
+    else if (!session.out.empty) session.wake();
   }
 
   /**
@@ -185,14 +180,13 @@ export class Connection implements Buffered {
    * its replies.
    */
   inputEnded(): void {
-    this.inputOver = true;
     this.client.hasLeft = true;
     this.session.wake();
   }
 
   /** Stops accepting commands, and closes the connection once the accepted ones are answered. */
   finish(): void {
-    this.takesMore = false;
+    this.isFinishing = true;
     this.session.wake();
   }
 
@@ -201,25 +195,25 @@ export class Connection implements Buffered {
    * if either is due.
    */
   endOfTurn(): void {
-    const { session, inputOver } = this;
-    const isHeld = session.full || session.isAheadOfClient;
+    const { session, client } = this;
+    const isHeld = session.out.full || session.isAheadOfClient;
     if (session.isAheadOfClient) this.noteUnread(false);
-    const isLast = inputOver || !this.takesMore;
-    const { hasReplies } = session;
-    if (hasReplies) this.write(session.takeReplies());
+    const isLast = client.hasLeft || this.isFinishing;
+    const hasReplies = !session.out.empty;
+    this.writeReplies();
     // Start the buffered commands first. The session may only look idle between two parts of a long pipeline,
     // and must finish it before closing.
     if (isHeld || isLast) {
       session.pump();
-      if (session.hasReplies) session.wake();
+      if (!session.out.empty) session.wake();
     }
     session.tidy();
     this.noteInput();
     if (this.goOn !== null && this.hasRoomForPart) this.goOn();
-    if ((this.client.closeAfterReply || (isLast && !session.isAheadOfClient)) && session.idle) this.end();
+    if ((client.closeAfterReply || (isLast && !session.isAheadOfClient)) && session.idle) this.end();
     // Drop a paused or blocked command whose client has closed its side, as Redis does. The client may have
     // retried it elsewhere.
-    else if (inputOver && (session.heldByPause || this.client.blocked?.isBlocked)) this.end();
+    else if (client.hasLeft && (session.heldByPause || client.blocked?.isBlocked)) this.end();
     else this.retry();
     if (hasReplies && !this.ended) this.watcher?.answered();
   }
@@ -229,28 +223,24 @@ export class Connection implements Buffered {
    * apply.
    */
   transfer(bytes: Buffer, done: (error?: Error | null) => void): void {
-    if (this.session.hasReplies) this.write(this.session.takeReplies());
+    this.writeReplies();
     this.outbox.flush();
     this.client.bytesOut += bytes.length;
-    this.stats.netOut += bytes.length;
+    this.server.stats.netOut += bytes.length;
     this.socket.write(bytes, done);
   }
 
   /** Writes one part of a long reply, and calls `next` when the client has room for more. */
   sendPart(bytes: ReplyBytes, next: () => void): void {
-    const { session, socket } = this;
-    if (session.hasReplies) this.write(session.takeReplies());
+    this.writeReplies();
     this.write(bytes);
-    if (this.hasRoomForPart || !socket.writableNeedDrain) return next();
+    if (this.hasRoomForPart || !this.socket.writableNeedDrain) return next();
     const timer = this.watchStall();
-    const goOn = (): void => {
+    this.goOn = () => {
       this.goOn = null;
       clearInterval(timer);
-      socket.off('drain', goOn).off('close', goOn);
       next();
     };
-    this.goOn = goOn;
-    socket.on('drain', goOn).on('close', goOn);
   }
 
   /** Checks every second whether the client that a long reply waits for has to be closed. */
@@ -260,8 +250,8 @@ export class Connection implements Buffered {
     const check = (): void => {
       silentSeconds = mark === this.readingMark ? silentSeconds + 1 : 0;
       mark = this.readingMark;
-      const owed = this.unread + this.session.owedBytes;
-      if (isOwedTooMuch(this.limits.output().normal, owed, silentSeconds)) this.closeAtLimit('output');
+      const owed = this.unread + this.session.long.owedBytes;
+      if (isOwedTooMuch(this.limits.normal, owed, silentSeconds)) this.closeAtLimit('output');
       else if (++waitedSeconds >= STALL_SECONDS) this.destroy();
     };
     return setInterval(check, 1000).unref();
@@ -276,9 +266,13 @@ export class Connection implements Buffered {
     return this.unread + (_handle?.writeQueueSize ?? 0);
   }
 
+  private get limits(): OutputLimits {
+    return this.server.settings.values.clientOutputBufferLimit;
+  }
+
   /** The hard limit on unread replies, or Infinity if there is none. */
   get hardLimit(): number {
-    return this.limits.output().normal.hard || Number.POSITIVE_INFINITY;
+    return this.limits.normal.hard || Number.POSITIVE_INFINITY;
   }
 
   private get hasRoomForPart(): boolean {
@@ -296,7 +290,6 @@ export class Connection implements Buffered {
   end(): void {
     if (this.ended) return;
     this.ended = true;
-    this.takesMore = false;
     this.session.close();
     this.outbox.flush();
     endSoon(this.socket);
@@ -304,7 +297,6 @@ export class Connection implements Buffered {
 
   destroy(): void {
     this.ended = true;
-    this.takesMore = false;
     this.session.close();
     this.socket.destroy();
   }
@@ -315,7 +307,7 @@ export class Connection implements Buffered {
    */
   get atRest(): boolean {
     const { session, client } = this;
-    if (!session.idle || this.paused || this.decoder.buffered > 0 || this.unread > 0) return false;
+    if (!session.idle || this.paused || session.decoder.buffered > 0 || this.unread > 0) return false;
     return client.queued < 0 && client.watching === 0;
   }
 
@@ -324,23 +316,20 @@ export class Connection implements Buffered {
     return this.socket.writableLength + this.outbox.bytes;
   }
 
+  private writeReplies(): void {
+    if (!this.session.out.empty) this.write(this.session.out.take());
+  }
+
   private write(bytes: ReplyBytes): void {
-    const { socket, client, outbox, unread } = this;
-    let written: number;
-    if (typeof bytes === 'string' && outbox.bytes === 0) {
-      written = bytes.length;
-      socket.write(bytes, 'latin1');
-    } else {
-      written = outbox.write(typeof bytes === 'string' ? [bytes] : bytes);
-    }
+    const { client, server, limits, unread } = this;
+    const written = this.outbox.write(bytes);
     client.bytesOut += written;
-    this.stats.netOut += written;
-    this.stats.socketWrites++;
+    server.stats.netOut += written;
+    server.stats.socketWrites++;
     if (unread + written >= BEHIND_BYTES) this.noteUnread(false);
-    const { output, elapsedMs } = this.limits;
-    const own = client.subscribed ? output().pubsub : output().normal;
+    const own = client.subscribed ? limits.pubsub : limits.normal;
     const limit = client.authenticated ? own : UNAUTHENTICATED_LIMIT;
-    if (this.outputLimit.exceeds(limit, unread, written, elapsedMs())) this.closeAtLimit('output');
+    if (this.outputLimit.exceeds(limit, unread, written, server.preciseNow())) this.closeAtLimit('output');
   }
 }
 

@@ -1,8 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Turn } from '../../../cluster/turn.js';
-import { type Executor, mostArgumentBytes, Transaction } from '../../execution/exec/index.js';
+import { mostArgumentBytes, Transaction } from '../../execution/exec/index.js';
 import { RequestDecoder } from '../../protocol/resp/index.js';
-import type { ServerContext } from '../../services/call/index.js';
 import { ClientState } from '../../services/client/index.js';
 import { Admission } from './admission.js';
 import { follow, isKeptOut, PROTECTED } from './changed-users.js';
@@ -15,20 +14,10 @@ import { clientsThatFit } from './file-limit.js';
 import { hasToMove } from './outage.js';
 import { Session, type SessionHost } from './session.js';
 
-export interface ListenerHost {
-  readonly server: ServerContext;
-  readonly executor: Executor;
+export interface ListenerHost extends Omit<SessionHost, 'admission' | 'wake'> {
   readonly turn: Turn;
   /** The ID of the first client. Later clients get consecutive IDs. */
   readonly firstClientId: number;
-  /**
-   * Whether a new write (if `isWrite`) or any other new command must wait, for example during DEBUG SLEEP or
-   * while storage lags.
-   */
-  holdUp(isWrite: boolean): boolean;
-  holdsKeys(): boolean;
-  /** Whether CLIENT PAUSE currently holds back writes (if `isWrite`), or commands that do not write. */
-  paused(isWrite: boolean): boolean;
 }
 
 /**
@@ -37,10 +26,9 @@ export interface ListenerHost {
 const DISMISS_MS = 10_000;
 
 /** Accepts clients and gives each a session. */
-export class Listener implements SessionHost {
+export class Listener {
   readonly clients = new Map<number, ClientState>();
-  readonly executor: Executor;
-  readonly admission: Admission;
+  private readonly host: ListenerHost & SessionHost;
   private readonly buffers: ClientBuffers;
   private readonly connections = new Map<Session, Connection>();
   /**
@@ -51,13 +39,13 @@ export class Listener implements SessionHost {
   private toAnswer = new Set<Session>();
   private nextId: number;
 
-  constructor(private readonly host: ListenerHost) {
-    this.executor = host.executor;
+  constructor(host: ListenerHost) {
     const { node } = host.executor;
     const { settings, stats } = host.server;
     const { ledger } = node.coordinator;
     const requests = (): number => node.coordinator.underWay + node.forwardsUnderWay;
-    this.admission = new Admission(ledger, settings.values, requests, stats);
+    const admission = new Admission(ledger, settings.values, requests, stats);
+    this.host = { ...host, admission, wake: (session) => this.wake(session) };
     this.buffers = new ClientBuffers(ledger);
     node.addPart({ beforeRing: true, tick: (_, elapsedMs) => this.tick(elapsedMs) });
     this.nextId = host.firstClientId;
@@ -134,14 +122,6 @@ export class Listener implements SessionHost {
     return { connections, arriving, elapsedMs: preciseNow, setTimer, afterReading: setImmediate };
   }
 
-  holdUp(isWrite: boolean): boolean {
-    return this.host.holdUp(isWrite);
-  }
-
-  holdsKeys(): boolean {
-    return this.host.holdsKeys();
-  }
-
   /**
    * Whether any client has a command with keys in progress. A blocked command that waits for an element does
    * not count.
@@ -151,15 +131,7 @@ export class Listener implements SessionHost {
     return false;
   }
 
-  paused(isWrite: boolean): boolean {
-    return this.host.paused(isWrite);
-  }
-
-  maxPipeline(): number {
-    return this.host.server.settings.values.maxPipeline;
-  }
-
-  wake(session: Session): void {
+  private wake(session: Session): void {
     this.host.server.census.touch(session.client);
     this.toStart.add(session);
     this.toAnswer.add(session);
@@ -202,11 +174,11 @@ export class Listener implements SessionHost {
   }
 
   private tick(elapsedMs: number): void {
-    this.admission.tick(elapsedMs);
+    this.host.admission.tick(elapsedMs);
     this.buffers.tick();
     this.closeStranded();
-    if (this.admission.ledger.waiting > 0) this.host.turn.plan();
-    if (this.executor.node.calls.unread.ofClient(elapsedMs) === 0) return;
+    if (this.host.admission.ledger.waiting > 0) this.host.turn.plan();
+    if (this.host.executor.node.calls.unread.ofClient(elapsedMs) === 0) return;
     // The process was suspended. Add that time to the age of the waiting commands. Ordinary waiting for
     // admission does not count.
     for (const [session, connection] of this.connections)
@@ -218,7 +190,7 @@ export class Listener implements SessionHost {
    * so that these commands join them.
    */
   private startCommands(): void {
-    this.admission.ledger.letIn();
+    this.host.admission.ledger.letIn();
     // Sessions that a later stage of this turn wakes will start their commands in the next turn.
     if (this.toStart.size === 0) return;
     const sessions = this.toStart;
@@ -247,7 +219,7 @@ export class Listener implements SessionHost {
    * `path` is set for the Unix socket.
    */
   accept(socket: Socket, path?: string): ClientState | undefined {
-    const { server } = this.host;
+    const { server, executor } = this.host;
     const { values } = server.settings;
     const isProtected = isKeptOut(server, socket.remoteAddress);
     if (isProtected || this.room <= 0) {
@@ -264,15 +236,14 @@ export class Listener implements SessionHost {
     const id = this.nextId++;
     const address = shownAddress(path ?? socket.remoteAddress, socket.remotePort);
     const local = shownAddress(path ?? socket.localAddress, socket.localPort);
-    let connection: Connection | undefined;
-    const client = new ClientState(
+    const client: ClientState = new ClientState(
       id,
       address,
       local,
       server.nowMs(),
       !server.users.default.isOpen,
-      () => connection?.destroy(),
-      () => ({ output: connection?.unread ?? 0, input: decoder.buffered }),
+      () => connection.destroy(),
+      () => ({ output: connection.unread, input: decoder.buffered }),
     );
     const decoder = new RequestDecoder({
       maxBulkBytes: () => values.protoMaxBulkLen,
@@ -286,14 +257,10 @@ export class Listener implements SessionHost {
     });
     client.via = viaOf(socket, path, values.tlsPort);
     client.become(server.users.default);
-    client.transaction = new Transaction(client, this.executor);
-    const session = new Session(client, decoder, this);
-    connection = new Connection(socket, client, decoder, session, server.stats, {
-      output: () => values.clientOutputBufferLimit,
-      elapsedMs: server.preciseNow,
-      buffers: this.buffers,
-      defer: this.executor.defer,
-    });
+    client.transaction = new Transaction(client, executor);
+    const session = new Session(client, decoder, this.host);
+    const connection = new Connection(socket, session, server, this.buffers, executor.defer);
+    client.transfer = (bytes, done) => connection.transfer(bytes, done);
     client.push = (bytes, slots = null) => session.push(bytes, slots);
     client.whenAnswered = (run, slots) => session.whenAnswered(run, slots);
     client.isPaused = () => session.isPaused;
@@ -301,32 +268,21 @@ export class Listener implements SessionHost {
     this.clients.set(id, client);
     server.census.add(client);
     if (values.tcpKeepalive > 0) socket.setKeepAlive(true, values.tcpKeepalive * 1000);
-    const own = connection;
-    session.sendsPartsBy(
-      (bytes, next) => own.sendPart(bytes, next),
-      () => own.hardLimit,
-    );
-    client.transfer = (bytes, done) => own.transfer(bytes, done);
     socket.on('data', (chunk) => {
-      own.take(chunk);
+      connection.take(chunk);
       server.census.touch(client);
     });
-    socket.on('drain', () => own.drained());
-    socket.on('end', () => own.inputEnded());
+    socket.on('drain', () => connection.drained());
+    socket.on('end', () => connection.inputEnded());
     socket.on('error', () => {});
-    socket.on('close', () => {
-      session.close();
-      decoder.close();
-      this.forget(own);
-    });
+    socket.on('close', () => this.forget(connection));
     return client;
   }
 
   private forget(connection: Connection): void {
     const { server } = this.host;
     const { client, session } = connection;
-    this.buffers.end(connection.input);
-    this.buffers.end(connection.output);
+    connection.closed();
     this.connections.delete(session);
     this.clients.delete(client.id);
     server.census.remove(client);

@@ -1,9 +1,13 @@
 import type { CommandCall, Executor } from '../../execution/exec/index.js';
 import type { ReplyBytes } from '../../protocol/resp/index.js';
-import type { ClientState } from '../../services/client/index.js';
 
-/** Writes bytes after the session's earlier replies, and calls `next` when the client has room for more. */
-export type SendPart = (bytes: ReplyBytes, next: () => void) => void;
+/** The part of a connection that long replies are written to. */
+export interface Outlet {
+  /** Commands wait while the replies behind a long one take more than this many bytes. */
+  readonly hardLimit: number;
+  /** Writes bytes after the session's earlier replies, and calls `next` when the client has room for more. */
+  sendPart(bytes: ReplyBytes, next: () => void): void;
+}
 
 /**
  * Sends a session's long replies in slices (`Call.replyInSlices`): one reply at a time, as fast as the client
@@ -11,8 +15,10 @@ export type SendPart = (bytes: ReplyBytes, next: () => void) => void;
  * half-way cannot be reported, so it closes the connection.
  */
 export class LongReplies {
-  /** For each call with an unfinished reply, the function that releases the pages of its value. */
-  private readonly releases = new Map<CommandCall, () => void>();
+  /** Set once by the connection, before the first command. */
+  outlet!: Outlet;
+  /** For each call with an unfinished reply, the functions that release the pages of its values. */
+  private readonly releases = new Map<CommandCall, (() => void)[]>();
   private sending: CommandCall | null = null;
   /** The bytes of `sending` that have been written. */
   private sentBytes = 0;
@@ -21,10 +27,7 @@ export class LongReplies {
 
   constructor(
     private readonly executor: Executor,
-    private readonly client: ClientState,
-    private readonly send: SendPart,
     private readonly sent: () => void,
-    private readonly mostHeldBytes: () => number,
   ) {}
 
   /** Whether a long reply is partly sent. Nothing else may be written until it ends. */
@@ -34,7 +37,7 @@ export class LongReplies {
 
   /** Whether so many replies wait in memory behind a long one that no further command may start. */
   get isFull(): boolean {
-    return this.heldBytes > 0 && this.heldBytes > this.mostHeldBytes();
+    return this.heldBytes > 0 && this.heldBytes > this.outlet.hardLimit;
   }
 
   /** The approximate bytes that have yet to be written of the long replies, and of those behind them. */
@@ -46,13 +49,9 @@ export class LongReplies {
 
   /** Notes a finished call. If its reply is long, the pages of its value stay on disk until it is sent. */
   finished(call: CommandCall): void {
-    const { restOfReply } = call;
-    if (restOfReply !== null) {
-      const releases = restOfReply.records.map((record) => this.executor.coordinator.hold(record));
-      this.releases.set(call, () => {
-        for (const release of releases) release();
-      });
-    } else if (this.releases.size > 0) this.heldBytes += call.reply.length;
+    const releases = call.restOfReply?.records.map((record) => this.executor.coordinator.hold(record));
+    if (releases !== undefined) this.releases.set(call, releases);
+    else if (this.releases.size > 0) this.heldBytes += call.reply.length;
   }
 
   /** Notes that a whole reply of this length no longer waits. */
@@ -69,7 +68,7 @@ export class LongReplies {
   }
 
   close(): void {
-    for (const release of this.releases.values()) release();
+    for (const release of [...this.releases.values()].flat()) release();
     this.releases.clear();
   }
 
@@ -79,23 +78,23 @@ export class LongReplies {
 
   private sendSlice(call: CommandCall): void {
     if (!this.releases.has(call)) return;
-    if (this.client.replyMode !== 'on') return this.end(call);
+    if (call.client.replyMode !== 'on') return this.end(call);
     try {
       if (call.restOfReply!.slices.next().done !== true) {
         this.sentBytes += call.reply.length;
         if (call.reply.empty) this.scheduleSlice(call);
-        else this.send(call.reply.take(), () => this.scheduleSlice(call));
+        else this.outlet.sendPart(call.reply.take(), () => this.scheduleSlice(call));
         return;
       }
     } catch (error) {
       call.server.failed(call.row.spec.name, error as Error);
-      return this.client.kill();
+      return call.client.kill();
     }
     this.end(call);
   }
 
   private end(call: CommandCall): void {
-    this.releases.get(call)!();
+    for (const release of this.releases.get(call)!) release();
     this.releases.delete(call);
     call.restOfReply = null;
     this.sending = null;

@@ -26,7 +26,7 @@ function ask(...failures: (string | null)[]): string {
 
 function written(afterMs = 0): string {
   vi.advanceTimersByTime(afterMs);
-  return String(bench.session.takeReplies());
+  return String(bench.session.out.take());
 }
 
 it('a client that asks again at once gets ten refusals a second, the first of them at once', () => {

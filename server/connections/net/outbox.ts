@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import type { ReplyBytes } from '../../protocol/resp/index.js';
 
 /** A long reply is written in pieces of this size, because Node.js copies each write as a whole. */
 const PIECE_BYTES = 1024 * 1024;
@@ -19,10 +20,14 @@ export class Outbox {
     private readonly defer: (run: () => void) => void,
   ) {}
 
-  /** Queues the chunks for writing, and returns their total length. */
-  write(chunks: readonly string[]): number {
+  /** Writes a reply, or queues it if it is long or follows a long one. Returns its length. */
+  write(reply: ReplyBytes): number {
+    if (typeof reply === 'string' && this.bytes === 0) {
+      this.socket.write(reply, 'latin1');
+      return reply.length;
+    }
     let added = 0;
-    for (const chunk of chunks) {
+    for (const chunk of typeof reply === 'string' ? [reply] : reply) {
       for (let at = 0; at < chunk.length; at += PIECE_BYTES)
         this.chunks.push(chunk.slice(at, at + PIECE_BYTES));
       added += chunk.length;

@@ -23,7 +23,14 @@ export class SessionBench {
   paused = false;
   /** Too much waits for the disk. */
   diskLags = false;
-  maxPipeline = 10;
+  readonly settings = {
+    memoryLimit: 'auto',
+    cacheSize: 0,
+    maxPendingWriteBytes: 1 << 20,
+    maxPipeline: 10,
+    minReplicasToWrite: 0,
+    sentinelPort: -1,
+  };
   /** How often the end of the turn was asked for. */
   woken = 0;
   /** Calls handed to the executor, which are used again once they are over, and the values they set. */
@@ -52,15 +59,7 @@ export class SessionBench {
   });
   readonly server = {
     table: new CommandTable([...setCommands, ...getCommands]),
-    settings: {
-      values: {
-        memoryLimit: 'auto',
-        cacheSize: 0,
-        maxPendingWriteBytes: 1 << 20,
-        minReplicasToWrite: 0,
-        sentinelPort: -1,
-      },
-    },
+    settings: { values: this.settings },
     syncedCopies: { wrote: () => {} },
     stats: { finished: () => {}, failed: () => {} },
     crossSlot: { command: () => {} },
@@ -105,13 +104,13 @@ export class SessionBench {
     this.executor = executor;
     this.client.transaction = new Transaction(this.client, executor);
     const host: SessionHost = {
+      server,
       executor,
       admission: this.admission,
       holdUp: () => this.paused || this.diskLags,
       holdsKeys: () => false,
       paused: () => this.paused,
       wake: () => this.woken++,
-      maxPipeline: () => this.maxPipeline,
     };
     this.session = new Session(this.client, this.decoder, host);
   }

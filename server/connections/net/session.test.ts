@@ -47,7 +47,7 @@ it('a write that the forwarder would hold waits for those before it: it may take
 it('a pipeline has only half as many reads under way as fit into memory-limit if every value is long', () => {
   const bench = new SessionBench();
   const { decoder, session, started } = bench;
-  bench.maxPipeline = 1000;
+  bench.settings.maxPipeline = 1000;
   decoder.push(Buffer.from('GET k\r\n'.repeat(200)));
   session.pump();
   expect(started).toHaveLength(58);

@@ -15,6 +15,7 @@ import {
   SkippedCommand,
 } from '../../protocol/resp/index.js';
 import type { User } from '../../services/acl/index.js';
+import type { ServerContext } from '../../services/call/index.js';
 import type { ClientState } from '../../services/client/index.js';
 import type { CommandRow, WaitGroup } from '../../services/table/index.js';
 import type { Admission, Applicant } from './admission.js';
@@ -34,7 +35,7 @@ import {
   waitGroupOf,
 } from './call-traits.js';
 import { isOutOfMemory, isWebBrowser, mayReplicate, objectionTo } from './command-checks.js';
-import { LongReplies, type SendPart } from './long-replies.js';
+import { LongReplies } from './long-replies.js';
 import { explainOutage, RefusalPace } from './outage.js';
 import { PendingSlots } from './pending-slots.js';
 import { endStream, enqueue, redirect, reject, skippedLine } from './rejections.js';
@@ -42,6 +43,7 @@ import { isLongGet, Weight } from './weights.js';
 
 /** What a session needs of its server. */
 export interface SessionHost {
+  readonly server: ServerContext;
   readonly executor: Executor;
   readonly admission: Admission;
   /**
@@ -58,8 +60,6 @@ export interface SessionHost {
   paused(isWrite: boolean): boolean;
   /** Schedules the session to start commands and write replies at the end of this turn. */
   wake(session: Session): void;
-  /** The most commands that one connection may have in progress. */
-  maxPipeline(): number;
 }
 
 /**
@@ -80,6 +80,12 @@ export class Session implements CallOwner, Applicant {
   input: Applicant['input'];
   /** True while no command may start, because the client has too many unread replies. */
   isAheadOfClient = false;
+  /**
+   * The finished replies, in order, which the connection takes and writes. While it is `full`, no command
+   * starts, so that a pipeline's replies are not all in memory at once.
+   */
+  readonly out = new ReplyWriter();
+  readonly long: LongReplies;
   private queue: CommandCall[] = [];
   private head = 0;
   /** The command that has been read but may not start yet, or null. */
@@ -103,9 +109,7 @@ export class Session implements CallOwner, Applicant {
   private readonly free: CommandCall[] = [];
   /** The number of calls at the start of `free` that have already dropped their arguments. */
   private tidied = 0;
-  private readonly out = new ReplyWriter();
   private refusals: RefusalPace | null = null;
-  private long: LongReplies | null = null;
   /** Callbacks that each run once the reply of their `after` call is ready to be written. */
   private afterwards: { readonly after: CommandCall; readonly run: () => void }[] = [];
   private pumping = false;
@@ -113,21 +117,10 @@ export class Session implements CallOwner, Applicant {
 
   constructor(
     readonly client: ClientState,
-    private readonly decoder: RequestDecoder,
+    readonly decoder: RequestDecoder,
     private readonly host: SessionHost,
-  ) {}
-
-  /**
-   * Enables sending long replies in slices through `send`. Without this call, every reply is built whole.
-   * Commands wait while the replies behind a long one take more than `mostHeldBytes`.
-   */
-  sendsPartsBy(send: SendPart, mostHeldBytes: () => number): void {
-    this.long = new LongReplies(this.host.executor, this.client, send, () => this.emitDone(), mostHeldBytes);
-  }
-
-  /** See `LongReplies.owedBytes`. */
-  get owedBytes(): number {
-    return this.long?.owedBytes ?? 0;
+  ) {
+    this.long = new LongReplies(host.executor, () => this.emitDone());
   }
 
   /** Whether no command is in progress and no reply waits to be written. */
@@ -157,11 +150,11 @@ export class Session implements CallOwner, Applicant {
    * no replies.
    */
   get isBehindOpenWait(): boolean {
-    return this.alone?.admittedBytes === 0 || this.long?.isSending === true || this.isAheadOfClient;
+    return this.alone?.admittedBytes === 0 || this.long.isSending || this.isAheadOfClient;
   }
 
   get isBehind(): boolean {
-    return !this.closed && (this.isAheadOfClient || this.full);
+    return !this.closed && (this.isAheadOfClient || this.out.full);
   }
 
   get isPaused(): boolean {
@@ -174,7 +167,7 @@ export class Session implements CallOwner, Applicant {
 
   /** Whether the session's only remaining work is a command that CLIENT PAUSE holds back. */
   get heldByPause(): boolean {
-    return this.underWay <= 1 && !this.hasReplies && this.isPaused;
+    return this.underWay <= 1 && this.out.empty && this.isPaused;
   }
 
   /** Schedules this session to start commands and write replies at the end of the turn. */
@@ -188,8 +181,8 @@ export class Session implements CallOwner, Applicant {
   }
 
   private get isBusy(): boolean {
-    if (this.full || this.isAheadOfClient || this.long?.isFull) return true;
-    return this.underWay >= this.host.maxPipeline();
+    if (this.out.full || this.isAheadOfClient || this.long.isFull) return true;
+    return this.underWay >= this.host.server.settings.values.maxPipeline;
   }
 
   /**
@@ -211,33 +204,14 @@ export class Session implements CallOwner, Applicant {
   }
 
   /**
-   * Whether the reply buffer is full. It must be written before more commands start, so that a pipeline's
-   * replies are not all in memory at once.
-   */
-  get full(): boolean {
-    return this.out.full;
-  }
-
-  /** Removes and returns the finished replies, in order, for writing to the socket. */
-  takeReplies(): ReplyBytes {
-    return this.out.take();
-  }
-
-  get hasReplies(): boolean {
-    return !this.out.empty;
-  }
-
-  /**
    * Sends a push message, after the replies of the commands in progress on `slots` (null for all). An
    * invalidation must not arrive before the reply that it invalidates.
    */
   push(bytes: ReplyBytes, slots: ReadonlySet<number> | null): void {
-    const add = (): void => {
+    this.whenAnswered(() => {
       this.refusals?.release();
       this.add(bytes);
-    };
-    if (this.settled) add();
-    else this.whenAnswered(add, slots);
+    }, slots);
   }
 
   private add(bytes: ReplyBytes): void {
@@ -255,7 +229,7 @@ export class Session implements CallOwner, Applicant {
     // Skip trailing commands on other slots, or the client would be notified of its own write long after the
     // reply to it.
     if (slots !== null) while (last >= this.head && !mayReadSlots(queue[last], slots)) last--;
-    if (this.long?.isSending) last = Math.max(last, this.head);
+    if (this.long.isSending) last = Math.max(last, this.head);
     if (last < this.head) run();
     else this.afterwards.push({ after: queue[last], run });
   }
@@ -266,7 +240,7 @@ export class Session implements CallOwner, Applicant {
    */
   tidy(): void {
     const { free } = this;
-    for (let i = Math.min(this.tidied, free.length); i < free.length; i++) free[i].letGo();
+    for (let i = this.tidied; i < free.length; i++) free[i].letGo();
     this.tidied = free.length;
   }
 
@@ -280,7 +254,7 @@ export class Session implements CallOwner, Applicant {
     this.waiting = null;
     this.host.admission.ledger.forget(this);
     this.afterwards = [];
-    this.long?.close();
+    this.long.close();
     this.client.transaction.discard();
     this.client.blocked?.end('gone');
   }
@@ -307,42 +281,20 @@ export class Session implements CallOwner, Applicant {
   }
 
   finished(call: CommandCall): void {
-    if (call.admittedBytes > 0) this.release(call);
+    if (call.admittedBytes > 0) this.host.admission.release(this, call);
     this.weight.replyBytes = call.reply.length;
     // Compare the call itself, not its command: a second exclusive command can be rejected while the first is
     // still running.
     const wasAlone = call === this.alone;
     if (wasAlone) this.alone = null;
     if (wasAlone || call.row.alone) endCaching(call);
-    const { stats } = this.host.executor.server;
+    const { stats } = this.host.server;
     const error = call.reply.errorLine;
     if (error !== undefined) stats.failed(error);
     if (call.inStats) stats.finished(call, error !== undefined);
     if (this.closed) call.restOfReply = null;
-    this.long?.finished(call);
+    this.long.finished(call);
     this.emitDone();
-  }
-
-  private book(call: CommandCall): void {
-    const { bytes, readKeys, isLarge } = this.weight;
-    call.admittedBytes = bytes;
-    call.admittedReads = readKeys;
-    call.isLarge = isLarge;
-    this.client.largeCalls += Number(isLarge);
-    if (isLarge) this.host.admission.ledger.large.bytes += bytes;
-    else this.host.admission.book(this, bytes, readKeys);
-    if (call.done) this.release(call);
-  }
-
-  private release(call: CommandCall): void {
-    const { admission } = this.host;
-    const { server, admittedBytes } = call;
-    call.admittedBytes = 0;
-    this.client.largeCalls -= Number(call.isLarge);
-    if (call.isLarge) return admission.ledger.releaseLater(admission.ledger.large, admittedBytes);
-    admission.book(this, -admittedBytes, 0 - call.admittedReads);
-    // Only a cluster adjusts the byte window. A single node commits all waiting writes at once.
-    if (server.topology()?.alone === false) admission.window.ended(server.preciseNow() - call.startedAt);
   }
 
   private emitDone(): void {
@@ -350,11 +302,11 @@ export class Session implements CallOwner, Applicant {
     while (this.head < queue.length && queue[this.head].done) {
       if (queue[this.head].restOfReply !== null) {
         this.refusals?.release();
-        this.long!.start(queue[this.head]);
+        this.long.start(queue[this.head]);
         break;
       }
       const first = queue[this.head++];
-      this.long?.emitted(first.reply.length);
+      this.long.emitted(first.reply.length);
       this.emit(first);
       if (this.afterwards.length > 0) this.runAfter(first);
       if (this.free.length < KEPT_CALLS) this.free.push(first);
@@ -378,7 +330,7 @@ export class Session implements CallOwner, Applicant {
 
   private startNext(): boolean {
     const { waiting, client } = this;
-    const { server } = this.host.executor;
+    const { server } = this.host;
     if (waiting !== null && client.closeAfterReply) {
       // Drop the waiting command. The previous one may have ended without a reply, and the client would
       // mistake this command's reply for that one.
@@ -418,19 +370,19 @@ export class Session implements CallOwner, Applicant {
    * the command was too long to read.
    */
   private accept(argv: string[], refusal?: string): void {
-    const { client, host } = this;
-    const { server } = host.executor;
+    const { client } = this;
+    const { server, executor } = this.host;
     const found = refusal ?? (client.isLoader ? server.table : server.table.names).resolve(argv);
     const row = typeof found === 'string' ? server.table.none : found;
     const call = this.addCall(argv, row);
     client.lastCommandMs = call.now;
-    const tooLarge = this.weight.take(call, host.executor);
+    const tooLarge = this.weight.take(call, executor);
     if (tooLarge !== null) call.row = server.table.none;
     call.refusal = typeof found === 'string' ? found : (tooLarge ?? objectionTo(call));
     if (call.refusal === null) {
       client.lastCommand = row.spec.name;
       const isLone = this.underWay === 1 && this.decoder.buffered === 0;
-      const elsewhere = host.executor.redirects.objection(client, row, argv, isLone);
+      const elsewhere = executor.redirects.objection(client, row, argv, isLone);
       if (elsewhere !== null) return redirect(call, elsewhere);
       if (client.transaction.takes(row)) return enqueue(call);
     } else if (isWebBrowser(argv[0])) return client.kill();
@@ -507,13 +459,14 @@ export class Session implements CallOwner, Applicant {
     if (isOutOfMemory(call)) return reject(call, Errors.outOfMemory);
     if (runsAlone(call)) this.alone = call;
     else endCaching(call);
-    const { executor } = this.host;
+    const { executor, admission } = this.host;
     const asStep = call !== this.alone && isStep(call, executor);
-    call.mayReplyInSlices = this.long !== null && !this.client.subscribed;
+    call.mayReplyInSlices = !this.client.subscribed;
     if (asStep) this.slots.add(call, 'step');
     if (this.unreadMs === 0) executor.start(call);
     else executor.node.calls.unread.begin(this.unreadMs, () => executor.start(call));
-    if ((!call.done || this.weight.isLarge) && countsForAdmission(call)) this.book(call);
+    if ((!call.done || this.weight.isLarge) && countsForAdmission(call))
+      admission.reserve(this, call, this.weight);
     if (call.hasRun || asStep) return;
     if (call.row.reaches && mayTouchAnything(call)) this.alone = call;
     this.slots.add(call, holdOf(call));
@@ -536,7 +489,7 @@ export class Session implements CallOwner, Applicant {
 
   private send(reply: ReplyWriter): void {
     if (reply.errorLine?.startsWith('-NOQUORUM ')) {
-      this.refusals ??= new RefusalPace(this.host.executor.server, (bytes) => this.add(bytes));
+      this.refusals ??= new RefusalPace(this.host.server, (bytes) => this.add(bytes));
       return this.refusals.refuse(reply.take());
     }
     this.refusals?.release();
