@@ -2,8 +2,8 @@ import { logDenial } from '../../../commands/index.js';
 import { parseInt32 } from '../../../protocol/formats/index.js';
 import { type ReplyBytes, ReplyWriter } from '../../../protocol/resp/index.js';
 import { type Denial, denialLine } from '../../../services/acl/index.js';
-import type { ServerContext } from '../../../services/call/index.js';
-import type { ClientState, QueuedCommand } from '../../../services/client/index.js';
+import type { ServerCall, ServerContext } from '../../../services/call/index.js';
+import type { QueuedCommand } from '../../../services/client/index.js';
 
 const CHANGED =
   'NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. This command is no longer allowed for the following reason: no permission to';
@@ -14,8 +14,9 @@ const REASONS = {
 } as const;
 
 /** The result of checking a transaction's commands against the ACL again at EXEC. */
-export interface Rechecked {
-  readonly allowed: readonly QueuedCommand[];
+interface Rechecked {
+  /** The commands that are still allowed. */
+  readonly queued: readonly QueuedCommand[];
   /**
    * Takes the replies of the allowed commands, and inserts an error for each denied command. Also logs the
    * denials.
@@ -31,17 +32,12 @@ export function databaseAfter({ row, argv, db }: QueuedCommand, { settings }: Se
 
 /**
  * Checks the queued commands against the user's current rights. As in Redis, a denied command gets an error
- * as its reply, and the others run. Returns null if none is denied.
+ * as its reply, and the others run.
  */
-export function recheck(
-  queued: readonly QueuedCommand[],
-  client: ClientState,
-  server: ServerContext,
-): Rechecked | null {
+export function recheck(queued: readonly QueuedCommand[], { client, server }: ServerCall): Rechecked {
   const { name, rights } = client.user;
-  if (rights.isAll) return null;
-  const denials = queued.map(({ row, argv }) => rights.denial(row, argv));
-  if (denials.every((denial) => denial === null)) return null;
+  const denials = rights.isAll ? [] : queued.map(({ row, argv }) => rights.denial(row, argv));
+  if (denials.every((denial) => denial === null)) return { queued, withDenials: (replies) => replies };
   const allowed: QueuedCommand[] = [];
   // Recompute each command's database, because a SELECT may have been denied.
   let { db } = client;
@@ -58,7 +54,7 @@ export function recheck(
     return reply.take();
   };
   return {
-    allowed,
+    queued: allowed,
     withDenials(replies) {
       let next = 0;
       return denials.map((denial) => (denial === null ? replies[next++] : refuse(denial)));

@@ -24,6 +24,8 @@ const REPLIES_AT_ONCE = 20_000;
 
 const UNGUARDED = 'EXECABORT Transaction discarded because a WATCH before it failed.';
 
+const nameOf = (db: number, key: string): string => `${db} ${key}`;
+
 /**
  * A connection's MULTI and WATCH state (https://redis.io/docs/latest/develop/interact/transactions/). EXEC
  * runs all queued commands atomically on the coordinator of their slot. On a single node or an unsharded
@@ -31,8 +33,11 @@ const UNGUARDED = 'EXECABORT Transaction discarded because a WATCH before it fai
  * commands run as a separate transaction, or EXEC fails with CROSSSLOT (see `ways.ts`).
  */
 export class Transaction implements ClientTransaction {
-  private queued: QueuedCommand[] | null = null;
-  private queuedBytes = 0;
+  /** True between MULTI and EXEC or DISCARD. */
+  active = false;
+  commands: QueuedCommand[] = [];
+  /** The bytes of the queued commands, as they count against `client-query-buffer-limit`. */
+  bytes = 0;
   /** The size of the queued commands. */
   memory = NO_SIZE;
   /**
@@ -43,11 +48,10 @@ export class Transaction implements ClientTransaction {
   /** The database for the next queued command. A queued SELECT changes it. */
   private db = 0;
   private spoiled = false;
-  private watches: WatchedKey[] = [];
-  /** The watched keys, each as its database number, a space and its name. */
-  private watchedNames: Set<string> | undefined;
-  /** The keys whose WATCH failed. While there are any, EXEC is refused. */
-  private failedWatches: KeyRef[] = [];
+  /** The watched keys, by `nameOf`. Most connections never watch one. */
+  private watches: Map<string, WatchedKey> | undefined;
+  /** The keys whose WATCH failed, by `nameOf`. While there are any, EXEC is refused. */
+  private failedWatches: Set<string> | undefined;
   /** The keys whose tombstones must not be collected, from before WATCH reads them until EXEC has run. */
   private readonly kept: string[][] = [];
 
@@ -56,25 +60,13 @@ export class Transaction implements ClientTransaction {
     private readonly executor: Executor,
   ) {}
 
-  get active(): boolean {
-    return this.queued !== null;
-  }
-
-  get commands(): readonly QueuedCommand[] {
-    return this.queued ?? [];
-  }
-
   /** Whether a queued command is a write. */
   get writes(): boolean {
-    return this.queued?.some(({ row }) => row.isWrite) ?? false;
+    return this.commands.some(({ row }) => row.isWrite);
   }
 
-  get bytes(): number {
-    return this.queued === null ? 0 : this.queuedBytes;
-  }
-
-  get watched(): readonly KeyRef[] {
-    return this.watches;
+  get watched(): readonly WatchedKey[] {
+    return [...(this.watches?.values() ?? [])];
   }
 
   /** The keys of all queued commands. */
@@ -84,12 +76,12 @@ export class Transaction implements ClientTransaction {
 
   /** Whether the command is to be queued instead of run. */
   takes(row: CommandRow): boolean {
-    return this.queued !== null && !row.spec.isNeverQueued;
+    return this.active && !row.spec.isNeverQueued;
   }
 
   /** Marks the transaction as failed after an error while queueing, so that EXEC answers EXECABORT. */
   spoil(): void {
-    if (this.queued !== null) this.spoiled = true;
+    if (this.active) this.spoiled = true;
   }
 
   /** Discards the transaction because its EXEC was rejected, and returns the error line for that EXEC. */
@@ -99,38 +91,41 @@ export class Transaction implements ClientTransaction {
   }
 
   queue(argv: readonly string[], row: CommandRow): string | null {
-    if (this.queued === null || this.refusal !== null) return null;
+    if (!this.active || this.refusal !== null) return null;
     this.memory = commandMemory(this.executor.server, row, argv, true, this.memory);
     const refusal = argumentsRefusal(this.executor.server, this.client, this.memory);
     if (refusal !== null) return this.refuse(refusal);
-    this.queuedBytes += argumentBytes(argv, ARGUMENT_BYTES);
+    this.bytes += argumentBytes(argv, ARGUMENT_BYTES);
     const { clientQueryBufferLimit } = this.executor.server.settings.values;
     // Queued commands count against `client-query-buffer-limit`, as in Redis.
-    if (this.queuedBytes > clientQueryBufferLimit) {
+    if (this.bytes > clientQueryBufferLimit) {
       this.executor.server.stats.inputLimitCloses++;
       this.client.kill();
       return null;
     }
     const command = { argv, row, db: this.db };
-    this.client.queued = this.queued.push(command);
+    this.client.queued = this.commands.push(command);
     this.db = databaseAfter(command, this.executor.server);
     return null;
   }
 
   refuse(reason: string): string {
-    if (this.queued === null) return reason;
+    if (!this.active) return reason;
     this.refusal ??= reason;
-    this.queued = [];
-    this.queuedBytes = 0;
-    this.memory = NO_SIZE;
+    this.dropCommands();
     return reason;
+  }
+
+  private dropCommands(): void {
+    this.commands = [];
+    this.bytes = 0;
+    this.memory = NO_SIZE;
   }
 
   /** Begins a transaction. Returns false if one is already open. */
   begin(): boolean {
-    if (this.queued !== null) return false;
-    this.queued = [];
-    this.queuedBytes = 0;
+    if (this.active) return false;
+    this.active = true;
     this.db = this.client.db;
     this.client.queued = 0;
     return true;
@@ -138,8 +133,8 @@ export class Transaction implements ClientTransaction {
 
   /** Forgets queued commands and watched keys. */
   discard(): void {
-    this.queued = null;
-    this.memory = NO_SIZE;
+    this.active = false;
+    this.dropCommands();
     this.refusal = null;
     this.spoiled = false;
     this.client.queued = -1;
@@ -147,45 +142,42 @@ export class Transaction implements ClientTransaction {
   }
 
   unwatch(): void {
-    this.watches = [];
-    this.watchedNames = undefined;
-    this.failedWatches = [];
-    this.letGo(this.kept.splice(0));
+    this.watches = undefined;
+    this.failedWatches = undefined;
+    for (const keys of this.kept.splice(0)) this.executor.node.watched.remove(keys);
     this.client.watching = 0;
-  }
-
-  private letGo(kept: readonly string[][]): void {
-    for (const keys of kept) this.executor.node.watched.remove(keys);
   }
 
   /** Runs a WATCH, whose reply may come later. A key that is already watched keeps its first fingerprint. */
   watch(call: CommandCall): void {
+    const { executor } = this;
     const keys = call.argv.slice(1);
     const late = call.later();
-    const added = keys.filter((key) => !this.isWatched(call.db, key));
+    const added = keys.filter((key) => !this.watches?.has(nameOf(call.db, key)));
     if (added.length > 0) this.kept.push(added);
-    this.executor.node.watched.add(added);
-    this.readFingerprints(call, keys, (outcome) => {
-      const named = new Set(keys);
-      const isOfThis = ({ db, key }: KeyRef): boolean => db === call.db && named.has(key);
-      this.failedWatches = this.failedWatches.filter((ref) => !isOfThis(ref));
+    executor.node.watched.add(added);
+    const done: WatchDone = (outcome) => {
       if (outcome instanceof Failure) {
         // Remember the failure, so that EXEC is refused. WATCH cannot fail in Redis, so pipelining clients do
         // not check its reply.
-        for (const key of keys) this.failedWatches.push({ db: call.db, key });
+        this.failedWatches ??= new Set();
+        for (const key of keys) this.failedWatches.add(nameOf(call.db, key));
         late.reply.error(outcome.line);
       } else {
-        keys.forEach((key, i) => {
-          if (this.isWatched(call.db, key)) return;
-          this.watches.push({ db: call.db, key, state: outcome[i] });
-          this.watchedNames ??= new Set();
-          this.watchedNames.add(`${call.db} ${key}`);
-        });
-        this.client.watching = this.watches.length;
+        this.watches ??= new Map();
+        for (const [i, key] of keys.entries()) {
+          const name = nameOf(call.db, key);
+          this.failedWatches?.delete(name);
+          if (!this.watches.has(name)) this.watches.set(name, { db: call.db, key, state: outcome[i] });
+        }
+        this.client.watching = this.watches.size;
         late.reply.ok();
       }
       late.done();
-    });
+    };
+    const objection = executor.objection(call);
+    if (objection !== null) return done(Failure.parse(objection));
+    routeAnySize(executor, new WatchRead(executor, call.settings, keys, call.now, done), [call]);
   }
 
   /**
@@ -196,61 +188,46 @@ export class Transaction implements ClientTransaction {
   readsWatchedKey(row: CommandRow, argv: readonly string[]): boolean {
     if (row.isWrite || !row.hasKeys) return false;
     const refs = row.keysOf(argv, this.client.db);
-    if (!refs.some(({ db, key }) => this.isWatched(db, key))) return false;
+    if (!refs.some(({ db, key }) => this.watches?.has(nameOf(db, key)))) return false;
     const keys = refs.map(({ key }) => key);
     return inOneGroup(this.executor.node.topology, keys);
   }
 
   /** Runs the queued commands. `call` is the EXEC, whose reply may come later. */
   exec(call: CommandCall): void {
-    const { queued: all, spoiled, watches, failedWatches } = this;
-    if (all === null) return call.reply.error('ERR EXEC without MULTI');
+    const { commands, spoiled, watched, failedWatches } = this;
+    if (!this.active) return call.reply.error('ERR EXEC without MULTI');
     if (this.refusal !== null) return call.reply.error(this.abort(this.refusal));
-    const kept = failedWatches.length > 0 || spoiled ? [] : this.kept.splice(0);
+    const kept = failedWatches?.size || spoiled ? [] : this.kept.splice(0);
     this.discard();
-    if (failedWatches.length > 0) return call.reply.error(UNGUARDED);
+    if (failedWatches?.size) return call.reply.error(UNGUARDED);
     if (spoiled) return call.reply.error('EXECABORT Transaction discarded because of previous errors.');
-    const rechecked = recheck(all, this.client, call.server);
-    const queued = rechecked?.allowed ?? all;
+    const { queued, withDenials } = recheck(commands, call);
     // Load the scripts of queued SCRIPT LOAD commands early. Keyless commands run last, but the transaction's
     // EVALSHA may need these scripts.
     for (const { row, argv } of queued)
       if (row.spec.name === 'script|load') call.server.scripts.take(argv[2], this.client.user.rights);
     const late = call.later();
     this.client.scriptsUnderWay++;
-    startExec(this.executor, call, inputOf(call, queued, watches), (outcome) => {
+    startExec(this.executor, call, inputOf(call, queued, watched), (outcome) => {
       this.client.scriptsUnderWay--;
-      this.letGo(kept.splice(0));
+      for (const keys of kept.splice(0)) this.executor.node.watched.remove(keys);
       const { stats } = this.executor.server;
       if (outcome instanceof Failure) {
         stats.finishedTogether(queued, call, outcome.line);
         late.reply.error(outcome.line);
       } else if (outcome === null) {
         late.reply.nullArray();
-      } else if (rechecked !== null) {
-        stats.finishedTogether(queued, call, outcome, 0, outcome.length);
-        late.reply.array(all.length);
-        for (const reply of rechecked.withDenials(outcome)) late.reply.raw(reply);
       } else {
-        late.reply.array(outcome.length);
+        const replies = withDenials(outcome);
+        late.reply.array(replies.length);
         const add = (reply: ReplyBytes, i: number): void => {
           if (i % REPLIES_AT_ONCE === 0) stats.finishedTogether(queued, call, outcome, i, REPLIES_AT_ONCE);
           late.reply.raw(reply);
         };
-        return this.executor.work.each(outcome, REPLIES_AT_ONCE, add, () => late.done());
+        return this.executor.work.each(replies, REPLIES_AT_ONCE, add, () => late.done());
       }
       late.done();
     });
-  }
-
-  private isWatched(db: number, key: string): boolean {
-    return this.watchedNames?.has(`${db} ${key}`) === true;
-  }
-
-  private readFingerprints(call: CommandCall, keys: readonly string[], done: WatchDone): void {
-    const { executor } = this;
-    const objection = this.executor.objection(call);
-    if (objection !== null) return done(Failure.parse(objection));
-    routeAnySize(executor, new WatchRead(executor, call.settings, keys, call.now, done), [call]);
   }
 }
