@@ -14,8 +14,8 @@ import {
   encodeOutcome,
   encodeWatch,
   type RemoteSettings,
+  type ScriptCaller,
 } from './call-codec.js';
-import type { ScriptCaller } from './scripts/script-caller.js';
 
 const table = new CommandTable(stringCommands);
 const settings: RemoteSettings = { db: 9, resp: 3, readLevel: -1, writeLevel: 2 };

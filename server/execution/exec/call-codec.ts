@@ -13,7 +13,7 @@ import type { ReplyBytes, RespVersion } from '../../protocol/resp/index.js';
 import { ALL_RIGHTS, type Denial, type Rights, rightsFrom } from '../../services/acl/index.js';
 import type { ExecOutcome, QueuedCommand, ScriptReport, WatchedKey } from '../../services/client/index.js';
 import type { CommandTable } from '../../services/table/index.js';
-import type { ScriptCaller } from './scripts/script-caller.js';
+import type { Rename } from '../../settings/config/index.js';
 
 /** The client state that is sent with a command when the command is forwarded to another node. */
 export interface RemoteSettings {
@@ -45,22 +45,35 @@ export interface RemoteSettings {
  */
 export type Stage = 'trial' | 'tried' | 'joint' | 'large';
 
-/** One forwarded client command. `visit` is set if it is an attempt of a blocking command. */
-export interface RemoteCommand {
-  readonly kind: 'command';
-  readonly argv: string[];
-  readonly visit?: Visit;
+/**
+ * The facts about a client that its scripts need on whichever node they run. They are captured when the
+ * request begins.
+ */
+export interface ScriptCaller {
+  readonly userName: string;
+  readonly rights: Rights;
+  /** The `rename-command` settings of the client's node. */
+  readonly renames: readonly Rename[];
+  /**
+   * True if a script of the request may write, and the request began above `maxmemory` with nothing to evict.
+   */
+  readonly isOutOfMemory: boolean;
+  /** True if `min-replicas-to-write` refuses every write of the scripts. */
+  readonly lacksReplicas: boolean;
+  /** True if a client is running MONITOR on the caller's node. */
+  readonly isMonitored: boolean;
+  /**
+   * How CLIENT TRACKING learns which keys a script has read. A single node remembers them at once. In a
+   * cluster they are reported back to the client's node.
+   */
+  readonly reads: 'ignored' | 'remembered' | 'reported';
 }
 
-export type RemoteRequest = { readonly settings: RemoteSettings } & (
-  | RemoteCommand
-  | { readonly kind: 'watch'; readonly keys: string[] }
-  | {
-      readonly kind: 'exec';
-      readonly watches: WatchedKey[];
-      readonly queued: QueuedCommand[];
-      readonly caller?: ScriptCaller;
-    }
+/** A forwarded request. A command has a `visit` if it is an attempt of a blocking command. */
+export type RemoteRequest = { settings: RemoteSettings } & (
+  | { kind: 'command'; argv: string[]; visit?: Visit }
+  | { kind: 'watch'; keys: string[] }
+  | { kind: 'exec'; watches: WatchedKey[]; queued: QueuedCommand[]; caller?: ScriptCaller }
 );
 
 export const GARBLED = Failure.of('ERR received a malformed answer from another node');
@@ -78,10 +91,7 @@ const EXEC = 'x';
 const CALLED_EXEC = 's';
 const WATCH = 'w';
 const VISIT = 'b';
-/** Flag letters that precede the database number in the encoded settings. */
-const NO_TOUCH = 'n';
-const FOLLOWER = 'f';
-const STAGED = 's';
+/** The flags `isStaged`, `isFollower` and `noTouch`, then the database, protocol, levels and stage. */
 const SETTINGS = /^(s)?(f)?(n)?(\d+) ([23]) (-?\d+) (-?\d+)(?: (trial|tried|joint|large))?$/;
 
 export function encodeCommand(
@@ -130,10 +140,33 @@ export function decodeRequest(payload: string, table: CommandTable): RemoteReque
     return { kind: 'command', settings, argv: parts.slice(3), visit };
   }
   if (parts[0] === WATCH && parts.length > 2) return { kind: 'watch', settings, keys: parts.slice(2) };
-  if (parts[0] === EXEC) return decodeExec(settings, parts, table);
+  return decodeExec(settings, parts, table);
+}
+
+function decodeExec(
+  settings: RemoteSettings,
+  parts: string[],
+  table: CommandTable,
+): RemoteRequest | undefined {
   const caller = parts[0] === CALLED_EXEC ? decodeCaller(parts.pop()!) : undefined;
-  const request = caller && decodeExec(settings, parts, table);
-  return request && { ...request, caller: caller! };
+  if (parts[0] !== EXEC && caller === undefined) return undefined;
+  const watches: WatchedKey[] = [];
+  let at = 3;
+  for (let left = Number(parts[2]); left > 0; left--, at += 3) {
+    if (at + 3 > parts.length) return undefined;
+    watches.push({ db: Number(parts[at]), key: parts[at + 1], state: parts[at + 2] });
+  }
+  const queued: QueuedCommand[] = [];
+  while (at < parts.length) {
+    const end = at + 2 + Number(parts[at + 1]);
+    if (!(end <= parts.length) || end <= at + 2) return undefined;
+    const argv = parts.slice(at + 2, end);
+    const row = table.resolve(argv);
+    if (typeof row === 'string') return undefined;
+    queued.push({ db: Number(parts[at]), argv, row });
+    at = end;
+  }
+  return { kind: 'exec', settings, watches, queued, caller };
 }
 
 function encodeCaller(caller: ScriptCaller): string {
@@ -150,16 +183,12 @@ function decodeCaller(text: string): ScriptCaller | undefined {
   const parts = unpackStrings(text);
   if (parts === undefined || parts.length < 3 || parts.length % 2 === 0) return undefined;
   const [flags, userName, rules, ...names] = parts;
-  const rights = decodeRights(rules);
   const renames = names.flatMap((from, i) => (i % 2 === 0 ? [[from, names[i + 1]] as const] : []));
   const reads = flags.includes('t') ? 'reported' : 'ignored';
   const [isOutOfMemory, lacksReplicas, isMonitored] = ['o', 'r', 'm'].map((flag) => flags.includes(flag));
-  return rights && { userName, rights, renames, isOutOfMemory, lacksReplicas, isMonitored, reads };
-}
-
-function decodeRights(text: string): Rights | undefined {
   try {
-    return text === '' ? ALL_RIGHTS : rightsFrom(text);
+    const rights = rules === '' ? ALL_RIGHTS : rightsFrom(rules);
+    return { userName, rights, renames, isOutOfMemory, lacksReplicas, isMonitored, reads };
   } catch {
     // This node cannot parse the ACL rules, so it must not run the request.
     return undefined;
@@ -232,33 +261,9 @@ export function decodeAnswer(answer: string): { outcome: ExecOutcome; reports?: 
   return { outcome: Failure.parse(parts[1]) };
 }
 
-function decodeExec(
-  settings: RemoteSettings,
-  parts: string[],
-  table: CommandTable,
-): Extract<RemoteRequest, { kind: 'exec' }> | undefined {
-  const watches: WatchedKey[] = [];
-  let at = 3;
-  for (let left = Number(parts[2]); left > 0; left--, at += 3) {
-    if (at + 3 > parts.length) return undefined;
-    watches.push({ db: Number(parts[at]), key: parts[at + 1], state: parts[at + 2] });
-  }
-  const queued: QueuedCommand[] = [];
-  while (at < parts.length) {
-    const end = at + 2 + Number(parts[at + 1]);
-    if (!(end <= parts.length) || end <= at + 2) return undefined;
-    const argv = parts.slice(at + 2, end);
-    const row = table.resolve(argv);
-    if (typeof row === 'string') return undefined;
-    queued.push({ db: Number(parts[at]), argv, row });
-    at = end;
-  }
-  return { kind: 'exec', settings, watches, queued };
-}
-
 function encodeSettings(settings: RemoteSettings): string {
   const { db, resp, readLevel, writeLevel, stage, noTouch, isFollower, isStaged } = settings;
-  const flags = (isStaged ? STAGED : '') + (isFollower ? FOLLOWER : '') + (noTouch ? NO_TOUCH : '');
+  const flags = (isStaged ? 's' : '') + (isFollower ? 'f' : '') + (noTouch ? 'n' : '');
   const levels = `${flags}${db} ${resp} ${readLevel} ${writeLevel}`;
   return stage === undefined ? levels : `${levels} ${stage}`;
 }
@@ -266,32 +271,19 @@ function encodeSettings(settings: RemoteSettings): string {
 /**
  * Caches the settings that were parsed last, because most commands have the same settings as the one before.
  */
-let lastText = '';
-let lastSettings: RemoteSettings | undefined;
+let last: { text: string; settings: RemoteSettings } | undefined;
 
 function decodeSettings(text = ''): RemoteSettings | undefined {
-  if (text !== lastText) {
-    lastSettings = settingsIn(text);
-    lastText = text;
-  }
-  return lastSettings;
-}
-
-function settingsIn(text: string): RemoteSettings | undefined {
+  if (text === last?.text) return last.settings;
   const [, staged, follower, noTouch, ...words] = SETTINGS.exec(text) ?? [];
   if (words.length === 0) return undefined;
   const [db, resp, readLevel, writeLevel] = words.map(Number);
-  const levels = {
-    db,
-    resp: resp as RespVersion,
-    readLevel,
-    writeLevel,
-    stage: words[4] as Stage | undefined,
-  };
-  return {
-    ...levels,
+  const stage = words[4] as Stage | undefined;
+  const flags = {
     ...(noTouch && { noTouch: true }),
     ...(follower && { isFollower: true }),
     ...(staged && { isStaged: true }),
   };
+  last = { text, settings: { db, resp: resp as RespVersion, readLevel, writeLevel, stage, ...flags } };
+  return last.settings;
 }

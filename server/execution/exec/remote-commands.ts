@@ -2,13 +2,7 @@ import type { IncomingCall, PeerId } from '../../../cluster/rpc/index.js';
 import { awaitedBy } from '../../services/call/index.js';
 import { ClientState, type ExecDone } from '../../services/client/index.js';
 import { BlockingAttempt } from './blocking/blocking-attempt.js';
-import {
-  decodeRequest,
-  encodeOutcome,
-  encodeReply,
-  type RemoteCommand,
-  type RemoteSettings,
-} from './call-codec.js';
+import { decodeRequest, encodeOutcome, encodeReply, type RemoteRequest } from './call-codec.js';
 import type { CallOwner, CommandCall } from './command-call.js';
 import type { Executor } from './executor.js';
 import { ExecRun } from './transactions/exec-run.js';
@@ -37,7 +31,7 @@ export class RemoteCommands implements CallOwner {
     if (request === undefined) return reply('-ERR received a malformed command from another node\r\n');
     const { settings } = request;
     if (request.kind === 'command') {
-      const call = this.callFor(request, settings, incoming.from);
+      const call = this.callFor(request, incoming.from);
       if (call === undefined)
         return reply(
           '-ERR the command was forwarded to a node that does not know it: check that all nodes run the same version\r\n',
@@ -48,8 +42,7 @@ export class RemoteCommands implements CallOwner {
     }
     const done: ExecDone = (outcome, reports) => reply(encodeOutcome(outcome, reports));
     if (request.kind === 'exec') {
-      const { queued, watches, caller } = request;
-      const input = { client: this.clientOf(incoming.from), settings, queued, watches, caller };
+      const input = { client: this.clientOf(incoming.from), ...request };
       const run = new ExecRun(this.executor, input, server.nowMs(), done);
       run.serial ||= incoming.step !== undefined;
       if (settings.stage === 'joint') run.promote(true);
@@ -71,26 +64,16 @@ export class RemoteCommands implements CallOwner {
   private clientOf(peer: PeerId): ClientState {
     const { clients, executor } = this;
     if (clients[peer] !== undefined) return clients[peer];
+    const now = executor.server.nowMs();
     const noBuffers = () => ({ output: 0, input: 0 });
-    const client = new ClientState(
-      0,
-      'another node',
-      '',
-      executor.server.nowMs(),
-      false,
-      () => {},
-      noBuffers,
-    );
+    const client = new ClientState(0, 'another node', '', now, false, () => {}, noBuffers);
     client.transaction = new Transaction(client, executor);
     clients[peer] = client;
     return client;
   }
 
-  private callFor(
-    { argv, visit }: RemoteCommand,
-    settings: RemoteSettings,
-    from: PeerId,
-  ): CommandCall | undefined {
+  private callFor(request: RemoteRequest & { kind: 'command' }, from: PeerId): CommandCall | undefined {
+    const { argv, visit, settings } = request;
     const { server } = this.executor;
     const row = server.table.resolve(argv);
     if (typeof row === 'string' || !row.hasKeys) return undefined;

@@ -1,6 +1,5 @@
 import { slotOf } from '../../../../cluster/ring/index.js';
 import { logDenial } from '../../../commands/index.js';
-import type { Rights } from '../../../services/acl/index.js';
 import {
   asksForReplicas,
   hasPeers,
@@ -9,37 +8,8 @@ import {
 } from '../../../services/call/index.js';
 import type { ClientState, ExecDone, QueuedCommand } from '../../../services/client/index.js';
 import type { KeyRef } from '../../../services/table/index.js';
-import type { Rename } from '../../../settings/config/index.js';
-
-/**
- * The facts about a client that its scripts need on whichever node they run. They are captured when the
- * request begins.
- */
-export interface ScriptCaller {
-  readonly userName: string;
-  readonly rights: Rights;
-  /** The `rename-command` settings of the client's node. */
-  readonly renames: readonly Rename[];
-  /**
-   * True if a script of the request may write, and the request began above `maxmemory` with nothing to evict.
-   */
-  readonly isOutOfMemory: boolean;
-  /** True if `min-replicas-to-write` refuses every write of the scripts. */
-  readonly lacksReplicas: boolean;
-  /** True if a client is running MONITOR on the caller's node. */
-  readonly isMonitored: boolean;
-  /**
-   * How CLIENT TRACKING learns which keys a script has read. A single node remembers them at once. In a
-   * cluster they are reported back to the client's node.
-   */
-  readonly reads: 'ignored' | 'remembered' | 'reported';
-}
-
-interface CalledRequest {
-  readonly client: ClientState;
-  readonly queued: readonly QueuedCommand[];
-  readonly caller?: ScriptCaller | undefined;
-}
+import type { RunInput } from '../atomic-run.js';
+import type { ScriptCaller } from '../call-codec.js';
 
 /**
  * Captures the caller of a request. Returns undefined if the request has no script, or if its scripts need
@@ -74,7 +44,7 @@ export function callerOf(
  * Returns the caller to send with a forwarded request, or undefined if the other node does not need it. SORT
  * needs none, because the client's node checks its rights.
  */
-export function callerToForward({ caller, queued }: CalledRequest): ScriptCaller | undefined {
+export function callerToForward({ caller, queued }: RunInput): ScriptCaller | undefined {
   if (caller === undefined || !queued.some(({ row }) => row.isScript)) return undefined;
   const isLimited =
     !caller.rights.isAll || caller.lacksReplicas || caller.isOutOfMemory || caller.renames.length > 0;
@@ -87,7 +57,7 @@ export function callerToForward({ caller, queued }: CalledRequest): ScriptCaller
  */
 export function withScriptReports(
   server: ServerContext,
-  { client, queued, caller }: CalledRequest,
+  { client, queued, caller }: RunInput,
   done: ExecDone,
 ): ExecDone {
   const scripts = caller === undefined ? [] : queued.filter(({ row }) => row.isScript);

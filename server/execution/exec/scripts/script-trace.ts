@@ -4,7 +4,7 @@ import type { Denial } from '../../../services/acl/index.js';
 import type { ScriptReport } from '../../../services/client/index.js';
 import { ScriptCounts, scriptLine } from '../../../services/observe/index.js';
 import type { CommandRow } from '../../../services/table/index.js';
-import type { ScriptCaller } from './script-caller.js';
+import type { ScriptCaller } from '../call-codec.js';
 
 /** MONITOR shows at most this many bytes of one script's calls. Further calls are only counted. */
 const MAX_SHOWN_BYTES = 4 << 20;
