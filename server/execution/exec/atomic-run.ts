@@ -7,11 +7,11 @@ import type { ClientState, QueuedCommand, ScriptReport, WatchedKey } from '../..
 import type { OwnWrite, ScriptNeeds } from '../../services/scripts/index.js';
 import type { KeyRef } from '../../services/table/index.js';
 import type { RemoteSettings, ScriptCaller } from './call-codec.js';
-import { type CallOwner, type CommandCall, NO_OWNER } from './command-call.js';
+import { type CommandCall, NO_OWNER, type ReplyDone, replyingTo } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
 import { haveDatabases, type Whole } from './key-access.js';
 import { Routable } from './routable.js';
-import { ScriptTrace } from './scripts/script-trace.js';
+import type { ScriptTrace } from './scripts/script-trace.js';
 import { fingerprint, isChanged } from './transactions/watch-read.js';
 import { WorkingSet } from './working-set.js';
 
@@ -19,6 +19,12 @@ export const NOT_LOCAL = 'ERR Script attempted to access a non local key in a cl
 /** A command with up to this many undeclared keys reads those that are not cached from the disk in place. */
 const READ_IN_PLACE = 16;
 const NO_KEYS: readonly KeyRef[] = [];
+
+/**
+ * Drops a script that has turned out to be a large request, although its arguments are short. It waits for
+ * its turn without holding a key, because the request that has the turn may need one, and then starts again.
+ */
+export class NeedsRoom extends NotAtHand {}
 
 /** The client's request for a transaction or script. It stays the same if the request runs again. */
 export interface RunInput {
@@ -30,7 +36,6 @@ export interface RunInput {
 }
 
 const hasKeys = ({ row }: QueuedCommand): boolean => row.hasKeys;
-const ownKeys = ({ row, argv, db }: QueuedCommand): KeyRef[] => row.keysOf(argv, db);
 
 /**
  * Several commands that run atomically on one set of records: a transaction, a script or a SORT. This class
@@ -45,7 +50,7 @@ export abstract class AtomicRun extends Routable implements Whole {
   readonly withKeys: readonly QueuedCommand[];
   /** The keys whose records were not at hand when a command last needed them. */
   wanted: readonly KeyRef[] = NO_KEYS;
-  protected operation: Operation | null = null;
+  operation: Operation | null = null;
   /** In a long script, the time by which each key's expiry is judged: that of its first use, in Unix ms. */
   private keyTimes: number[] | undefined;
 
@@ -58,14 +63,6 @@ export abstract class AtomicRun extends Routable implements Whole {
     super();
     this.workingSet = new WorkingSet(executor.server, !this.isTried);
     this.withKeys = input.queued.every(hasKeys) ? input.queued : input.queued.filter(hasKeys);
-  }
-
-  /** The watched keys, and the keys that the commands name in their arguments. */
-  get declared(): KeyRef[] {
-    const { withKeys, physical, input } = this;
-    const named = withKeys.length === 1 ? ownKeys(withKeys[0]) : withKeys.flatMap(ownKeys);
-    const refs = input.watches.length === 0 ? named : [...input.watches, ...named];
-    return haveDatabases(refs, physical) ? refs : refs.filter(({ db }) => physical[db] !== undefined);
   }
 
   get hasWatchedChange(): boolean {
@@ -150,11 +147,6 @@ export abstract class AtomicRun extends Routable implements Whole {
     return time;
   }
 
-  /** Counts a script's write command. Throws a `Refusal` if the written values no longer fit into memory. */
-  scriptWrote(argv: readonly string[]): void {
-    this.workingSet.scripted(argv, true, this.operation!);
-  }
-
   /** Throws `NeedsRoom` if the scripts' memory, with `moreBytes`, is that of a large request. */
   abstract expectRoom(moreBytes: number): void;
 
@@ -166,15 +158,15 @@ export abstract class AtomicRun extends Routable implements Whole {
   }
 
   /** Starts a command without keys. Its reply may come later. */
-  startCall(command: QueuedCommand, resp = this.input.settings.resp, owner = NO_OWNER): CommandCall {
-    const call = this.newCall(command, owner);
+  startCall(command: QueuedCommand, resp = this.input.settings.resp, done?: ReplyDone): CommandCall {
+    const call = this.newCall(command, done && replyingTo(done));
     call.reply.resp = resp;
     call.join(this, []);
     call.runWithoutKeys();
     return call;
   }
 
-  newCall(command: QueuedCommand, owner: CallOwner = NO_OWNER): CommandCall {
+  private newCall(command: QueuedCommand, owner = NO_OWNER): CommandCall {
     const call = this.executor.newCall();
     call.init(command.argv, command.row, this.input.client, owner, this.now);
     this.applySettings(call, command);
@@ -210,12 +202,6 @@ export abstract class AtomicRun extends Routable implements Whole {
   /** The ACL rights with which this request's scripts run. */
   get rights(): Rights {
     return this.input.caller?.rights ?? ALL_RIGHTS;
-  }
-
-  newTrace(): ScriptTrace {
-    const trace = new ScriptTrace(this.input.caller);
-    this.traces.push(trace);
-    return trace;
   }
 
   /** The reports of this run's scripts, or undefined if the client's node does not need them. */

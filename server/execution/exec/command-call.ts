@@ -510,7 +510,7 @@ export class CommandCall extends KeyAccess implements ServerCall {
   }
 
   private runHandler(): void {
-    if (this.whole === this) this.ownWorkingSet?.clear();
+    if (this.whole === this) this.ownWorkingSet = undefined;
     try {
       if (!this.needsDraft) return this.handle();
       const lacking = this.operation!.runAsDraft(() => this.handle());

@@ -95,23 +95,8 @@ export class WorkingSet {
      * False turns the limits off, because a trial has passed and other parts of the transaction may already
      * be applied.
      */
-    public refuses = true,
+    private readonly refuses = true,
   ) {}
-
-  clear(): void {
-    this.ofKeys = 0;
-    this.everRead = 0;
-    this.read = 0;
-    this.written = 0;
-    this.replyBytes = 0;
-    this.paddingBytes = 0;
-    this.loaded = undefined;
-    this.measured = 0;
-    this.unmeasured = 0;
-    this.drafts = undefined;
-    this.published = 0;
-    this.writtenByKey = undefined;
-  }
 
   /**
    * Stops counting the elements read, after a script's command has ended. Its reply is then in Lua's memory,

@@ -2,7 +2,7 @@ import { Failure } from '../../../../cluster/rpc/index.js';
 import type { ReplyBytes } from '../../../protocol/resp/index.js';
 import { COPIES, SMALL_STEP_KEYS, unmeasuredKeys } from '../../../settings/config/index.js';
 import type { CommandCall } from '../command-call.js';
-import { valuesRefusal } from '../working-set.js';
+import { valuesRefusal, WorkingSet } from '../working-set.js';
 import { isLongSet } from './long-set.js';
 import { CommandPieces } from './pieces.js';
 
@@ -48,6 +48,7 @@ export class LongCommand extends CommandPieces {
   private sum = 0;
   private readonly lists: ReplyBytes[] = [];
   private listBytes = 0;
+  private readonly held = new WorkingSet(this.executor.server);
   private isRefused = false;
 
   protected begin(ran: () => void, ended: () => void): boolean {
@@ -106,7 +107,7 @@ export class LongCommand extends CommandPieces {
   private checkMemory(): void {
     const { listBytes, hold, whole } = this;
     // A cluster locks no records, but the messages that carried the values take as much memory as the reply.
-    const heldBytes = hold === undefined ? listBytes : whole.workingSet.valuesOf(hold.entries);
+    const heldBytes = hold === undefined ? listBytes : this.held.valuesOf(hold.entries);
     // A value that is both held and returned costs as much as in a command that runs whole.
     const needed = Math.ceil(((heldBytes + listBytes) * COPIES.value) / 2);
     const refusal = valuesRefusal(whole.server, Math.max(heldBytes, listBytes), needed);
@@ -117,8 +118,6 @@ export class LongCommand extends CommandPieces {
 
   protected override answer(): void {
     const { whole, failure } = this;
-    // The call is reused, and must not keep the locked records in memory.
-    if (this.hold !== undefined) whole.workingSet.clear();
     const join = whole.row.joinsBy;
     // With several parts, a failure of one part does not mean that the others were not applied.
     if (failure !== null)

@@ -8,7 +8,6 @@ import { ScriptNeeds } from '../../../services/scripts/script-needs.js';
 import { Scripts } from '../../../services/scripts/scripts.js';
 import type { AtomicRun } from '../atomic-run.js';
 import { ScriptRun } from './script-run.js';
-import { ScriptTrace } from './script-trace.js';
 
 const BODY = 'return 7';
 const SHA = '59b6ab2fbe0ee4b25733de0f62e6cda4899ef8e9';
@@ -35,7 +34,7 @@ function start(unanswered: number, answer: string): { run(): string; fetch(): vo
     rights: ALL_RIGHTS,
     takeFrame: () => ({ ...command, server, reply: new ReplyWriter() }),
     endFrame: ({ reply }: { reply: ReplyWriter }) => reply.take(),
-    newTrace: () => new ScriptTrace(undefined),
+    traces: [],
   } as unknown as AtomicRun;
   let lacks: NotAtHand | undefined;
   return {

@@ -21,11 +21,10 @@ import { COPIES, luaBytes, MOST_LUA_BYTES, memoryLimitOf } from '../../../settin
 import { type AtomicRun, NOT_LOCAL } from '../atomic-run.js';
 import { type CommandCall, replyingTo } from '../command-call.js';
 import type { ScriptPace } from './script-pace.js';
-import type { ScriptTrace } from './script-trace.js';
+import { ScriptTrace } from './script-trace.js';
 
 const NO_SCRIPT = 'NOSCRIPT No matching script. Please use EVAL.';
 const FLUSHES = 'ERR FLUSHALL, FLUSHDB and SWAPDB are not allowed from script';
-const ENDED = 'nothing of it was applied';
 /**
  * Matches the RingKV errors that a script may catch. Redis Cluster also gives the first, Lua itself raises
  * the second, and the third asks the script to merge siblings.
@@ -39,17 +38,6 @@ const CATCHABLE = new RegExp(
  */
 const KEYSPACE_REFUSED = /^-(?!ERR )|^-ERR so many keys/;
 const NOTICE = 2;
-
-/**
- * Returns the reply of a finished script. Throws a `Refusal` if the script ended with one of RingKV's
- * `CATCHABLE` errors.
- */
-function finalReply(reply: ReplyBytes, trace: ScriptTrace, server: ServerContext): ReplyBytes {
-  if (!isError(reply)) return reply;
-  if (CATCHABLE.test(asText(reply))) throw refusalOf(withLuaLimit(asText(reply), server));
-  trace.counts.endedWith(asText(reply));
-  return reply;
-}
 
 /** Adds the setting to Lua's own `not enough memory`, if a higher limit would give Lua more. */
 function withLuaLimit(errorReply: string, { settings: { values } }: ServerContext): string {
@@ -90,12 +78,6 @@ function checkedProgram(atomic: AtomicRun, call: CommandCall): Program | string 
   return program;
 }
 
-/** Returns the error line for a script that was aborted by an exception. */
-export function endOfScript(thrown: unknown): string {
-  if (thrown instanceof Refusal) return thrown.message;
-  return `ERR the script was aborted (${(thrown as Error).message}); ${ENDED}`;
-}
-
 function programOf(
   { needs, rights, incoming }: AtomicRun,
   { argv, row, server }: CommandCall,
@@ -111,18 +93,15 @@ function programOf(
   if (known !== undefined) return scripts.program(known);
   const question = `script ${name}`;
   if (needs.answers.has(question) || !hasPeers(server)) return NO_SCRIPT;
-  throw new NotAtHand((done) =>
-    scripts.fetch(
-      name,
-      () => {
-        // Mark the script as asked for only after the fetch: the register may rerun the request without
-        // having fetched anything.
-        needs.answers.set(question, '');
-        done();
-      },
-      incoming?.from,
-    ),
-  );
+  throw new NotAtHand((done) => {
+    // Mark the script as asked for only after the fetch: the register may rerun the request without having
+    // fetched anything.
+    const fetched = (): void => {
+      needs.answers.set(question, '');
+      done();
+    };
+    scripts.fetch(name, fetched, incoming?.from);
+  });
 }
 
 /** The attempt that a script belongs to. */
@@ -157,7 +136,8 @@ export class ScriptRun implements ScriptCalls {
     private readonly host: ScriptHost,
   ) {
     this.whole = atomic.takeFrame(request);
-    this.trace = atomic.newTrace();
+    this.trace = new ScriptTrace(atomic.input.caller);
+    atomic.traces.push(this.trace);
     this.db = request.db;
     const { table } = this.whole.server;
     const renames = atomic.input.caller?.renames ?? [];
@@ -174,15 +154,19 @@ export class ScriptRun implements ScriptCalls {
     if (paused === undefined) {
       const program = this.program();
       if (program === undefined) return undefined;
-      if (typeof program !== 'string') this.start(program);
-      else {
+      if (typeof program === 'string') {
         whole.reply.error(program);
         return atomic.endFrame(whole);
       }
+      this.start(program);
     } else if (!paused.resume()) this.paused = paused;
-    return this.paused === undefined
-      ? finalReply(atomic.endFrame(whole), this.trace, whole.server)
-      : undefined;
+    if (this.paused !== undefined) return undefined;
+    const reply = atomic.endFrame(whole);
+    if (!isError(reply)) return reply;
+    // Redis would not have given an error of RingKV, so a script that does not catch it leaves nothing.
+    if (CATCHABLE.test(asText(reply))) throw refusalOf(withLuaLimit(asText(reply), whole.server));
+    this.trace.counts.endedWith(asText(reply));
+    return reply;
   }
 
   /** Ends a paused script. Returns the line at which it was, or '' if that is unknown. */
@@ -244,7 +228,7 @@ export class ScriptRun implements ScriptCalls {
     this.atomic.workingSet.expectValues(reply.length, reply.length * COPIES.intoLua);
     if (row!.isWrite) {
       this.lacksMemory = false;
-      this.atomic.scriptWrote(argv);
+      this.atomic.workingSet.scripted(argv, true, this.atomic.operation!);
     }
     this.atomic.expectRoom(reply.length * COPIES.intoLua);
     this.whole.server.stats.scriptCallsRun++;
@@ -325,11 +309,7 @@ export class ScriptRun implements ScriptCalls {
     const page = needs.scans.find(db, argv);
     if (page !== undefined) return page;
     const ask = (asked: readonly string[], tell: (reply: string) => void): void =>
-      void atomic.startCall(
-        { argv: asked, row, db },
-        2,
-        replyingTo((reply) => tell(asText(reply))),
-      );
+      void atomic.startCall({ argv: asked, row, db }, 2, (reply) => tell(asText(reply)));
     throw new NotAtHand((done) => needs.scans.read(db, argv, ask, done));
   }
 

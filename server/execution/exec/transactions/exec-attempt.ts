@@ -1,19 +1,43 @@
 import { NotAtHand, type Operation, Overlay } from '../../../../cluster/replication/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
+import type { RecordEntry } from '../../../../storage/records/index.js';
 import type { KeyRecord } from '../../../../storage/values/index.js';
 import { CommandError, isError, Refusal, type ReplyBytes } from '../../../protocol/resp/index.js';
 import type { QueuedCommand } from '../../../services/client/index.js';
-import type { AtomicRun } from '../atomic-run.js';
+import { type AtomicRun, NeedsRoom } from '../atomic-run.js';
 import { type PacedRun, ScriptPace } from '../scripts/script-pace.js';
-import { NeedsRoom } from '../scripts/script-room.js';
-import { endOfScript, ScriptRun } from '../scripts/script-run.js';
-import type { Trial } from './trial.js';
+import { ScriptRun } from '../scripts/script-run.js';
+import type { WorkingSet } from '../working-set.js';
 
 /** The outcome of a turn after which the attempt has yet to finish. */
 export const PAUSED = Symbol('paused');
 
 /** `NotAtHand` means that the attempt lacked data and was dropped. It and a `Failure` leave no writes. */
 export type AttemptEnd = ReplyBytes[] | Failure | NotAtHand;
+
+/**
+ * The overlay of a trial run, which shows whether RingKV would refuse a command of a transaction. It is never
+ * committed. A trial is needed if the transaction's writes cannot all be held back until its end: it runs in
+ * pieces, or has keyless commands, which act at once and see earlier writes.
+ */
+export class Trial extends Overlay<KeyRecord | null> {
+  /** The memory used by all pieces of the trial together. */
+  workingSet: WorkingSet | undefined;
+  private readonly flushed = new Set<number>();
+
+  override read(entry: RecordEntry): KeyRecord | null | undefined {
+    const record = super.read(entry);
+    return record === undefined && this.flushed.has(entry.db) ? null : record;
+  }
+
+  /** Simulates a flush: the rest of the trial sees these stored databases as emptied. */
+  flush(dbs: readonly number[]): void {
+    for (const db of dbs) this.flushed.add(db);
+    this.forEach((_, entry) => {
+      if (dbs.includes(entry.db)) this.write(entry, null);
+    });
+  }
+}
 
 /**
  * One attempt to run the commands of a transaction, or a single script or SORT, on an overlay. Most attempts
@@ -104,7 +128,9 @@ export class ExecAttempt {
       return reply;
     } catch (thrown) {
       this.script = undefined;
-      throw thrown instanceof NotAtHand ? thrown : new CommandError(endOfScript(thrown));
+      if (thrown instanceof NotAtHand || thrown instanceof Refusal) throw thrown;
+      const { message } = thrown as Error;
+      throw new CommandError(`ERR the script was aborted (${message}); nothing of it was applied`);
     }
   }
 

@@ -7,28 +7,27 @@ import type { ReplyBytes } from '../../../protocol/resp/index.js';
 import { hasPeers, withInternal } from '../../../services/call/index.js';
 import type { ExecDone, ExecOutcome, ScriptReport } from '../../../services/client/index.js';
 import { ScriptNeeds } from '../../../services/scripts/index.js';
-import { isSerial } from '../../../services/table/index.js';
+import { isSerial, type KeyRef } from '../../../services/table/index.js';
 import { DraftReads } from '../../../services/tracking/index.js';
 import { COPIES } from '../../../settings/config/index.js';
-import { AtomicRun, type RunInput } from '../atomic-run.js';
+import { AtomicRun, NeedsRoom, type RunInput } from '../atomic-run.js';
 import { decodeAnswer, encodeExec, encodeOutcome, GARBLED } from '../call-codec.js';
-import { type CommandCall, replyingTo } from '../command-call.js';
+import type { CommandCall } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
 import { isJoint, retryAsPlainRead } from '../joint.js';
 import { argumentBytes } from '../request-memory.js';
 import type { Routable } from '../routable.js';
 import { callerToForward } from '../scripts/script-caller.js';
 import type { PacedRun } from '../scripts/script-pace.js';
-import { CLIENT_LEFT, makeRoom, NeedsRoom } from '../scripts/script-room.js';
-import { stepBytes } from '../working-set.js';
-import { type AttemptEnd, ExecAttempt, PAUSED } from './exec-attempt.js';
+import { stepBytes, WorkingSet } from '../working-set.js';
+import { type AttemptEnd, ExecAttempt, PAUSED, Trial } from './exec-attempt.js';
 import { LongAttempt } from './long-attempt.js';
-import { Trial } from './trial.js';
 
 /** A long script that starts anew takes only this many of its keys along, which decide where it runs. */
 const KEYS_TO_ROUTE = 64;
 /** The outcome of a trial, or of a run that has put its replies directly into `replies`. */
 const NO_REPLIES: ReplyBytes[] = [];
+const CLIENT_LEFT = 'ERR the client left while its script waited for memory; nothing was applied';
 
 /**
  * Runs the commands of an EXEC, or a single script or SORT, atomically on all their records at once. In a
@@ -89,9 +88,14 @@ export class ExecRun extends AtomicRun implements PacedRun {
     this.serial =
       (watches.length > 0 || queued.some(({ row, argv }) => isSerial(row, argv, settings))) &&
       hasPeers(executor.server);
-    const { declared } = this;
-    this.isKeyless = declared.length === 0;
-    for (const ref of declared) this.addKey(this.physical[ref.db], ref.key);
+    this.addKeys(watches);
+    for (const { row, argv, db } of this.withKeys) this.addKeys(row.keysOf(argv, db));
+    this.isKeyless = this.keys.count === 0;
+  }
+
+  /** Leaves out the keys of a database that does not exist. Their command reports the bad argument. */
+  private addKeys(refs: readonly KeyRef[]): void {
+    for (const { db, key } of refs) if (this.physical[db] !== undefined) this.addKey(this.physical[db], key);
   }
 
   private addKey(db: number, key: string): void {
@@ -244,14 +248,32 @@ export class ExecRun extends AtomicRun implements PacedRun {
     return this.outcome instanceof NeedsRoom;
   }
 
+  /**
+   * On the client's node, makes the call a large request until it finishes. While a connection has a script
+   * under way it begins no other large request, so the script never waits for one that is behind it.
+   *
+   * `done` gets false if the client has left after a long wait. It may have read its keys to learn the
+   * outcome, so the script must not run.
+   */
   override makeRoom(done: (isWanted: boolean) => void): void {
     const { executor, needs, call } = this;
     if (needs.hasRoom) return done(true);
-    makeRoom(executor, call!, (isWanted) => {
+    const { client, server, startedAt } = call!;
+    const goOn = (): void => {
+      const isWanted =
+        !client.hasLeft || server.preciseNow() - startedAt < server.settings.values.requestTimeout;
       needs.hasRoom = true;
       if (!isWanted) needs.killed = CLIENT_LEFT;
-      this.now = executor.server.nowMs();
+      this.now = server.nowMs();
       done(isWanted);
+    };
+    // The session books a call only after it has started.
+    executor.defer(() => {
+      if (client.largeCalls > 0) return executor.coordinator.ledger.whenTurn(goOn);
+      executor.coordinator.ledger.reserveAll((release) => {
+        call!.onFinish = release;
+        goOn();
+      });
     });
   }
 
@@ -286,17 +308,16 @@ export class ExecRun extends AtomicRun implements PacedRun {
     this.dropEffects();
     if (this.needs.killed !== null) return Failure.parse(this.needs.killed);
     if (this.hasWatchedChange) return null;
-    this.workingSet.clear();
+    this.workingSet = new WorkingSet(this.executor.server, !this.isTried);
     if (this.serial && !this.needs.isLong) this.workingSet.ofKeys = stepBytes(this.keys.count, 0);
-    if (this.isTrial) return this.runTrial(this.trial ?? new Trial());
+    if (this.isTrial) return this.attempt(this.trial ?? new Trial());
     const mayBeRefused =
       queued.some(({ row }) => row.mayBeRefused) || (this.hold === undefined && this.hasLargeValue);
     if (this.mayReach || this.serial || (mayBeRefused && queued.every(({ row }) => row.hasKeys)))
       return this.attempt();
     // A piece of a long EXEC needs no trial here, because `LongExec` has run one.
-    const outcome = mayBeRefused && this.hold === undefined ? this.runTrial(new Trial()) : NO_REPLIES;
-    this.workingSet.clear();
-    this.workingSet.refuses = false;
+    const outcome = mayBeRefused && this.hold === undefined ? this.attempt(new Trial()) : NO_REPLIES;
+    this.workingSet = new WorkingSet(this.executor.server, false);
     if (outcome === NO_REPLIES) this.runAll();
     return outcome;
   }
@@ -310,12 +331,6 @@ export class ExecRun extends AtomicRun implements PacedRun {
     return this.operation!.places.some(({ record }) => largeSiblings(record) !== undefined);
   }
 
-  private runTrial(trial: Trial): ExecOutcome | NotAtHand {
-    trial.workingSet ??= this.workingSet;
-    this.workingSet = trial.workingSet;
-    return this.attempt(trial);
-  }
-
   /**
    * Runs the commands with keys on an overlay. The register then gets each key once, and a run that is
    * refused or lacks data leaves no writes.
@@ -326,18 +341,17 @@ export class ExecRun extends AtomicRun implements PacedRun {
     const { tracking } = this.executor.server;
     const remember = (key: string, slot: number): void => tracking.remember(input.client, key, slot);
     this.draftReads = input.client.tracking === null ? undefined : new DraftReads(operation, remember);
+    if (trial !== undefined) {
+      trial.workingSet ??= this.workingSet;
+      this.workingSet = trial.workingSet;
+    }
     const attempt = new ExecAttempt(this, operation, trial);
     // A script that has been long before waits for its turn without running.
     if (needs.isLong && operation.isBegun && !(this.mayStay && operation.suspend()))
       return this.restartAsLong();
     const end = operation.suspension === null ? attempt.goOn() : PAUSED;
     if (end !== PAUSED) return this.conclude(attempt, end);
-    this.long = new LongAttempt(
-      this,
-      attempt,
-      operation.suspension!,
-      this.hold === undefined || this.isTrial,
-    );
+    this.long = new LongAttempt(this, attempt, operation.suspension!);
     return new NotAtHand(this.long.complete);
   }
 
@@ -374,7 +388,7 @@ export class ExecRun extends AtomicRun implements PacedRun {
     const { keys, needs } = this;
     for (let i = 0; i < (needs.isLong ? Math.min(KEYS_TO_ROUTE, keys.count) : keys.count); i++)
       next.addKey(keys.at(i).db, keys.at(i).key);
-    for (const { db, key } of this.wanted) next.addKey(this.physical[db], key);
+    next.addKeys(this.wanted);
     next.serial = this.serial ? this.isWrite || !this.isJoint : needs.isLong && this.mayBecomeStep;
     next.hasRun = this.hasRun;
     next.call = this.call;
@@ -397,11 +411,10 @@ export class ExecRun extends AtomicRun implements PacedRun {
         continue;
       }
       this.unfinished++;
-      const owner = replyingTo((reply) => {
+      this.startCall(command, this.input.settings.resp, (reply) => {
         this.replies[i] = reply;
         this.finishOne();
       });
-      this.startCall(command, this.input.settings.resp, owner);
     }
   }
 

@@ -24,8 +24,6 @@ export class LongAttempt implements LongScript {
     private readonly run: AtomicRun,
     readonly attempt: ExecAttempt,
     private readonly suspension: Suspension,
-    /** False if earlier pieces of the transaction are applied already. */
-    private readonly isKillable: boolean,
   ) {
     this.sender = run.incoming?.from;
     this.command = attempt.script?.request ?? run.withKeys.find(({ row }) => row.isScript)!;
@@ -62,7 +60,8 @@ export class LongAttempt implements LongScript {
   };
 
   kill(line: string): string | null {
-    if (!this.isKillable) return UNKILLABLE;
+    // Earlier pieces of a long transaction are applied already.
+    if (this.run.hold !== undefined && this.attempt.trial === undefined) return UNKILLABLE;
     const { name } = this;
     const place = this.attempt.script?.drop() ?? '';
     this.run.needs.killed = place === '' ? line : `${line} script: ${name}, on @${place}.`;

@@ -8,8 +8,8 @@ import type { ExecHost } from '../exec-host.js';
 import { Pieces } from '../pieces/pieces.js';
 import { withScriptReports } from '../scripts/script-caller.js';
 import { valuesRefusal, WorkingSet } from '../working-set.js';
+import { Trial } from './exec-attempt.js';
 import { ExecRun } from './exec-run.js';
-import { Trial } from './trial.js';
 
 /**
  * The most commands in one piece. That is fewer than the keys in a piece of a long command, because a command
