@@ -407,7 +407,7 @@ export abstract class KeyAccess extends Routable implements Whole {
   ): Staged | undefined {
     if (!this.mayStageOnDisk) return undefined;
     const index = this.placeOf(key, db);
-    return this.staging?.take({
+    return this.staging?.({
       key: this.keys.at(index),
       type,
       elements,

@@ -22,17 +22,13 @@ export interface StagingOrder {
   nextDot(): NewDot;
 }
 
-export interface Staging {
-  /**
-   * Returns the collection if it is on disk already, or undefined if the command has to build it in memory.
-   * Otherwise throws `STAGE_FIRST`.
-   */
-  take(order: StagingOrder): Staged | undefined;
-}
+/**
+ * Returns the collection if it is on disk already, or undefined if the command has to build it in memory.
+ * Otherwise throws `STAGE_FIRST`.
+ */
+export type Staging = (order: StagingOrder) => Staged | undefined;
 
-/** The staging of a command that has not locked its keys yet. It always throws `STAGE_FIRST`. */
-export const NOT_BEGUN: Staging = {
-  take() {
-    throw STAGE_FIRST;
-  },
+/** The staging of a command that has not locked its keys yet. */
+export const NOT_BEGUN: Staging = () => {
+  throw STAGE_FIRST;
 };

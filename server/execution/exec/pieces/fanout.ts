@@ -5,7 +5,7 @@ import type { CommandCall } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
 import { Forwarded } from '../router.js';
 import { LongCommand } from './long-command.js';
-import { AT_ONCE } from './pieces.js';
+import { AT_ONCE, splitKeys } from './pieces.js';
 
 /**
  * Runs a write of independent keys (DEL, MSET) in a cluster. Each piece is split into one part for each node
@@ -31,53 +31,33 @@ export class Fanout extends LongCommand {
     const isLast = end === argv.length;
     this.hasSeveralPieces ||= !isLast;
     if (!isLast) for (let i = at; i < end; i += width) keys.add(argv[i]);
-    let left = 1;
-    const partEnded = (): void => {
-      if (--left > 0) return;
+    this.beginParts(this.partsOf([argv[0], ...argv.slice(at, end)]), () => {
       if (!isLast) for (let i = at; i < end; i += width) keys.delete(argv[i]);
       ended();
-    };
-    const begin = (args: readonly string[]): void => {
-      left++;
-      this.beginPart(args, partEnded, begin);
-    };
-    for (const part of this.partsOf(at, end)) begin(part);
+    });
     ran();
-    partEnded();
     return true;
   }
 
-  /**
-   * Splits the arguments from `start` to `end` into one command for each coordinating node, or for each key
-   * during a ring change.
-   */
-  private partsOf(start: number, end: number): Iterable<readonly string[]> {
-    const { width } = this;
-    const { argv } = this.whole;
+  /** Splits a piece into one command for each coordinating node, or for each key during a ring change. */
+  private partsOf(argv: readonly string[]): string[][] {
     const { topology } = this.executor.node;
-    const parts = new Map<number, string[]>();
-    for (let i = start; i < end; i += width) {
-      const place = takesManyKeys(topology) ? topology.firstLive[slotOf(argv[i])] : -i;
-      const part = parts.get(place) ?? [argv[0]];
-      if (part.length === 1) parts.set(place, part);
-      for (let j = 0; j < width; j++) part.push(argv[i + j]);
-    }
-    return parts.values();
+    if (!takesManyKeys(topology)) return splitKeys(argv, this.width);
+    return splitKeys(argv, this.width, (key) => topology.firstLive[slotOf(key)]);
   }
 
-  /**
-   * Starts one part. If the part has to be split into single keys, `again` is called to start each of them.
-   */
-  private beginPart(
-    argv: readonly string[],
-    ended: () => void,
-    again: (argv: readonly string[]) => void,
-  ): void {
-    const { executor, whole, width } = this;
-    const cut = (): void => {
-      for (let i = 1; i < argv.length; i += width) again([argv[0], ...argv.slice(i, i + width)]);
-      ended();
+  /** Starts the parts, and calls `ended` once all have ended. */
+  private beginParts(parts: readonly string[][], ended: () => void): void {
+    let left = parts.length;
+    const partEnded = (): void => {
+      if (--left === 0) ended();
     };
+    for (const argv of parts) this.beginPart(argv, partEnded);
+  }
+
+  private beginPart(argv: readonly string[], ended: () => void): void {
+    const { executor, whole, width } = this;
+    const cut = (): void => this.beginParts(splitKeys(argv, width), ended);
     const part: CommandCall = executor.partOf(whole, argv, (reply) => {
       if (argv.length > 1 + width && this.mayRepeat(part, reply)) return cut();
       this.take(reply);
@@ -117,10 +97,8 @@ class ForwardedPart extends Forwarded {
   override fallsApart(topology: Topology): boolean {
     const { firstLive } = topology;
     const { keys } = this.request;
-    const coordinator = firstLive[this.slot];
-    const takesMany = takesManyKeys(topology);
     for (let i = 1; i < keys.count; i++) {
-      if (takesMany && firstLive[keys.at(i).slot] === coordinator) continue;
+      if (takesManyKeys(topology) && firstLive[keys.at(i).slot] === firstLive[this.slot]) continue;
       this.cut();
       return true;
     }

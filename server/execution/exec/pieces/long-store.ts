@@ -12,7 +12,7 @@ import {
   visible,
 } from '../../../../storage/values/index.js';
 import type { Staged } from '../../../services/table/index.js';
-import { STAGE_FIRST, type Staging, type StagingOrder } from '../staging.js';
+import { STAGE_FIRST, type StagingOrder } from '../staging.js';
 import { withPagesExplained } from '../working-set.js';
 import { CommandPieces } from './pieces.js';
 
@@ -42,13 +42,13 @@ interface Filling {
  * So the command needs little memory, and delays only other long commands and commands on its keys. After a
  * crash it is applied completely or not at all.
  */
-export class LongStore extends CommandPieces implements Staging {
+export class LongStore extends CommandPieces {
   protected override readonly isStaged = true;
   private filling: Filling | undefined;
   private isFilling = false;
   private tries = 0;
 
-  take(order: StagingOrder): Staged | undefined {
+  private take(order: StagingOrder): Staged | undefined {
     const { filling } = this;
     if (filling !== undefined && this.isUnchanged(filling, order))
       return { dot: filling.dot, elements: filling.body.elements };
@@ -96,7 +96,7 @@ export class LongStore extends CommandPieces implements Staging {
       whole.reply.raw(reply);
       ended();
     });
-    part.staging = hold === undefined ? undefined : this;
+    part.staging = hold === undefined ? undefined : (order) => this.take(order);
     executor.startAdmitted(part);
   }
 

@@ -105,9 +105,8 @@ export abstract class CommandPieces extends Pieces {
     executor: ExecHost,
     protected readonly whole: CommandCall,
     isWrite = whole.isWrite,
-    length = whole.argv.length,
   ) {
-    super(executor, isWrite, length);
+    super(executor, isWrite, whole.argv.length);
   }
 
   /** Creates a call that shares the command's locks, time and databases. The caller starts it. */
@@ -123,4 +122,19 @@ export abstract class CommandPieces extends Pieces {
   protected answer(): void {
     this.whole.finish(this.failure);
   }
+}
+
+/**
+ * Splits a command with `width` arguments per key into one command for each group of keys. Without `groupOf`,
+ * each key gets its own command.
+ */
+export function splitKeys(argv: readonly string[], width: number, groupOf?: (key: string) => number) {
+  const parts = new Map<number, string[]>();
+  for (let i = 1; i + width <= argv.length; i += width) {
+    const group = groupOf?.(argv[i]) ?? i;
+    const part = parts.get(group) ?? [argv[0]];
+    if (part.length === 1) parts.set(group, part);
+    for (let j = 0; j < width; j++) part.push(argv[i + j]);
+  }
+  return [...parts.values()];
 }

@@ -5,7 +5,7 @@ import type { ExecDone, QueuedCommand } from '../../../services/client/index.js'
 import { replyAt } from '../call-codec.js';
 import type { ReplyDone } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
-import { Pieces } from '../pieces/pieces.js';
+import { Pieces, splitKeys } from '../pieces/pieces.js';
 
 /** Runs the parts of a cross-slot transaction. Each method calls its `done` exactly once. */
 export interface CrossSlotHost {
@@ -47,17 +47,13 @@ export class Parts {
   add(command: QueuedCommand, place: number): void {
     const { row } = command;
     const slots = slotsOf(command);
-    const slot = slots.length === 1 ? slots[0] : undefined;
     if (slots.length > 1 && row.isWrite && row.spec.fanout === undefined) this.canBeCut = false;
-    const part = slot === undefined ? undefined : this.bySlot.get(slot);
-    if (part !== undefined) {
-      part.places.push(place);
-      return;
-    }
-    const fresh = { places: [place], isAlone: slot === undefined };
-    this.all.push(fresh);
-    if (slot === undefined) this.bySlot.clear();
-    else this.bySlot.set(slot, fresh);
+    const isAlone = slots.length !== 1;
+    if (isAlone) this.bySlot.clear();
+    const part: Part = this.bySlot.get(slots[0]) ?? { places: [], isAlone };
+    if (part.places.length === 0) this.all.push(part);
+    if (!isAlone) this.bySlot.set(slots[0], part);
+    part.places.push(place);
   }
 }
 
@@ -126,14 +122,11 @@ export class CrossSlotExec extends Pieces {
     const applied: number[] = [];
     const doubtful: number[] = [];
     this.replies.forEach((reply, place) => {
-      if (!this.queued[place].row.isWrite) return;
-      const error = isError(reply) ? String(reply) : '';
+      const { row } = this.queued[place];
+      if (!row.isWrite) return;
       if (Failure.inReply(reply)?.isInDoubt) doubtful.push(place + 1);
       // A script that fails with an ordinary Redis error keeps its writes, so it counts as applied.
-      else if (
-        error === '' ||
-        (this.queued[place].row.isScript && !/not applied|nothing (of it )?was/.test(error))
-      )
+      else if (!isError(reply) || (row.isScript && !/not applied|nothing (of it )?was/.test(String(reply))))
         applied.push(place + 1);
     });
     if (applied.length + doubtful.length === 0) return refusal;
@@ -182,11 +175,7 @@ function inSingleSlots(command: QueuedCommand): readonly QueuedCommand[] {
   const { row, argv } = command;
   if (slotsOf(command).length === 1) return [command];
   if (!row.isWrite || row.spec.fanout === undefined) return [];
-  const { step } = row.spec.keys;
-  return Array.from({ length: Math.floor((argv.length - 1) / step) }, (_, i) => ({
-    ...command,
-    argv: [argv[0], ...argv.slice(1 + i * step, 1 + (i + 1) * step)],
-  }));
+  return splitKeys(argv, row.spec.keys.step).map((argv) => ({ ...command, argv }));
 }
 
 /** Whether a failed part is safe to retry: it missed its quorum, and either was not applied or only reads. */
