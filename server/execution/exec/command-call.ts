@@ -258,7 +258,7 @@ export class CommandCall extends KeyAccess implements ServerCall {
     if (row.oneKey) this.takeKey(argv[1]);
     else this.takeKeys(row.keysOf(argv, this.db));
     const { valueAt } = row.spec;
-    if (this.isStaged && valueAt !== undefined) this.takeKeys([{ db: MARKS_DB, key: argv[valueAt] }]);
+    if (this.isStaged && valueAt !== undefined) this.takeKey(argv[valueAt], MARKS_DB);
   }
 
   takeLevels(levels: Levels): void {

@@ -1,31 +1,91 @@
-import type { LongWork } from '../../../cluster/long-work.js';
+import type { Clock } from '../../../cluster/environment.js';
+import { LongWork } from '../../../cluster/long-work.js';
 import type { Node } from '../../../cluster/node/index.js';
 import type { Coordinator } from '../../../cluster/replication/index.js';
-import type { ServerContext } from '../../services/call/index.js';
-import type { CommandRow } from '../../services/table/index.js';
-import type { CommandCall, ReplyDone } from './command-call.js';
+import { LOADING_FILES, type ServerContext } from '../../services/call/index.js';
+import { type CommandCall, type ReplyDone, replyingTo } from './command-call.js';
 
-/** The part of the `Executor` that running commands use. */
-export interface ExecHost {
-  readonly server: ServerContext;
-  readonly node: Node;
-  readonly coordinator: Coordinator;
+/**
+ * Makes and admits calls, and holds what all running requests share. They depend on this class and not on the
+ * `Executor`, which knows every way to run a request.
+ */
+export abstract class ExecHost {
   readonly work: LongWork;
-  readonly writeWork: Pick<LongWork, 'soon'>;
   /** A pool of *frames*: the calls in which transactions and scripts run their commands with keys. */
-  readonly frames: CommandCall[];
-  readonly defer: (run: () => void) => void;
-  /** Makes this node the leader of an unsharded cluster. */
-  takeLead(): void;
-  newCall(): CommandCall;
+  readonly frames: CommandCall[] = [];
+  /**
+   * Schedules the pieces of long writes. Unlike `work`, it delays a piece while RocksDB is falling behind.
+   */
+  readonly writeWork: Pick<LongWork, 'soon'>;
+
+  constructor(
+    readonly server: ServerContext,
+    readonly node: Node,
+    /** Returns the reason why this node has not joined a cluster yet, or null if there is none to report. */
+    private readonly joinWaitsFor: () => string | null,
+    /** Runs a piece of a long write, at once or after a delay if RocksDB is falling behind. */
+    disk: { pace(piece: () => void): void } = { pace: (piece) => piece() },
+    readonly defer: Clock['defer'] = setImmediate,
+    /** Makes this node the leader of an unsharded cluster. */
+    readonly takeLead: () => void = () => {},
+  ) {
+    this.work = new LongWork({ elapsed: () => server.preciseNow(), defer });
+    this.writeWork = { soon: (piece) => disk.pace(() => this.work.soon(piece)) };
+  }
+
+  get coordinator(): Coordinator {
+    return this.node.coordinator;
+  }
+
+  /**
+   * The error for commands that arrive before this node is in a cluster. It serves nothing while seeds are
+   * missing, because two halves that each formed a cluster would diverge for ever.
+   */
+  get formingText(): string {
+    const why = this.joinWaitsFor();
+    return why === null
+      ? `CLUSTERDOWN The cluster is forming, waiting for ${this.node.missing.join(', ') || 'the other members to agree'}`
+      : `CLUSTERDOWN This node is not a member of the cluster yet: ${why}`;
+  }
+
+  abstract newCall(): CommandCall;
+  abstract isStep(call: CommandCall): boolean;
+  abstract startAdmitted(call: CommandCall): void;
+
   /**
    * Creates a call for a part of `whole`, with the same client, database and consistency levels. The caller
    * starts it.
    */
-  partOf(whole: CommandCall, argv: readonly string[], done: ReplyDone, row?: CommandRow): CommandCall;
-  isStep(call: CommandCall): boolean;
-  objection(call: CommandCall): string | null;
-  start(call: CommandCall): void;
-  admit(call: CommandCall): void;
-  startAdmitted(call: CommandCall): void;
+  partOf(whole: CommandCall, argv: readonly string[], done: ReplyDone, row = whole.row): CommandCall {
+    const part = this.newCall();
+    part.init(argv, row, whole.client, replyingTo(done), whole.now);
+    part.startedAt = whole.startedAt;
+    part.db = whole.db;
+    part.takeLevels(whole);
+    return part;
+  }
+
+  /**
+   * Returns the error line if this node cannot start a command with keys at the moment, and otherwise null.
+   */
+  objection({ startedAt, client }: CommandCall): string | null {
+    // Check for loading again: a command that waited while the cluster formed was validated before this node
+    // knew that files are being loaded.
+    if (this.server.origin.isLoading && !client.isLoader) return LOADING_FILES;
+    return this.node.ready ? this.node.refusal(startedAt) : this.formingText;
+  }
+
+  /** Starts a call. Its owner is notified when it finishes, which may be before this method returns. */
+  start(call: CommandCall): void {
+    this.server.crossSlot.command(call);
+    if (call.row.fetchesKeys) this.admit(call);
+    else call.runWithoutKeys();
+  }
+
+  /** Starts a call that has keys, or fails it if the node cannot serve keys at the moment. */
+  admit(call: CommandCall): void {
+    const refusal = this.objection(call);
+    if (refusal === null) this.startAdmitted(call);
+    else call.fail(refusal);
+  }
 }

@@ -1,20 +1,14 @@
-import type { Clock } from '../../../cluster/environment.js';
-import { LongWork } from '../../../cluster/long-work.js';
-import type { Node } from '../../../cluster/node/index.js';
-import type { Coordinator } from '../../../cluster/replication/index.js';
 import { DEFAULT, type Level, ONE, parseLevel, replicasNeeded } from '../../../cluster/ring/index.js';
-import { LOADING_FILES, type ServerContext } from '../../services/call/index.js';
 import type { ClientState } from '../../services/client/index.js';
 import { Redirects } from '../node/index.js';
 import { CommandCall, type ReplyDone, replyingTo } from './command-call.js';
-import type { ExecHost } from './exec-host.js';
-import { ForwardedRead } from './forwarded-read.js';
+import { ExecHost } from './exec-host.js';
 import { measure } from './large-steps.js';
 import { Fanout } from './pieces/fanout.js';
 import { canBeCut, isLong, LongCommand } from './pieces/long-command.js';
 import { LongSet } from './pieces/long-set.js';
 import { LongStore } from './pieces/long-store.js';
-import { becomesStep, route } from './router.js';
+import { becomesStep, ForwardedRead, route } from './router.js';
 import { startScript } from './transactions/start-run.js';
 import { wayOfCommand } from './ways.js';
 import { keysRefusal } from './working-set.js';
@@ -31,44 +25,8 @@ const MESSAGE_KEY_BYTES = 200;
  * Starts a validated command in the way that `ways.ts` chooses: on this node, on its keys' coordinator, or in
  * parts on several nodes.
  */
-export class Executor implements ExecHost {
-  readonly redirects: Redirects;
-  readonly work: LongWork;
-  readonly frames: CommandCall[] = [];
-  /**
-   * Schedules the pieces of long writes. Unlike `work`, it delays a piece while RocksDB is falling behind.
-   */
-  readonly writeWork: Pick<LongWork, 'soon'>;
-
-  constructor(
-    readonly server: ServerContext,
-    readonly node: Node,
-    /** Returns the reason why this node has not joined a cluster yet, or null if there is none to report. */
-    private readonly joinWaitsFor: () => string | null,
-    /** Runs a piece of a long write, at once or after a delay if RocksDB is falling behind. */
-    disk: { pace(piece: () => void): void } = { pace: (piece) => piece() },
-    readonly defer: Clock['defer'] = setImmediate,
-    readonly takeLead: () => void = () => {},
-  ) {
-    this.redirects = new Redirects(server);
-    this.work = new LongWork({ elapsed: () => server.preciseNow(), defer });
-    this.writeWork = { soon: (piece) => disk.pace(() => this.work.soon(piece)) };
-  }
-
-  get coordinator(): Coordinator {
-    return this.node.coordinator;
-  }
-
-  /**
-   * The error for commands that arrive before this node is in a cluster. It serves nothing while seeds are
-   * missing, because two halves that each formed a cluster would diverge for ever.
-   */
-  get formingText(): string {
-    const why = this.joinWaitsFor();
-    return why === null
-      ? `CLUSTERDOWN The cluster is forming, waiting for ${this.node.missing.join(', ') || 'the other members to agree'}`
-      : `CLUSTERDOWN This node is not a member of the cluster yet: ${why}`;
-  }
+export class Executor extends ExecHost {
+  readonly redirects = new Redirects(this.server);
 
   newCall(): CommandCall {
     const call = new CommandCall(this.server, this.coordinator);
@@ -82,25 +40,6 @@ export class Executor implements ExecHost {
     call.promote();
     route(this, call);
   };
-
-  partOf(whole: CommandCall, argv: readonly string[], done: ReplyDone, row = whole.row): CommandCall {
-    const part = this.newCall();
-    part.init(argv, row, whole.client, replyingTo(done), whole.now);
-    part.startedAt = whole.startedAt;
-    part.db = whole.db;
-    part.takeLevels(whole);
-    return part;
-  }
-
-  /**
-   * Returns the error line if this node cannot start a command with keys at the moment, and otherwise null.
-   */
-  objection({ startedAt, client }: CommandCall): string | null {
-    // Check for loading again: a command that waited while the cluster formed was validated before this node
-    // knew that files are being loaded.
-    if (this.server.origin.isLoading && !client.isLoader) return LOADING_FILES;
-    return this.node.ready ? this.node.refusal(startedAt) : this.formingText;
-  }
 
   /**
    * Runs one command for a client at the given consistency level, without ordering it among the session's
@@ -122,20 +61,6 @@ export class Executor implements ExecHost {
     // Do not count replicas that are still joining: they may lack the client's earlier writes.
     const n = this.node.topology.sources(0).length;
     return replicasNeeded(level, n, parseLevel(this.server.settings.values.writeQuorum) ?? DEFAULT);
-  }
-
-  /** Starts a call. Its owner is notified when it finishes, which may be before this method returns. */
-  start(call: CommandCall): void {
-    this.server.crossSlot.command(call);
-    if (call.row.fetchesKeys) this.admit(call);
-    else call.runWithoutKeys();
-  }
-
-  /** Starts a call that has keys, or fails it if the node cannot serve keys at the moment. */
-  admit(call: CommandCall): void {
-    const refusal = this.objection(call);
-    if (refusal === null) this.startAdmitted(call);
-    else call.fail(refusal);
   }
 
   /** Starts a call with keys that has already passed `objection`, or a part of such a call. */

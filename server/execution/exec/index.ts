@@ -14,5 +14,5 @@ export {
   tooLargeLine,
   unreadMemory,
 } from './request-memory.js';
-export { promoteIfDependent } from './serial-writes.js';
 export { Transaction } from './transactions/transaction.js';
+export { promoteIfDependent } from './ways.js';

@@ -74,6 +74,8 @@ import { WorkingSet } from './working-set.js';
  */
 const FEW_EDITS = 64;
 
+type ContentOf = (record: KeyRecord | null, dot: NewDot) => Content;
+
 /**
  * The atomic unit that a command runs in: its transaction or script (an `AtomicRun`), or else the command
  * itself.
@@ -141,9 +143,13 @@ export abstract class KeyAccess extends Routable implements Whole {
     return this.coordinator.writers;
   }
 
-  /** Adds these keys to the command's keys. */
+  /** Adds a key to the command's keys. */
+  takeKey(key: string, db = this.db): void {
+    this.keys.add(this.physical[db], slotOf(key), key);
+  }
+
   takeKeys(refs: readonly KeyRef[]): void {
-    for (const { db, key } of refs) this.keys.add(this.physical[db], slotOf(key), key);
+    for (const { db, key } of refs) this.takeKey(key, db);
   }
 
   /** Makes this command part of a transaction or script. `places` are the indexes of its keys in `whole`. */
@@ -209,13 +215,11 @@ export abstract class KeyAccess extends Routable implements Whole {
 
   typeOf(key: string): VersionType {
     if (!this.exists(key)) return TOMBSTONE;
-    const record = this.record(this.placeOf(key));
-    return visible(record, this.expiredUpTo, this.writers)?.type ?? STRING;
+    return visible(this.recordOf(key), this.expiredUpTo, this.writers)?.type ?? STRING;
   }
 
   elements(key: string, type: CollectionType): Elements {
-    const record = this.record(this.placeOf(key));
-    const shown = visibleCollection(record, this.expiredUpTo, this.writers);
+    const shown = visibleCollection(this.recordOf(key), this.expiredUpTo, this.writers);
     if (shown === undefined) return this.read(key) === undefined ? NO_ELEMENTS : wrongType();
     this.countRead(true);
     return shown.newest.type === type ? this.viewOf(key, shown.collection.elements) : wrongType();
@@ -311,9 +315,7 @@ export abstract class KeyAccess extends Routable implements Whole {
     // Copy instead of moving if an element is not older than the new version, as after the clock was set
     // back.
     if (value.collection.elements.sum.newest >= dot.hlc) return this.put(key, value, expireAt);
-    const contentOf = (record: KeyRecord | null): Content =>
-      inherited(record, dot, value, expireAt, this.writers);
-    this.coordinator.change(this.operation!, this.operationIndex(index), contentOf, dot);
+    this.changeAt(index, (record) => inherited(record, dot, value, expireAt, this.writers), dot);
   }
 
   /**
@@ -426,9 +428,9 @@ export abstract class KeyAccess extends Routable implements Whole {
   ): void {
     const index = this.placeOf(key, db);
     if ('dot' in elements) {
-      const contentOf = (record: KeyRecord | null, dot: NewDot): Content =>
+      const contentOf: ContentOf = (record, dot) =>
         this.allowed(key, begunWith(record, dot, type, elements.elements, expireAt, this.writers));
-      return this.coordinator.change(this.operation!, index, contentOf, elements.dot);
+      return this.changeAt(index, contentOf, elements.dot);
     }
     if (Array.isArray(elements)) this.expectStored(key, elements.length);
     const all = this.whole.workingSet.storing(db, key, elements, this.isFollower);
@@ -487,8 +489,8 @@ export abstract class KeyAccess extends Routable implements Whole {
     this.coordinator.write(this.operation!, this.operationIndex(index), type, payload, expireAt, over);
   }
 
-  private changeAt(index: number, contentOf: (record: KeyRecord | null, dot: NewDot) => Content): void {
-    this.coordinator.change(this.operation!, this.operationIndex(index), contentOf);
+  private changeAt(index: number, contentOf: ContentOf, dot?: NewDot): void {
+    this.coordinator.change(this.operation!, this.operationIndex(index), contentOf, dot);
   }
 
   /** Converts an index among the command's keys into the index among the operation's keys. */
@@ -505,11 +507,6 @@ export abstract class KeyAccess extends Routable implements Whole {
     if (this.policyOf(record, index, db) === null)
       return visible(record, this.expiredUpTo, this.writers) !== undefined;
     return record!.siblings.some((version) => isLive(version, this.expiredUpTo));
-  }
-
-  /** Adds the key of a single-key command. */
-  takeKey(key: string): void {
-    this.keys.add(this.physical[this.db], slotOf(key), key);
   }
 
   private placeOf(key: string, db = this.db): number {

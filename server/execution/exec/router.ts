@@ -11,10 +11,12 @@ import type { TextParts } from '../../../storage/values/index.js';
 import { Errors } from '../../protocol/resp/index.js';
 import type { Levels } from '../../services/table/index.js';
 import { SCRIPT_TOO_LONG } from './call-codec.js';
+import type { CommandCall } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
 import { demoteToPlain } from './joint.js';
 import { type Commands, measure, needsMeasuring } from './large-steps.js';
 import type { Routable } from './routable.js';
+import { NEEDS_MEMORY } from './working-set.js';
 
 /**
  * Starts a request on the right node: a plain read on this node, anything else on its keys' coordinator. Pass
@@ -35,17 +37,16 @@ export function route(host: ExecHost, request: Routable, lanes?: Lanes): void {
  * Like `route`, but first measures the memory of a request with many keys.
  */
 export function routeAnySize(host: ExecHost, request: Routable, commands: Commands, lanes?: Lanes): void {
-  if (!needsMeasuring(host, request, lanes !== undefined)) route(host, request, lanes);
-  else
-    measure(host, request, commands, (failure) =>
-      failure ? request.finish(failure) : route(host, request, lanes),
-    );
+  if (!needsMeasuring(host, request, lanes !== undefined)) return route(host, request, lanes);
+  measure(host, request, commands, (failure) =>
+    failure ? request.finish(failure) : route(host, request, lanes),
+  );
 }
 
 /**
  * Whether an unsharded cluster sends a request through its register although the request need not be
  * linearizable. It does so for every write whose level is a majority or more. It does so for a read at such a
- * level only if `isJoint`: the read must be consistent with other keys or commands. See `serial-writes.ts`
+ * level only if `isJoint`: the read must be consistent with other keys or commands. See `promoteIfDependent`
  * for a cluster that has sharded itself.
  */
 export function becomesStep(
@@ -67,7 +68,7 @@ export function inOneGroup(topology: Topology, keys: readonly string[]): boolean
 /** A request that the forwarder is taking to its coordinator. */
 export class Forwarded extends ForwardedRequest {
   constructor(
-    private readonly host: ExecHost,
+    protected readonly host: ExecHost,
     protected readonly request: Routable,
     isFollowed = false,
   ) {
@@ -118,5 +119,24 @@ export class Forwarded extends ForwardedRequest {
     const { request } = this;
     if (request.isWrite && failure.isNotApplied && demoteToPlain(request, failure)) route(this.host, request);
     else request.finish(failure);
+  }
+}
+
+/** A plain read that goes to a replica, because this node may lack the large value that it reads. */
+export class ForwardedRead extends Forwarded {
+  constructor(host: ExecHost, call: CommandCall) {
+    super(host, call);
+    // In a pipeline, only the coordinator is certain to have the connection's earlier writes.
+    this.avoidsFilling = !call.isPipelined;
+  }
+
+  /**
+   * A replica must build a forwarded reply whole, and refuses if that takes too much memory. This node can
+   * usually send the reply in slices, so it copies the value and runs the read itself.
+   */
+  override answered(answer: string): void {
+    const { host, request } = this;
+    if (request.keys.count === 1 && answer.startsWith(`-${NEEDS_MEMORY} `)) host.coordinator.begin(request);
+    else super.answered(answer);
   }
 }
