@@ -33,7 +33,6 @@ import {
 import { encodeCommand, encodeReply, type RemoteSettings } from './call-codec.js';
 import { restsOnExpiry } from './expired-read.js';
 import { declineIfLong } from './forwarded-reply.js';
-import { retryAsPlainRead } from './joint.js';
 import { KeyAccess } from './key-access.js';
 import type { Routable } from './routable.js';
 import { NOT_BEGUN, STAGE_FIRST } from './staging.js';
@@ -446,10 +445,9 @@ export class CommandCall extends KeyAccess implements ServerCall {
     if (failure !== null) {
       this.reply.take();
       this.restOfReply = null;
-      if (retryAsPlainRead(this.coordinator, this, failure)) return;
-      this.reply.error(
-        (this.isWrite ? (this.doubtful ? failure.doubted() : failure) : failure.ofRead()).line,
-      );
+      if (this.isWrite) this.reply.error((this.doubtful ? failure.doubted() : failure).line);
+      else if (this.fallsBack(failure)) return this.coordinator.begin(this);
+      else this.reply.error(failure.ofRead().line);
     }
     if (this.endsHotReads) this.server.hotReads.written(this.keys);
     if (this.isWrite && failure === null && this.inStats && !this.isInner) this.noteWrite();

@@ -1,6 +1,5 @@
 import type { Node } from '../../../cluster/node/index.js';
-import type { Coordinator, Request } from '../../../cluster/replication/index.js';
-import type { Failure } from '../../../cluster/rpc/index.js';
+import type { Request } from '../../../cluster/replication/index.js';
 import { SMALL_STEP_KEYS } from '../../settings/config/index.js';
 import type { Routable } from './routable.js';
 
@@ -31,21 +30,4 @@ export function promoteIfJoint(node: Node, request: Routable): void {
   const { keys } = request;
   if (keys.count > 1 && keys.inOneSlot && isJoint(node, request, keys.slot, keys.count))
     request.promote(true);
-}
-
-/**
- * Retries a failed joint read as one quorum read per key, which needs no leader and no votes. Returns false
- * if the request is not retried, and so fails.
- */
-export function retryAsPlainRead(coordinator: Coordinator, request: Routable, failure: Failure): boolean {
-  if (request.isWrite || !demoteToPlain(request, failure)) return false;
-  coordinator.begin(request);
-  return true;
-}
-
-/** Turns a failed joint request into a plain one. If it returns true, the caller starts the request again. */
-export function demoteToPlain(request: Routable, failure: Failure): boolean {
-  if (!request.isJoint || failure.code === 'OVERLOADED') return false;
-  request.demote();
-  return true;
 }

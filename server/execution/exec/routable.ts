@@ -74,6 +74,16 @@ export abstract class Routable implements Request {
     this.leaveRegister();
   }
 
+  /**
+   * Turns a failed joint request into a plain one, which needs no leader and no votes. If this returns true,
+   * the caller starts the request again.
+   */
+  fallsBack(failure: Failure): boolean {
+    if (!this.isJoint || failure.code === 'OVERLOADED') return false;
+    this.demote();
+    return true;
+  }
+
   protected leaveRegister(): void {
     this.deadline = 0;
     this.moved = undefined;

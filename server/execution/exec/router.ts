@@ -13,7 +13,6 @@ import type { Levels } from '../../services/table/index.js';
 import { SCRIPT_TOO_LONG } from './call-codec.js';
 import type { CommandCall } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
-import { demoteToPlain } from './joint.js';
 import { type Commands, measure, needsMeasuring } from './large-steps.js';
 import type { Routable } from './routable.js';
 import { NEEDS_MEMORY } from './working-set.js';
@@ -117,7 +116,7 @@ export class Forwarded extends ForwardedRequest {
 
   failed(failure: Failure): void {
     const { request } = this;
-    if (request.isWrite && failure.isNotApplied && demoteToPlain(request, failure)) route(this.host, request);
+    if (request.isWrite && failure.isNotApplied && request.fallsBack(failure)) route(this.host, request);
     else request.finish(failure);
   }
 }

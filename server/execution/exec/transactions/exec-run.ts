@@ -14,7 +14,7 @@ import { AtomicRun, NeedsRoom, type RunInput } from '../atomic-run.js';
 import { decodeAnswer, encodeExec, encodeOutcome, GARBLED } from '../call-codec.js';
 import type { CommandCall } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
-import { isJoint, retryAsPlainRead } from '../joint.js';
+import { isJoint } from '../joint.js';
 import { argumentBytes } from '../request-memory.js';
 import type { Routable } from '../routable.js';
 import { callerToForward } from '../scripts/script-caller.js';
@@ -283,7 +283,8 @@ export class ExecRun extends AtomicRun implements PacedRun {
   }
 
   finish(failure: Failure | null): void {
-    if (failure !== null && retryAsPlainRead(this.executor.coordinator, this, failure)) return;
+    if (failure !== null && !this.isWrite && this.fallsBack(failure))
+      return this.executor.coordinator.begin(this);
     if (failure !== null) return this.done(this.doubtful ? failure.doubted() : failure);
     const { outcome } = this;
     if (outcome instanceof NotAtHand) return outcome.obtain(() => this.follow());
