@@ -149,6 +149,10 @@ export abstract class AtomicRun extends Routable implements Whole {
 
   /** Throws `NeedsRoom` if the scripts' memory, with `moreBytes`, is that of a large request. */
   abstract expectRoom(moreBytes: number): void;
+  /** Whether the run may hold its keys on this node, and wait here for those that it lacks. */
+  abstract readonly mayStay: boolean;
+  /** Returns the exception that drops the run, so that it starts again as a long script when it can. */
+  abstract restartAsLong(): NotAtHand;
 
   /** Adds a script's PUBLISH to `notices`. Throws a `Refusal` if the messages no longer fit into memory. */
   deferPublish(command: QueuedCommand): void {

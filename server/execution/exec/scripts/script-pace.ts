@@ -1,6 +1,7 @@
-import type { NotAtHand, Operation } from '../../../../cluster/replication/index.js';
+import { NotAtHand, type Operation } from '../../../../cluster/replication/index.js';
 import { Refusal } from '../../../protocol/resp/index.js';
-import type { LongScripts, ScriptNeeds } from '../../../services/scripts/index.js';
+import type { LongScripts } from '../../../services/scripts/index.js';
+import { type AtomicRun, NeedsRoom } from '../atomic-run.js';
 
 /** The usual length of a long script's turn, in ms. Other clients are served between two turns. */
 const TURN_MS = 8;
@@ -29,25 +30,18 @@ const UNPAUSABLE_MS = 10_000;
 const LUA_SLOWDOWN = 3;
 const COMMAND_SLOWDOWN = 20;
 
-/** The part of a run that decides where it may become a long one. */
-export interface PacedRun {
-  readonly needs: ScriptNeeds;
-  /** Whether the run may hold its keys on this node, and wait here for those that it lacks. */
-  readonly mayStay: boolean;
-  /** Returns the exception that drops the run, so that it starts again as a long script when it can. */
-  restartAsLong(): NotAtHand;
-}
-
 /** Decides when the scripts of one attempt pause, and measures how much work they have done. */
 export class ScriptPace {
   /** The time that Redis would at least have needed for the work so far, in ms. */
   redisMs = 0;
+  /** What the attempt has paused for, or null if its turn was over. */
+  lack: NotAtHand | null = null;
   readonly begunMs: number;
   private lookedMs: number;
   private untilMs: number;
 
   constructor(
-    private readonly run: PacedRun,
+    private readonly run: AtomicRun,
     private readonly operation: Operation,
     private readonly long: LongScripts,
   ) {
@@ -57,6 +51,7 @@ export class ScriptPace {
   }
 
   beginTurn(): void {
+    this.lack = null;
     const now = this.long.elapsed();
     this.untilMs = now + Math.min(Math.max(TURN_MS, now - this.lookedMs), LONGEST_TURN_MS);
     this.lookedMs = now;
@@ -80,12 +75,17 @@ export class ScriptPace {
   }
 
   /**
-   * Returns true if the script is to pause until it has the data that it lacks. Otherwise it must be dropped.
+   * Returns true if `thrown` says that data is lacking, and the attempt is to pause until it is there.
+   * Otherwise the caller must throw it on, which drops the attempt.
    */
-  waitsForData(): boolean {
+  waitsFor(thrown: unknown): boolean {
     const { needs } = this.run;
+    if (!(thrown instanceof NotAtHand) || thrown instanceof NeedsRoom) return false;
     if (this.operation.suspension === null && needs.misses < MOST_MISSES) return false;
-    if (this.becomesLong()) return true;
+    if (this.becomesLong()) {
+      this.lack = thrown;
+      return true;
+    }
     if (needs.misses >= MOST_MISSES && needs.spentMs > ALONGSIDE_MS) throw this.run.restartAsLong();
     return false;
   }

@@ -40,9 +40,7 @@ function start(unanswered: number, answer: string): { run(): string; fetch(): vo
   return {
     run() {
       try {
-        return String(
-          new ScriptRun(atomic, command as never, { pace: undefined, waitsFor: () => false }).goOn(),
-        );
+        return String(new ScriptRun(atomic, command as never, { waitsFor: () => false } as never).goOn());
       } catch (thrown) {
         if (!(thrown instanceof NotAtHand)) throw thrown;
         lacks = thrown;

@@ -104,13 +104,6 @@ function programOf(
   });
 }
 
-/** The attempt that a script belongs to. */
-export interface ScriptHost {
-  readonly pace: ScriptPace | undefined;
-  /** Returns true if the script is to pause until the lacking data is there, and then ask again. */
-  waitsFor(lack: NotAtHand): boolean;
-}
-
 /** One run of the script of an EVAL or FCALL. It implements `redis.call` and the related functions. */
 export class ScriptRun implements ScriptCalls {
   resp: 2 | 3 = 2;
@@ -133,7 +126,7 @@ export class ScriptRun implements ScriptCalls {
   constructor(
     private readonly atomic: AtomicRun,
     readonly request: QueuedCommand,
-    private readonly host: ScriptHost,
+    private readonly pace: ScriptPace,
   ) {
     this.whole = atomic.takeFrame(request);
     this.trace = new ScriptTrace(atomic.input.caller);
@@ -180,7 +173,7 @@ export class ScriptRun implements ScriptCalls {
     try {
       return checkedProgram(this.atomic, this.whole);
     } catch (thrown) {
-      if (thrown instanceof NotAtHand && this.host.waitsFor(thrown)) return undefined;
+      if (this.pace.waitsFor(thrown)) return undefined;
       throw thrown;
     }
   }
@@ -199,15 +192,15 @@ export class ScriptRun implements ScriptCalls {
   isDue(canPause: boolean, hostCalls: number): boolean {
     const isOfCommands = hostCalls !== this.hostCalls;
     this.hostCalls = hostCalls;
-    return this.host.pace!.isDue(canPause, isOfCommands);
+    return this.pace.isDue(canPause, isOfCommands);
   }
 
   command(argv: string[], canPause: boolean): string | undefined {
-    if (this.host.pace!.isDue(canPause, true)) return undefined;
+    if (this.pace.isDue(canPause, true)) return undefined;
     try {
       return this.checkAndRun(argv);
     } catch (thrown) {
-      if (thrown instanceof NotAtHand && canPause && this.host.waitsFor(thrown)) return undefined;
+      if (canPause && this.pace.waitsFor(thrown)) return undefined;
       throw thrown;
     }
   }
@@ -279,10 +272,8 @@ export class ScriptRun implements ScriptCalls {
       return 'ERR This Redis command is not allowed from script';
     if (denial !== null && denial.reason !== 'pattern') {
       this.trace.denied(denial);
-      return denialLine(denial, this.atomic.input.caller!.userName).replace(
-        'NOPERM',
-        'ERR ACL failure in script:',
-      );
+      const line = denialLine(denial, this.atomic.input.caller!.userName);
+      return line.replace('NOPERM', 'ERR ACL failure in script:');
     }
     if (!row.isWrite && !row.spec.publishes) return null;
     if (this.isReader) return 'ERR Write commands are not allowed from read-only scripts.';

@@ -4,8 +4,8 @@ import type { RecordEntry } from '../../../../storage/records/index.js';
 import type { KeyRecord } from '../../../../storage/values/index.js';
 import { CommandError, isError, Refusal, type ReplyBytes } from '../../../protocol/resp/index.js';
 import type { QueuedCommand } from '../../../services/client/index.js';
-import { type AtomicRun, NeedsRoom } from '../atomic-run.js';
-import { type PacedRun, ScriptPace } from '../scripts/script-pace.js';
+import type { AtomicRun } from '../atomic-run.js';
+import { ScriptPace } from '../scripts/script-pace.js';
 import { ScriptRun } from '../scripts/script-run.js';
 import type { WorkingSet } from '../working-set.js';
 
@@ -47,8 +47,6 @@ export class ExecAttempt {
   readonly overlay: Overlay<KeyRecord | null>;
   /** Undefined if there is no script. */
   readonly pace: ScriptPace | undefined;
-  /** What the attempt has paused for, or null if its turn was over. */
-  lack: NotAtHand | null = null;
   /** The script that has begun and not finished. */
   script: ScriptRun | undefined;
   /** The index of the next command among the queued ones. */
@@ -56,7 +54,7 @@ export class ExecAttempt {
   private readonly replies: ReplyBytes[] = [];
 
   constructor(
-    private readonly run: AtomicRun & PacedRun,
+    private readonly run: AtomicRun,
     private readonly operation: Operation,
     readonly trial?: Trial,
   ) {
@@ -67,7 +65,6 @@ export class ExecAttempt {
 
   /** Runs commands until all have their replies, or until a script pauses. */
   goOn(): AttemptEnd | typeof PAUSED {
-    this.lack = null;
     const { stats } = this.run.executor.server;
     const { hits, misses } = stats;
     try {
@@ -78,15 +75,6 @@ export class ExecAttempt {
     } finally {
       if (this.trial !== undefined) Object.assign(stats, { hits, misses });
     }
-  }
-
-  /**
-   * Returns true if the attempt pauses for the data that it lacks. Otherwise the caller must throw `lack`.
-   */
-  waitsFor(lack: NotAtHand): boolean {
-    if (lack instanceof NeedsRoom || this.pace?.waitsForData() !== true) return false;
-    this.lack = lack;
-    return true;
   }
 
   private runCommands(): ReplyBytes[] | typeof PAUSED {
@@ -115,14 +103,14 @@ export class ExecAttempt {
     try {
       return this.run.runCommand(command);
     } catch (thrown) {
-      if (thrown instanceof NotAtHand && this.waitsFor(thrown)) return undefined;
+      if (this.pace?.waitsFor(thrown)) return undefined;
       throw thrown;
     }
   }
 
   private runScript(command: QueuedCommand): ReplyBytes | undefined {
     try {
-      this.script ??= new ScriptRun(this.run, command, this);
+      this.script ??= new ScriptRun(this.run, command, this.pace!);
       const reply = this.script.goOn();
       if (reply !== undefined) this.script = undefined;
       return reply;

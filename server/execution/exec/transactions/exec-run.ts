@@ -18,7 +18,6 @@ import { isJoint } from '../joint.js';
 import { argumentBytes } from '../request-memory.js';
 import type { Routable } from '../routable.js';
 import { callerToForward } from '../scripts/script-caller.js';
-import type { PacedRun } from '../scripts/script-pace.js';
 import { stepBytes, WorkingSet } from '../working-set.js';
 import { type AttemptEnd, ExecAttempt, PAUSED, Trial } from './exec-attempt.js';
 import { LongAttempt } from './long-attempt.js';
@@ -34,7 +33,7 @@ const CLIENT_LEFT = 'ERR the client left while its script waited for memory; not
  * cluster the run is linearizable if a key is watched or one of its commands is linearizable. A `Refusal` of
  * one command aborts the run, and nothing is applied.
  */
-export class ExecRun extends AtomicRun implements PacedRun {
+export class ExecRun extends AtomicRun {
   /**
    * Called once the commands have run. `aborted` is true if they were skipped because a watched key had
    * changed.

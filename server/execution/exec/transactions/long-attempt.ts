@@ -71,7 +71,7 @@ export class LongAttempt implements LongScript {
 
   private wait(): void {
     const { run, suspension } = this;
-    const { lack } = this.attempt;
+    const { lack } = this.attempt.pace!;
     const turn = (): void => run.executor.server.scripts.long.soon(this.turn);
     if (lack === null) return turn();
     const isOfKeys = run.wanted.length > 0 || run.isAhead;
