@@ -12,26 +12,22 @@ const GROWTH = 1.25;
  */
 export class ByteWindow {
   bytes = Number.POSITIVE_INFINITY;
-  // The numbers of commands that have ended within `TARGET_MS` and later than that, since the last
-  // adjustment.
-  private prompt = 0;
-  private late = 0;
+  /** The number of late commands since the last adjustment, less the number of prompt ones. */
+  private lateSurplus = 0;
   private changedMs = 0;
 
   ended(tookMs: number): void {
-    if (tookMs > TARGET_MS) this.late++;
-    else this.prompt++;
+    this.lateSurplus += tookMs > TARGET_MS ? 1 : -1;
   }
 
   tick(elapsedMs: number, bytesUnderWay: number): void {
     if (elapsedMs - this.changedMs < TARGET_MS) return;
     // Shrink the window only if it is well used. With few bytes in progress, it is not the cause of late
     // commands.
-    if (this.late > this.prompt && bytesUnderWay >= MIN_BYTES)
+    if (this.lateSurplus > 0 && bytesUnderWay >= MIN_BYTES)
       this.bytes = Math.max(MIN_BYTES, Math.min(this.bytes, bytesUnderWay) / 2);
-    else if (this.prompt > this.late || bytesUnderWay === 0) this.bytes *= GROWTH;
+    else if (this.lateSurplus < 0 || bytesUnderWay === 0) this.bytes *= GROWTH;
     this.changedMs = elapsedMs;
-    this.prompt = 0;
-    this.late = 0;
+    this.lateSurplus = 0;
   }
 }

@@ -36,7 +36,6 @@ export function tellToMove(client: ClientState, endpoint: () => string | null, m
   writer.integer(++sequence);
   writer.integer(Math.floor(ms / 1000));
   writer.bulk(address);
-  const bytes = writer.take();
-  client.push(typeof bytes === 'string' ? bytes : bytes.join(''));
+  client.push(writer.take());
   return true;
 }

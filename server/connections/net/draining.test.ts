@@ -122,22 +122,17 @@ function drain(
   patienceMs = PATIENCE_MS,
 ): number {
   let endedAt = Number.NaN;
-  const host = {
-    connections: () => clients.filter(({ open }) => open),
-    arriving: () => 0,
-    elapsedMs: () => world.now,
+  const clock = {
+    preciseNow: () => world.now,
     setTimer: world.after,
     afterReading: (run: () => void) => world.after(0.01, run),
   };
-  const draining = new Draining(
-    host,
-    patienceMs,
-    () => isMoving,
-    () => {
-      endedAt = world.now;
-    },
-  );
-  world.after(20, () => draining.check());
+  const draining = new Draining(clock, () => clients.filter(({ open }) => open), patienceMs);
+  if (isMoving) for (const client of clients) draining.moving.add(client);
+  const done = (): void => {
+    endedAt = world.now;
+  };
+  world.after(20, () => draining.run(done));
   world.run();
   return endedAt - 20;
 }

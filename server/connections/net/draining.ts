@@ -1,3 +1,4 @@
+import type { ServerContext } from '../../services/call/index.js';
 import type { ClientState } from '../../services/client/index.js';
 import type { Connection, ConnectionWatcher } from './connection.js';
 import { PausingHabit } from './pausing-habit.js';
@@ -63,13 +64,7 @@ export type DrainedConnection = Pick<
   'ended' | 'atRest' | 'unread' | 'watcher' | 'end' | 'finish' | 'destroy'
 > & { readonly client: Pick<ClientState, 'lastCommand'> };
 
-export interface DrainingHost {
-  connections(): Iterable<DrainedConnection>;
-  /** The number of connections that are still being accepted. */
-  arriving(): number;
-  /** The current time of a monotonic clock. */
-  elapsedMs(): number;
-  setTimer(ms: number, run: () => void): void;
+export interface DrainingClock extends Pick<ServerContext, 'preciseNow' | 'setTimer'> {
   /** Calls `run` right after all data that has reached this machine has been read. */
   afterReading(run: () => void): void;
 }
@@ -86,59 +81,59 @@ export class Draining {
    * are still being observed.
    */
   readonly lastCommandsMs: number;
+  /** The connections whose clients were told to move, and so will close by themselves. */
+  readonly moving = new Set<DrainedConnection>();
   private readonly beganAt: number;
   private readonly watches = new Map<DrainedConnection, Watch>();
   /** The last time at which a connection was open or had unread replies. */
   private lastOpenAt: number;
 
-  /**
-   * Connections that remain after `patienceMs` are destroyed. `isMoving` says whether a client was told to
-   * move, and so will close by itself.
-   */
   constructor(
-    private readonly host: DrainingHost,
+    private readonly clock: DrainingClock,
+    private readonly connections: () => Iterable<DrainedConnection>,
+    /** Connections that remain after this many ms are destroyed. */
     private readonly patienceMs: number,
-    private readonly isMoving: (connection: DrainedConnection) => boolean,
-    private readonly done: () => void,
+    /** Returns the number of connections that are still being accepted. */
+    private readonly arriving = () => 0,
   ) {
     this.lastCommandsMs = Math.min(LAST_COMMANDS_MS, patienceMs / 2);
-    this.beganAt = host.elapsedMs();
+    this.beganAt = clock.preciseNow();
     this.lastOpenAt = this.beganAt;
   }
 
-  check(): void {
-    const { host } = this;
-    const now = host.elapsedMs();
+  /** Checks the connections again and again, and calls `done` when they are gone. */
+  run(done?: () => void): void {
+    const now = this.clock.preciseNow();
     const lasted = now - this.beganAt;
-    const connections = [...host.connections()];
-    const isAwaited = lasted < this.lastCommandsMs && host.arriving() > 0;
+    const connections = [...this.connections()];
+    const isAwaited = lasted < this.lastCommandsMs && this.arriving() > 0;
     if (isAwaited || connections.some(({ ended, unread }) => !ended || unread > 0)) this.lastOpenAt = now;
     const areGone = connections.length === 0 && !isAwaited;
     if (areGone || lasted >= this.patienceMs || now - this.lastOpenAt >= LINGER_MS) {
       for (const connection of connections) connection.destroy();
-      return this.done();
+      return done?.();
     }
     const open = connections.filter(({ ended }) => !ended);
-    const staying = open.filter((one) => !this.isMoving(one));
+    const staying = open.filter((one) => !this.moving.has(one));
     const isGranted = (one: DrainedConnection): boolean =>
       lasted < this.patienceMs / 2 && this.watches.get(one)?.isLearning === true;
     if (lasted >= this.lastCommandsMs) for (const one of open) if (!isGranted(one)) one.finish();
-    this.endNext(staying.map((one) => this.watchOf(one)).filter((watch) => watch.pauses()));
+    const due = staying.map((one) => this.watchOf(one)).filter((watch) => watch.pauses());
+    this.endEach(due, () => this.clock.setTimer(CHECK_MS, () => this.run(done)));
   }
 
   private watchOf(connection: DrainedConnection): Watch {
-    const watch = this.watches.get(connection) ?? new Watch(connection, this.host, this.beganAt);
+    const watch = this.watches.get(connection) ?? new Watch(connection, this.clock, this.beganAt);
     this.watches.set(connection, watch);
     return watch;
   }
 
-  private endNext(due: Watch[]): void {
-    const { host } = this;
+  private endEach(due: Watch[], done: () => void): void {
     const next = due.pop();
-    if (next === undefined) return host.setTimer(CHECK_MS, () => this.check());
-    host.afterReading(() => {
+    if (next === undefined) return done();
+    this.clock.afterReading(() => {
       if (next.pauses()) next.connection.end();
-      this.endNext(due);
+      this.endEach(due, done);
     });
   }
 }
@@ -153,10 +148,10 @@ class Watch implements ConnectionWatcher {
 
   constructor(
     readonly connection: DrainedConnection,
-    private readonly host: DrainingHost,
+    private readonly clock: DrainingClock,
     private readonly beganAt: number,
   ) {
-    this.silentSince = host.elapsedMs();
+    this.silentSince = clock.preciseNow();
     connection.watcher = this;
   }
 
@@ -166,7 +161,7 @@ class Watch implements ConnectionWatcher {
   }
 
   heard(): void {
-    const now = this.host.elapsedMs();
+    const now = this.clock.preciseNow();
     if (this.after !== null) this.habit.note(this.after, now - this.silentSince);
     this.after = null;
     this.silentSince = now;
@@ -177,8 +172,8 @@ class Watch implements ConnectionWatcher {
    * with that reply, and the client has its whole pause to notice it.
    */
   answered(): void {
-    const { connection, host } = this;
-    const now = host.elapsedMs();
+    const { connection, clock } = this;
+    const now = clock.preciseNow();
     this.silentSince = now;
     this.after = connection.atRest ? connection.client.lastCommand : null;
     if (this.after === null || now - this.beganAt < IDLE_MS) return;
@@ -193,8 +188,8 @@ class Watch implements ConnectionWatcher {
     const pauses = lastOfRounds.get(this.after);
     if (pauses === undefined) return;
     if (!isLate && (pauses.count < ENOUGH_PAUSES || pauses.shortestMs < usualMs / 3)) return;
-    host.afterReading(() => {
-      const isEarly = host.elapsedMs() - now <= pauses.shortestMs / 4;
+    clock.afterReading(() => {
+      const isEarly = clock.preciseNow() - now <= pauses.shortestMs / 4;
       if (isEarly && this.after !== null && connection.atRest) connection.end();
     });
   }
@@ -202,7 +197,7 @@ class Watch implements ConnectionWatcher {
   /** Whether the client is idle or early in a pause, judging by how long it has been silent. */
   pauses(): boolean {
     if (!this.connection.atRest) return false;
-    const now = this.host.elapsedMs();
+    const now = this.clock.preciseNow();
     const silentMs = now - this.silentSince;
     if (silentMs >= IDLE_MS) return true;
     if (this.after === null || now - this.beganAt < GUESSING_MS) return false;

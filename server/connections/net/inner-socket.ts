@@ -3,8 +3,6 @@ import { Duplex } from 'node:stream';
 /** One end of an in-process connection. It implements as much of a socket as a client connection needs. */
 class InnerSocket extends Duplex {
   other!: InnerSocket;
-  readonly localAddress = undefined;
-  readonly localPort = undefined;
   private taken: (() => void) | undefined;
 
   constructor(

@@ -9,7 +9,7 @@ import { ClientBuffers } from './client-buffers.js';
 import { tellToMove } from './client-migration.js';
 import type { ClientPorts } from './client-ports.js';
 import { Connection, endSoon } from './connection.js';
-import { Draining, type DrainingHost } from './draining.js';
+import { Draining, type DrainingClock } from './draining.js';
 import { clientsThatFit } from './file-limit.js';
 import { hasToMove } from './outage.js';
 import { Session, type SessionHost } from './session.js';
@@ -69,32 +69,18 @@ export class Listener {
    * `ms`. Clients that support it are told to connect elsewhere, and close by themselves. `otherNode` returns
    * an address for them.
    */
-  drain(ports: ClientPorts, ms: number, otherNode: () => string | null): Promise<void> {
-    const { server } = this.host;
-    const { movingEndpoint } = server.settings.values;
+  async drain(ports: ClientPorts, ms: number, otherNode: () => string | null): Promise<void> {
+    const { movingEndpoint } = this.host.server.settings.values;
     const endpoint = movingEndpoint === 'nodes' ? otherNode : () => movingEndpoint || null;
-    const moving = new Set<unknown>();
-    return new Promise((resolve) => {
-      const draining = new Draining(
-        this.drainingHost(
-          () => this.connections.values(),
-          () => ports.arriving,
-        ),
-        ms,
-        (connection) => moving.has(connection),
-        () => {
-          ports.close();
-          resolve();
-        },
-      );
-      for (const connection of this.connections.values())
-        if (tellToMove(connection.client, endpoint, draining.lastCommandsMs)) moving.add(connection);
-      // Wait one turn, so that connections that have just arrived are accepted before the ports close.
-      setImmediate(() => {
-        ports.stopListening();
-        draining.check();
-      });
-    });
+    const connections = () => this.connections.values();
+    const draining = new Draining(this.drainingClock, connections, ms, () => ports.arriving);
+    for (const connection of connections())
+      if (tellToMove(connection.client, endpoint, draining.lastCommandsMs)) draining.moving.add(connection);
+    // Wait one turn, so that connections that have just arrived are accepted before the ports close.
+    await new Promise((resolve) => setImmediate(resolve));
+    ports.stopListening();
+    await new Promise<void>((resolve) => draining.run(resolve));
+    ports.close();
   }
 
   /**
@@ -108,18 +94,12 @@ export class Listener {
       for (const { client } of leaving) if (client.blocked?.isBlocked) client.blocked.end('stopping');
       return leaving;
     };
-    const host = this.drainingHost(sweep, () => 0);
-    new Draining(
-      host,
-      DISMISS_MS,
-      () => false,
-      () => {},
-    ).check();
+    new Draining(this.drainingClock, sweep, DISMISS_MS).run();
   }
 
-  private drainingHost(connections: () => Iterable<Connection>, arriving: () => number): DrainingHost {
+  private get drainingClock(): DrainingClock {
     const { preciseNow, setTimer } = this.host.server;
-    return { connections, arriving, elapsedMs: preciseNow, setTimer, afterReading: setImmediate };
+    return { preciseNow, setTimer, afterReading: setImmediate };
   }
 
   /**
