@@ -9,7 +9,7 @@ export class ScriptNeeds {
   spentMs = 0;
   /** True once the scripts have turned out to be long. A further run holds its keys from the start. */
   isLong = false;
-  /** True once the request has the memory of a large one (`exec/scripts/script-room.ts`). */
+  /** True once the request has the memory of a large one (`ExecRun.makeRoom`). */
   hasRoom = false;
   /** True while a command has got only some of its undeclared keys. */
   isBetweenPortions = false;

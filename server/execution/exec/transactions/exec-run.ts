@@ -308,6 +308,8 @@ export class ExecRun extends AtomicRun {
     this.dropEffects();
     if (this.needs.killed !== null) return Failure.parse(this.needs.killed);
     if (this.hasWatchedChange) return null;
+    // A piece of a trial that runs again must not count twice.
+    if (this.trial?.workingSet === this.workingSet) this.trial.workingSet = undefined;
     this.workingSet = new WorkingSet(this.executor.server, !this.isTried);
     if (this.serial && !this.needs.isLong) this.workingSet.ofKeys = stepBytes(this.keys.count, 0);
     if (this.isTrial) return this.attempt(this.trial ?? new Trial());
