@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto';
 import { KEYS, measure, VALUE_BYTES } from './measure.js';
 import { open } from './socket.js';
 import type { System } from './systems.js';
@@ -19,10 +18,9 @@ export async function fill(
   keys: number,
   host = '127.0.0.1',
   valueBytes = VALUE_BYTES,
-  isRandom = false,
 ): Promise<void> {
   const socket = await open(port, host);
-  const plain = 'x'.repeat(valueBytes);
+  const value = 'x'.repeat(valueBytes);
   let sent = 0;
   let received = 0;
   await new Promise<void>((resolve, reject) => {
@@ -30,11 +28,8 @@ export async function fill(
       while (sent < keys && sent * REPLY_BYTES - received < CHUNKS_AHEAD * COMMANDS_PER_CHUNK * REPLY_BYTES) {
         let chunk = '';
         const end = Math.min(keys, sent + COMMANDS_PER_CHUNK);
-        const random = isRandom ? randomBytes((end - sent) * valueBytes) : undefined;
-        for (let at = 0; sent < end; sent++, at += valueBytes) {
-          const value = random?.toString('latin1', at, at + valueBytes) ?? plain;
+        for (; sent < end; sent++)
           chunk += `*3\r\n$3\r\nSET\r\n$16\r\n${filledKey(sent)}\r\n$${valueBytes}\r\n${value}\r\n`;
-        }
         socket.write(chunk, 'latin1');
       }
     };

@@ -1,10 +1,11 @@
 // A third node joins, and is then refilled: once in an idle cluster, and once while clients write all they
 // can.
+
 import { rmSync } from 'node:fs';
 import { RingCluster, type RingNode } from '../../compat-tests/harness/servers.js';
-import { fill } from '../fill.js';
 import { type Figures, measure, median } from '../measure.js';
 import { type Report, whole } from '../report.js';
+import { fillRandomly } from './random-fill.js';
 import { holds, says, secondsOf } from './waiting.js';
 
 const REQUESTS_PER_RUN = 10_000;
@@ -46,7 +47,7 @@ async function joinAndRefill(keys: number, bytes: number, isLoaded: boolean): Pr
     await holds(last.port, keys);
   };
   try {
-    await fill(port, keys, undefined, bytes, true);
+    await fillRandomly(port, keys, bytes);
     await join();
     return [await timed(join, isLoaded ? load : undefined), await timed(refill, isLoaded ? load : undefined)];
   } finally {

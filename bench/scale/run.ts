@@ -5,13 +5,14 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';
 import { Redis } from 'ioredis';
 import { RingCluster } from '../../compat-tests/harness/servers.js';
-import { fill, filledKey } from '../fill.js';
+import { filledKey } from '../fill.js';
 import { Kvrocks } from '../kvrocks.js';
 import { cpuSeconds } from '../measure.js';
 import { Report, whole } from '../report.js';
 import { redis, ringkv } from '../systems.js';
 import { chores } from './chores.js';
 import { copiesUnderLoad } from './loaded-copies.js';
+import { fillRandomly } from './random-fill.js';
 import { holds, says, secondsOf } from './waiting.js';
 
 const VALUE_BYTES = 200;
@@ -42,7 +43,7 @@ async function growRingKV(keys: number): Promise<Map<string, string>> {
     const [first] = cluster.nodes;
     const nodes = [first];
     const cpu = (): number => cpuSeconds(nodes.map(({ process }) => process.pid));
-    await fill(first.port, keys, undefined, VALUE_BYTES, true);
+    await fillRandomly(first.port, keys, VALUE_BYTES);
     const restart = await secondsOf(async () => {
       await first.process.stop('SIGKILL');
       await first.start();
@@ -66,7 +67,7 @@ async function growKvrocks(program: string, keys: number): Promise<void> {
   try {
     const [first] = servers;
     const cpu = (): number => cpuSeconds(servers.map(({ process }) => process.pid));
-    await fill(first.port, keys, undefined, VALUE_BYTES, true);
+    await fillRandomly(first.port, keys, VALUE_BYTES);
     const restart = await secondsOf(() => first.restart('SIGKILL'));
     const cpuBefore = cpu();
     const join = await secondsOf(async () => {
@@ -106,7 +107,7 @@ function load(): Promise<void> {
 /** Returns the best of three times for the large database, and for the small one beside it. */
 async function scanSeconds(port: number): Promise<number[]> {
   const clients = [0, 1].map((db) => new Redis(port, '127.0.0.1', { db }));
-  await fill(port, SCANNED.many, undefined, VALUE_BYTES, true);
+  await fillRandomly(port, SCANNED.many, VALUE_BYTES);
   await clients[1].mset(Array.from({ length: SCANNED.few }, (_, i) => [filledKey(i), 'v']).flat());
   const best: number[] = [];
   for (const client of clients) {
@@ -137,7 +138,7 @@ async function space(): Promise<void> {
   const system = await ringkv(3);
   const client = new Redis(system.ports[0], '127.0.0.1');
   try {
-    await fill(system.ports[0], 10_000, undefined, VALUE_BYTES, true);
+    await fillRandomly(system.ports[0], 10_000, VALUE_BYTES);
     for (let i = 0; i < REWRITTEN.times; i++) await client.set('long', randomBytes(REWRITTEN.bytes));
     await client.del('long');
     await pause(REWRITTEN.waitMs);

@@ -393,7 +393,9 @@ export class AntiEntropy {
     const topology = this.context.topology();
     for (const peer of this.sharing(null)) {
       if (topology.alive[peer] === 0 || !leads(topology, peer)) continue;
-      if (!this.peerRepair(peer).isDue(now, interval, this.options.handedOver(peer))) continue;
+      // A peer with a new disk fetches what it lacks. An early round would send the same records again.
+      const mayBeEarly = this.options.handedOver(peer) && topology.filling[peer] === 0;
+      if (!this.peerRepair(peer).isDue(now, interval, mayBeEarly)) continue;
       return { peer, slot: null, done: [], notBefore: 0, tries: MAX_TRIES };
     }
     return undefined;

@@ -55,3 +55,19 @@ describe('a slot that one node has all of, and another a few keys', () => {
     expect(Math.max(...walks.flat())).toBeLessThan(MAX_HASHES + STEP);
   });
 });
+
+it.each([
+  ['without lists', 'key7', false],
+  ['and a key that the peer lacks is sent', 'only here', true],
+])('a slot with a single key is fetched whole, %s', (_, key, isListed) => {
+  const nodes = [0, 1].map((self) => new ReplicaBench(self, new Topology(membersOf(2), self, 2, 8)));
+  for (const { topology } of nodes) for (const peer of [0, 1]) topology.setAlive(peer, true);
+  const [full, sparse] = nodes;
+  full.putMany(SLOT, 200);
+  sparse.put(SLOT, key, 'x');
+  const walks = walksOf(sparse.disk.store);
+  sparse.repair.repair(SLOT, () => {});
+  new ReplicaRing(nodes).pass(500);
+  expect(nodes.map((node) => node.keys(SLOT))).toEqual(Array(2).fill(isListed ? 201 : 200));
+  expect(walks.length > 0).toBe(isListed);
+});

@@ -7,6 +7,10 @@ import { NOTHING, type Sum, same } from './shared-slots.js';
 export interface DifferingRange extends HashRange {
   /** Which of the two nodes has no records in this range; null if both have some. */
   readonly empty: 'ours' | 'theirs' | null;
+  /** The number of leaves in which only the peer has records, less that of the other differing leaves. */
+  readonly lack: number;
+  /** The sum of the peer's leaves. */
+  readonly theirs: Sum;
 }
 
 /**
@@ -33,11 +37,31 @@ export function differingRanges(
     }
     const { from, to } = leafRange(leaf);
     const empty = same(our, NOTHING) ? 'ours' : same(their, NOTHING) ? 'theirs' : null;
-    if (last === undefined) ranges.push({ db, slot, from, to, empty });
-    else ranges[ranges.length - 1] = { ...last, to, empty: last.empty === empty ? empty : null };
+    const lack = (last?.lack ?? 0) + (empty === 'ours' ? 1 : -1);
+    if (last === undefined) ranges.push({ db, slot, from, to, empty, lack, theirs: their });
+    else
+      ranges[ranges.length - 1] = {
+        ...last,
+        to,
+        empty: last.empty === empty ? empty : null,
+        lack,
+        theirs: plus(last.theirs, their),
+      };
     last = ranges[ranges.length - 1];
   }
   return ranges;
+}
+
+/** Whether this node has in the range exactly what the peer had when their leaves were compared. */
+export function hasCaughtUp(trees: SlotTrees, { db, slot, from, to, theirs }: DifferingRange): boolean {
+  let ours = NOTHING;
+  for (let leaf = leafOf(from); leaf <= leafOf(to); leaf++)
+    ours = plus(ours, { a: trees.leafA(db, slot, leaf), b: trees.leafB(db, slot, leaf) });
+  return same(ours, theirs);
+}
+
+function plus(x: Sum, y: Sum): Sum {
+  return { a: (x.a + y.a) >>> 0, b: (x.b + y.b) >>> 0 };
 }
 
 export function leavesOf({ from, to }: HashRange): number {

@@ -90,12 +90,9 @@ export class PeerRepair {
     this.quickAt = Math.min(this.quickAt, now + QUICK_MS * jitter(chance));
   }
 
-  /**
-   * Whether a round should start. An early round also needs `handedOver`, which means that no hints for the
-   * peer are left.
-   */
-  isDue(now: number, intervalMs: number, handedOver: boolean): boolean {
-    return (handedOver && now >= this.quickAt) || now >= this.since + intervalMs * this.factor;
+  /** Whether a round should start. */
+  isDue(now: number, intervalMs: number, mayBeEarly: boolean): boolean {
+    return (mayBeEarly && now >= this.quickAt) || now >= this.since + intervalMs * this.factor;
   }
 
   begun(progress: Progress): void {

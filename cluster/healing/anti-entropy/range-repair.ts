@@ -5,7 +5,7 @@ import { mayNeedSplit, splitSiblings } from '../../replication/index.js';
 import { EmptyRangeFill } from './empty-range-fill.js';
 import { type Found, type Hashes, walkHashes } from './hash-walk.js';
 import type { Taken } from './intake.js';
-import { type DifferingRange, leavesOf } from './leaf-compare.js';
+import { type DifferingRange, hasCaughtUp, leavesOf } from './leaf-compare.js';
 import { RECORD_BYTES, RECORDS_AT_ONCE } from './responder.js';
 import type { Session } from './session.js';
 import { NOTHING, type Sum, same } from './shared-slots.js';
@@ -48,21 +48,21 @@ export class RangeRepair {
    * moment.
    */
   private afterTaking: (() => void) | null = null;
-  private readonly fill: EmptyRangeFill | null;
+  private fill: EmptyRangeFill | null;
 
   constructor(
     private readonly session: Session,
     private readonly range: DifferingRange,
     private readonly done: () => void,
   ) {
-    this.fill = range.empty === 'ours' ? new EmptyRangeFill(session.ground.summaries.trees, range) : null;
+    this.fill = range.lack >= 0 ? new EmptyRangeFill(session.ground.summaries.trees, range) : null;
   }
 
   start(): void {
-    const { empty, from } = this.range;
+    const { empty, lack, from } = this.range;
     const { way } = this.session.plan;
     if (empty === (way === 'push' ? 'ours' : way === 'pull' ? 'theirs' : undefined)) this.done();
-    else if (empty === 'ours' || (way === 'pull' && this.isSmall)) this.fetchAll(from);
+    else if ((way !== 'push' && lack >= 0) || (way === 'pull' && this.isSmall)) this.fetchAll(from);
     else if (empty === 'theirs') this.pushAll(from);
     else this.nextPage(from);
   }
@@ -133,8 +133,8 @@ export class RangeRepair {
   }
 
   /**
-   * Fetches all records from this hash on, without comparing lists. Used if the range is empty here, or
-   * small.
+   * Fetches all records from this hash on, without comparing lists. Used if the range is small, or mostly
+   * empty here: a node that is refilled gets the clients' writes from the start.
    */
   private fetchAll(from: number): void {
     const rest = { ...this.range, from };
@@ -144,10 +144,23 @@ export class RangeRepair {
       end: (records, upTo) => {
         if (upTo < from || upTo > rest.to) return false;
         this.allCame(records);
-        this.whenTaken(() => (upTo === rest.to ? this.done() : this.fetchAll(upTo + 1)));
+        this.whenTaken(() => (upTo === rest.to ? this.fetchedAll() : this.fetchAll(upTo + 1)));
         return true;
       },
     });
+  }
+
+  /** Compares the lists after all if this node may have had records that the peer lacks. */
+  private fetchedAll(): void {
+    const { range, session } = this;
+    this.fill = null;
+    if (
+      range.empty === 'ours' ||
+      session.plan.way === 'pull' ||
+      hasCaughtUp(session.ground.summaries.trees, range)
+    )
+      this.done();
+    else this.nextPage(range.from);
   }
 
   private take(sent: SentRecord | Offer, whenNew: () => void = () => {}): boolean {
@@ -164,7 +177,7 @@ export class RangeRepair {
       this.goOnWhenTaken();
     };
     intake.take(this.session.peer, sent, done, isAbsent);
-    if (isAbsent) this.fill!.came();
+    if (isAbsent) this.fill?.came();
     return true;
   }
 

@@ -62,7 +62,7 @@ export const growthMutants: readonly Mutant[] = [
         'start',
         (original) =>
           function () {
-            if (this.range.empty === 'ours' || this.range.empty === 'theirs') original.call(this);
+            if (this.range.empty !== null) original.call(this);
             else this.done();
           },
       ),

@@ -214,7 +214,7 @@ export class SimInstance {
         streamThrottle: () => settings.streamThrottle,
         readLease: () => settings.readLease,
         handoverMinWrites: () => settings.handoverMinWrites,
-        streamShare: () => 20,
+        streamShare: () => 40,
         eviction: parts.eviction,
       },
       turn,

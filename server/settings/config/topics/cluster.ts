@@ -90,7 +90,7 @@ export const CLUSTER = {
   ),
   'stream-share': row(
     integer(1, 100),
-    '20',
+    '40',
     "Share of a busy node's time that rebalancing or a backup may use, in percent. Rebalancing also uses idle time, and moves at least 5000 records a second. 100 = no limit, so clients may have to wait.",
     mutable,
   ),
