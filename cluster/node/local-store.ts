@@ -114,7 +114,7 @@ export class LocalStore {
       );
       events.unreadable(error);
     });
-    this.recounter.start(saved.summaries);
+    this.recounter.start(saved.summaries, saved.flushing.length === 0);
     this.scrub = new Scrub(this.store, saved.isScrubDue);
     this.forkRows = new ForkRows(this.store);
     turn.addStage('disk', () => this.store.flush());

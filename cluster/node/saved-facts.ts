@@ -38,6 +38,8 @@ const TREES_ROW = metaKey('trees');
  * Merkle trees that were saved with it, because older releases rewrite those two and leave this row stale.
  */
 const KEYS_ROW = metaKey('keys');
+/** The row with `SavedSummaries.newest`. It starts with the same checksums. */
+const NEWEST_ROW = metaKey('newest');
 
 const CLOCK_BYTES = 8;
 
@@ -104,6 +106,7 @@ export function readFacts(
     USERS_ROW,
     CAUGHT_UP_ROW,
     SCRUB_ROW,
+    NEWEST_ROW,
     CLOCK_ROW,
     FLUSH_ROW,
     MEMBERS_ROW,
@@ -118,20 +121,27 @@ export function readFacts(
   ];
   engine.getMany(rows, (error, values) => {
     if (error) return done(error, undefined);
-    const [marksRow, users, caughtUp, scrub, ...own] = values;
+    const [marksRow, users, caughtUp, scrub, newest, ...own] = values;
     const [clock, marks, members, votes, starts, counts, trees, flushing, abandoned, keys, uses] = own;
     const folderMarks = marksRow && (parseJsonRow(marksRow) as SavedMarks | undefined);
     readRegisters(engine, (failed, registers) => {
       if (registers === undefined) return done(failed, undefined);
       if (counts === undefined || trees === undefined)
         readSummaryJournal(engine, counts, (summaries) => finish(registers, summaries));
-      else finish(registers, { counts, trees, keys: keys && keysOf({ counts, trees }, keys) });
+      else
+        finish(registers, {
+          counts,
+          trees,
+          keys: keys && savedWith({ counts, trees }, keys),
+          newest: newest && savedWith({ counts, trees }, newest),
+        });
     });
     const finish = (registers: SavedRegisters, summaries: SavedSummaries | undefined): void => {
       const batch = engine.batch();
       if (summaries?.journal === undefined) batch.del(COUNTS_ROW);
       batch.del(TREES_ROW);
       batch.del(KEYS_ROW);
+      batch.del(NEWEST_ROW);
       const reading = clock === undefined ? 0 : readClock(clock);
       if (reading === undefined) {
         batch.del(CLOCK_ROW);
@@ -198,8 +208,10 @@ export function writeFacts(
   else {
     batch.put(COUNTS_ROW, summaries.counts);
     batch.put(TREES_ROW, summaries.trees);
-    if (summaries.keys !== undefined)
-      batch.put(KEYS_ROW, checked(Buffer.concat([sumOf(summaries), summaries.keys])));
+    const sum = sumOf(summaries);
+    if (summaries.keys !== undefined) batch.put(KEYS_ROW, checked(Buffer.concat([sum, summaries.keys])));
+    if (summaries.newest !== undefined)
+      batch.put(NEWEST_ROW, checked(Buffer.concat([sum, summaries.newest])));
   }
   batch.write(true, done);
 }
@@ -212,10 +224,10 @@ function sumOf({ counts, trees }: SavedSummaries): Buffer {
 }
 
 /**
- * Extracts the saved key summary. Returns undefined if the row is damaged or belongs to other counts and
+ * Extracts a further summary. Returns undefined if the row is damaged or belongs to other counts and
  * trees.
  */
-function keysOf(summaries: SavedSummaries, row: Buffer): Buffer | undefined {
+function savedWith(summaries: SavedSummaries, row: Buffer): Buffer | undefined {
   const body = verifiedContent(row);
   const sum = sumOf(summaries);
   return body?.subarray(0, sum.length).equals(sum) === true ? body.subarray(sum.length) : undefined;

@@ -47,6 +47,26 @@ it('a node that was killed counts no record, and a node that joins it gets every
   expect(await clientOf(second).call('KV.AT', 'ONE', 'MGET', ...keys)).toEqual(keys);
 });
 
+it('a flush after a crash or a clean stop counts no record', { timeout: 180_000 }, async () => {
+  const [node] = (await started(1)).nodes;
+  for (const [db, count] of [60_000, 10, 10].entries()) await fill(clientOf(node, db), count);
+  for (const [db, signal] of [
+    [1, 'SIGKILL'],
+    [2, 'SIGTERM'],
+  ] as const) {
+    await node.process.stop(signal);
+    await node.start();
+    await node.serves();
+    await clientOf(node, db).flushdb();
+    // After a flush that needs a recount, no summaries are saved, and the next start counts.
+    await node.process.stop('SIGTERM');
+    await node.start();
+    await node.serves();
+    expect(await clientOf(node, db).dbsize()).toBe(0);
+    expect(await node.command('INFO', 'everything')).toContain('store_recounts:0\r');
+  }
+});
+
 it('a queue and a counter stay exact while a fourth node joins and their coordinator is killed', {
   timeout: 180_000,
 }, async () => {

@@ -81,14 +81,14 @@ export class Recounter {
   }
 
   /** Restores the saved summaries, or starts a recount if none are usable. Call it before the first write. */
-  start(saved: SavedSummaries | undefined): void {
+  start(saved: SavedSummaries | undefined, isDeletionIdle = true): void {
     if (saved !== undefined && this.summaries.restore(saved)) {
       if (saved.keys !== undefined) this.store.uncached.restoreKeys(saved.keys);
       this.lacksFilter = saved.keys === undefined;
-      this.store.uncached.restrictTo(this.summaries.trees.databases);
+      this.store.uncached.restoreBounds(this.summaries.newest);
       this.bases.fill('rows');
       this.ended();
-      if (this.isFilterDue) this.recount(0);
+      if (this.isFilterDue && isDeletionIdle) this.recount(0);
     } else {
       this.recount(0);
     }

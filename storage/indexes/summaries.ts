@@ -1,4 +1,4 @@
-import { DATABASES, type RecordObserver } from '../records/index.js';
+import { DATABASES, flushedBy, type RecordObserver } from '../records/index.js';
 import { type KeyRecord, UNKNOWN } from '../values/index.js';
 import type { LiveCounts } from './live-counts.js';
 import { leafOf, type SlotTrees } from './slot-trees.js';
@@ -19,6 +19,8 @@ export interface SavedSummaries {
   readonly trees: Buffer;
   /** A summary of which keys may exist on the disk (see `Uncached`). */
   readonly keys?: Buffer | undefined;
+  /** `Summaries.newest`, as one f64 for each database. Older releases did not save it. */
+  readonly newest?: Buffer | undefined;
   /** Set after a crash, when they come from the summary journal. */
   readonly journal?: JournalPlace;
 }
@@ -53,6 +55,8 @@ export class Summaries implements RecordObserver {
    * may exist.
    */
   knownKeys: () => Buffer | undefined = () => undefined;
+  /** For each database, a flush mark that removes all its records. Such a flush needs no recount. */
+  readonly newest = new Float64Array(DATABASES);
   listener: SummaryListener | undefined;
 
   constructor(
@@ -72,6 +76,7 @@ export class Summaries implements RecordObserver {
     // A damaged record's old share of the tree is unknown, so nothing is subtracted. Its leaf is recomputed
     // later.
     this.trees.changed(db, slot, hash, before === UNKNOWN ? null : before, after);
+    if (after !== null) this.newest[db] = Math.max(this.newest[db], flushedBy(after));
     this.listener?.changed(db, slot, leafOf(hash));
   }
 
@@ -80,6 +85,7 @@ export class Summaries implements RecordObserver {
     this.rectified[db]++;
     this.counts.cleared(db);
     this.trees.cleared(db);
+    this.newest[db] = 0;
     this.listener?.cleared(db);
   }
 
@@ -101,17 +107,22 @@ export class Summaries implements RecordObserver {
   addAll(from: Summaries, times: 1 | -1): void {
     this.counts.addAll(from.counts, times);
     this.trees.addAll(from.trees, times);
+    for (const db of from.trees.databases) this.newest[db] = Math.max(this.newest[db], from.newest[db]);
   }
 
   /** Serialises the summaries for a clean shutdown. Call it after the last write. */
   save(): SavedSummaries {
-    return { counts: this.counts.save(), trees: this.trees.save(), keys: this.knownKeys() };
+    const newest = Buffer.alloc(8 * DATABASES);
+    for (const [db, hlc] of this.newest.entries()) newest.writeDoubleBE(hlc, 8 * db);
+    return { counts: this.counts.save(), trees: this.trees.save(), keys: this.knownKeys(), newest };
   }
 
   /** Loads the output of `save`. Returns false and changes nothing if the format does not match. */
   restore(saved: SavedSummaries): boolean {
     const kept = this.blank();
     if (!kept.counts.restore(saved.counts) || !kept.trees.restore(saved.trees)) return false;
+    for (const db of kept.trees.databases)
+      kept.newest[db] = saved.newest?.readDoubleBE(8 * db) ?? Number.POSITIVE_INFINITY;
     this.addAll(kept, 1);
     this.counts.isMeasured = kept.counts.isMeasured;
     return true;

@@ -13,11 +13,11 @@ export const LAPS = {
   firstStepBytes: 256 * 1024,
 };
 /** Replaying a row costs as much as so many bytes of entries. */
-const ROW_BYTES = 512;
+const ROW_BYTES = 256;
 /**
  * One byte of slots is copied for so many bytes of changes. More make writes cheaper, and a replay longer.
  */
-const CHANGES_PER_COPY = 4;
+const CHANGES_PER_COPY = 2;
 const LEAVES_PER_DB = SLOTS * LEAVES;
 const END = DATABASES * SLOTS;
 
@@ -130,7 +130,7 @@ export class SummaryJournal implements CommitJournal, SummaryListener {
     for (let i = 0; i < this.leaves.size; i++) {
       const leaf = this.leaves.list[i];
       const db = Math.floor(leaf / LEAVES_PER_DB);
-      if (db !== lastDb) row.totals(db, this.summaries.counts.totalsOf(db));
+      if (db !== lastDb) row.totals(db, this.summaries);
       lastDb = db;
       this.addLeaf(db, Math.floor(leaf / LEAVES) % SLOTS, leaf % LEAVES);
     }
@@ -140,12 +140,12 @@ export class SummaryJournal implements CommitJournal, SummaryListener {
   private copySlots(place: JournalPlace): void {
     if (this.hasHead && this.owedBytes < LAPS.stepBytes) return;
     const { row } = this;
-    const { counts, trees } = this.summaries;
+    const { trees } = this.summaries;
     const enough = row.length + (this.hasHead ? this.owedBytes : LAPS.firstStepBytes);
     this.owedBytes = 0;
     for (const db of trees.databases) {
       const first = Math.max(0, place.cursor - db * SLOTS);
-      if (first === 0) row.totals(db, counts.totalsOf(db));
+      if (first === 0) row.totals(db, this.summaries);
       for (let slot = first; slot < SLOTS; slot++) {
         if (trees.isEmpty(db, slot)) continue;
         this.copySlot(db, slot);

@@ -14,11 +14,11 @@ import { type JournalPlace, type SavedSummaries, Summaries } from './summaries.j
  *
  *     LEAF       leaf:u32 a:u32 b:u32 keys:u32     the sums of a leaf, and the key count of its slot
  *     VANISHED   leaf:u32 a:u32 b:u32              the share of a tombstone that was not written
- *     TOTALS     three f64                         `LiveCounts.totalsOf`
+ *     TOTALS     four f64                          `LiveCounts.totalsOf`, and `Summaries.newest`
  *     CLEARED                                      a flush
  */
 const [LEAF, VANISHED, TOTALS, CLEARED] = [1, 2, 3, 4];
-const ENTRY_BYTES = [0, 18, 14, 26, 2];
+const ENTRY_BYTES = [0, 18, 14, 34, 2];
 const HEADER_BYTES = 11;
 const PREFIX = metaKey('summary ');
 const ROWS_AT_ONCE = 1000;
@@ -61,9 +61,11 @@ export class SummaryRowWriter {
     this.sums(VANISHED, db, leaf, a, b);
   }
 
-  totals(db: number, totals: readonly number[]): void {
+  totals(db: number, { counts, newest }: Summaries): void {
+    const totals = counts.totalsOf(db);
     const at = this.begin(TOTALS, db);
     for (let i = 0; i < totals.length; i++) this.out.setFloat64(at + 8 * i, totals[i]);
+    this.out.setFloat64(at + 8 * totals.length, newest[db]);
   }
 
   cleared(db: number): void {
@@ -161,13 +163,15 @@ function applyEntry(row: Buffer, at: number, summaries: Summaries): void {
   const kind = row[at];
   const db = row[at + 1];
   if (kind === CLEARED) return summaries.cleared(db);
-  if (kind === TOTALS)
+  if (kind === TOTALS) {
+    summaries.newest[db] = row.readDoubleBE(at + 26);
     return counts.setTotals(
       db,
       row.readDoubleBE(at + 2),
       row.readDoubleBE(at + 10),
       row.readDoubleBE(at + 18),
     );
+  }
   const slot = Math.floor(row.readUInt32BE(at + 2) / LEAVES);
   const leaf = row.readUInt32BE(at + 2) % LEAVES;
   const a = row.readUInt32BE(at + 6);

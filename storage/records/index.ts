@@ -53,5 +53,6 @@ export { SnapshotBodies } from './snapshot-bodies.js';
 export { PIECES, StagedBody } from './staged-body.js';
 export type { RecordObserver } from './store-listener.js';
 export { useTinyChunks, useTinyPages } from './tiny-pages.js';
+export { flushedBy } from './uncached.js';
 export { visitRecords } from './visit-records.js';
 export { whenLogged } from './when-logged.js';

@@ -82,9 +82,9 @@ export class Uncached {
     return this.keys?.save();
   }
 
-  /** Notes that no other database has records on disk. */
-  restrictTo(dbs: readonly number[]): void {
-    for (let db = 0; db < DATABASES; db++) if (!dbs.includes(db)) this.newest[db] = 0;
+  /** Takes each database's upper bound on the HLCs of its records from saved summaries. */
+  restoreBounds(newest: Iterable<number>): void {
+    this.newest = [...newest];
   }
 
   restoreKeys(saved: Buffer): void {
@@ -93,10 +93,7 @@ export class Uncached {
   }
 
   add(db: number, record: KeyRecord): void {
-    if (record instanceof SingleRecord) this.raise(db, record.hlc);
-    // A damaged record, or one without versions, has no HLC that a flush could cover.
-    else if (record === UNKNOWN || record.siblings.length === 0) this.doubt(db);
-    else for (const { hlc } of record.siblings) this.raise(db, hlc);
+    this.raise(db, flushedBy(record));
   }
 
   /** Notes that the database may hold uncached records with any HLC. */
@@ -117,4 +114,14 @@ export class Uncached {
     if (hlc > this.newest[db]) this.newest[db] = hlc;
     if (hlc > this.scanned[db]) this.scanned[db] = hlc;
   }
+}
+
+/** Returns the lowest flush mark that is known to remove the whole record. */
+export function flushedBy(record: KeyRecord): number {
+  if (record instanceof SingleRecord) return record.hlc;
+  // A damaged record, or one without versions, has no HLC that a flush could cover.
+  if (record === UNKNOWN || record.siblings.length === 0) return Number.POSITIVE_INFINITY;
+  let newest = 0;
+  for (const { hlc } of record.siblings) newest = Math.max(newest, hlc);
+  return newest;
 }

@@ -65,9 +65,10 @@ function write(world: SimWorld, node: SimNode, random: SimRandom): void {
 function startsWithJournal(world: SimWorld, node: SimNode): boolean {
   node.start();
   while (node.instance === undefined) world.runFor(0.01);
-  const { recounter, counts } = node.instance.assembly.records;
+  const { recounter, counts, summaries } = node.instance.assembly.records;
   const hasJournal = recounter.known && recounter.counters.recounts === 0;
-  const totals = (): string => String([COMMANDS_DB, 3].map((db) => counts.totalsOf(db)));
+  const totals = (): string =>
+    String([COMMANDS_DB, 3].map((db) => [counts.totalsOf(db), summaries.newest[db]]));
   const saved = totals();
   world.runUntil(() => recounter.counters.recounts > 0);
   // In a cluster, peers bring further writes meanwhile.
