@@ -58,12 +58,12 @@ async function joinAndRefill(keys: number, bytes: number, isLoaded: boolean): Pr
 export async function copiesUnderLoad(report: Report, keys: number, bytes: number): Promise<void> {
   const [idle, loaded] = [await joinAndRefill(keys, bytes, false), await joinAndRefill(keys, bytes, true)];
   report.say('');
-  report.head('copy', 'idle, s', 'under load, s', 'p99 meanwhile (usual), ms', 'writes a second (usual)');
+  report.head('copy', 'idle, s', 'under load, s', 'p99 meanwhile, ms', 'writes a second');
   for (const [i, name] of ['a join', 'a refill'].entries()) {
     const { seconds, during, usual } = loaded[i];
     const of = (runs: readonly Figures[], field: keyof Figures): string =>
       whole(median(runs.map((run) => run[field])));
-    const both = (field: keyof Figures): string => `${of(during, field)} (${of(usual, field)})`;
+    const both = (field: keyof Figures): string => `${of(during, field)} (usually ${of(usual, field)})`;
     report.row(
       `${name}, ${whole(keys)} keys`,
       whole(idle[i].seconds),

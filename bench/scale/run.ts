@@ -21,7 +21,7 @@ const REWRITTEN = { bytes: 20 << 20, times: 10, waitMs: 40_000 };
 
 const options = new Command('npm run bench -- scale')
   .description('With KVROCKS=/path/to/kvrocks, its restart and full sync are measured too.')
-  .option('--keys <list>', 'the sizes', '2000000,20000000')
+  .option('--keys <list>', 'the sizes, ascending', '2000000,20000000')
   .option('--only <pattern>', 'of growth, load, scan and space', '')
   .option('--save', 'write the tables into RESULTS.md')
   .parse()
@@ -96,8 +96,9 @@ async function growth(): Promise<void> {
     if (kvrocks !== undefined) await growKvrocks(kvrocks, keys);
   }
   report.say('');
-  report.head('then, on these three nodes', ...sizes.map(whole));
-  for (const chore of columns[0].keys()) report.row(chore, ...columns.map((column) => column.get(chore)!));
+  report.head('then, on these three nodes', 'fewest keys', 'most keys');
+  for (const chore of columns[0].keys())
+    report.row(chore, columns[0].get(chore)!, columns.at(-1)!.get(chore)!);
 }
 
 function load(): Promise<void> {

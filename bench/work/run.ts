@@ -51,7 +51,8 @@ try {
   for (const checkout of ['.', ...command.args]) await startBuild(checkout);
   if (options.besideOne) systems.push(await ringkv(1));
   if (options.peers) systems.push(...(options.nodes === 1 ? await others() : [await threeRedis()]));
-  for (const system of systems) await warmUp(system);
+  // A system that rests while the others warm up is about a tenth slower in the first rows.
+  await Promise.all(systems.map(warmUp));
   const report = new Report();
   report.say(
     head(['load', 'requests/s', ...systems.slice(1).map(({ name }) => `times ${name}`), 'µs', ...COUNTS]),

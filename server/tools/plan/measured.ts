@@ -28,7 +28,7 @@ export const MEASURED = {
   /** The CPU times of a read and a write on three unsharded nodes, whose leader bears most of them. */
   unsharded: { readUs: 53, writeUs: 156 },
   /** The keys a second that a new node receives, from `npm run bench -- scale`. */
-  fillKeysPerSecond: 30_000,
+  fillKeysPerSecond: 35_000,
   /** The default of `stream-throttle`, which bounds that rate for long values. */
   fillBytesPerSecond: 24 * 1024 ** 2,
   /** The largest number of nodes with which the ring has been tested. */
