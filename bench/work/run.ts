@@ -48,10 +48,9 @@ const systems: Measured[] = [];
 /** The chart compares with the last system. */
 const bars: Bar[] = [];
 try {
-  for (const checkout of ['.', ...command.args]) await startBuild(checkout);
+  await startBuilds(['.', ...command.args]);
   if (options.besideOne) systems.push(await ringkv(1));
   if (options.peers) systems.push(...(options.nodes === 1 ? await others() : [await threeRedis()]));
-  // A system that rests while the others warm up is about a tenth slower in the first rows.
   await Promise.all(systems.map(warmUp));
   const report = new Report();
   report.say(
@@ -64,16 +63,22 @@ try {
     report.save(options.save);
   }
 } finally {
-  for (const system of systems) await system.stop();
+  for (const system of Object.values(systems)) await system.stop();
   folder.remove();
 }
 
-async function startBuild(checkout: string): Promise<void> {
-  const build = new CountedBuild(checkout, join(folder.path, String(systems.length)), options.delay);
+/** The builds start together, because one that rests while the others start measures slower. */
+async function startBuilds(checkouts: readonly string[]): Promise<void> {
+  const starts = await Promise.allSettled(checkouts.map(startBuild));
+  for (const start of starts) if (start.status === 'rejected') throw start.reason;
+}
+
+async function startBuild(checkout: string, place: number): Promise<void> {
+  const build = new CountedBuild(checkout, join(folder.path, String(place)), options.delay);
   const name: string = JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8')).version;
   const ring = await ringkv(options.nodes, { sharding: options.sharding }, build.folder);
   const system = { ...ring, name, build };
-  systems.push(system);
+  systems[place] = system;
   if (options.failover) Object.assign(system, await failOver(ring));
 }
 
