@@ -4,7 +4,7 @@ import { andIfLong } from '../../harness/long.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import { crashedSummaries } from './crashed-summaries.js';
 import { Growth } from './growth.js';
-import { INTERRUPTIONS, interruptedRefill } from './refill.js';
+import { INTERRUPTIONS, interruptedRefill, refillOfLocalNumbers, stalledRefill } from './refill.js';
 
 it.each(andIfLong([1, 2], [3, 4, 5]))(
   'seed %i: a queue and a counter stay exact while three nodes grow under faults',
@@ -21,6 +21,14 @@ it.each([1, 3])('a start after a crash finds the right counts and trees, on %i n
 
 it.each(INTERRUPTIONS)('a refill brings every value, in spite of %s in its middle', (by) => {
   expect(interruptedRefill(1, by)).toEqual([]);
+});
+
+it('a refill waits for a disk that stalls', () => {
+  expect(stalledRefill(1)).toEqual([]);
+});
+
+it('a refill keeps the writers of records and the members of a large collection', () => {
+  expect(refillOfLocalNumbers(1)).toEqual([]);
 });
 
 function grown(scene = new ThreeNodes(1), supportedLevel?: number): ThreeNodes {

@@ -2,15 +2,16 @@ import { EmptyRangeFill } from '../../../cluster/healing/anti-entropy/empty-rang
 import { Intake } from '../../../cluster/healing/anti-entropy/intake.js';
 import type { DifferingRange } from '../../../cluster/healing/anti-entropy/leaf-compare.js';
 import { RangeRepair } from '../../../cluster/healing/anti-entropy/range-repair.js';
+import { type SentRecord, Wire } from '../../../cluster/healing/anti-entropy/wire.js';
 import { RingControl } from '../../../cluster/rebalance/ring-control.js';
 import { SummaryJournal } from '../../../storage/indexes/summary-journal.js';
 import { SummaryRowWriter } from '../../../storage/indexes/summary-rows.js';
 import type { RecordEntry, RecordStore } from '../../../storage/records/index.js';
 import type { KeyRecord } from '../../../storage/values/index.js';
-import { inScene, type Mutant, replace } from '../mutants/mutant.js';
+import { inScene, type Mutant, replace, type Undo } from '../mutants/mutant.js';
 import { crashedSummaries } from './crashed-summaries.js';
 import { Growth } from './growth.js';
-import { interruptedRefill } from './refill.js';
+import { interruptedRefill, refillOfLocalNumbers, stalledRefill } from './refill.js';
 
 const without = (name: string, mistake: string, prototype: object, method: string): Mutant =>
   inScene(
@@ -19,6 +20,32 @@ const without = (name: string, mistake: string, prototype: object, method: strin
     (seed) => crashedSummaries(seed),
     () => replace(prototype, method, () => () => {}),
   );
+
+/** The receiver gets the record as it is in the sender's memory. */
+function keepSendersNumbers(): Undo {
+  const records = new Map<string, KeyRecord>();
+  const undoSending = replace<Wire, [number, SentRecord], number>(
+    Wire.prototype,
+    'sendRecord',
+    (original) =>
+      function (peer, sent) {
+        records.set(sent.key, sent.record);
+        return original.call(this, peer, sent);
+      },
+  );
+  const undoTaking = replace<Intake, [RecordEntry, KeyRecord, unknown], void>(
+    Intake.prototype,
+    'apply',
+    (original) =>
+      function (entry, record, done) {
+        original.call(this, entry, records.get(entry.key) ?? record, done);
+      },
+  );
+  return () => {
+    undoSending();
+    undoTaking();
+  };
+}
 
 export const growthMutants: readonly Mutant[] = [
   without('no flush', 'a flushed database keeps its leaves', SummaryJournal.prototype, 'cleared'),
@@ -66,6 +93,29 @@ export const growthMutants: readonly Mutant[] = [
             else this.done();
           },
       ),
+  ),
+  inScene(
+    "copy: sender's numbers of writers",
+    'a copied record names its writers by the numbers that they have on the sender',
+    refillOfLocalNumbers,
+    keepSendersNumbers,
+  ),
+  inScene(
+    "copy: sender's pages",
+    'the head record of a large collection is copied as any other row',
+    refillOfLocalNumbers,
+    () => replace(Wire.prototype, 'sendOffer', () => Wire.prototype.sendRecord),
+  ),
+  inScene('copy: stalls ignored', 'a copy fetches on while the disk takes nothing', stalledRefill, () =>
+    replace<{ taking: number }, [() => void], void>(
+      RangeRepair.prototype,
+      'whenTaken',
+      (original) =>
+        function (goOn) {
+          if (this.taking === 0) goOn();
+          else original.call(this, goOn);
+        },
+    ),
   ),
   inScene(
     'growth: promises dropped',

@@ -9,6 +9,8 @@ const REFILLS_WITHIN_MS = 120_000;
 const KEYS = Array.from({ length: 2500 }, (_, i) => `{a}${i}`);
 const SLOW_WIRE_MS = 20;
 
+const keysOf = (node: SimNode): number => node.instance?.assembly.records.counts.total(COMMANDS_DB) ?? 0;
+
 export function startEmpty(world: SimWorld, node: SimNode): void {
   world.mayForget(node, 'disk');
   node.crash();
@@ -38,7 +40,7 @@ export function interruptedRefill(seed: number, by: (typeof INTERRUPTIONS)[numbe
     scene.expect('MSET', scene.ask(first, `MSET ${keys.map((key) => `${key} ${value}`).join(' ')}`), 'OK');
     for (const key of keys) values.set(key, value);
   };
-  const count = (): number => third.instance?.assembly.records.counts.total(COMMANDS_DB) ?? 0;
+  const count = (): number => keysOf(third);
   scene.ask(first, 'DEL begun');
   set(KEYS, 'old');
   // Keys in many slots keep answers on the wire at every moment.
@@ -80,5 +82,55 @@ export function interruptedRefill(seed: number, by: (typeof INTERRUPTIONS)[numbe
     .split(' ');
   const wrong = KEYS.filter((key, i) => found[i] !== (values.get(key) ?? 'nil'));
   scene.expect('its wrong values', String(wrong.length), '0');
+  return scene.violations;
+}
+
+const LONG_VALUE = 'v'.repeat(30_000);
+const LONG_VALUES = 400;
+const STALL_MS = 800;
+/** The bound on unwritten records, and one answer from each sender, with a margin. */
+const MOST_UNWRITTEN_BYTES = 5 << 20;
+
+/**
+ * Refills a node whose disk stalls at each write. The copy must wait for the disk. Returns what was wrong.
+ */
+export function stalledRefill(seed: number): readonly string[] {
+  const scene = new ThreeNodes(seed);
+  const { world, first, third } = scene;
+  scene.ask(first, 'DEL begun', ...KEYS.slice(0, LONG_VALUES).map((key) => `SET ${key} ${LONG_VALUE}`));
+  startEmpty(world, third);
+  world.runUntil(() => keysOf(third) > 0);
+  third.disk.slowMs = STALL_MS;
+  const { store } = third.instance!.assembly.records;
+  let unwritten = 0;
+  world.runUntil(() => {
+    unwritten = Math.max(unwritten, store.gatheringBytes);
+    return keysOf(third) === LONG_VALUES;
+  }, REFILLS_WITHIN_MS);
+  scene.expect('the keys of the refilled node', String(keysOf(third)), String(LONG_VALUES));
+  if (unwritten > MOST_UNWRITTEN_BYTES) world.checker.violation(`${unwritten} bytes waited for the disk`);
+  return scene.violations;
+}
+
+/**
+ * Refills a node with what each node numbers for itself: the writers of records, and the pages of a large
+ * collection. Returns what was wrong.
+ */
+export function refillOfLocalNumbers(seed: number): readonly string[] {
+  const scene = new ThreeNodes(seed, { cacheBytes: 0 });
+  const { world, first, second, third } = scene;
+  const versions = (node: SimNode): string => scene.ask(node, 'KV.AT ONE KV.GET a', 'KV.AT ONE KV.GET b');
+  scene.ask(first, 'SET a 1', `SADD large ${KEYS.join(' ')}`);
+  scene.ask(second, 'KV.AT ONE SET b 2');
+  world.runFor(NOTICED_MS);
+  const written = versions(first);
+  startEmpty(world, third);
+  awaitRefill(world, third);
+  first.crash();
+  second.crash();
+  world.runFor(NOTICED_MS);
+  scene.expect('the copied versions', versions(third), written);
+  const members = scene.ask(third, 'KV.AT ONE SMEMBERS large').split(' ');
+  scene.expect('the copied members', String(members.length), String(KEYS.length));
   return scene.violations;
 }
