@@ -1,5 +1,6 @@
 import { type Entry, sizeOf } from '../../storage/engine/index.js';
 import {
+  behindRow,
   DATABASES,
   type DataKey,
   dataKeyFrom,
@@ -229,7 +230,7 @@ export class Sweeper {
         const keys = due.map(({ data }) => data);
         const settled = (failure: Error | null): void => {
           if (finished || isAhead || failure !== null || this.stopped) this.endExpiring(failure);
-          else this.sweepIndex(behind(rows[rows.length - 1].key), to, until);
+          else this.sweepIndex(behindRow(rows[rows.length - 1].key), to, until);
         };
         visitRecords(this.store, keys, visit, () => this.store.whenSettled(settled), true);
       });
@@ -299,7 +300,7 @@ export class Sweeper {
         }
         // Use `??=`, because a flush during this sweep has reset the position to the beginning.
         if (error !== null) this.flushFrom ??= from;
-        else if (!finished) this.flushFrom ??= behind(rows[rows.length - 1].key);
+        else if (!finished) this.flushFrom ??= behindRow(rows[rows.length - 1].key);
         else if (this.foundFlushed) this.walkAgain();
         else if (this.flushFrom === null) this.allFlushed();
         iterator.close(() => {
@@ -386,13 +387,6 @@ export class Sweeper {
     if (entry.record !== undefined) loaded();
     else this.store.loadWhole(entry, { loaded });
   }
-}
-
-const NEXT = Buffer.from([0]);
-
-/** Returns the smallest possible key that sorts after this one. */
-function behind(key: Buffer): Buffer {
-  return Buffer.concat([key, NEXT]);
 }
 
 /**
