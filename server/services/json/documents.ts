@@ -1,0 +1,94 @@
+// Parsed documents. The cache maps a text to its tree, and neither ever changes. So no failed command,
+// dropped transaction or write from another node can make an entry wrong, and nothing is ever invalidated.
+
+import { canonicalJson } from './canonical.js';
+import { type Budget, expectDocumentBytes } from './limits.js';
+import { spliceOf } from './splice.js';
+import { parseStored, treeBytesOf } from './stored-text.js';
+import type { JsonValue } from './value.js';
+
+export interface JsonDocument {
+  readonly text: string;
+  readonly root: JsonValue;
+  /** It depends only on the text, so a request is refused alike whether its document is cached or not. */
+  readonly treeBytes: number;
+  /** The length of all texts that the tree's strings were cut from. V8 keeps those texts whole. */
+  readonly sourceBytes: number;
+}
+
+/** The size of the cache until a JSON command sets it from the node's settings. */
+const FIRST_CACHE_BYTES = 8 << 20;
+/** V8 hashes a long string only by its length, so a lookup may compare all entries. */
+const MAX_CACHED_DOCUMENTS = 1024;
+
+/** Returns a copy that keeps no larger string alive, such as a socket's chunk. */
+function detached(text: string): string {
+  return Buffer.from(text, 'latin1').toString('latin1');
+}
+
+function parsed(canonical: string, budget: Budget | undefined): JsonDocument {
+  const treeBytes = treeBytesOf(canonical);
+  budget?.hold(treeBytes);
+  const text = detached(canonical);
+  return { text, root: parseStored(text), treeBytes, sourceBytes: text.length };
+}
+
+/** Parses a command's argument. */
+export function parseArgument(json: string, budget: Budget): JsonValue {
+  return parsed(canonicalJson(json, budget), budget).root;
+}
+
+function weightOf({ text, treeBytes, sourceBytes }: JsonDocument): number {
+  return text.length + treeBytes + sourceBytes;
+}
+
+export class DocumentCache {
+  private readonly byText = new Map<string, JsonDocument>();
+  private bytes = 0;
+
+  /** Beyond `maxBytes`, the least recently used documents go. */
+  constructor(public maxBytes: number) {}
+
+  /** Returns the document of a stored text. The budget counts the tree before it is built. */
+  open(text: string, budget?: Budget): JsonDocument {
+    const cached = this.byText.get(text);
+    if (cached !== undefined) budget?.hold(cached.treeBytes);
+    return this.keep(cached ?? parsed(text, budget));
+  }
+
+  /** Returns the text of an edited tree, whose new values come from `argumentBytes` of arguments. */
+  edit(old: JsonDocument, root: JsonValue, argumentBytes: number, budget: Budget): string {
+    const { start, end, text: added } = spliceOf(old.text, old.root, root, budget);
+    expectDocumentBytes(old.text.length - (end - start) + added.length);
+    const text = [old.text.slice(0, start), added, old.text.slice(end)].join('');
+    const treeBytes = old.treeBytes + treeBytesOf(added) - treeBytesOf(old.text.slice(start, end));
+    const sourceBytes = old.sourceBytes + argumentBytes;
+    this.drop(old.text);
+    this.keep({ text, root, treeBytes, sourceBytes });
+    return text;
+  }
+
+  private keep(document: JsonDocument): JsonDocument {
+    if (weightOf(document) > this.maxBytes) return document;
+    this.drop(document.text);
+    this.byText.set(document.text, document);
+    this.bytes += weightOf(document);
+    while (this.bytes > this.maxBytes || this.byText.size > MAX_CACHED_DOCUMENTS)
+      this.drop(this.byText.keys().next().value!);
+    return document;
+  }
+
+  private drop(text: string): void {
+    const document = this.byText.get(text);
+    if (document === undefined) return;
+    this.byText.delete(document.text);
+    this.bytes -= weightOf(document);
+  }
+}
+
+export const hotDocuments: DocumentCache = new DocumentCache(FIRST_CACHE_BYTES);
+
+/** Returns the tree of a stored text, through the cache. */
+export function hotDocument(text: string): JsonValue {
+  return hotDocuments.open(text).root;
+}

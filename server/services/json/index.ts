@@ -1,0 +1,24 @@
+// JSON documents as RedisJSON has them: values, their canonical text, paths and edits. It knows no keys.
+
+export { canonicalJson, parseJson } from './canonical.js';
+export { isSameJson } from './compare.js';
+export { hotDocument, hotDocuments, type JsonDocument, parseArgument } from './documents.js';
+export { Budget, MAX_JSON_DEPTH } from './limits.js';
+export { type JsonPath, onlyKeyOf, parsePath } from './path.js';
+export { type Layout, printJson } from './print.js';
+export { clampedIndex, type Match, selectMatches, selectValues } from './select.js';
+export { parseStored } from './stored-text.js';
+export {
+  isContainer,
+  isJsonInteger,
+  isJsonNumber,
+  type JsonNumber,
+  type JsonObject,
+  type JsonValue,
+  jsonFloat,
+  jsonInteger,
+  jsonTypeOf,
+  numberOf,
+  sizeOf,
+  WholeFloat,
+} from './value.js';

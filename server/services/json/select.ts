@@ -1,0 +1,141 @@
+import { orderOf } from './compare.js';
+import { Budget } from './limits.js';
+import type { ChildKey, Filter, JsonPath, Operator, Segment, Selector, Term } from './path.js';
+import { Patterns } from './pattern.js';
+import { isContainer, type JsonValue, sizeOf } from './value.js';
+
+/** A value, and its place in the document. */
+export interface Match {
+  readonly value: JsonValue;
+  /** The root has no parent, and its `key` means nothing. */
+  readonly parent: Match | undefined;
+  readonly key: ChildKey;
+  readonly depth: number;
+}
+
+/** The memory of a match, with its place in a list and in the reply. */
+const MATCH_BYTES = 100;
+
+export function selectMatches(segments: readonly Segment[], root: JsonValue, budget: Budget): Match[] {
+  return new Selection(root, budget).follow(segments, root);
+}
+
+export function selectValues(path: JsonPath, root: JsonValue, budget: Budget = new Budget()): JsonValue[] {
+  return selectMatches(path.segments, root, budget).map(({ value }) => value);
+}
+
+export function childAt(value: JsonValue | undefined, key: ChildKey): JsonValue | undefined {
+  if (typeof key === 'string') return value instanceof Map ? value.get(key) : undefined;
+  return Array.isArray(value) ? value[key] : undefined;
+}
+
+/** Returns an index from 0 to `length`. A negative index counts from the end. */
+export function clampedIndex(index: number, length: number): number {
+  return index < 0 ? Math.max(0, length + index) : Math.min(index, length);
+}
+
+class Selection {
+  private patterns: Patterns | undefined;
+
+  constructor(
+    private readonly root: JsonValue,
+    private readonly budget: Budget,
+  ) {}
+
+  follow(segments: readonly Segment[], start: JsonValue): Match[] {
+    let matches: Match[] = [{ value: start, parent: undefined, key: 0, depth: 0 }];
+    for (const { selector, descends } of segments) {
+      const found: Match[] = [];
+      for (const match of matches)
+        if (descends) this.descend(selector, match, found);
+        else this.select(selector, match, found);
+      if (found.length === 0) return found;
+      matches = found;
+    }
+    return matches;
+  }
+
+  private descend(selector: Selector, from: Match, found: Match[]): void {
+    if (!isContainer(from.value)) return;
+    this.select(selector, from, found);
+    this.budget.spend(sizeOf(from.value));
+    for (const [key, child] of from.value.entries()) {
+      if (!isContainer(child)) continue;
+      const before = found.length;
+      this.descend(selector, this.match(from, key, child), found);
+      if (found.length === before) this.budget.held -= MATCH_BYTES;
+    }
+  }
+
+  private select(selector: Selector, from: Match, found: Match[]): void {
+    const { value } = from;
+    if (!isContainer(value)) return;
+    if (selector.kind === 'keys') {
+      for (const given of selector.keys) {
+        this.budget.spendOnText(typeof given === 'string' ? given.length : 0);
+        const key = typeof given === 'number' && given < 0 ? sizeOf(value) + given : given;
+        const child = childAt(value, key);
+        if (child !== undefined) found.push(this.match(from, key, child));
+      }
+    } else if (selector.kind !== 'slice') {
+      for (const [key, child] of value.entries())
+        if (selector.kind === 'all' || this.passes(selector.filter, child))
+          found.push(this.match(from, key, child));
+    } else if (Array.isArray(value)) {
+      const end = clampedIndex(selector.end, value.length);
+      for (let i = clampedIndex(selector.start, value.length); i < end; i += selector.step)
+        found.push(this.match(from, i, value[i]));
+    }
+  }
+
+  private match(parent: Match, key: ChildKey, value: JsonValue): Match {
+    this.budget.spend(2);
+    this.budget.hold(MATCH_BYTES);
+    return { value, parent, key, depth: parent.depth + 1 };
+  }
+
+  private passes(filter: Filter, current: JsonValue): boolean {
+    const { held } = this.budget;
+    this.budget.spend(2);
+    const passes = this.evaluate(filter, current);
+    this.budget.held = held;
+    return passes;
+  }
+
+  private evaluate(filter: Filter, current: JsonValue): boolean {
+    switch (filter.kind) {
+      case '&&':
+        return filter.parts.every((part) => this.passes(part, current));
+      case '||':
+        return filter.parts.some((part) => this.passes(part, current));
+      case 'not':
+        return !this.passes(filter.filter, current);
+      case 'exists':
+        return this.valuesOf(filter.term, current).length > 0;
+      case 'compare': {
+        const left = this.valuesOf(filter.left, current);
+        const right = this.valuesOf(filter.right, current);
+        if (left.length === 0 || right.length === 0) return filter.operator === '!=';
+        return left.some((a) => right.some((b) => this.compare(a.value, filter.operator, b.value)));
+      }
+    }
+  }
+
+  private valuesOf(term: Term, current: JsonValue): readonly Pick<Match, 'value'>[] {
+    return term.kind === 'literal'
+      ? [term]
+      : this.follow(term.segments, term.kind === '@' ? current : this.root);
+  }
+
+  private compare(a: JsonValue, operator: Operator, b: JsonValue): boolean {
+    if (operator === '=~') {
+      this.budget.spend(1);
+      this.patterns ??= new Patterns(this.budget);
+      return typeof a === 'string' && typeof b === 'string' && this.patterns.finds(b, a);
+    }
+    const order = orderOf(a, b, this.budget);
+    if (operator === '!=') return order !== 0;
+    if (order === 0) return operator.endsWith('=');
+    return operator[0] === '<' ? order < 0 : operator[0] === '>' && order > 0;
+  }
+}
