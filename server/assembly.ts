@@ -251,7 +251,7 @@ export class ServerAssembly {
       clientAddress: () => `${bus.host}:${this.clientPort}`,
       ports: () => ({ tlsPort: values.tlsPort || undefined, sentinel: this.sentinel?.monitor.facts }),
       saved: saved.facts,
-      markPaged: (format, done) => void folder.markPaged(format !== 'pages').then(() => done(null), done),
+      markRows: (format, done) => void folder.markRows(format).then(() => done(null), done),
       hasFilesToLoad: () => folder.load !== undefined,
       shownByPolicy: {
         concerns: (db) => policies.concerns(this.frontend.keyspace.numberOf(db)),

@@ -102,7 +102,7 @@ export class LocalStore {
       forgetsAtOnce: (entry) => this.forgetsAtOnce(entry),
       expires: events.expires,
       mayChunk: events.mayChunk,
-      markPaged: inputs.markPaged,
+      markRows: inputs.markRows,
     });
     this.folderMarks = new FolderMarks(nodeId, this.store, clock, saved.folderMarks);
     this.quarantine = new Quarantine(this.store, settings.maxQuarantineBytes);

@@ -59,6 +59,8 @@ export const ClusterLevel = {
   KeptStrings: 13,
   /** From this level, a cluster that shards itself keeps its promises (`RingState.serialWrites`). */
   SerialWrites: 14,
+  /** From this level, there may be JSON documents, Bloom filters and search indexes (folder format 7). */
+  Modules: 15,
 } as const;
 
 /**

@@ -1,6 +1,5 @@
 import {
   advanced,
-  ChunkedString,
   chunkedVersion,
   chunksOf,
   countedFrom,
@@ -95,8 +94,8 @@ function withDot(
   if (!(version instanceof LargeVersion) || isNumber([version], now, dot, writers))
     return { ...head, ...unchanged(makeRecord(context, [version]), now, dot, writers) };
   // The new version replaces no sibling, so it has seen only what the old one had.
-  const { context: seen, elements } = version.collection;
-  return chunkedVersion(head, new ChunkedString(elements.copy()), advanced(seen, dot, writers), writers);
+  const { context: seen } = version.collection;
+  return chunkedVersion(head, version.chunks!.copy(), advanced(seen, dot, writers), writers);
 }
 
 function isNumber(versions: readonly Version[], now: number, dot: NewDot, writers: WriterTable): boolean {

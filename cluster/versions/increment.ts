@@ -7,12 +7,14 @@ import {
   countedFrom,
   encodeCounter,
   type Int,
+  isKind,
   type KeyRecord,
   negated,
   nothingAt,
   plainDecimal,
   STRING,
   type Stamps,
+  type TextType,
   together,
   type VersionType,
   visible,
@@ -84,8 +86,9 @@ export function rewritten(
   payload: string,
   expireAt: number,
   writers: WriterTable,
+  type: TextType = STRING,
 ): Content {
-  const content: Content = { type: STRING, payload, expireAt };
+  const content: Content = { type, payload, expireAt };
   return withStamps(content, newStamps(record, now, dot, content, 'value', writers));
 }
 
@@ -101,8 +104,9 @@ export function unchanged(
 ): Pick<Content, 'type' | 'payload'> {
   const shown = together(record.siblings, now, writers);
   const counted = countedFrom(shown, now, dot.mayStamp);
-  if (counted === undefined) return { type: STRING, payload: shown.version.payload };
-  return { type: COUNTER, payload: encodeCounter(counted.counter) };
+  if (counted !== undefined) return { type: COUNTER, payload: encodeCounter(counted.counter) };
+  const { type, payload } = shown.version;
+  return { type: isKind(type) ? type : STRING, payload };
 }
 
 interface Start {

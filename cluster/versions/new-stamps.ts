@@ -4,6 +4,7 @@ import {
   type Dot,
   hasExpired,
   hlcFromMs,
+  isCollection,
   type KeyRecord,
   reconciled,
   STREAM,
@@ -49,7 +50,8 @@ export function newStamps(
   // `StreamMerge.keepDeliveries`).
   const mayOmit = type !== STREAM;
   const siblings = record?.siblings ?? [];
-  if (mayOmit && changes === 'value' && type >= COUNTER && siblings.every((one) => hasNoHistory(one, type)))
+  const merges = type === COUNTER || isCollection(type);
+  if (mayOmit && changes === 'value' && merges && siblings.every((one) => hasNoHistory(one, type)))
     return undefined;
   const plain: Version = { writer, hlc, type, expireAt, payload };
   const stamps = { begunAt: 0, valueAt: 0, expirySetAt: 0 };

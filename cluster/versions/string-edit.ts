@@ -3,7 +3,6 @@ import {
   type ChunkedString,
   chunkedVersion,
   type KeyRecord,
-  STRING,
   type WriterTable,
 } from '../../storage/values/index.js';
 import type { Content } from './increment.js';
@@ -27,7 +26,7 @@ export function chunked(
   const stamps =
     changes === 'all'
       ? undefined
-      : newStamps(record, now, dot, { type: STRING, payload: '', expireAt }, changes, writers);
+      : newStamps(record, now, dot, { type: chunks.type, payload: '', expireAt }, changes, writers);
   const seen = advanced(record?.context ?? [], dot, writers);
   return chunkedVersion({ writer, hlc, expireAt, stamps }, chunks, seen, writers);
 }

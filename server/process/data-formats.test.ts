@@ -58,7 +58,7 @@ function storeOn(engine: DiskEngine, writers: WriterTable, folder?: DataFolder):
       flushedUpTo: () => 0,
       tombstoneSince: () => 0,
       expires: () => {},
-      markPaged: (_, done) => void folder!.markPaged().then(() => done(null), done),
+      markRows: (format, done) => void folder!.markRows(format).then(() => done(null), done),
     },
   );
   return store;

@@ -13,10 +13,9 @@ import { type FolderStart, folderStarts } from './folder-starts.js';
 const FORMAT_WITHOUT_LOG = 1;
 const FORMAT_WITH_LOG = 2;
 const FORMAT_WITH_STAMPS = 3;
-const FORMAT_WITH_PAGES = 4;
-const FORMAT_WITH_CHUNKS = 5;
 const FORMAT_WITH_SPLIT_ROWS = 6;
-const NEWEST_FORMAT = FORMAT_WITH_SPLIT_ROWS;
+const FORMAT_WITH = { pages: 4, 'strings and moves': 5, modules: 7 } as const;
+const NEWEST_FORMAT = FORMAT_WITH.modules;
 const FORMATS = Array.from({ length: NEWEST_FORMAT }, (_, i) => i + 1);
 const IDENTITY_FILE = 'ringkv.json';
 const LOCK_FILE = 'ringkv.lock';
@@ -126,11 +125,10 @@ export interface DataFolder {
    */
   markStamped(): Promise<void>;
   /**
-   * Raises the folder's format before large collections are first stored as pages. With `hasChunks`, it does
-   * so before a long string is first stored in chunks or a large value is renamed. Older releases would read
-   * those rows as damaged.
+   * Raises the folder's format before such rows are first written. Older releases would read them as
+   * damaged, or leave them out of date.
    */
-  markPaged(hasChunks?: boolean): Promise<void>;
+  markRows(rows: keyof typeof FORMAT_WITH): Promise<void>;
   /** True once `markSplitRows` has succeeded, in this or an earlier run. */
   hasSplitRows: boolean;
   /** Raises the folder's format before a long row is first stored in parts. */
@@ -295,11 +293,10 @@ function folderOf(
     },
     markStamped: () =>
       identity.format < FORMAT_WITH_STAMPS ? change({ format: FORMAT_WITH_STAMPS }) : Promise.resolve(),
-    markPaged: (hasChunks) =>
-      change({ format: Math.max(identity.format, hasChunks ? FORMAT_WITH_CHUNKS : FORMAT_WITH_PAGES) }),
+    markRows: (rows) => change({ format: Math.max(identity.format, FORMAT_WITH[rows]) }),
     hasSplitRows: identity.format >= FORMAT_WITH_SPLIT_ROWS,
     async markSplitRows() {
-      if (!this.hasSplitRows) await change({ format: FORMAT_WITH_SPLIT_ROWS });
+      if (!this.hasSplitRows) await change({ format: Math.max(identity.format, FORMAT_WITH_SPLIT_ROWS) });
       this.hasSplitRows = true;
     },
     markClean: () => change({ cleanShutdown: true, format: formatAfterStop(identity, databasePath) }),

@@ -7,6 +7,7 @@ import {
   encodeHead,
   headOf,
   isHead,
+  isText,
   type KeyRecord,
   LargeElements,
   LargeVersion,
@@ -17,7 +18,6 @@ import {
   type Pages,
   PageWriter,
   SORTED_SET,
-  STRING,
   UnreadablePage,
   type Version,
   type WriterTable,
@@ -225,10 +225,10 @@ export class Bodies implements PageDisk {
       const rest = shared === undefined ? own.write.pages : sharing(shared.elements, elements);
       const { writer, hlc, type, expireAt, stamps } = version;
       const origin = foreignOrigin(own.paged.file.prefix, owner);
-      if (origin !== undefined || type === STRING) this.wrote = 'strings and moves';
+      if (origin !== undefined || isText(type)) this.wrote = 'strings and moves';
       const payload = encodeHead(own.id, version, rest, type === emptied, origin);
       const head = withStamps<Version>({ writer, hlc, type, expireAt, payload }, stamps);
-      return type === STRING ? { ...head, isStringHead: true as const } : head;
+      return isText(type) ? { ...head, isStringHead: true as const } : head;
     });
     const over = (error: Error | null): void => {
       for (const { paged, logged } of writes) {
@@ -267,8 +267,7 @@ export class Bodies implements PageDisk {
     if ((isMoved || wasDropped) && paged.pages.next > FEW_ROWS) paged.file.mark(batch);
     // Write a large extension of a string straight into pages. Going through the journal would write it
     // twice.
-    const isBulk =
-      version.type === STRING && elements.bytes - (paged.saved?.bytes ?? 0) >= JOURNAL.sliceBytes;
+    const isBulk = isText(version.type) && elements.bytes - (paged.saved?.bytes ?? 0) >= JOURNAL.sliceBytes;
     const write = paged.write(batch, elements, version.type === SORTED_SET, isBulk ? 0 : mostUnsaved);
     return {
       id,

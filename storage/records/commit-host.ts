@@ -3,6 +3,11 @@ import type { BodyFormat } from './bodies.js';
 import type { RecordEntry } from './record-cache.js';
 import type { StoreListener } from './store-listener.js';
 
+/**
+ * Rows that need a newer data folder. `'modules'` are strings with a kind and derived rows; it allows all.
+ */
+export type RowFormat = BodyFormat | 'modules';
+
 export type SyncMode = 'always' | 'everysec' | 'no';
 
 /** Adds rows to each commit that describe the state after it. */
@@ -33,10 +38,10 @@ export interface GroupCommitOptions {
    */
   readonly forgetsAtOnce?: (entry: RecordEntry) => boolean;
   /**
-   * Durably records the data folder's new format. It is called before the first body rows in that format are
+   * Durably records the data folder's new format. It is called before the first rows in that format are
    * written.
    */
-  readonly markPaged?: ((format: BodyFormat, done: Done) => void) | undefined;
+  readonly markRows?: ((format: RowFormat, done: Done) => void) | undefined;
   /**
    * Called when a commit with new expiry index rows has been written or has failed. `expireAt` (Unix ms) is
    * no later than the earliest of those rows.

@@ -5,6 +5,7 @@ import {
   expiriesOf,
   firstFieldExpiry,
   firstVersion,
+  hasKind,
   hlcToMs,
   isCollectable,
   isGone,
@@ -16,8 +17,8 @@ import {
   type Version,
   type WriterTable,
 } from '../values/index.js';
-import type { Bodies, BodyFormat } from './bodies.js';
-import type { CommitHost, GroupCommitOptions } from './commit-host.js';
+import type { Bodies } from './bodies.js';
+import type { CommitHost, GroupCommitOptions, RowFormat } from './commit-host.js';
 import { DataKeyScratch, expiryKey, tombstoneKey } from './key-layout.js';
 import { largeSiblings } from './large-records.js';
 import type { RecordEntry } from './record-cache.js';
@@ -98,6 +99,8 @@ export class GroupCommit {
    * commit that something else starts.
    */
   quiet = false;
+  /** Once this is set, the folder's format is raised before the next batch is written. See `RowFormat`. */
+  usesModules = false;
 
   gathering: RecordEntry[] = [];
   private gatheringRows: Row[] = [];
@@ -117,7 +120,7 @@ export class GroupCommit {
   private filling: Commit | null = null;
   private writing = false;
   private unsynced = false;
-  private marked: BodyFormat | undefined;
+  private marked: RowFormat | undefined;
   /** A lower bound (Unix ms) on the times of the expiry index rows whose write has not begun yet. */
   private firstExpiry = Number.POSITIVE_INFINITY;
   /** The callbacks that wait for the latest sync, or null if none is running. */
@@ -429,6 +432,7 @@ export class GroupCommit {
   private putRows(batch: WriteBatch, entry: RecordEntry, record: KeyRecord, bytes: Buffer): void {
     const key = this.keyOf(entry);
     batch.put(key, bytes);
+    this.usesModules ||= hasKind(record);
     if (!entry.indexed && !neverExpires(record))
       for (const version of record.siblings) this.putExpiry(batch, key, version);
     if (isCollectable(record)) {
@@ -473,10 +477,10 @@ export class GroupCommit {
         for (const entry of vanishing) if (entry.dirtySeq === seq) this.host.vanished(entry);
       this.end(seq, entries, error);
     };
-    const { markPaged } = this.options;
-    const { wrote } = this.bodies;
-    if (wrote === this.marked || markPaged === undefined) return batch.write(sync, written);
-    markPaged(wrote!, (error) => {
+    const { markRows } = this.options;
+    const wrote = this.usesModules ? 'modules' : this.bodies.wrote;
+    if (wrote === this.marked || markRows === undefined) return batch.write(sync, written);
+    markRows(wrote!, (error) => {
       if (error !== null) return written(error);
       this.marked = wrote;
       batch.write(sync, written);

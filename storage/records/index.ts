@@ -1,7 +1,7 @@
 // The layout of keys on disk, and the record store, which caches records and writes each turn's changes as
 // one batch.
 
-export { type BodyFormat, bodiesOf } from './bodies.js';
+export { bodiesOf } from './bodies.js';
 export {
   CRC_BYTES,
   checked,
@@ -11,7 +11,7 @@ export {
   parseJsonRow,
   verifiedContent,
 } from './checked-row.js';
-export type { CommitJournal, SyncMode } from './commit-host.js';
+export type { CommitJournal, RowFormat, SyncMode } from './commit-host.js';
 export {
   allElements,
   bodyKey,

@@ -69,6 +69,6 @@ export function inChunks(record: KeyRecord, writers: WriterTable): KeyRecord {
   if (version === undefined || !isLongText(version) || record.siblings.length > 1) return record;
   const { context } = record;
   return makeRecord(context, [
-    chunkedVersion(version, ChunkedString.of(version.payload, version), context, writers),
+    chunkedVersion(version, ChunkedString.of(version.payload, version, version.type), context, writers),
   ]);
 }

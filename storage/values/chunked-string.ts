@@ -2,10 +2,10 @@ import type { Difference } from './collections/element.js';
 import { elementOf, LargeElements } from './collections/large-elements.js';
 import type { Dot } from './context.js';
 import { dropBuffer } from './spare-buffers.js';
-import { STRING } from './version-type.js';
+import { BLOOM_FILTER, STRING, type TextType } from './version-type.js';
 
 /**
- * Size limits for chunked strings, which tests lower. The chunk size, `bytes`, is part of the disk and wire
+ * Size limits for chunked strings, which tests lower. The chunk sizes are part of the disk and wire
  * formats.
  */
 export const CHUNKS = {
@@ -14,7 +14,17 @@ export const CHUNKS = {
   above: 512 * 1024,
   /** So is a shorter one that one command pads with more zeros than this, because chunks leave zeros out. */
   abovePadding: 64 * 1024,
+  /**
+   * Each item changes about ten scattered bits of a Bloom filter, so its chunks are small and begin early.
+   */
+  filterBytes: 256,
+  filterAbove: 4096,
 };
+
+/** A longer value of this type is converted into chunks. */
+export function longestWhole(type: TextType): number {
+  return type === BLOOM_FILTER ? CHUNKS.filterAbove : CHUNKS.above;
+}
 
 /** An edit that overwrites a string with `bytes`, starting at `offset`. */
 export type RangeWrite = readonly [offset: number, bytes: string];
@@ -39,11 +49,14 @@ const SCRATCH = Buffer.alloc(CHUNKS.bytes);
  * name, which the root of the tree knows without a read.
  */
 export class ChunkedString {
-  constructor(readonly elements: LargeElements) {}
+  constructor(
+    readonly elements: LargeElements,
+    readonly type: TextType,
+  ) {}
 
-  static of(text: string, dot: Dot): ChunkedString {
+  static of(text: string, dot: Dot, type: TextType = STRING): ChunkedString {
     const empty = LargeElements.inOrder([element(nameOf(LENGTH, 0), '', dot)], true);
-    return new ChunkedString(empty).patched([[0, text]], text.length, dot);
+    return new ChunkedString(empty, type).patched([[0, text]], text.length, dot);
   }
 
   get length(): number {
@@ -57,12 +70,12 @@ export class ChunkedString {
     const end = Math.min(upTo, this.length);
     if (end <= start) return '';
     const { tree } = this.elements;
-    const [first, last] = [indexAt(start), indexAt(end - 1)];
+    const [first, last] = [this.indexAt(start), this.indexAt(end - 1)];
     const out = Buffer.alloc(end - start);
     const to = this.countBefore(last + 1);
     for (let at = this.countBefore(first); at < to; at += CHUNKS_AT_ONCE)
       for (const { name, payload } of tree.slice(at, Math.min(to, at + CHUNKS_AT_ONCE))) {
-        const offset = numberIn(name) * CHUNKS.bytes - start;
+        const offset = numberIn(name) * this.chunkBytes - start;
         out.latin1Write(offset < 0 ? payload.slice(-offset) : payload, Math.max(0, offset));
       }
     const text = out.latin1Slice();
@@ -79,24 +92,50 @@ export class ChunkedString {
     const chunks = new Map<number, string>();
     for (const [offset, bytes] of patches)
       for (let at = 0; at < bytes.length; ) {
-        const index = indexAt(offset + at);
-        const within = offset + at - index * CHUNKS.bytes;
-        const part = bytes.slice(at, at + CHUNKS.bytes - within);
-        const before = part.length === CHUNKS.bytes ? '' : (chunks.get(index) ?? this.chunk(index));
+        const index = this.indexAt(offset + at);
+        const within = offset + at - index * this.chunkBytes;
+        const part = bytes.slice(at, at + this.chunkBytes - within);
+        const before = part.length === this.chunkBytes ? '' : (chunks.get(index) ?? this.chunk(index));
         chunks.set(index, patchedChunk(before, within, part));
         at += part.length;
       }
-    const differences: Difference[] = [];
-    if (length > this.length)
-      differences.push(
-        { name: nameOf(LENGTH, this.length), element: undefined },
-        written(LENGTH, length, '', dot),
-      );
-    for (const [index, chunk] of chunks) {
-      if (chunk !== '') differences.push(written(CHUNK, index, chunk, dot));
-      else if (this.chunk(index) !== '') differences.push({ name: nameOf(CHUNK, index), element: undefined });
+    const differences = this.resizing(length, dot);
+    for (const [index, chunk] of chunks) this.setChunk(index, chunk, dot, differences);
+    return new ChunkedString(this.elements.withDifferences(differences), this.type);
+  }
+
+  /** Returns `text` as a string that shares the unchanged chunks of this one. */
+  replacedBy(text: string, dot: Dot): ChunkedString {
+    const { chunkBytes, elements } = this;
+    const differences = this.resizing(text.length, dot);
+    for (let at = 0, end = Math.max(text.length, this.length); at < end; at += chunkBytes) {
+      const [index, part] = [at / chunkBytes, text.slice(at, at + chunkBytes)];
+      if (part !== this.chunk(index)) this.setChunk(index, patchedChunk('', 0, part), dot, differences);
     }
-    return new ChunkedString(this.elements.withDifferences(differences));
+    return new ChunkedString(elements.withDifferences(differences), this.type);
+  }
+
+  /** Returns the string for use in another version. See `LargeElements.copy`. */
+  copy(): ChunkedString {
+    return new ChunkedString(this.elements.copy(), this.type);
+  }
+
+  private resizing(length: number, dot: Dot): Difference[] {
+    if (length === this.length) return [];
+    return [{ name: nameOf(LENGTH, this.length), element: undefined }, written(LENGTH, length, '', dot)];
+  }
+
+  private setChunk(index: number, chunk: string, dot: Dot, differences: Difference[]): void {
+    if (chunk !== '') differences.push(written(CHUNK, index, chunk, dot));
+    else if (this.chunk(index) !== '') differences.push({ name: nameOf(CHUNK, index), element: undefined });
+  }
+
+  private get chunkBytes(): number {
+    return this.type === BLOOM_FILTER ? CHUNKS.filterBytes : CHUNKS.bytes;
+  }
+
+  private indexAt(offset: number): number {
+    return Math.floor(offset / this.chunkBytes);
   }
 
   private chunk(index: number): string {
@@ -127,10 +166,6 @@ function patchedChunk(before: string, within: number, part: string): string {
   out.fill(0, out.latin1Write(before));
   out.latin1Write(part, within);
   return ZEROS.compare(out, 0, out.length, 0, out.length) === 0 ? '' : out.latin1Slice();
-}
-
-function indexAt(offset: number): number {
-  return Math.floor(offset / CHUNKS.bytes);
 }
 
 function nameOf(kind: number, number: number): string {

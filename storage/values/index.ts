@@ -11,7 +11,7 @@ export {
   type Origin,
   type Pages,
 } from './body-head.js';
-export { CHUNKS, ChunkedString, patchedText, type RangeWrite } from './chunked-string.js';
+export { CHUNKS, ChunkedString, longestWhole, patchedText, type RangeWrite } from './chunked-string.js';
 export { afterCollecting, isCollectable, isGone, newestOf } from './collectable.js';
 export {
   ageOf,
@@ -183,6 +183,7 @@ export {
   decodeRecord,
   encodedBytes,
   encodeRecord,
+  hasKind,
   makeRecord,
   NewRecord,
   payloadBytes,
@@ -224,11 +225,16 @@ export {
   unpackStrings,
 } from './string-list.js';
 export {
+  BLOOM_FILTER,
   COUNTER,
   type CollectionType,
   HASH,
   isCollection,
+  isKind,
+  isText,
   isVersionType,
+  JSON_DOCUMENT,
+  type Kind,
   LIST,
   liesByName,
   NEVER_WRITTEN,
@@ -237,6 +243,7 @@ export {
   SORTED_SET,
   STREAM,
   STRING,
+  type TextType,
   TOMBSTONE,
   typeName,
   typeNamed,

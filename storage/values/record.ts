@@ -7,7 +7,16 @@ import type { KeyRecord, Version } from './key-record.js';
 import { hasOneWriter, SingleRecord } from './single-record.js';
 import { checksum } from './slices.js';
 import { flagged, readStamps, STAMPED, STAMPS_BYTES, stampsBytes, writeStamps } from './stamps.js';
-import { COUNTER, isCollection, isVersionType, STRING, TOMBSTONE, type VersionType } from './version-type.js';
+import {
+  COUNTER,
+  isCollection,
+  isKind,
+  isText,
+  isVersionType,
+  STRING,
+  TOMBSTONE,
+  type VersionType,
+} from './version-type.js';
 import { WRITER_BYTES, type WriterTable } from './writers.js';
 
 export type { KeyRecord, Version } from './key-record.js';
@@ -172,7 +181,7 @@ function writeContextEntry(
 
 function writeVersion(version: Version, place: number, out: Buffer, start: number): number {
   const isLarge = version instanceof LargeVersion;
-  const form = version.type !== STRING ? 0 : isLarge ? CHUNKED : version.isStringHead ? STRING_HEAD : 0;
+  const form = !isText(version.type) ? 0 : isLarge ? CHUNKED : version.isStringHead ? STRING_HEAD : 0;
   let at = out.writeUInt16BE(place, start);
   out[at++] = flagged(version.type | form, version);
   at = out.writeDoubleBE(version.hlc, at);
@@ -269,7 +278,7 @@ function decodeSingle(
  * newer layout counts as damaged, because it cannot be merged here.
  */
 function isReadable(type: number, length: number, first: number, isOwn: boolean): type is VersionType {
-  if (type === STRING) return true;
+  if (isText(type)) return true;
   return (
     isVersionType(type) &&
     (isLayout(first) ||
@@ -279,7 +288,7 @@ function isReadable(type: number, length: number, first: number, isOwn: boolean)
 }
 
 function isLongString(type: number, form: number, first: number, isOwn: boolean): boolean {
-  if (type !== STRING) return false;
+  if (!isText(type)) return false;
   return form === CHUNKED ? isLayout(first) : form === STRING_HEAD && isOwn && isHeadLayout(first);
 }
 
@@ -295,4 +304,11 @@ export function isTombstone(record: KeyRecord): boolean {
   const { siblings } = record;
   for (const version of siblings) if (version.type !== TOMBSTONE) return false;
   return siblings.length > 0;
+}
+
+/** Whether one of the record's versions is a string with a kind. */
+export function hasKind(record: KeyRecord): boolean {
+  return record instanceof SingleRecord
+    ? isKind(record.type)
+    : record.siblings.some(({ type }) => isKind(type));
 }

@@ -10,6 +10,10 @@ export const SORTED_SET = 5;
 export const LIST = 6;
 /** See `stream-layout.ts`. */
 export const STREAM = 7;
+/** The text of a JSON document. */
+export const JSON_DOCUMENT = 8;
+/** See `filter-layout.ts`. */
+export const BLOOM_FILTER = 9;
 /**
  * The payload of a tombstone that hides no concurrent version. Such a tombstone records that a linearizable
  * command found no record, or that only the versions which the writer knew were deleted (`KV.DEL`, eviction).
@@ -17,20 +21,24 @@ export const STREAM = 7;
  */
 export const NEVER_WRITTEN = '?';
 export type CollectionType = typeof HASH | typeof SET | typeof SORTED_SET | typeof LIST | typeof STREAM;
+/** A string with a kind is stored and replicated like any string, but only its own commands read it. */
+export type Kind = typeof JSON_DOCUMENT | typeof BLOOM_FILTER;
+/** The types whose payload is the value's bytes. */
+export type TextType = typeof STRING | Kind;
 /** The types whose values can be stored in pages. */
-export type PagedType = CollectionType | typeof STRING;
-export type VersionType = typeof TOMBSTONE | typeof STRING | typeof COUNTER | CollectionType;
+export type PagedType = CollectionType | TextType;
+export type VersionType = typeof TOMBSTONE | typeof COUNTER | PagedType;
 
 /** The type names that TYPE and SCAN use, indexed by version type. */
-const NAMES = ['none', 'string', 'string', 'hash', 'set', 'zset', 'list', 'stream'] as const;
+const NAMES = ['none', 'string', 'string', 'hash', 'set', 'zset', 'list', 'stream', 'ReJSON-RL', 'MBbloom--'];
 
 export function typeName(type: VersionType): string {
   return NAMES[type];
 }
 
-/** Returns the type with this name, or undefined if there is none. */
+/** Returns the type with this name in lower case, or undefined if there is none. */
 export function typeNamed(name: string): VersionType | undefined {
-  const type = NAMES.indexOf(name as (typeof NAMES)[number]);
+  const type = NAMES.findIndex((one) => one.toLowerCase() === name);
   return type > TOMBSTONE ? (type as VersionType) : undefined;
 }
 
@@ -39,7 +47,15 @@ export function isVersionType(type: number): type is VersionType {
 }
 
 export function isCollection(type: VersionType): type is CollectionType {
-  return type >= HASH;
+  return type >= HASH && type <= STREAM;
+}
+
+export function isKind(type: number): type is Kind {
+  return type === JSON_DOCUMENT || type === BLOOM_FILTER;
+}
+
+export function isText(type: number): type is TextType {
+  return type === STRING || isKind(type);
 }
 
 /**
@@ -61,5 +77,5 @@ export function isNewerStream(type: VersionType | undefined, lastName: string | 
  * while small, and are sorted by the hash of the name when large.
  */
 export function liesByName(type: VersionType): boolean {
-  return type === LIST || type === STREAM || type === STRING;
+  return type === LIST || type === STREAM || isText(type);
 }

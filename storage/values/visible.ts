@@ -177,7 +177,7 @@ export function countedFrom(
   const { version, base, counter } = shown;
   if (counter !== undefined) return { version, base, counter, expireAt: shown.expireAt };
   if (isGone(version, now)) return { ...shown, counter: { value: 0, base, shares: [] }, expireAt: 0 };
-  if (isCollection(version.type) || (chunksOf(version)?.length ?? 0) > LONGEST_NUMBER) return undefined;
+  if (version.type !== STRING || (chunksOf(version)?.length ?? 0) > LONGEST_NUMBER) return undefined;
   const value = countable(version.payload) ?? (mayBeFraction ? plainDecimal(version.payload) : undefined);
   return value === undefined ? undefined : { ...shown, counter: { value, base, shares: [] } };
 }
@@ -334,7 +334,7 @@ function visibleTogether(
 
 /** Whether the version is a counter or a collection, which merge with their siblings. */
 function isMerged({ type }: Version): boolean {
-  return type >= COUNTER;
+  return type === COUNTER || isCollection(type);
 }
 
 /**

@@ -9,6 +9,7 @@ import {
   flagged,
   isCollection,
   isHead,
+  isText,
   isVersionType,
   type KeyRecord,
   LargeElements,
@@ -21,12 +22,12 @@ import {
   SingleRecord,
   STAMPED,
   STAMPS_BYTES,
-  STRING,
   type Stamps,
   stampsBytes,
   stampsOf,
   unpackDifferences,
   type Version,
+  type VersionType,
   WRITER_BYTES,
   type WriterTable,
   writeStamps,
@@ -94,7 +95,7 @@ export function encodeChange(
   if (base !== null && base.siblings.length > 1) return encodeOnVersion(base, next, keyHash, writers);
   const [before, after] = [largeOf(base), largeOf(next)];
   if (before === undefined || after === undefined) return undefined;
-  if ((before.type === STRING) !== (after.type === STRING)) return undefined;
+  if (!mayFollow(before.type, after.type)) return undefined;
   const [old, young] = [before.collection.elements, after.collection.elements];
   if (isHuge(next) ? !areNear(before, after) : old.areByName !== young.areByName || old.size > 2 * young.size)
     return undefined;
@@ -123,7 +124,7 @@ export function encodeOnVersion(
 /** Whether `next` has kept the unchunked string of `base`, as in `EXPIRE`, and it is worth leaving out. */
 export function keepsString(base: KeyRecord | null, next: KeyRecord): boolean {
   if (!(next instanceof SingleRecord) || next.payload.length < KEPT_STRING_BYTES) return false;
-  if (!(base instanceof SingleRecord) || base.type !== STRING || next.type !== STRING) return false;
+  if (!(base instanceof SingleRecord) || !isText(base.type) || next.type !== base.type) return false;
   return stampsOf(next).valueAt < next.hlc && base.payload === next.payload;
 }
 
@@ -247,7 +248,7 @@ export function decodeChange(
   if (bytes.length < HEAD_BYTES + 4 || bytes.readUInt32BE(0) !== checksumOf(bytes.subarray(4), keyHash))
     return undefined;
   const type = bytes[12] & ~STAMPED;
-  if (!isVersionType(type) || !(isCollection(type) || type === STRING)) return undefined;
+  if (!isVersionType(type) || !(isCollection(type) || isText(type))) return undefined;
   let at = HEAD_BYTES - 4;
   const readContext = (): Context => {
     const context: number[] = [];
@@ -302,7 +303,7 @@ export function withChange(
   const version = isBase(record) ? siblings.at(0) : siblings.find((one) => isBase(alone(one)));
   if (version === undefined) return undefined;
   const { type, expireAt, collectionContext: context } = change;
-  if (type === STRING && context.length === 0) return withKeptString(version, change);
+  if (isText(type) && context.length === 0) return withKeptString(version, change);
   const large = treeOf(version, type, writers);
   if (large === undefined) return undefined;
   return ifReadable(() => {
@@ -313,9 +314,9 @@ export function withChange(
 }
 
 function withKeptString(version: Version, change: CollectionChange): KeyRecord | undefined {
-  if (version.type !== STRING || version instanceof LargeVersion) return undefined;
-  const { context, writer, hlc, expireAt, stamps } = change;
-  return makeRecord(context, [{ writer, hlc, type: STRING, expireAt, stamps, payload: version.payload }]);
+  if (version.type !== change.type || version instanceof LargeVersion) return undefined;
+  const { context, writer, hlc, type, expireAt, stamps } = change;
+  return makeRecord(context, [{ writer, hlc, type, expireAt, stamps, payload: version.payload }]);
 }
 
 /**
@@ -323,9 +324,13 @@ function withKeptString(version: Version, change: CollectionChange): KeyRecord |
  * types do not fit. One replica may store the version as a tree while another stores it inline.
  */
 function treeOf(version: Version, type: PagedType, writers: WriterTable): LargeElements | undefined {
-  const fits = type === STRING ? version.type === STRING : isCollection(version.type);
-  if (!fits || liesByName(version.type) !== liesByName(type)) return undefined;
+  if (!mayFollow(version.type, type) || liesByName(version.type) !== liesByName(type)) return undefined;
   if (version instanceof LargeVersion) return version.collection.elements;
-  if (type === STRING) return ChunkedString.of(version.payload, version).elements;
+  if (isText(type)) return ChunkedString.of(version.payload, version, type).elements;
   return LargeElements.of(collectionOf(version, writers).elements, liesByName(type));
+}
+
+/** Whether a change may lead from one type to the other. Strings of different kinds share no chunks. */
+function mayFollow(before: VersionType, after: PagedType): boolean {
+  return isText(after) ? before === after : isCollection(before);
 }

@@ -6,6 +6,7 @@ import {
   SET,
   SORTED_SET,
   STREAM,
+  STRING,
   type Version,
 } from '../../../storage/values/index.js';
 import { parseInt64 } from '../../protocol/formats/index.js';
@@ -77,14 +78,12 @@ export const objectCommand: ServerCommandSpec = {
   },
   subcommands: [
     objectRow('encoding', '2.2.3', 'Names the encoding that Redis would use for a value', (call, value) =>
-      call.reply.bulk(
-        isCollection(value.type) ? encodingOfElements(call, value.type) : encodingOf(beginningOf(value)),
-      ),
+      call.reply.bulk(isCollection(value.type) ? encodingOfElements(call, value.type) : encodingOf(value)),
     ),
     objectRow('freq', '4.0.0', 'Asks how often a key is used', frequency),
     objectRow('idletime', '2.2.3', 'Asks how long a key has been idle', idleTime),
     objectRow('refcount', '2.2.3', 'Asks how many keys share a value', (call, value) =>
-      call.reply.integer(!isCollection(value.type) && isShared(beginningOf(value)) ? SHARED_REFERENCES : 1),
+      call.reply.integer(value.type === STRING && isShared(beginningOf(value)) ? SHARED_REFERENCES : 1),
     ),
     {
       name: 'object|help',
@@ -171,7 +170,9 @@ function beginningOf(value: Value): string {
   return textIn(value).slice(0, EMBSTR_BYTES + 1);
 }
 
-function encodingOf(payload: string): string {
+function encodingOf(value: Value): string {
+  if (value.type !== STRING) return 'raw';
+  const payload = beginningOf(value);
   if (parseInt64(payload) !== undefined) return 'int';
   return payload.length <= EMBSTR_BYTES ? 'embstr' : 'raw';
 }

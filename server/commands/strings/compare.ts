@@ -1,4 +1,4 @@
-import { isCollection } from '../../../storage/values/index.js';
+import { STRING } from '../../../storage/values/index.js';
 import { Errors } from '../../protocol/resp/index.js';
 import { type Call, type CommandSpec, ONE_KEY } from '../../services/table/index.js';
 import { digestOf } from './digest.js';
@@ -14,7 +14,7 @@ function delex(call: Call): void {
   if (word === undefined) return reply.integer(call.remove(key) ? 1 : 0);
   const old = call.readAny(key);
   if (old === undefined) return reply.integer(0);
-  if (isCollection(old.type)) return reply.error(NO_STRING);
+  if (old.type !== STRING) return reply.error(NO_STRING);
   const condition = valueCondition(word);
   if (condition === undefined) return reply.error(NO_CONDITION);
   const holds = holdsFor(condition, expected, old.payload);

@@ -1,4 +1,4 @@
-import { isCollection } from '../../../storage/values/index.js';
+import { STRING } from '../../../storage/values/index.js';
 import { Errors } from '../../protocol/resp/index.js';
 import {
   ALL_KEYS,
@@ -13,12 +13,10 @@ import {
 } from '../../services/table/index.js';
 import { ExpiryOption, expiryPlacesFrom } from './expiry.js';
 
-/**
- * Returns a value's string for MGET. As in Redis, a key of another type counts as missing and gives
- * undefined.
- */
-function textOf(value: Value | undefined): string | undefined {
-  return value === undefined || isCollection(value.type) ? undefined : value.payload;
+/** Reads a key for MGET. As in Redis, a key of another type counts as missing. */
+function stringAt(call: Call, key: string): Value | undefined {
+  const value = call.readAny(key);
+  return value?.type === STRING ? value : undefined;
 }
 
 /**
@@ -29,12 +27,12 @@ function replyWithLong(call: Call, values: readonly (Value | undefined)[]): void
   const { reply } = call;
   let [onDisk, inMemory] = [0, reply.length];
   for (const value of values) {
-    if (value?.chunks === undefined) inMemory += textOf(value)?.length ?? 0;
+    if (value?.chunks === undefined) inMemory += value?.payload.length ?? 0;
     else onDisk += value.chunks.length;
   }
   function* slices(): Generator<void> {
     for (const value of values) {
-      if (value?.chunks === undefined) reply.bulk(textOf(value));
+      if (value?.chunks === undefined) reply.bulk(value?.payload);
       else yield* bulkInSlices(call, value.chunks, 0, value.chunks.length);
     }
   }
@@ -120,10 +118,10 @@ export const getCommands: readonly CommandSpec[] = [
       const { argv, reply } = call;
       reply.array(argv.length - 1);
       for (let i = 1; i < argv.length; i++) {
-        const value = call.readAny(argv[i]);
+        const value = stringAt(call, argv[i]);
         if (value?.chunks !== undefined)
-          return replyWithLong(call, [value, ...argv.slice(i + 1).map((key) => call.readAny(key))]);
-        reply.bulk(textOf(value));
+          return replyWithLong(call, [value, ...argv.slice(i + 1).map((key) => stringAt(call, key))]);
+        reply.bulk(value?.payload);
       }
     },
   },

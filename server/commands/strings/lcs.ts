@@ -1,4 +1,4 @@
-import { isCollection } from '../../../storage/values/index.js';
+import { STRING } from '../../../storage/values/index.js';
 import { parseInteger } from '../../protocol/formats/index.js';
 import { Errors } from '../../protocol/resp/index.js';
 import type { CommandSpec } from '../../services/table/index.js';
@@ -118,7 +118,7 @@ export const lcsCommand: CommandSpec = {
   run(call) {
     const { argv, reply } = call;
     const values = [call.readAny(argv[1]), call.readAny(argv[2])];
-    if (values.some((value) => value !== undefined && isCollection(value.type)))
+    if (values.some((value) => value !== undefined && value.type !== STRING))
       return reply.error('ERR The specified keys must contain string values');
     const [a, b] = values.map((value) => value?.payload ?? '');
     const options = parseOptions(argv);

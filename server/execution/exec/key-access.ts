@@ -26,15 +26,19 @@ import {
   collectionOf,
   type ElementMap,
   isCollection,
+  isKind,
   type KeyRecord,
+  type Kind,
   LargeElements,
   LargeVersion,
+  longestWhole,
   NEVER_WRITTEN,
   patchedText,
   type RangeWrite,
   SORTED_SET,
   STREAM,
   STRING,
+  type TextType,
   TOMBSTONE,
   textOf,
   type Version,
@@ -54,6 +58,7 @@ import {
   type Elements,
   type Forecast,
   type KeyRef,
+  type Meter,
   memoryOfAll,
   type NewElement,
   NO_ELEMENTS,
@@ -63,7 +68,7 @@ import {
 } from '../../services/table/index.js';
 import type { DraftReads } from '../../services/tracking/index.js';
 import { COPIES } from '../../settings/config/index.js';
-import { hasChunks, LongValue } from './long-value.js';
+import { expectKinds, hasChunks, LongValue } from './long-value.js';
 import { Routable } from './routable.js';
 import type { Staging } from './staging.js';
 import { WorkingSet } from './working-set.js';
@@ -192,9 +197,16 @@ export abstract class KeyAccess extends Routable implements Whole {
   }
 
   read(key: string, db = this.db): Value | undefined {
+    return this.readKind(key, STRING, db);
+  }
+
+  readKind(key: string, type: TextType, db = this.db): Value | undefined {
     const value = this.readAny(key, db);
-    if (value !== undefined && isCollection(value.type)) wrongType();
-    return value;
+    return value === undefined || value.type === type ? value : wrongType();
+  }
+
+  meterOf(key: string): Meter {
+    return this.whole.workingSet.meterOf(key);
   }
 
   readAny(key: string, db = this.db): Value | undefined {
@@ -226,14 +238,14 @@ export abstract class KeyAccess extends Routable implements Whole {
   }
 
   viewOf(key: string, elements: ElementMap): Elements {
-    const meter = elements instanceof LargeElements ? this.whole.workingSet.meterOf(key) : undefined;
+    const meter = elements instanceof LargeElements ? this.meterOf(key) : undefined;
     return new CollectionView(elements, meter);
   }
 
   wholeText(key: string, version: Version): string | null {
     const chunks = chunksOf(version);
     if (chunks === undefined) return textOf(version);
-    this.whole.workingSet.meterOf(key).take(COPIES.value * chunks.length);
+    this.meterOf(key).take(COPIES.value * chunks.length);
     this.countInRegister(chunks.length);
     return textOf(version);
   }
@@ -261,36 +273,67 @@ export abstract class KeyAccess extends Routable implements Whole {
   }
 
   write(key: string, payload: string, expireAt: number, db = this.db): void {
-    const chunks = this.stagedValue?.chunks;
+    const staged = this.stagedValue;
+    this.writeText(key, db, STRING, staged?.chunks ?? staged?.payload ?? payload, expireAt);
+  }
+
+  writeKind(key: string, kind: Kind, payload: string, expireAt: number, db = this.db): void {
+    expectKinds(this.server);
+    this.writeText(key, db, kind, payload, expireAt);
+  }
+
+  private writeText(
+    key: string,
+    db: number,
+    type: TextType,
+    text: string | ChunkedString,
+    expireAt: number,
+  ): void {
     const keeps = expireAt === KEEP_EXPIRY;
-    const until = keeps ? (this.readAny(key, db)?.expireAt ?? 0) : expireAt;
-    if (chunks !== undefined) return this.writeChunks(key, db, () => chunks, until, keeps ? 'value' : 'all');
-    const text = this.stagedValue?.payload ?? payload;
-    if (!keeps) return this.writeAt(this.placeOf(key, db), STRING, text, until);
+    const old = keeps ? this.readAny(key, db) : undefined;
+    const until = keeps ? (old?.expireAt ?? 0) : expireAt;
+    if (typeof text !== 'string')
+      return this.writeChunks(key, db, () => text, until, keeps ? 'value' : 'all');
+    if (!keeps) return this.writeAt(this.placeOf(key, db), type, text, until);
+    if (isKind(type) && old?.chunks?.type === type && text.length > longestWhole(type))
+      return this.writeChunks(key, db, (dot) => old.chunks!.replacedBy(text, dot), until, 'value');
     this.changeAt(this.placeOf(key, db), (record, dot) =>
-      rewritten(record, this.expiredUpTo, dot, text, until, this.writers),
+      rewritten(record, this.expiredUpTo, dot, text, until, this.writers, type),
     );
   }
 
-  patch(key: string, patches: readonly RangeWrite[], length: number, db = this.db, expireAt?: number): void {
-    const value = this.read(key, db);
+  patch(key: string, patches: readonly RangeWrite[], length: number): void {
+    this.patchKind(key, STRING, patches, length);
+  }
+
+  patchKind(
+    key: string,
+    type: TextType,
+    patches: readonly RangeWrite[],
+    length: number,
+    db = this.db,
+    expireAt?: number,
+  ): void {
+    const value = this.readKind(key, type, db);
+    if (isKind(type)) expectKinds(this.server);
     const oldLength = textIn(value).length;
     let padding = length - oldLength;
     for (const patch of patches) padding -= patch[1].length;
-    const isLong = Math.max(length, oldLength) > CHUNKS.above || padding > CHUNKS.abovePadding;
+    const isLong = Math.max(length, oldLength) > longestWhole(type) || padding > CHUNKS.abovePadding;
     if (value?.chunks === undefined && !(isLong && hasChunks(this.server))) {
       if (padding > 0) this.whole.workingSet.pad(padding);
-      return this.write(key, patchedText(value?.payload ?? '', patches, length), expireAt ?? KEEP_EXPIRY, db);
+      const text = patchedText(value?.payload ?? '', patches, length);
+      return this.writeText(key, db, type, text, expireAt ?? KEEP_EXPIRY);
     }
     const patched = (dot: NewDot): ChunkedString =>
-      (value?.chunks ?? ChunkedString.of(value?.payload ?? '', dot)).patched(patches, length, dot);
+      (value?.chunks ?? ChunkedString.of(value?.payload ?? '', dot, type)).patched(patches, length, dot);
     if (this.whole !== this || patches.length > FEW_EDITS)
       this.whole.workingSet.patch(db, key, patches, value?.chunks?.length ?? length);
     this.writeChunks(key, db, patched, expireAt ?? value?.expireAt ?? 0, expireAt ? 'all' : 'value');
   }
 
   stagePiece(name: string, piece: RangeWrite, expireAt: number): void {
-    this.patch(name, [piece], piece[0] + piece[1].length, MARKS_DB, expireAt);
+    this.patchKind(name, STRING, [piece], piece[0] + piece[1].length, MARKS_DB, expireAt);
   }
 
   private writeChunks(
@@ -300,10 +343,9 @@ export abstract class KeyAccess extends Routable implements Whole {
     expireAt: number,
     changes: Changes,
   ): void {
-    this.changeAt(this.placeOf(key, db), (record, dot) => {
-      const chunks = new ChunkedString(chunksBy(dot).elements.copy());
-      return chunked(record, this.expiredUpTo, dot, chunks, expireAt, changes, this.writers);
-    });
+    this.changeAt(this.placeOf(key, db), (record, dot) =>
+      chunked(record, this.expiredUpTo, dot, chunksBy(dot).copy(), expireAt, changes, this.writers),
+    );
   }
 
   move(key: string, value: Value): void {
@@ -362,6 +404,7 @@ export abstract class KeyAccess extends Routable implements Whole {
 
   put(key: string, value: Value, expireAt: number, db = this.db): void {
     const { type } = value;
+    if (isKind(type)) return this.writeKind(key, type, value.payload, expireAt, db);
     if (!isCollection(type)) return this.write(key, value.payload, expireAt, db);
     const { elements } = collectionOf(value, this.writers);
     const large = elements instanceof LargeElements ? elements : undefined;

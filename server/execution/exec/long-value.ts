@@ -1,5 +1,6 @@
 import { ClusterLevel } from '../../../cluster/ring/index.js';
-import { type ChunkedString, STRING } from '../../../storage/values/index.js';
+import type { ChunkedString, TextType } from '../../../storage/values/index.js';
+import { Refusal } from '../../protocol/resp/index.js';
 import type { ServerContext } from '../../services/call/index.js';
 import type { Value } from '../../services/table/index.js';
 
@@ -8,7 +9,6 @@ import type { Value } from '../../services/table/index.js';
  * `max-command-memory`.
  */
 export class LongValue implements Value {
-  readonly type = STRING;
   private whole: string | undefined;
 
   constructor(
@@ -16,6 +16,10 @@ export class LongValue implements Value {
     readonly expireAt: number,
     private readonly readWhole: () => string,
   ) {}
+
+  get type(): TextType {
+    return this.chunks.type;
+  }
 
   get payload(): string {
     this.whole ??= this.readWhole();
@@ -29,4 +33,10 @@ export class LongValue implements Value {
  */
 export function hasChunks(server: ServerContext): boolean {
   return (server.topology()?.clusterLevel ?? 0) >= ClusterLevel.Chunks;
+}
+
+/** Throws a `Refusal` unless all members of the cluster can store strings with a kind. */
+export function expectKinds(server: ServerContext): void {
+  if ((server.topology()?.clusterLevel ?? 0) < ClusterLevel.Modules)
+    throw new Refusal('ERR JSON documents and Bloom filters cannot be written until all nodes are upgraded');
 }

@@ -15,6 +15,8 @@ import { streamEvents } from './stream-events.js';
  */
 const WRITES: Readonly<Record<string, number>> = {
   write: 2,
+  writeKind: 3,
+  patchKind: -1,
   increment: 1,
   edit: -1,
   replace: 3,

@@ -1,4 +1,5 @@
 import {
+  hasKind,
   isCollection,
   isCounted,
   isSketch,
@@ -196,12 +197,13 @@ export class ConflictPolicies {
 
 /**
  * Whether the record has concurrent versions that their type does not merge, as counters, collections and
- * HyperLogLogs do.
+ * HyperLogLogs do. Policies make plain strings, so they do not apply to strings with a kind either.
  */
 export function hasRivals(record: KeyRecord): boolean {
   return (
     !(record instanceof SingleRecord) &&
     written(record.siblings).length >= 2 &&
+    !hasKind(record) &&
     !record.siblings.some((version) => isCounted(version) || isCollection(version.type) || isSketch(version))
   );
 }

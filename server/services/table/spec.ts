@@ -8,12 +8,13 @@ import {
 import type {
   ChunkedString,
   CollectionType,
+  Kind,
   LargeElements,
   RangeWrite,
   VersionType,
 } from '../../../storage/values/index.js';
 import type { ReplyWriter } from '../../protocol/resp/index.js';
-import type { Elements } from './elements.js';
+import type { Elements, Meter } from './elements.js';
 
 export { type Addition, type Edit, KEEP_EXPIRY, type NewElement };
 
@@ -61,6 +62,7 @@ export type CommandGroup =
   | 'bitmap'
   | 'geo'
   | 'hyperloglog'
+  | 'bf'
   | 'generic'
   | 'connection'
   | 'pubsub'
@@ -133,6 +135,17 @@ export interface Call {
    * expiry is kept.
    */
   patch(key: string, patches: readonly RangeWrite[], length: number): void;
+  /** Like `read`, for a string of this kind. */
+  readKind(key: string, kind: Kind): Value | undefined;
+  /**
+   * Like `write`, for a string of this kind. Of a long one only the changed chunks are stored and sent.
+   * Throws a `Refusal` while a member of the cluster is too old for kinds.
+   */
+  writeKind(key: string, kind: Kind, payload: string, expireAt: number, db?: number): void;
+  /** Like `patch`, for a string of this kind. It is refused like `writeKind`. */
+  patchKind(key: string, kind: Kind, patches: readonly RangeWrite[], length: number): void;
+  /** Counts memory that the handler needs for the key's value against `max-command-memory`. */
+  meterOf(key: string): Meter;
   /**
    * Adds to the key's number, taking a missing key as 0. Concurrent increments on other nodes all count. The
    * expiry is kept.

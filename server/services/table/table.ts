@@ -12,9 +12,18 @@ import { unknownCommand, unknownSubcommand } from './unknown-command.js';
  */
 export type RowSpec = CommandSpec<never>;
 
-const COLLECTIONS: ReadonlySet<string> = new Set(['hash', 'list', 'set', 'sorted-set', 'geo', 'stream']);
+const GROUPS_WITH_LIMITS: ReadonlySet<string> = new Set([
+  'hash',
+  'list',
+  'set',
+  'sorted-set',
+  'geo',
+  'stream',
+  'json',
+  'bf',
+]);
 /**
- * Commands that have a limit which Redis does not have. Scripts, SORT and collection commands have such
+ * Commands that have a limit which Redis does not have. Scripts, SORT and the groups above have such
  * limits too.
  */
 const WITH_LIMITS: ReadonlySet<string> = new Set(
@@ -99,8 +108,8 @@ export class CommandRow {
     this.fetchesKeys = this.hasKeys && spec.alone !== true;
     this.alone = !this.fetchesKeys && !INDEPENDENT.has(spec.name);
     this.isFlush = this.isWrite && !this.hasKeys;
-    this.mayBeRefused = this.reaches || WITH_LIMITS.has(spec.name) || COLLECTIONS.has(spec.group);
-    this.readsParts = !this.isWrite && (spec.hasShortReply === true || COLLECTIONS.has(spec.group));
+    this.mayBeRefused = this.reaches || WITH_LIMITS.has(spec.name) || GROUPS_WITH_LIMITS.has(spec.group);
+    this.readsParts = !this.isWrite && (spec.hasShortReply === true || GROUPS_WITH_LIMITS.has(spec.group));
     this.noMulti = spec.flags.includes('no_multi');
     this.answersAlike = spec.fanout !== 'sum';
     this.joinsBy = spec.fanout ?? spec.gathers;

@@ -12,6 +12,7 @@ const TITLES: Readonly<Record<CommandGroup, string>> = {
   bitmap: 'Bitmaps',
   geo: 'Geospatial',
   hyperloglog: 'HyperLogLog',
+  bf: 'Bloom filters',
   generic: 'Keys',
   transactions: 'Transactions',
   scripting: 'Scripts',

@@ -1,4 +1,4 @@
-import { CHUNKS, ChunkedString } from '../chunked-string.js';
+import { ChunkedString, longestWhole } from '../chunked-string.js';
 import type { Context } from '../context.js';
 import type { Stamps, Version } from '../key-record.js';
 import { LONG_BYTES } from '../spare-buffers.js';
@@ -6,9 +6,10 @@ import {
   type CollectionType,
   HASH,
   isCollection,
+  isText,
   liesByName,
   type PagedType,
-  STRING,
+  type TextType,
   TOMBSTONE,
   type VersionType,
 } from '../version-type.js';
@@ -82,19 +83,19 @@ export class LargeVersion implements Version {
 
   /** The chunks of a long string, or undefined if the version is a collection. */
   get chunks(): ChunkedString | undefined {
-    return this.type === STRING ? new ChunkedString(this.collection.elements) : undefined;
+    return isText(this.type) ? new ChunkedString(this.collection.elements, this.type) : undefined;
   }
 
   /** All elements or chunks encoded as one payload, as they appear in a complete record. */
   get encoded(): string {
     const { type } = this;
-    return encodeCollection(this.collection, this.writers, type === STRING ? undefined : type);
+    return encodeCollection(this.collection, this.writers, isText(type) ? undefined : type);
   }
 
   /** Writes `encoded` into `out` at `start` without building it as a string, and returns its end. */
   encodeInto(out: Buffer, start: number): number {
     const { type, collection, writers } = this;
-    const outline = outlineOf(collection, type === STRING ? undefined : type);
+    const outline = outlineOf(collection, isText(type) ? undefined : type);
     return writeCollection(collection, outline, writers, out, start);
   }
 
@@ -122,10 +123,10 @@ export function collectionVersion(
 ): Version {
   const { context, elements } = collection;
   if (elements instanceof LargeElements) {
-    if (type === STRING || elements.bytes >= LARGE.downTo)
+    if (isText(type) || elements.bytes >= LARGE.downTo)
       return new LargeVersion(writer, hlc, type, expireAt, { context, elements }, writers, stamps);
   }
-  if (type === STRING || (elements.size > LARGE.above && !(elements instanceof LargeElements)))
+  if (isText(type) || (elements.size > LARGE.above && !(elements instanceof LargeElements)))
     return largeVersion({ writer, hlc, type, expireAt, stamps }, collection, writers);
   const outline = outlineOf(collection, type);
   // Do not encode long elements only to decode them into a tree.
@@ -138,12 +139,12 @@ export function collectionVersion(
 /** Creates a version for a long string. `seen` is the key's context, including the version's own dot. */
 export function chunkedVersion(
   { writer, hlc, expireAt, stamps }: Pick<Version, 'writer' | 'hlc' | 'expireAt' | 'stamps'>,
-  { elements }: ChunkedString,
+  { elements, type }: ChunkedString,
   seen: Context,
   writers: WriterTable,
 ): LargeVersion {
   const context = naming(seen, elements.sum.writers, writers);
-  return new LargeVersion(writer, hlc, STRING, expireAt, { context, elements }, writers, stamps);
+  return new LargeVersion(writer, hlc, type, expireAt, { context, elements }, writers, stamps);
 }
 
 /** The chunks of a version that holds a long string; undefined for any other. */
@@ -152,9 +153,11 @@ export function chunksOf(version: object | undefined): ChunkedString | undefined
 }
 
 /** Whether the version is an unchunked string that is long enough to be stored in chunks. */
-export function isLongText(version: Version): boolean {
+export function isLongText(version: Version): version is Version & { readonly type: TextType } {
   return (
-    version.type === STRING && !(version instanceof LargeVersion) && version.payload.length > CHUNKS.above
+    isText(version.type) &&
+    !(version instanceof LargeVersion) &&
+    version.payload.length > longestWhole(version.type)
   );
 }
 
