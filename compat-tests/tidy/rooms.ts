@@ -11,7 +11,7 @@ const FLOORS: Readonly<Record<string, string>> = {
   protocol: 'resp/ formats/',
   settings: 'config/ tls/',
   services: `table/ streams/ json/ rdb/ acl/ client/ hot-keys/ policies/ pubsub/ tracking/ scripts/ observe/
-    sharding/ call/ info/ notifications/ migration/`,
+    sharding/ search/ call/ info/ notifications/ migration/`,
   commands: '',
   execution: 'node/ exec/ backup/',
   connections: 'net/ sentinel/',

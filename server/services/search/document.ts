@@ -1,0 +1,51 @@
+import type { JsonValue } from '../json/index.js';
+import type { Field, GeoField, NumericField, TagField, TextField, VectorField } from './schema.js';
+
+/** The fields of a hash. A Map fits. Only a reply with all fields iterates. */
+export interface HashFields extends Iterable<readonly [string, string]> {
+  get(field: string): string | undefined;
+}
+
+/** The value of a key. If a JSON source has its stored `text`, a reply need not print the tree. */
+export type Source = { readonly hash: HashFields } | { readonly json: JsonValue; readonly text?: string };
+
+export type Vector = Float32Array | Float64Array;
+
+export interface Point {
+  readonly longitude: number;
+  readonly latitude: number;
+}
+
+/**
+ * Maps the terms of a text to their ascending positions. A term is a word in lower case, or a marked stem.
+ */
+export type Terms = ReadonlyMap<string, readonly number[]>;
+
+/**
+ * A key's value as an index sees it. Each field is worked out on first use. A missing field has no values,
+ * and a JSON path can give several.
+ */
+export interface Document {
+  readonly source: Source;
+  /** The factor of the document's scores. */
+  readonly score: number;
+  /** The number of words in all text fields, each counted with the weight of its field. */
+  readonly length: number;
+  has(field: Field): boolean;
+  terms(field: TextField): Terms;
+  /** The distinct tags, in lower case unless the field is case-sensitive. */
+  tags(field: TagField): readonly string[];
+  numbers(field: NumericField): readonly number[];
+  points(field: GeoField): readonly Point[];
+  /** The vectors, scaled to length 1 if the metric is COSINE. */
+  vectors(field: VectorField): readonly Vector[];
+  sortValue(field: Field): string | number | undefined;
+}
+
+/** The reason why a value does not fit the schema. As in Redis, no query finds such a key. */
+export class IndexingFailure {
+  constructor(
+    readonly field: Field,
+    readonly reason: string,
+  ) {}
+}

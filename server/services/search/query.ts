@@ -1,0 +1,100 @@
+// A parsed query. Fields and parameters are resolved, and words are folded as those of documents are.
+
+import type { Point, Vector } from './document.js';
+import type { Field, GeoField, NumericField, TagField, TextField, VectorField } from './schema.js';
+
+/** A set of terms or tags: a prefix, suffix, infix, wildcard pattern or fuzzy word. */
+export interface Pattern {
+  /** Every member begins with these bytes, which may be none. */
+  readonly prefix: string;
+  test(term: string): boolean;
+}
+
+/** Matches if one of the fields has one of the terms, which are a word and the forms of its stem. */
+export interface TermNode {
+  readonly kind: 'term';
+  readonly fields: readonly TextField[];
+  readonly terms: readonly string[];
+}
+
+export interface PatternNode {
+  readonly kind: 'pattern';
+  readonly fields: readonly TextField[];
+  readonly pattern: Pattern;
+}
+
+/** Matches if the field has one of the tags, or a tag that fits one of the patterns. */
+export interface TagNode {
+  readonly kind: 'tag';
+  readonly field: TagField;
+  readonly tags: readonly string[];
+  readonly patterns: readonly Pattern[];
+}
+
+export interface RangeNode {
+  readonly kind: 'range';
+  readonly field: NumericField;
+  readonly min: number;
+  readonly max: number;
+  readonly excludesMin: boolean;
+  readonly excludesMax: boolean;
+}
+
+export interface GeoNode {
+  readonly kind: 'geo';
+  readonly field: GeoField;
+  readonly center: Point;
+  readonly meters: number;
+}
+
+export interface VectorTarget {
+  readonly field: VectorField;
+  /** Scaled as `Document.vectors` are. */
+  readonly vector: Vector;
+  /** The name under which a hit shows its distance. */
+  readonly alias: string | undefined;
+}
+
+export interface VectorRangeNode extends VectorTarget {
+  readonly kind: 'vectorRange';
+  readonly radius: number;
+}
+
+/** Matches if all children do. A phrase has a slop of 0 and is in order. */
+export interface AndNode {
+  readonly kind: 'and';
+  readonly children: readonly QueryNode[];
+  /** The most other words that may stand between the children's words. */
+  readonly slop?: number;
+  readonly isInOrder?: boolean;
+}
+
+export type QueryNode = (
+  | { readonly kind: 'all' }
+  | { readonly kind: 'none' }
+  | AndNode
+  | { readonly kind: 'or'; readonly children: readonly QueryNode[] }
+  | { readonly kind: 'not'; readonly child: QueryNode }
+  // Matches every document. The child only adds to the score.
+  | { readonly kind: 'optional'; readonly child: QueryNode }
+  | { readonly kind: 'missing'; readonly field: Field }
+  | TermNode
+  | PatternNode
+  | TagNode
+  | RangeNode
+  | GeoNode
+  | VectorRangeNode
+) & { readonly weight?: number };
+
+export interface Knn extends VectorTarget {
+  readonly count: number;
+  readonly alias: string;
+}
+
+export interface Query {
+  readonly root: QueryNode;
+  /** Keeps only the nearest of the documents that match `root` and have a vector. */
+  readonly knn: Knn | undefined;
+  /** The names of the distances that hits can have. */
+  readonly distanceNames: readonly string[];
+}

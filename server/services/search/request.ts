@@ -1,0 +1,55 @@
+import type { Document } from './document.js';
+import type { Query } from './query.js';
+import type { Field, IndexDefinition } from './schema.js';
+
+export type Scorer = 'BM25STD' | 'BM25STD.TANH' | 'BM25' | 'TFIDF' | 'TFIDF.DOCNORM' | 'DISMAX' | 'DOCSCORE';
+
+/** The part of FT.SEARCH and FT.AGGREGATE that decides which documents are hits, and with which values. */
+export interface Selection {
+  readonly definition: IndexDefinition;
+  readonly query: Query;
+  /** Undefined if neither the order nor the reply needs scores. */
+  readonly scorer: Scorer | undefined;
+  /** INKEYS: no other key matches. */
+  readonly keys?: ReadonlySet<string>;
+  /** `field` is undefined if `name` is that of a distance. */
+  readonly sortBy?: {
+    readonly name: string;
+    readonly field: Field | undefined;
+    readonly isDescending: boolean;
+  };
+}
+
+export interface SearchRequest extends Selection {
+  readonly dialect: number;
+  readonly offset: number;
+  readonly limit: number;
+  /** False for NOCONTENT and RETURN 0. */
+  readonly hasContent: boolean;
+  /** Undefined for all fields. */
+  readonly returned: readonly { readonly identifier: string; readonly name: string }[] | undefined;
+  readonly withScores: boolean;
+  readonly withSortKeys: boolean;
+}
+
+/** The statistics of an index that scores depend on. */
+export interface Corpus {
+  readonly documents: number;
+  /** The mean of `Document.length`. */
+  readonly averageLength: number;
+  /** Counts the documents with the term in any text field. A query asks once for each term that it meets. */
+  documentsWith(term: string): number;
+}
+
+/** The part of a hit that decides its place in the reply. */
+export interface Rank {
+  readonly key: string;
+  readonly score: number;
+  readonly sortValue: string | number | undefined;
+  /** The distances of KNN and of the VECTOR_RANGEs that matched, by name. */
+  readonly distances: ReadonlyMap<string, number>;
+}
+
+export interface Hit extends Rank {
+  readonly document: Document;
+}
