@@ -9,8 +9,7 @@ import { Holds } from '../../../cluster/replication/holds/holds.js';
 import { Suspension } from '../../../cluster/replication/holds/suspension.js';
 import { CommandCall } from '../../../server/execution/exec/command-call.js';
 import { ScriptPace } from '../../../server/execution/exec/scripts/script-pace.js';
-import type { AttemptEnd } from '../../../server/execution/exec/transactions/exec-attempt.js';
-import { LongAttempt } from '../../../server/execution/exec/transactions/long-attempt.js';
+import { type AttemptEnd, ExecAttempt } from '../../../server/execution/exec/transactions/exec-attempt.js';
 import { LongScripts } from '../../../server/services/scripts/long-scripts.js';
 import { inScene, type Mutant, replace, replaceGetter, type Undo } from '../mutants/mutant.js';
 import {
@@ -105,8 +104,8 @@ export const longScriptMutants: readonly Mutant[] = [
     () => replace(LongScripts.prototype, 'noticed', () => () => {}),
   ),
   mutant('killed but applied', 'a killed script keeps its writes', busyAndKilled, () =>
-    replace<LongAttempt, [AttemptEnd | undefined], void>(
-      LongAttempt.prototype,
+    replace<ExecAttempt, [AttemptEnd | undefined], void>(
+      ExecAttempt.prototype,
       'finish',
       (original) =>
         function (end) {

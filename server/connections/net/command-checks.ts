@@ -98,3 +98,9 @@ function mayWrite(command: Command, server: ServerContext): boolean {
 function flagsOf({ row, argv }: Command, { scripts }: ServerContext): ReadonlySet<string> | null {
   return scripts.flagsOf(row.spec.name, argv[1]);
 }
+
+/** Whether the command may write, including through the commands inside an EXEC or KV.AT. */
+export function hasWrites(call: CommandCall): boolean {
+  if (!call.row.alone || call.row.spec.carries === undefined) return call.row.isWrite;
+  return carriedBy(call).some(({ row }) => row.isWrite);
+}

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import type { Turn } from '../../../cluster/turn.js';
-import { mostArgumentBytes, Transaction } from '../../execution/exec/index.js';
+import { ArgumentMeter, Transaction } from '../../execution/exec/index.js';
 import { RequestDecoder } from '../../protocol/resp/index.js';
 import { ClientState } from '../../services/client/index.js';
 import { Admission } from './admission.js';
@@ -231,7 +231,7 @@ export class Listener {
       maxMultibulk: MAX_MULTIBULK,
       authenticated: () => client.authenticated,
       maxQueryBuffer: () => values.clientQueryBufferLimit,
-      maxCommandBytes: (name, count) => mostArgumentBytes(server, client, name, count),
+      maxCommandBytes: (name, count) => new ArgumentMeter(server, client).mostBytes(name, count),
       isUsedInPieces: (name, index) =>
         !client.transaction.active && server.table.names.find([name])?.spec.valueAt === index,
     });

@@ -1,5 +1,5 @@
 import { refuseByRights } from '../../commands/index.js';
-import { type CommandCall, tooLargeLine, unreadMemory } from '../../execution/exec/index.js';
+import { ArgumentMeter, type CommandCall } from '../../execution/exec/index.js';
 import { isRefusal, type SkippedCommand } from '../../protocol/resp/index.js';
 import type { ServerContext } from '../../services/call/index.js';
 import type { ClientState } from '../../services/client/index.js';
@@ -35,8 +35,8 @@ export function enqueue(call: CommandCall): void {
  * with the same error.
  */
 export function skippedLine(command: SkippedCommand, client: ClientState, server: ServerContext): string {
-  const memory = unreadMemory(server, client, command.name, command.count, command.bytes);
-  return client.transaction.refuse(tooLargeLine(server, client, memory));
+  const meter = new ArgumentMeter(server, client);
+  return meter.refuse(meter.sizeOfUnread(command.name, command.count, command.bytes));
 }
 
 /** Sends a protocol error, after which the connection closes. An empty message closes it without a reply. */

@@ -1,11 +1,5 @@
 import { slotOf } from '../../../cluster/ring/index.js';
-import {
-  type CallOwner,
-  type CommandCall,
-  type Executor,
-  promoteIfDependent,
-  runsAlone,
-} from '../../execution/exec/index.js';
+import { type CallOwner, type CommandCall, type Executor, runsAlone } from '../../execution/exec/index.js';
 import {
   Errors,
   ProtocolError,
@@ -19,27 +13,13 @@ import type { ServerContext } from '../../services/call/index.js';
 import type { ClientState } from '../../services/client/index.js';
 import type { CommandRow, WaitGroup } from '../../services/table/index.js';
 import type { Admission, Applicant } from './admission.js';
-import {
-  countsForAdmission,
-  endCaching,
-  holdOf,
-  isListing,
-  isStep,
-  mayBeDiverted,
-  mayJoin,
-  mayReadSlots,
-  mayTouchAnything,
-  mayWrite,
-  slotForSteps,
-  usesKeys,
-  waitGroupOf,
-} from './call-traits.js';
-import { isOutOfMemory, isWebBrowser, mayReplicate, objectionTo } from './command-checks.js';
+import { holdOf, isStep, mayOverlap, mayReadSlots, mayTouchAnything } from './call-order.js';
+import { hasWrites, isOutOfMemory, isWebBrowser, mayReplicate, objectionTo } from './command-checks.js';
 import { LongReplies } from './long-replies.js';
 import { explainOutage, RefusalPace } from './outage.js';
 import { PendingSlots } from './pending-slots.js';
 import { endStream, enqueue, redirect, reject, skippedLine } from './rejections.js';
-import { isLongGet, Weight } from './weights.js';
+import { countsForAdmission, isListing, isLongGet, usesKeys, Weight } from './weights.js';
 
 /** What a session needs of its server. */
 export interface SessionHost {
@@ -66,6 +46,8 @@ export interface SessionHost {
  * The most finished call objects that a session keeps for reuse, so that a typical command allocates none.
  */
 const KEPT_CALLS = 32;
+/** A longer command waits by itself, so that a pipeline's arguments are not all in memory at once. */
+const MOST_SHARING_BYTES = 32 * 1024;
 
 /**
  * Runs one client's commands in order. Pipelined commands run concurrently as long as the client cannot
@@ -424,37 +406,42 @@ export class Session implements CallOwner, Applicant {
     const { row } = call;
     if (this.hasMembershipChanged() && row.hasKeys) return false;
     if (call.refusal !== null) return this.alone === null && this.underWay === 1;
+    // PING and the like may join any group.
     if (this.group !== undefined && this.underWay > 1)
-      return mayJoin(call, this.group) && !this.isHeldUp(call);
+      return (row.alone ? this.groupOf(call) === this.group : !row.hasKeys) && !this.isHeldUp(call);
     if (this.alone !== null || this.isHeldUp(call)) return false;
     // Wait until this is the only call in the queue. When memory is full, the earlier commands may free some.
     if (runsAlone(call) || isOutOfMemory(call)) return this.underWay === 1;
-    if (this.underWay > 1 && mayBeDiverted(call, this.host.executor)) return false;
-    call.isPipelined =
-      (this.underWay > 1 || this.decoder.buffered > 0) && !isLongGet(call, this.host.executor);
-    if (isStep(call, this.host.executor)) return this.slots.size === 0;
-    if (this.slots.steps > 0) return !row.hasKeys;
-    promoteIfDependent(this.host.executor, call, this.slots.slotSteps > 0);
-    const slot = slotForSteps(call);
-    call.isSlotStep =
-      slot !== undefined && ((call.isPromoted && call.isPipelined) || this.slots.isBusy(slot));
-    if (this.slots.size === 0) return true;
-    if (row.reaches && mayTouchAnything(call)) return false;
-    const hold = holdOf(call);
-    if (row.oneKey) return !this.slots.conflicts(slotOf(call.argv[1]), hold);
-    for (const { key } of row.keysOf(call.argv, call.db)) {
-      if (this.slots.conflicts(slotOf(key), hold)) return false;
-    }
-    return true;
+    if (this.underWay > 1 && this.mayBeDiverted(call)) return false;
+    const { executor } = this.host;
+    call.isPipelined = (this.underWay > 1 || this.decoder.buffered > 0) && !isLongGet(call, executor);
+    return mayOverlap(call, this.slots, executor);
+  }
+
+  /**
+   * Whether the call is a write or is linearizable, and the forwarder is holding back requests for one of its
+   * slots. The call could then take a different route than earlier commands, and overtake them.
+   */
+  private mayBeDiverted({ row, argv, db, isWrite, serial }: CommandCall): boolean {
+    const { forwarder } = this.host.executor.node;
+    if (!forwarder.holdsAny || !(isWrite || serial)) return false;
+    return row.keysOf(argv, db).some(({ key }) => forwarder.holds(slotOf(key)));
+  }
+
+  /** The group whose wait for other nodes the next call may share. */
+  private groupOf({ row }: CommandCall): WaitGroup | undefined {
+    return row.alone && this.weight.heldBytes <= MOST_SHARING_BYTES ? row.spec.waitGroup : undefined;
   }
 
   private isHeldUp(call: CommandCall): boolean {
-    return this.host.holdUp(mayWrite(call)) || this.pauses(call) || (this.host.holdsKeys() && usesKeys(call));
+    return (
+      this.host.holdUp(hasWrites(call)) || this.pauses(call) || (this.host.holdsKeys() && usesKeys(call))
+    );
   }
 
   private launch(call: CommandCall): void {
     this.hasLaunched = true;
-    if (this.underWay === 1) this.group = waitGroupOf(call);
+    if (this.underWay === 1) this.group = this.groupOf(call);
     if (call.refusal !== null) return reject(call, call.refusal);
     if (isOutOfMemory(call)) return reject(call, Errors.outOfMemory);
     if (runsAlone(call)) this.alone = call;
@@ -495,4 +482,12 @@ export class Session implements CallOwner, Applicant {
     this.refusals?.release();
     this.out.raw(reply.take());
   }
+}
+
+/**
+ * Resets CLIENT CACHING, which applies only to the next command or transaction (as in Redis's `resetClient`).
+ */
+function endCaching({ row, client }: CommandCall): void {
+  const { tracking, queued } = client;
+  if (tracking !== null && queued < 0 && row.parent?.spec.name !== 'client') tracking.caching = false;
 }

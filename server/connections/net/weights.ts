@@ -1,13 +1,6 @@
 import { largeOf } from '../../../storage/records/index.js';
-import {
-  argumentBytes,
-  argumentsRefusal,
-  type CommandCall,
-  commandMemory,
-  type Executor,
-} from '../../execution/exec/index.js';
+import { ArgumentMeter, argumentBytes, type CommandCall, type Executor } from '../../execution/exec/index.js';
 import { COPIES, LONG_RECORD_BYTES, requestBytes, unmeasuredKeys } from '../../settings/config/index.js';
-import { isListing } from './call-traits.js';
 
 /** The memory that a running command allocates, and the extra for each argument. */
 const COMMAND_BYTES = 2048;
@@ -49,9 +42,9 @@ export class Weight {
     let keys = 0;
     let readKeys = 0;
     if (bytes > HEAVY_BYTES && !transaction.active) {
-      const memory = commandMemory(server, row, argv, false);
-      const refusal = argumentsRefusal(server, client, memory);
-      if (refusal !== null) return refusal;
+      const meter = new ArgumentMeter(server, client);
+      const memory = meter.sizeOf(row, argv);
+      if (!meter.fits(memory)) return meter.refuse(memory);
       bytes = Math.max(bytes, memory.needed);
     }
     const queued = row.alone && row.spec.name === 'exec' ? transaction.commands : null;
@@ -63,7 +56,7 @@ export class Weight {
       if (command.row.isRead) readKeys += count;
       // A lone plain read of one key is sent in slices.
       if (queued !== null || !row.oneKey || row.isWrite || call.serial)
-        bytes += COPIES.value * longStringBytes(command, call.physical, executor);
+        bytes += COPIES.value * longStringBytes(command, call, executor);
     }
     const { ledger } = executor.coordinator;
     this.isEstimate = bytes < ledger.bytesWithoutTurn;
@@ -91,23 +84,19 @@ export class Weight {
 export function isLongGet(call: CommandCall, executor: Executor): boolean {
   const { node } = executor;
   if (call.row.spec.name !== 'get' || !node.ready || !node.topology.hasSteps) return false;
-  return longStringBytes(call, call.physical, executor) > 0;
+  return longStringBytes(call, call, executor) > 0;
 }
 
 /**
- * The length of the long strings that the command returns whole, as far as this node has cached their
- * records. Another node may build that reply, and cannot see whether this one has room for it.
+ * The length of the long strings that a command of the call returns whole, as far as this node has cached
+ * their records. Another node may build that reply, and cannot see whether this one has room for it.
  */
-function longStringBytes(
-  { row, argv, db }: Command,
-  physical: readonly number[],
-  executor: Executor,
-): number {
+function longStringBytes({ row, argv, db }: Command, call: CommandCall, executor: Executor): number {
   if (row.spec.group !== 'string' || row.spec.hasShortReply || !row.mayReplyAtLength(argv)) return 0;
   const { store } = executor.coordinator;
   let bytes = 0;
   for (let i = row.oneKey ? 1 : argv.length - 1; i > 0; i--)
-    bytes += largeOf(store.peek(physical[db], argv[i])?.record ?? null)?.chunks?.length ?? 0;
+    bytes += largeOf(store.peek(call.physical[db], argv[i])?.record ?? null)?.chunks?.length ?? 0;
   return bytes > HEAVY_BYTES ? bytes : 0;
 }
 
@@ -116,4 +105,23 @@ function keyCount({ row, argv, db }: Command): number {
   const { last, step } = row.spec.keys;
   if (last < 0) return Math.ceil((argv.length - 1) / step);
   return row.oneKey || argv.length <= 2 * SHORT_READ_KEYS ? 1 : row.keysOf(argv, db).length;
+}
+
+export function usesKeys({ row }: CommandCall): boolean {
+  return row.hasKeys || row.isWrite || row.spec.carries !== undefined;
+}
+
+export function isListing({ row }: CommandCall): boolean {
+  return row.alone && row.spec.name === 'keys';
+}
+
+/**
+ * Whether `Admission` counts the command while it runs. It counts KEYS and those that use keys, except
+ * blocking commands, which could keep out the write that they wait for.
+ */
+export function countsForAdmission(call: CommandCall): boolean {
+  const { row, argv, server } = call;
+  if (row.fetchesKeys || isListing(call)) return true;
+  const inner = row.spec.carries === 'arguments' ? server.table.find(argv.slice(2)) : row;
+  return usesKeys(call) && inner?.spec.flags.includes('blocking') !== true;
 }

@@ -1,12 +1,12 @@
 import { NotAtHand, type Operation } from '../../../cluster/replication/index.js';
 import { slotOf } from '../../../cluster/ring/index.js';
 import { expiriesOf, type KeyRecord, visible } from '../../../storage/values/index.js';
-import { CommandError, type ReplyBytes } from '../../protocol/resp/index.js';
+import { CommandError, type ReplyBytes, type RespVersion } from '../../protocol/resp/index.js';
 import { ALL_RIGHTS, type Rights } from '../../services/acl/index.js';
 import type { ClientState, QueuedCommand, ScriptReport, WatchedKey } from '../../services/client/index.js';
 import type { OwnWrite, ScriptNeeds } from '../../services/scripts/index.js';
 import type { KeyRef } from '../../services/table/index.js';
-import type { RemoteSettings, ScriptCaller } from './call-codec.js';
+import type { Queue, RemoteSettings, ScriptCaller } from './call-codec.js';
 import { type CommandCall, NO_OWNER, type ReplyDone, replyingTo } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
 import { haveDatabases, type Whole } from './key-access.js';
@@ -30,10 +30,15 @@ export class NeedsRoom extends NotAtHand {}
 export interface RunInput {
   readonly client: ClientState;
   readonly settings: RemoteSettings;
-  readonly queued: readonly QueuedCommand[];
+  readonly queued: Queue;
   readonly watches: readonly WatchedKey[];
   readonly caller?: ScriptCaller | undefined;
+  /** The client's EXEC, script or SORT. A forwarded run and a piece of a `LongExec` have none. */
+  readonly call?: CommandCall | undefined;
 }
+
+/** A request on the node that its client is connected to. */
+export type OwnInput = RunInput & { readonly call: CommandCall };
 
 const hasKeys = ({ row }: QueuedCommand): boolean => row.hasKeys;
 
@@ -43,11 +48,12 @@ const hasKeys = ({ row }: QueuedCommand): boolean => row.hasKeys;
  */
 export abstract class AtomicRun extends Routable implements Whole {
   workingSet: WorkingSet;
+  readonly isTried: boolean;
   /** How many of the `notices` are sent before the reply: those up to a script's last PUBLISH. */
   protected noticesBeforeReply = 0;
   /** One trace for each script that this run has started. */
   readonly traces: ScriptTrace[] = [];
-  readonly withKeys: readonly QueuedCommand[];
+  readonly withKeys: Queue;
   /** The keys whose records were not at hand when a command last needed them. */
   wanted: readonly KeyRef[] = NO_KEYS;
   operation: Operation | null = null;
@@ -61,6 +67,7 @@ export abstract class AtomicRun extends Routable implements Whole {
     readonly needs: ScriptNeeds,
   ) {
     super();
+    this.isTried = input.settings.stage === 'tried';
     this.workingSet = new WorkingSet(executor.server, !this.isTried);
     this.withKeys = input.queued.every(hasKeys) ? input.queued : input.queued.filter(hasKeys);
   }
@@ -88,10 +95,6 @@ export abstract class AtomicRun extends Routable implements Whole {
     return this.workingSet.builtFor();
   }
 
-  get isTried(): boolean {
-    return this.input.settings.stage === 'tried';
-  }
-
   /**
    * Runs a command that has keys and is not a script. Throws `NotAtHand` if one of its records is not loaded.
    */
@@ -100,9 +103,11 @@ export abstract class AtomicRun extends Routable implements Whole {
     if (!haveDatabases(refs, this.physical)) return this.startCall(command, resp).reply.take();
     const places = this.placesOf(refs);
     if (places === null) throw new CommandError(NOT_LOCAL);
-    const frame = this.takeFrame(command);
-    if (this.keyTimes !== undefined) frame.now = this.timeOf(places, this.keyTimes);
-    frame.reply.resp = resp;
+    const now = this.keyTimes === undefined ? this.now : this.timeOf(places, this.keyTimes);
+    const frame = this.executor.frames.pop() ?? this.executor.newCall();
+    frame.load(command.argv, command.row, this.input.client, now);
+    frame.physical = this.physical;
+    this.applySettings(frame, command, resp);
     for (const place of places) {
       const { db, slot, key } = this.keys.at(place);
       frame.keys.add(db, slot, key);
@@ -110,7 +115,9 @@ export abstract class AtomicRun extends Routable implements Whole {
     frame.join(this, places);
     frame.execute(this.operation);
     if (command.isOfScript) this.workingSet.releaseReads();
-    return this.endFrame(frame);
+    frame.letGo();
+    this.executor.frames.push(frame);
+    return frame.reply.take();
   }
 
   /** Forgets what an earlier attempt has done. */
@@ -163,42 +170,26 @@ export abstract class AtomicRun extends Routable implements Whole {
 
   /** Starts a command without keys. Its reply may come later. */
   startCall(command: QueuedCommand, resp = this.input.settings.resp, done?: ReplyDone): CommandCall {
-    const call = this.newCall(command, done && replyingTo(done));
-    call.reply.resp = resp;
+    const call = this.newCall(command, resp, done && replyingTo(done));
     call.join(this, []);
     call.runWithoutKeys();
     return call;
   }
 
-  private newCall(command: QueuedCommand, owner = NO_OWNER): CommandCall {
+  private newCall(command: QueuedCommand, resp = this.input.settings.resp, owner = NO_OWNER): CommandCall {
     const call = this.executor.newCall();
     call.init(command.argv, command.row, this.input.client, owner, this.now);
-    this.applySettings(call, command);
+    this.applySettings(call, command, resp);
     return call;
   }
 
-  takeFrame(command: QueuedCommand): CommandCall {
-    const frame = this.executor.frames.pop() ?? this.executor.newCall();
-    frame.load(command.argv, command.row, this.input.client, this.now);
-    frame.physical = this.physical;
-    this.applySettings(frame, command);
-    return frame;
-  }
-
-  /** Returns the frame's reply, and puts the frame back into the pool. */
-  endFrame(frame: CommandCall): ReplyBytes {
-    frame.letGo();
-    this.executor.frames.push(frame);
-    return frame.reply.take();
-  }
-
-  private applySettings(frame: CommandCall, { row, db, isOfScript }: QueuedCommand): void {
+  private applySettings(frame: CommandCall, { row, db, isOfScript }: QueuedCommand, resp: RespVersion): void {
     const { client, settings, caller } = this.input;
     frame.db = db;
     frame.writeLevel = settings.writeLevel;
     frame.noTouch = client.noTouch || settings.noTouch === true;
     frame.isFollower = this.isFollower;
-    frame.reply.resp = settings.resp;
+    frame.reply.resp = resp;
     const reads = caller?.reads ?? (isOfScript || client.tracking?.remembers ? 'remembered' : 'ignored');
     frame.remembered = row.isRead && (isOfScript ? reads === 'remembered' : reads !== 'ignored');
   }
@@ -241,8 +232,7 @@ export abstract class AtomicRun extends Routable implements Whole {
       if (isThere(before) === isThere(now)) continue;
       const { key } = this.keys.at(i);
       const command = { argv: ['type', key], row: server.table.named('type')!, db };
-      const type = isThere(now) ? this.runCommand(command, 2) : null;
-      writes.push({ key, type: type === null ? null : String(type).slice(1, -2) });
+      writes.push({ key, type: isThere(now) ? String(this.runCommand(command, 2)).slice(1, -2) : null });
     }
     return writes;
   }

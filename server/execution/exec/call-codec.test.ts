@@ -18,7 +18,15 @@ import {
 } from './call-codec.js';
 
 const table = new CommandTable(stringCommands);
-const settings: RemoteSettings = { db: 9, resp: 3, readLevel: -1, writeLevel: 2 };
+const settings: RemoteSettings = {
+  db: 9,
+  resp: 3,
+  readLevel: -1,
+  writeLevel: 2,
+  noTouch: false,
+  isFollower: false,
+  isStaged: false,
+};
 
 const bytes = fc
   .array(
@@ -27,6 +35,9 @@ const bytes = fc
   )
   .map((all) => all.join(''));
 const anySettings = fc.record({
+  noTouch: fc.boolean(),
+  isFollower: fc.boolean(),
+  isStaged: fc.boolean(),
   db: fc.nat(15),
   resp: fc.constantFrom(2 as const, 3 as const),
   readLevel: fc.integer({ min: -3, max: 9 }),

@@ -69,6 +69,11 @@ export interface ScriptCaller {
   readonly reads: 'ignored' | 'remembered' | 'reported';
 }
 
+/** The commands of a transaction, or a single script or SORT. */
+export type Queue = readonly QueuedCommand[];
+/** An encoded request, or undefined if it is too long to send. */
+export type Payload = TextParts | undefined;
+
 /** A forwarded request. A command has a `visit` if it is an attempt of a blocking command. */
 export type RemoteRequest = { settings: RemoteSettings } & (
   | { kind: 'command'; argv: string[]; visit?: Visit }
@@ -94,11 +99,7 @@ const VISIT = 'b';
 /** The flags `isStaged`, `isFollower` and `noTouch`, then the database, protocol, levels and stage. */
 const SETTINGS = /^(s)?(f)?(n)?(\d+) ([23]) (-?\d+) (-?\d+)(?: (trial|tried|joint|large))?$/;
 
-export function encodeCommand(
-  settings: RemoteSettings,
-  argv: readonly string[],
-  visit?: Visit,
-): TextParts | undefined {
+export function encodeCommand(settings: RemoteSettings, argv: readonly string[], visit?: Visit): Payload {
   if (visit === undefined) return packInParts([COMMAND, encodeSettings(settings), ...argv]);
   const { id, ticket, takes, slot } = visit;
   return packStrings([VISIT, encodeSettings(settings), `${id} ${ticket} ${takes ? 1 : 0} ${slot}`, ...argv]);
@@ -111,9 +112,9 @@ export function encodeWatch(settings: RemoteSettings, keys: readonly string[]): 
 export function encodeExec(
   settings: RemoteSettings,
   watches: readonly WatchedKey[],
-  queued: readonly QueuedCommand[],
+  queued: Queue,
   caller?: ScriptCaller,
-): TextParts | undefined {
+): Payload {
   const parts = [caller === undefined ? EXEC : CALLED_EXEC, encodeSettings(settings), String(watches.length)];
   for (const { db, key, state } of watches) parts.push(String(db), key, state);
   for (const { db, argv } of queued) {
@@ -140,14 +141,6 @@ export function decodeRequest(payload: string, table: CommandTable): RemoteReque
     return { kind: 'command', settings, argv: parts.slice(3), visit };
   }
   if (parts[0] === WATCH && parts.length > 2) return { kind: 'watch', settings, keys: parts.slice(2) };
-  return decodeExec(settings, parts, table);
-}
-
-function decodeExec(
-  settings: RemoteSettings,
-  parts: string[],
-  table: CommandTable,
-): RemoteRequest | undefined {
   const caller = parts[0] === CALLED_EXEC ? decodeCaller(parts.pop()!) : undefined;
   if (parts[0] !== EXEC && caller === undefined) return undefined;
   const watches: WatchedKey[] = [];
@@ -171,12 +164,9 @@ function decodeExec(
 
 function encodeCaller(caller: ScriptCaller): string {
   const { userName, rights, renames, isOutOfMemory, lacksReplicas, isMonitored, reads } = caller;
-  const flags =
-    (isOutOfMemory ? 'o' : '') +
-    (isMonitored ? 'm' : '') +
-    (reads === 'reported' ? 't' : '') +
-    (lacksReplicas ? 'r' : '');
-  return packStrings([flags, userName, rights.isAll ? '' : rights.text, ...renames.flat()])!;
+  const limits = (isOutOfMemory ? 'o' : '') + (lacksReplicas ? 'r' : '');
+  const reports = (isMonitored ? 'm' : '') + (reads === 'reported' ? 't' : '');
+  return packStrings([limits + reports, userName, rights.isAll ? '' : rights.text, ...renames.flat()])!;
 }
 
 function decodeCaller(text: string): ScriptCaller | undefined {
@@ -279,11 +269,7 @@ function decodeSettings(text = ''): RemoteSettings | undefined {
   if (words.length === 0) return undefined;
   const [db, resp, readLevel, writeLevel] = words.map(Number);
   const stage = words[4] as Stage | undefined;
-  const flags = {
-    ...(noTouch && { noTouch: true }),
-    ...(follower && { isFollower: true }),
-    ...(staged && { isStaged: true }),
-  };
+  const flags = { noTouch: noTouch === 'n', isFollower: follower === 'f', isStaged: staged === 's' };
   last = { text, settings: { db, resp: resp as RespVersion, readLevel, writeLevel, stage, ...flags } };
   return last.settings;
 }

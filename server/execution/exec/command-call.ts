@@ -7,7 +7,7 @@ import {
 import { ONE, SERIAL } from '../../../cluster/ring/index.js';
 import { Failure, type Lanes, TOO_LONG } from '../../../cluster/rpc/index.js';
 import { largeOf } from '../../../storage/records/index.js';
-import type { KeyRecord, TextParts } from '../../../storage/values/index.js';
+import type { KeyRecord } from '../../../storage/values/index.js';
 import { STAGED_VALUE_LOST } from '../../commands/index.js';
 import { CommandError, Refusal, type ReplyBytes, ReplyWriter } from '../../protocol/resp/index.js';
 import {
@@ -30,7 +30,7 @@ import {
   TEXT_SLICE,
   textIn,
 } from '../../services/table/index.js';
-import { encodeCommand, encodeReply, type RemoteSettings } from './call-codec.js';
+import { encodeCommand, encodeReply, type Payload, type RemoteSettings } from './call-codec.js';
 import { restsOnExpiry } from './expired-read.js';
 import { declineIfLong } from './forwarded-reply.js';
 import { KeyAccess } from './key-access.js';
@@ -414,7 +414,7 @@ export class CommandCall extends KeyAccess implements ServerCall {
     return this.overwrites && this.row.answersAlike ? 'yes' : 'no';
   }
 
-  encode(): TextParts | undefined {
+  encode(): Payload {
     return encodeCommand(this.settings, this.argv);
   }
 

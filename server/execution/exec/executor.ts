@@ -6,7 +6,7 @@ import { ExecHost } from './exec-host.js';
 import { measure } from './large-steps.js';
 import { Fanout } from './pieces/fanout.js';
 import { canBeCut, isLong, LongCommand } from './pieces/long-command.js';
-import { LongSet } from './pieces/long-set.js';
+import { isLongSet, LongSet } from './pieces/long-set.js';
 import { LongStore } from './pieces/long-store.js';
 import { becomesStep, ForwardedRead, route } from './router.js';
 import { startScript } from './transactions/start-run.js';
@@ -76,8 +76,6 @@ export class Executor extends ExecHost {
         return this.node.forwarder.start(new ForwardedRead(this, call));
       case 'in pieces':
         return this.split(call);
-      case 'staged':
-        return new LongSet(this, call).start();
       case 'as a run':
         return startScript(this, call);
       case 'without keys':
@@ -140,8 +138,9 @@ export class Executor extends ExecHost {
   }
 
   private split(call: CommandCall): void {
-    const isFanout = call.isWrite && !this.node.topology.alone;
-    (isFanout ? new Fanout(this, call, false) : new LongCommand(this, call)).start();
+    if (isLongSet(call)) new LongSet(this, call).start();
+    else if (call.isWrite && !this.node.topology.alone) new Fanout(this, call, false).start();
+    else new LongCommand(this, call).start();
   }
 
   /**

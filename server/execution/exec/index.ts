@@ -6,13 +6,6 @@ export type { CallOwner, CommandCall } from './command-call.js';
 export { Executor } from './executor.js';
 export { runsAlone } from './pieces/long-command.js';
 export { RemoteCommands } from './remote-commands.js';
-export {
-  argumentBytes,
-  argumentsRefusal,
-  commandMemory,
-  mostArgumentBytes,
-  tooLargeLine,
-  unreadMemory,
-} from './request-memory.js';
+export { ArgumentMeter, argumentBytes } from './request-memory.js';
 export { Transaction } from './transactions/transaction.js';
 export { promoteIfDependent } from './ways.js';

@@ -25,117 +25,75 @@ export function argumentBytes(argv: readonly string[], overhead = 24): number {
   return bytes;
 }
 
-/** Returns the size of a command, added to that of the commands `before` it in its transaction. */
-export function commandMemory(
-  server: ServerContext,
-  row: CommandRow,
-  argv: readonly string[],
-  isQueued: boolean,
-  before = NO_SIZE,
-): RequestSize {
-  const bytes = argumentBytes(argv, 0);
-  const staged = isQueued || row.spec.valueAt === undefined ? 0 : argv[row.spec.valueAt].length;
-  // If the keys go up to the last arguments, as in MGET, `objectsOf` has charged for them.
-  const keys = row.hasKeys && !row.oneKey && row.spec.keys.last >= 0 ? row.keysOf(argv, 0).length : 0;
-  const objects = objectsOf(server, row, argv.length, isQueued, keys);
-  return sum(before, row, objects, bytes, staged);
-}
-
-/** Like `commandMemory`, for a command of which only the name and the sizes are known. */
-export function unreadMemory(
-  server: ServerContext,
-  { transaction }: ClientState,
-  name: string,
-  count: number,
-  bytes: number,
-): RequestSize {
-  const row = server.table.names.find([name]) ?? server.table.none;
-  const staged = transaction.active || row.spec.valueAt === undefined ? 0 : bytes;
-  return sum(transaction.memory, row, objectsOf(server, row, count, transaction.active), bytes, staged);
-}
-
-/**
- * Returns a length above which the client's next command is certainly refused, and need not be kept, or -1 if
- * it has too many arguments.
- */
-export function mostArgumentBytes(
-  server: ServerContext,
-  client: ClientState,
-  name: string,
-  count: number,
-): number {
-  const [empty, long] = [0, 2 ** 30].map((bytes) => unreadMemory(server, client, name, count, bytes));
-  if (argumentsRefusal(server, client, empty) !== null) return -1;
-  return Math.ceil((2 ** 30 * (mostBytes(server, client) - empty.needed)) / (long.needed - empty.needed));
-}
-
-/** Returns the error line if arguments of this size do not fit into memory, and otherwise null. */
-export function argumentsRefusal(
-  server: ServerContext,
-  client: ClientState,
-  size: RequestSize,
-): string | null {
-  const heap = heapRoomBytes(server.settings.values) * factorOf(client);
-  return size.needed <= mostBytes(server, client) && size.objects <= heap
-    ? null
-    : tooLargeLine(server, client, size);
-}
-
-export function tooLargeLine(
-  server: ServerContext,
-  client: ClientState,
-  { bytes, needed }: RequestSize,
-): string {
-  const most = mostBytes(server, client);
-  const heap = `the heap of Node.js (--max-old-space-size) has only ${heapRoomBytes(server.settings.values)} bytes for it`;
-  return new Refusal(
-    `ERR this ${client.transaction.active ? 'transaction' : 'command'} of ${bytes} bytes needs about ${Math.ceil(needed)} bytes of memory, and ${needed > most ? limitText(server, most) : heap}: send less at once`,
-  ).message;
-}
-
 /** The part of an error message that says how much memory `memory-limit` leaves for one request. */
 export function limitText({ settings: { values } }: ServerContext, most = requestBytes(values)): string {
   return `memory-limit ${memoryLimitOf(values)} leaves ${most} for one request`;
 }
 
-const factorOf = ({ isLoader, followRun }: ClientState): number =>
-  isLoader || followRun !== 0 ? IMPORT_FACTOR : 1;
+/**
+ * Measures a client's next command. Inside MULTI every size includes the commands that are queued already.
+ */
+export class ArgumentMeter {
+  constructor(
+    private readonly server: ServerContext,
+    private readonly client: ClientState,
+  ) {}
 
-const mostBytes = ({ settings }: ServerContext, client: ClientState): number =>
-  requestBytes(settings.values) * factorOf(client);
+  sizeOf(row: CommandRow, argv: readonly string[]): RequestSize {
+    // If the keys go up to the last arguments, as in MGET, `sum` charges for them by the count of arguments.
+    const keys = row.hasKeys && !row.oneKey && row.spec.keys.last >= 0 ? row.keysOf(argv, 0).length : 0;
+    const valueBytes = row.spec.valueAt === undefined ? 0 : argv[row.spec.valueAt].length;
+    return this.sum(row, argv.length, argumentBytes(argv, 0), valueBytes, keys);
+  }
 
-function sum(
-  before: RequestSize,
-  row: CommandRow,
-  objects: number,
-  bytes: number,
-  staged: number,
-): RequestSize {
-  const each = carriesKeys(row) ? COPIES.argument : COPIES.value;
-  const copies = (bytes - staged) * each + staged * COPIES.staged;
-  return {
-    bytes: before.bytes + bytes,
-    objects: before.objects + objects,
-    needed: before.needed + objects + copies,
-  };
-}
+  /** Like `sizeOf`, for a command of which only the name and the sizes are known. */
+  sizeOfUnread(name: string, count: number, bytes: number): RequestSize {
+    const row = this.server.table.names.find([name]) ?? this.server.table.none;
+    return this.sum(row, count, bytes, row.spec.valueAt === undefined ? 0 : bytes, 0);
+  }
 
-function objectsOf(
-  server: ServerContext,
-  row: CommandRow,
-  count: number,
-  isQueued: boolean,
-  keys = 0,
-): number {
-  const { key, element } = hasPeers(server) ? IN_A_CLUSTER : ON_ONE_NODE;
-  const { last, step } = row.spec.keys;
-  // In a cluster, MSET and the like run in pieces if they do not fit into one step.
-  const isOnlyHeld = !carriesKeys(row) || (!isQueued && hasPeers(server) && row.joinsBy !== undefined);
-  const each = isOnlyHeld ? HELD_ARGUMENT : last < 0 ? key / step : element;
-  return (keys + Number(isQueued)) * key + Math.max(0, count - FREE_ARGUMENTS) * each;
-}
+  /**
+   * Returns a length above which the command is certainly refused, and need not be kept, or -1 if it has too
+   * many arguments.
+   */
+  mostBytes(name: string, count: number): number {
+    const [empty, long] = [0, 2 ** 30].map((bytes) => this.sizeOfUnread(name, count, bytes));
+    if (!this.fits(empty)) return -1;
+    return Math.ceil((2 ** 30 * (this.limit(requestBytes) - empty.needed)) / (long.needed - empty.needed));
+  }
 
-/** Whether the command may have keys, either itself or through a subcommand or the command inside KV.AT. */
-function carriesKeys({ hasKeys, subcommands, spec }: CommandRow): boolean {
-  return hasKeys || subcommands.length > 0 || spec.carries === 'arguments';
+  fits({ needed, objects }: RequestSize): boolean {
+    return needed <= this.limit(requestBytes) && objects <= this.limit(heapRoomBytes);
+  }
+
+  /** Returns the error line for a size that does not fit, and refuses the open transaction with it. */
+  refuse({ bytes, needed }: RequestSize): string {
+    const { transaction } = this.client;
+    const most = this.limit(requestBytes);
+    const heap = `the heap of Node.js (--max-old-space-size) has only ${heapRoomBytes(this.server.settings.values)} bytes for it`;
+    const reason = `ERR this ${transaction.active ? 'transaction' : 'command'} of ${bytes} bytes needs about ${Math.ceil(needed)} bytes of memory, and ${needed > most ? limitText(this.server, most) : heap}: send less at once`;
+    return transaction.refuse(new Refusal(reason).message);
+  }
+
+  /** Returns one of the node's limits, as it applies to this client. */
+  private limit(ofNode: typeof requestBytes | typeof heapRoomBytes): number {
+    const { isLoader, followRun } = this.client;
+    return ofNode(this.server.settings.values) * (isLoader || followRun !== 0 ? IMPORT_FACTOR : 1);
+  }
+
+  /** `valueBytes` of the `bytes` are a value that can be staged in pieces. */
+  private sum(row: CommandRow, count: number, bytes: number, valueBytes: number, keys: number): RequestSize {
+    const { active: isQueued, memory: before } = this.client.transaction;
+    const { key, element } = hasPeers(this.server) ? IN_A_CLUSTER : ON_ONE_NODE;
+    const { last, step } = row.spec.keys;
+    const mayHaveKeys = row.hasKeys || row.subcommands.length > 0 || row.spec.carries === 'arguments';
+    // In a cluster, MSET and the like run in pieces if they do not fit into one step.
+    const isOnlyHeld = !mayHaveKeys || (!isQueued && hasPeers(this.server) && row.joinsBy !== undefined);
+    const each = isOnlyHeld ? HELD_ARGUMENT : last < 0 ? key / step : element;
+    const objects = (keys + Number(isQueued)) * key + Math.max(0, count - FREE_ARGUMENTS) * each;
+    const staged = isQueued ? 0 : valueBytes;
+    const copies = (bytes - staged) * (mayHaveKeys ? COPIES.argument : COPIES.value) + staged * COPIES.staged;
+    const needed = before.needed + objects + copies;
+    return { bytes: before.bytes + bytes, objects: before.objects + objects, needed };
+  }
 }

@@ -1,7 +1,7 @@
 import { type Operation, type Request, RequestKeys, type Route } from '../../../cluster/replication/index.js';
 import { DEFAULT, type Level } from '../../../cluster/ring/index.js';
 import type { Failure, ForwardedRequest } from '../../../cluster/rpc/index.js';
-import type { TextParts } from '../../../storage/values/index.js';
+import type { Payload } from './call-codec.js';
 
 /**
  * A command, transaction or WATCH that may have to be forwarded to another node. `Request` explains most of
@@ -53,7 +53,7 @@ export abstract class Routable implements Request {
   makeRoom?(done: (isWanted: boolean) => void): void;
   wholeAnswer?(): string | null;
   /** Encodes the request for `RemoteCommands` on another node. Returns undefined if it is too long. */
-  abstract encode(): TextParts | undefined;
+  abstract encode(): Payload;
   /** Receives the answer if the request ran on another node. It is called instead of `run` and `finish`. */
   abstract answered(answer: string): void;
 

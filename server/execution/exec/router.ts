@@ -7,10 +7,9 @@ import {
   type Outgrown,
   type Step,
 } from '../../../cluster/rpc/index.js';
-import type { TextParts } from '../../../storage/values/index.js';
 import { Errors } from '../../protocol/resp/index.js';
 import type { Levels } from '../../services/table/index.js';
-import { SCRIPT_TOO_LONG } from './call-codec.js';
+import { type Payload, SCRIPT_TOO_LONG } from './call-codec.js';
 import type { CommandCall } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
 import { type Commands, measure, needsMeasuring } from './large-steps.js';
@@ -80,7 +79,7 @@ export class Forwarded extends ForwardedRequest {
     request.onForward?.(this);
   }
 
-  payload(): TextParts | undefined {
+  payload(): Payload {
     return this.request.encode();
   }
 

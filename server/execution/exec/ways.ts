@@ -5,7 +5,7 @@ import { DEFAULT, ONE, SERIAL, slotOf } from '../../../cluster/ring/index.js';
 import { Failure } from '../../../cluster/rpc/index.js';
 import { Errors } from '../../protocol/resp/index.js';
 import type { QueuedCommand } from '../../services/client/index.js';
-import type { RunInput } from './atomic-run.js';
+import type { OwnInput, RunInput } from './atomic-run.js';
 import type { CommandCall } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
 import { isJoint, promoteIfJoint } from './joint.js';
@@ -33,24 +33,16 @@ const FLUSH_WITH_KEYS =
  * - `whole`: at once, on the node that `route` picks.
  * - `measured`: whole if its values turn out to fit into memory.
  * - `at a replica`: as a `ForwardedRead`.
- * - `in pieces`: as several commands with some of its keys each.
- * - `staged`: as a `LongSet`.
+ * - `in pieces`: as several commands, each with some of its keys or a piece of its value.
  * - `as a run`: as a transaction of one command, because it may touch undeclared keys.
  * - `without keys`: its handler only reports a bad argument.
  */
-type CommandWay =
-  | 'whole'
-  | 'measured'
-  | 'at a replica'
-  | 'in pieces'
-  | 'staged'
-  | 'as a run'
-  | 'without keys';
+type CommandWay = 'whole' | 'measured' | 'at a replica' | 'in pieces' | 'as a run' | 'without keys';
 
 export function wayOfCommand(host: ExecHost, call: CommandCall): CommandWay {
   const { row, keys } = call;
   const { topology } = host.node;
-  if (isLongSet(call)) return 'staged';
+  if (isLongSet(call)) return 'in pieces';
   if (host.isStep(call)) call.promote();
   else promoteIfDependent(host, call);
   if (row.reaches) return 'as a run';
@@ -74,12 +66,8 @@ export function wayOfCommand(host: ExecHost, call: CommandCall): CommandWay {
  * Chooses the way of an EXEC by its length, before its keys are collected. One that is `whole` goes on to
  * `wayOfRun`.
  */
-export function wayOfExec(
-  { node }: ExecHost,
-  call: CommandCall,
-  input: RunInput,
-): 'whole' | 'in pieces' | 'by slot' {
-  const { queued } = input;
+export function wayOfExec({ node }: ExecHost, input: OwnInput): 'whole' | 'in pieces' | 'by slot' {
+  const { queued, call } = input;
   // Never split a batch of `ringkv import --follow`: its commands must reach the disk together with the key
   // that records the importer's position.
   if (!node.ready || call.isFollower) return 'whole';
@@ -90,17 +78,16 @@ export function wayOfExec(
   return queued.length > LONG_EXEC || hasEarlyFlush ? 'in pieces' : 'whole';
 }
 
+/** A run starts on this node, on the node that `route` picks, or as one transaction for each slot. */
+type RunWay = 'here' | 'routed' | 'by slot';
+
 /**
  * Chooses the way of a client's transaction or script. If it has turned out to need more keys, `before` is
  * its previous run. `isPart` says that it is the first run of one slot's part of a transaction.
  */
-export function wayOfRun(
-  run: ExecRun,
-  before?: ExecRun,
-  isPart = false,
-): 'here' | 'routed' | 'by slot' | Failure {
+export function wayOfRun(run: ExecRun, before?: ExecRun, isPart = false): RunWay | Failure {
   const { executor, keys, input } = run;
-  const call = run.call!;
+  const call = input.call!;
   const isExec = !call.row.reaches;
   // A run without keys starts here. With its first key it is routed as if it had declared that key.
   if (keys.count === 0) return !isExec && executor.node.topology.alone ? 'routed' : 'here';
@@ -125,11 +112,8 @@ export function wayOfRun(
 
 /** Whether the command writes, and its effect or reply depends on what its keys held. */
 function dependsOnValue({ row, argv }: Pick<QueuedCommand, 'row' | 'argv'>): boolean {
-  return (
-    row.isWrite &&
-    row.spec.readsAs?.(argv) === undefined &&
-    !(row.answersAlike && row.spec.overwrites?.(argv) === true)
-  );
+  const isBlind = row.answersAlike && row.spec.overwrites?.(argv) === true;
+  return row.isWrite && !isBlind && row.spec.readsAs?.(argv) === undefined;
 }
 
 /**
@@ -169,10 +153,8 @@ function isLongJoint({ node }: ExecHost, call: CommandCall): boolean {
   const { argv } = call;
   const width = call.row.spec.keys.step;
   const slot = slotOf(argv[1]);
-  return (
-    isJoint(node, call, slot, (argv.length - 1) / width) &&
-    argv.every((key, i) => i === 0 || (i - 1) % width !== 0 || slotOf(key) === slot)
-  );
+  if (!isJoint(node, call, slot, (argv.length - 1) / width)) return false;
+  return argv.every((key, i) => i === 0 || (i - 1) % width !== 0 || slotOf(key) === slot);
 }
 
 /**

@@ -7,12 +7,11 @@ import {
   isForGroup,
   rowOf,
   STREAM,
-  type TextParts,
   TOMBSTONE,
   UnreadablePage,
 } from '../../../../storage/values/index.js';
 import type { Awaited } from '../../../services/call/index.js';
-import { encodeCommand } from '../call-codec.js';
+import { encodeCommand, type Payload } from '../call-codec.js';
 import { type CallOwner, CommandCall } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
 import { withPagesExplained } from '../working-set.js';
@@ -88,7 +87,7 @@ export class BlockingAttempt extends CommandCall {
     this.reply.raw(`${WAITS}${ticket}`);
   }
 
-  override encode(): TextParts | undefined {
+  override encode(): Payload {
     return encodeCommand(this.settings, this.argv, this.visit);
   }
 

@@ -4,23 +4,20 @@ import {
   asksForReplicas,
   hasPeers,
   haveTooFewReplicas,
+  type ServerCall,
   type ServerContext,
 } from '../../../services/call/index.js';
-import type { ClientState, ExecDone, QueuedCommand } from '../../../services/client/index.js';
+import type { ExecDone } from '../../../services/client/index.js';
 import type { KeyRef } from '../../../services/table/index.js';
 import type { RunInput } from '../atomic-run.js';
-import type { ScriptCaller } from '../call-codec.js';
+import type { Queue, ScriptCaller } from '../call-codec.js';
 
 /**
  * Captures the caller of a request. Returns undefined if the request has no script, or if its scripts need
  * neither limits nor reports. `remembers` says whether CLIENT TRACKING applies.
  */
-export function callerOf(
-  server: ServerContext,
-  client: ClientState,
-  queued: readonly QueuedCommand[],
-  remembers: boolean,
-): ScriptCaller | undefined {
+export function callerOf(call: ServerCall, queued: Queue, remembers: boolean): ScriptCaller | undefined {
+  const { server, client } = call;
   const isMonitored = server.stats.monitors.on;
   const { name, rights } = client.user;
   const { isOverBound } = server.memory;
@@ -55,11 +52,8 @@ export function callerToForward({ caller, queued }: RunInput): ScriptCaller | un
  * Wraps `done`, so that the scripts' reports first reach MONITOR, ACL LOG and CLIENT TRACKING. Call this on
  * the client's node before the request starts.
  */
-export function withScriptReports(
-  server: ServerContext,
-  { client, queued, caller }: RunInput,
-  done: ExecDone,
-): ExecDone {
+export function withScriptReports(server: ServerContext, input: RunInput, done: ExecDone): ExecDone {
+  const { client, queued, caller } = input;
   const scripts = caller === undefined ? [] : queued.filter(({ row }) => row.isScript);
   if (scripts.length === 0) return done;
   const remember =
@@ -78,12 +72,12 @@ export function withScriptReports(
  * Returns the slots that the request's scripts can read, or null for any slot. Only a writing request in a
  * sharded cluster is confined to the slot of its keys.
  */
-function slotsOf(server: ServerContext, queued: readonly QueuedCommand[]): number[] | null {
+function slotsOf(server: ServerContext, queued: Queue): number[] | null {
   if (server.topology()!.unsharded || !queued.some(({ row }) => row.isWrite)) return null;
   const refs = keysOf(queued);
   return refs.length === 0 ? null : refs.map(({ key }) => slotOf(key));
 }
 
-export function keysOf(queued: readonly QueuedCommand[]): KeyRef[] {
+export function keysOf(queued: Queue): KeyRef[] {
   return queued.flatMap(({ row, argv, db }) => (row.hasKeys ? row.keysOf(argv, db) : []));
 }

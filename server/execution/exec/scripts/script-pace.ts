@@ -23,6 +23,7 @@ const ALONGSIDE_MS = 500;
 const MOST_MISSES = 4;
 /** A script that cannot be paused is ended this many ms after its turn. */
 const UNPAUSABLE_MS = 10_000;
+const UNPAUSABLE = `ERR the script has spent ${UNPAUSABLE_MS / 1000} s in an error handler of xpcall, where other clients cannot be served: do that work after xpcall has returned`;
 /**
  * Our Lua takes up to this many times as long as Redis's, and our commands and libraries up to
  * `COMMAND_SLOWDOWN` times. Only the time that Redis would have needed counts towards BUSY.
@@ -65,8 +66,8 @@ export class ScriptPace {
     const now = this.long.elapsed();
     this.redisMs += (now - this.lookedMs) / (isOfCommands ? COMMAND_SLOWDOWN : LUA_SLOWDOWN);
     this.lookedMs = now;
-    if (now < this.untilMs) return false;
-    if (!canPause) return this.goOnUnpaused(now);
+    if (now < this.untilMs + (canPause ? 0 : UNPAUSABLE_MS)) return false;
+    if (!canPause) throw new Refusal(UNPAUSABLE);
     if (this.becomesLong()) return true;
     if (!this.run.mayStay) throw this.run.restartAsLong();
     if (now < this.begunMs + ALONGSIDE_MS && this.begunMs > this.long.droppedMs + ALONGSIDE_MS) return false;
@@ -92,12 +93,5 @@ export class ScriptPace {
 
   private becomesLong(): boolean {
     return this.run.mayStay && this.operation.suspend();
-  }
-
-  private goOnUnpaused(now: number): boolean {
-    if (now < this.untilMs + UNPAUSABLE_MS) return false;
-    throw new Refusal(
-      `ERR the script has spent ${UNPAUSABLE_MS / 1000} s in an error handler of xpcall, where other clients cannot be served: do that work after xpcall has returned`,
-    );
   }
 }

@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
 import { NotAtHand } from '../../../../cluster/replication/operation.js';
-import { ReplyWriter } from '../../../protocol/resp/reply.js';
 import { ALL_RIGHTS } from '../../../services/acl/index.js';
 import type { LibraryStore } from '../../../services/scripts/library-store.js';
 import type { LongScriptsHost } from '../../../services/scripts/long-scripts.js';
@@ -30,10 +29,9 @@ function start(unanswered: number, answer: string): { run(): string; fetch(): vo
   const needs = new ScriptNeeds();
   const atomic = {
     needs,
-    input: {},
+    input: { settings: { resp: 2 } },
     rights: ALL_RIGHTS,
-    takeFrame: () => ({ ...command, server, reply: new ReplyWriter() }),
-    endFrame: ({ reply }: { reply: ReplyWriter }) => reply.take(),
+    executor: { server },
     traces: [],
   } as unknown as AtomicRun;
   let lacks: NotAtHand | undefined;

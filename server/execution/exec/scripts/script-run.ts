@@ -2,7 +2,14 @@ import { NotAtHand } from '../../../../cluster/replication/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
 import { denialOf } from '../../../commands/index.js';
 import { globMatch, parseInt64 } from '../../../protocol/formats/index.js';
-import { CommandError, Errors, isError, Refusal, type ReplyBytes } from '../../../protocol/resp/index.js';
+import {
+  CommandError,
+  Errors,
+  isError,
+  Refusal,
+  type ReplyBytes,
+  ReplyWriter,
+} from '../../../protocol/resp/index.js';
 import { type Denial, denialLine } from '../../../services/acl/index.js';
 import { hasPeers, NO_REPLICAS, type ServerContext } from '../../../services/call/index.js';
 import { Kind, type QueuedCommand } from '../../../services/client/index.js';
@@ -19,7 +26,7 @@ import {
 import { type CommandRow, countedKeys } from '../../../services/table/index.js';
 import { COPIES, luaBytes, MOST_LUA_BYTES, memoryLimitOf } from '../../../settings/config/index.js';
 import { type AtomicRun, NOT_LOCAL } from '../atomic-run.js';
-import { type CommandCall, replyingTo } from '../command-call.js';
+import { replyingTo } from '../command-call.js';
 import type { ScriptPace } from './script-pace.js';
 import { ScriptTrace } from './script-trace.js';
 
@@ -55,44 +62,38 @@ function refusalOf(errorReply: string): Refusal {
  * Finds the script and checks its arguments and flags. Returns an error line if it cannot run. Throws
  * `NotAtHand` if the script must first be fetched from other nodes.
  */
-function checkedProgram(atomic: AtomicRun, call: CommandCall): Program | string {
-  const { argv, server } = call;
-  const isFunction = call.row.spec.name.startsWith('fcall');
-  const program = isFunction
-    ? (server.scripts.functionProgram(argv[1]) ?? 'ERR Function not found')
-    : programOf(atomic, call);
+function checkedProgram(atomic: AtomicRun, { argv, row }: QueuedCommand): Program | string {
+  const { server } = atomic.executor;
+  const isFunction = row.spec.name.startsWith('fcall');
+  const program = programOf(atomic, row.spec.name, argv[1]);
   if (typeof program === 'string') return program;
   const count = parseInt64(argv[2]);
   if (count === undefined) return isFunction ? 'ERR Bad number of keys provided' : Errors.notInteger;
   if (count > argv.length - 3) return "ERR Number of keys can't be greater than number of args";
   if (count < 0) return "ERR Number of keys can't be negative";
-  const isReader = call.row.spec.script === 'reads';
   const { flags } = program;
   if (flags?.has('no-cluster') && hasPeers(server) && !server.topology()!.unsharded)
     return "ERR Can not run script on cluster, 'no-cluster' flag is set.";
-  if (isReader && flags !== null && !flags.has('no-writes'))
+  if (row.spec.script === 'reads' && flags !== null && !flags.has('no-writes'))
     return 'ERR Can not execute a script with write flag using *_ro command.';
-  const isFull = atomic.input.caller?.isOutOfMemory === true;
   // The client's node has already made this check, unless it did not know the script's flags.
-  if (isFull && needsMemory(flags)) return Errors.outOfMemory;
-  return program;
+  return atomic.input.caller?.isOutOfMemory && needsMemory(flags) ? Errors.outOfMemory : program;
 }
 
-function programOf(
-  { needs, rights, incoming }: AtomicRun,
-  { argv, row, server }: CommandCall,
-): Program | string {
-  const { scripts } = server;
-  if (!row.spec.name.startsWith('evalsha')) {
-    const script = scripts.take(argv[1], rights);
+/** `name` is the first argument of the `command`: a function's name, a script's text, or its SHA-1. */
+function programOf(atomic: AtomicRun, command: string, name: string): Program | string {
+  const { needs, rights, incoming, executor } = atomic;
+  const { scripts } = executor.server;
+  if (command.startsWith('fcall')) return scripts.functionProgram(name) ?? 'ERR Function not found';
+  if (!command.startsWith('evalsha')) {
+    const script = scripts.take(name, rights);
     return typeof script === 'string' ? script : scripts.program(script);
   }
-  const name = argv[1];
   if (name.length !== SHA_LENGTH) return NO_SCRIPT;
   const known = scripts.find(name);
   if (known !== undefined) return scripts.program(known);
   const question = `script ${name}`;
-  if (needs.answers.has(question) || !hasPeers(server)) return NO_SCRIPT;
+  if (needs.answers.has(question) || !hasPeers(executor.server)) return NO_SCRIPT;
   throw new NotAtHand((done) => {
     // Mark the script as asked for only after the fetch: the register may rerun the request without having
     // fetched anything.
@@ -110,7 +111,10 @@ export class ScriptRun implements ScriptCalls {
   /** The script's SHA-1, or the function's name. */
   name = '';
   private db: number;
-  private readonly whole: CommandCall;
+  private readonly server: ServerContext;
+  /** The script, or the error line if it cannot run. */
+  private readonly program: Program | string;
+  private readonly reply: ReplyWriter;
   private readonly trace: ScriptTrace;
   private readonly names: { find(argv: string[]): CommandRow | undefined };
   private paused: PausedScript | undefined;
@@ -123,18 +127,20 @@ export class ScriptRun implements ScriptCalls {
   /** The count of calls into JavaScript at the last look at the time. */
   private hostCalls = -1;
 
+  /** Throws `NotAtHand`, and has no effect, if the script must first be fetched. */
   constructor(
     private readonly atomic: AtomicRun,
-    readonly request: QueuedCommand,
+    private readonly request: QueuedCommand,
     private readonly pace: ScriptPace,
   ) {
-    this.whole = atomic.takeFrame(request);
+    this.program = checkedProgram(atomic, request);
+    this.server = atomic.executor.server;
+    this.reply = new ReplyWriter(atomic.input.settings.resp);
     this.trace = new ScriptTrace(atomic.input.caller);
     atomic.traces.push(this.trace);
     this.db = request.db;
-    const { table } = this.whole.server;
     const renames = atomic.input.caller?.renames ?? [];
-    this.names = renames.length === 0 ? table : table.namesWith(renames);
+    this.names = renames.length === 0 ? this.server.table : this.server.table.namesWith(renames);
   }
 
   /**
@@ -142,22 +148,16 @@ export class ScriptRun implements ScriptCalls {
    * caller must discard all writes of the run.
    */
   goOn(): ReplyBytes | undefined {
-    const { atomic, whole, paused } = this;
+    const { program, paused } = this;
     this.paused = undefined;
-    if (paused === undefined) {
-      const program = this.program();
-      if (program === undefined) return undefined;
-      if (typeof program === 'string') {
-        whole.reply.error(program);
-        return atomic.endFrame(whole);
-      }
-      this.start(program);
-    } else if (!paused.resume()) this.paused = paused;
+    if (typeof program === 'string') this.reply.error(program);
+    else if (paused === undefined) this.start(program);
+    else if (!paused.resume()) this.paused = paused;
     if (this.paused !== undefined) return undefined;
-    const reply = atomic.endFrame(whole);
-    if (!isError(reply)) return reply;
+    const reply = this.reply.take();
+    if (typeof program === 'string' || !isError(reply)) return reply;
     // Redis would not have given an error of RingKV, so a script that does not catch it leaves nothing.
-    if (CATCHABLE.test(asText(reply))) throw refusalOf(withLuaLimit(asText(reply), whole.server));
+    if (CATCHABLE.test(asText(reply))) throw refusalOf(withLuaLimit(asText(reply), this.server));
     this.trace.counts.endedWith(asText(reply));
     return reply;
   }
@@ -169,24 +169,15 @@ export class ScriptRun implements ScriptCalls {
     return place;
   }
 
-  private program(): Program | string | undefined {
-    try {
-      return checkedProgram(this.atomic, this.whole);
-    } catch (thrown) {
-      if (this.pace.waitsFor(thrown)) return undefined;
-      throw thrown;
-    }
-  }
-
   private start(program: Program): void {
-    const { atomic, whole } = this;
+    const { atomic, request } = this;
     const { flags, source } = program;
     this.name = 'sha' in source ? source.sha : source.name;
-    this.isReader = whole.row.spec.script === 'reads' || flags?.has('no-writes') === true;
+    this.isReader = request.row.spec.script === 'reads' || flags?.has('no-writes') === true;
     this.lacksMemory = atomic.input.caller?.isOutOfMemory === true && flags === null;
-    const keys = countedKeys(2, whole.argv);
-    const input = { keys, args: whole.argv.slice(3 + keys.length) };
-    this.paused = whole.server.scripts.run(program, input, this, whole.reply, atomic.rights);
+    const keys = countedKeys(2, request.argv);
+    const input = { keys, args: request.argv.slice(3 + keys.length) };
+    this.paused = this.server.scripts.run(program, input, this, this.reply, atomic.rights);
   }
 
   isDue(canPause: boolean, hostCalls: number): boolean {
@@ -224,7 +215,7 @@ export class ScriptRun implements ScriptCalls {
       this.atomic.workingSet.scripted(argv, true, this.atomic.operation!);
     }
     this.atomic.expectRoom(reply.length * COPIES.intoLua);
-    this.whole.server.stats.scriptCallsRun++;
+    this.server.stats.scriptCallsRun++;
     this.trace.ran(row!, argv, this.db, reply);
     return reply;
   }
@@ -249,20 +240,16 @@ export class ScriptRun implements ScriptCalls {
     const row = this.names.find(argv);
     if (row === undefined) return 'Invalid command passed to redis.acl_check_cmd()';
     if (!row.arityFits(argv.length)) return 'Wrong number of args for redis.acl_check_cmd()';
-    const denial = denialOf(this.atomic, row, argv, this.whole.server.table);
+    const denial = denialOf(this.atomic, row, argv, this.server.table);
     return denial === null || denial.reason === 'pattern' ? ALLOWED : '';
   }
 
   log(level: number, text: string): void {
     // Log only notices and warnings, as Redis does at its default loglevel.
-    if (level >= NOTICE) this.whole.server.logOfScript(text, level > NOTICE);
+    if (level >= NOTICE) this.server.logOfScript(text, level > NOTICE);
   }
 
-  private objection(
-    row: CommandRow | undefined,
-    argv: readonly string[],
-    denial: Denial | null,
-  ): string | null {
+  private objection(row: CommandRow | undefined, argv: string[], denial: Denial | null): string | null {
     if (row === undefined) return 'ERR Unknown Redis command called from script';
     if (!row.arityFits(argv.length)) return 'ERR Wrong number of args calling Redis command from script';
     const { flags } = row.spec;
@@ -289,7 +276,7 @@ export class ScriptRun implements ScriptCalls {
     this.atomic.deferPublish({ argv, row, db: this.db });
     const kind = row.spec.name === 'publish' ? Kind.Channel : Kind.ShardChannel;
     let clients = 0;
-    for (const listeners of this.whole.server.subscribers.cluster.everywhere())
+    for (const listeners of this.server.subscribers.cluster.everywhere())
       clients += listeners.reached(kind, argv[1], globMatch);
     return `:${clients}\r\n`;
   }
@@ -317,7 +304,7 @@ export class ScriptRun implements ScriptCalls {
     if (known !== undefined) return known;
     if (this.atomic.isAhead && LOOKS_AT_ALL.has(row.spec.name)) throw new NotAtHand();
     // Restore the client's database afterwards, because a SELECT in a script applies only to that script.
-    const { client } = this.whole;
+    const { client } = this.atomic.input;
     const { db } = client;
     client.db = this.db;
     const call = this.atomic.startCall({ argv, row, db: this.db }, this.resp);

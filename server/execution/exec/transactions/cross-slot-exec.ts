@@ -2,7 +2,7 @@ import { slotOf } from '../../../../cluster/ring/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
 import { isError, type ReplyBytes, reasonOf } from '../../../protocol/resp/index.js';
 import type { ExecDone, QueuedCommand } from '../../../services/client/index.js';
-import { replyAt } from '../call-codec.js';
+import { type Queue, replyAt } from '../call-codec.js';
 import type { ReplyDone } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
 import { Pieces, splitKeys } from '../pieces/pieces.js';
@@ -10,7 +10,7 @@ import { Pieces, splitKeys } from '../pieces/pieces.js';
 /** Runs the parts of a cross-slot transaction. Each method calls its `done` exactly once. */
 export interface CrossSlotHost {
   /** Runs commands of one slot as one transaction. */
-  together(commands: readonly QueuedCommand[], done: ExecDone): void;
+  together(commands: Queue, done: ExecDone): void;
   /** Runs one command as if it had been sent outside a transaction. */
   alone(command: QueuedCommand, done: ReplyDone): void;
   readonly executor: ExecHost;
@@ -39,7 +39,7 @@ export class Parts {
   canBeCut = true;
   private readonly bySlot = new Map<number, Part>();
 
-  constructor(commands: readonly QueuedCommand[] = []) {
+  constructor(commands: Queue = []) {
     for (const [place, command] of commands.entries()) this.add(command, place);
   }
 
@@ -79,7 +79,7 @@ export class CrossSlotExec extends Pieces {
   private running = 0;
 
   constructor(
-    private readonly queued: readonly QueuedCommand[],
+    private readonly queued: Queue,
     private readonly parts: readonly Part[],
     private readonly host: CrossSlotHost,
     private readonly done: (outcome: Failure | readonly ReplyBytes[]) => void,
@@ -150,11 +150,7 @@ function rangesOf(numbers: readonly number[]): string {
  * Before any slot is written, runs a trial in each slot where a command might be refused. `host` must run the
  * commands as trials. `done` gets the first refusal, or null. Other failures are left to the real run.
  */
-export function trySlots(
-  queued: readonly QueuedCommand[],
-  host: CrossSlotHost,
-  done: (refusal: Failure | null) => void,
-): void {
+export function trySlots(queued: Queue, host: CrossSlotHost, done: (refusal: Failure | null) => void): void {
   const all = queued.flatMap(inSingleSlots);
   const doubtful = new Set(all.filter(({ row }) => row.mayBeRefused).flatMap(slotsOf));
   const commands = all.filter((command) => doubtful.has(slotsOf(command)[0]));
@@ -171,7 +167,7 @@ export function trySlots(
  * Returns the single-slot commands to try for a command: the command itself, or one command per key for a DEL
  * or MSET across slots. Other commands are not tried.
  */
-function inSingleSlots(command: QueuedCommand): readonly QueuedCommand[] {
+function inSingleSlots(command: QueuedCommand): Queue {
   const { row, argv } = command;
   if (slotsOf(command).length === 1) return [command];
   if (!row.isWrite || row.spec.fanout === undefined) return [];
@@ -179,7 +175,7 @@ function inSingleSlots(command: QueuedCommand): readonly QueuedCommand[] {
 }
 
 /** Whether a failed part is safe to retry: it missed its quorum, and either was not applied or only reads. */
-function mayRepeat(commands: readonly QueuedCommand[], failure: Failure): boolean {
+function mayRepeat(commands: Queue, failure: Failure): boolean {
   return failure.lacksQuorum && (failure.isNotApplied || !commands.some(({ row }) => row.isWrite));
 }
 

@@ -1,9 +1,15 @@
-import { NotAtHand, type Operation, Overlay } from '../../../../cluster/replication/index.js';
+import {
+  NotAtHand,
+  type Operation,
+  Overlay,
+  type Suspension,
+} from '../../../../cluster/replication/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
 import type { RecordEntry } from '../../../../storage/records/index.js';
-import type { KeyRecord } from '../../../../storage/values/index.js';
+import { type KeyRecord, lengthOfParts } from '../../../../storage/values/index.js';
 import { CommandError, isError, Refusal, type ReplyBytes } from '../../../protocol/resp/index.js';
 import type { QueuedCommand } from '../../../services/client/index.js';
+import { busyLineOf, type LongScript, UNKILLABLE } from '../../../services/scripts/index.js';
 import type { AtomicRun } from '../atomic-run.js';
 import { ScriptPace } from '../scripts/script-pace.js';
 import { ScriptRun } from '../scripts/script-run.js';
@@ -41,14 +47,25 @@ export class Trial extends Overlay<KeyRecord | null> {
 
 /**
  * One attempt to run the commands of a transaction, or a single script or SORT, on an overlay. Most attempts
- * finish in one turn. One with a script can pause, and is then continued by a `LongAttempt`.
+ * finish in one turn. One with a script can pause, and then goes on turn by turn while its operation is
+ * suspended and holds its keys. After the last turn the operation's owner runs the request once more, which
+ * commits the overlay.
  */
-export class ExecAttempt {
+export class ExecAttempt implements LongScript {
   readonly overlay: Overlay<KeyRecord | null>;
   /** Undefined if there is no script. */
   readonly pace: ScriptPace | undefined;
   /** The script that has begun and not finished. */
-  script: ScriptRun | undefined;
+  private script: ScriptRun | undefined;
+  /** The EVAL or FCALL that has begun last, or else the first one. */
+  private scriptCommand: QueuedCommand | undefined;
+  /** How a paused attempt has ended. It stays undefined if the suspension did not stay intact. */
+  end: AttemptEnd | undefined;
+  sender: number | undefined;
+  /** Set by `pause`, and `done` by `complete`. */
+  private suspension!: Suspension;
+  private done!: () => void;
+  private isOver = false;
   /** The index of the next command among the queued ones. */
   private next = 0;
   private readonly replies: ReplyBytes[] = [];
@@ -59,8 +76,8 @@ export class ExecAttempt {
     readonly trial?: Trial,
   ) {
     this.overlay = new Overlay(trial);
-    const hasScript = run.withKeys.some(({ row }) => row.isScript);
-    this.pace = hasScript ? new ScriptPace(run, operation, run.executor.server.scripts.long) : undefined;
+    this.scriptCommand = run.withKeys.find(({ row }) => row.isScript);
+    this.pace = this.scriptCommand && new ScriptPace(run, operation, run.executor.server.scripts.long);
   }
 
   /** Runs commands until all have their replies, or until a script pauses. */
@@ -70,8 +87,11 @@ export class ExecAttempt {
     try {
       return this.operation.runOn(this.overlay, () => this.runCommands());
     } catch (thrown) {
+      const { message } = thrown as Error;
+      if (this.run.input.queued[this.next]?.row.isScript && !(thrown instanceof Refusal))
+        return Failure.parse(`ERR the script was aborted (${message}); nothing of it was applied`);
       if (!(thrown instanceof CommandError)) throw thrown;
-      return Failure.parse(thrown.message);
+      return Failure.parse(message);
     } finally {
       if (this.trial !== undefined) Object.assign(stats, { hits, misses });
     }
@@ -84,8 +104,9 @@ export class ExecAttempt {
       if (command.row.isFlush && trial !== undefined) this.tryFlush(command, trial);
       // An attempt may be dropped, so it leaves out the keyless commands, whose effects cannot be undone.
       if (!command.row.hasKeys) continue;
-      const reply = command.row.isScript ? this.runScript(command) : this.runCommand(command);
+      const reply = this.runCommand(command);
       if (reply === undefined) return PAUSED;
+      this.script = undefined;
       this.take(command, reply);
     }
     if (trial !== undefined) run.workingSet.measureDrafts(this.operation);
@@ -99,38 +120,117 @@ export class ExecAttempt {
     else if (row.spec.name === 'flushdb') trial.flush([physical[db]]);
   }
 
+  /** Returns undefined if the command has paused. A script that has begun decides that itself. */
   private runCommand(command: QueuedCommand): ReplyBytes | undefined {
     try {
-      return this.run.runCommand(command);
+      if (!command.row.isScript) return this.run.runCommand(command);
+      this.scriptCommand = command;
+      this.script ??= new ScriptRun(this.run, command, this.pace!);
     } catch (thrown) {
       if (this.pace?.waitsFor(thrown)) return undefined;
       throw thrown;
     }
-  }
-
-  private runScript(command: QueuedCommand): ReplyBytes | undefined {
-    try {
-      this.script ??= new ScriptRun(this.run, command, this.pace!);
-      const reply = this.script.goOn();
-      if (reply !== undefined) this.script = undefined;
-      return reply;
-    } catch (thrown) {
-      this.script = undefined;
-      if (thrown instanceof NotAtHand || thrown instanceof Refusal) throw thrown;
-      const { message } = thrown as Error;
-      throw new CommandError(`ERR the script was aborted (${message}); nothing of it was applied`);
-    }
+    return this.script.goOn();
   }
 
   /** Counts a command's reply against the memory limit, and keeps it. */
   private take({ row }: QueuedCommand, reply: ReplyBytes): void {
     const { workingSet, input } = this.run;
-    if (typeof reply === 'string') workingSet.replied(reply.length);
-    else for (const { length } of reply) workingSet.replied(length);
+    workingSet.replied(lengthOfParts(reply));
     // The command comes from `ringkv import --follow`, and the source Redis ran it without an error. Refuse
     // the whole batch, so that the importer's position does not advance past it.
     if (input.settings.isFollower && isError(reply))
       throw new Refusal(`${String(reply).slice(1, -2)} (in ${row.spec.name.toUpperCase()})`);
     if (this.trial === undefined) this.replies.push(reply);
+  }
+
+  /** Makes this a long attempt, whose operation is suspended. Obtaining the result runs the further turns. */
+  pause(): NotAtHand {
+    this.sender = this.run.incoming?.from;
+    this.run.needs.isLong = true;
+    this.suspension = this.operation.suspension!;
+    this.suspension.onEnd.push(() => this.stop());
+    return new NotAtHand((done) => this.complete(done));
+  }
+
+  get argv(): readonly string[] {
+    return this.scriptCommand!.argv;
+  }
+
+  get isFunction(): boolean {
+    return this.scriptCommand!.row.spec.name.startsWith('fcall');
+  }
+
+  get name(): string {
+    return this.script?.name ?? '';
+  }
+
+  get durationMs(): number {
+    return Math.floor(this.run.executor.server.scripts.long.elapsed() - this.pace!.begunMs);
+  }
+
+  get isOverdue(): boolean {
+    const { thresholdMs } = this.run.executor.server.scripts.long;
+    return thresholdMs > 0 && this.pace!.redisMs >= thresholdMs;
+  }
+
+  /** Runs the further turns, and calls `done` after the last. */
+  complete(done: () => void): void {
+    this.done = done;
+    this.run.executor.server.scripts.long.begin(this);
+    this.wait();
+  }
+
+  kill(line: string): string | null {
+    // Earlier pieces of a long transaction are applied already.
+    if (this.run.hold !== undefined && this.trial === undefined) return UNKILLABLE;
+    const place = this.script?.drop() ?? '';
+    this.run.needs.killed = place === '' ? line : `${line} script: ${this.name}, on @${place}.`;
+    this.finish(Failure.parse(this.run.needs.killed));
+    return null;
+  }
+
+  private wait(): void {
+    const { run, suspension } = this;
+    const { lack } = this.pace!;
+    const turn = (): void => run.executor.server.scripts.long.soon(() => this.turn());
+    if (lack === null) return turn();
+    const isOfKeys = run.wanted.length > 0 || run.isAhead;
+    lack.obtain(() => {
+      if (this.isOver) return;
+      run.addWanted();
+      if (isOfKeys) suspension.fetchAdded(turn);
+      else turn();
+    });
+  }
+
+  private turn(): void {
+    const { run, suspension } = this;
+    if (this.isOver) return;
+    if (!suspension.isIntact) return this.finish(undefined);
+    const { node, coordinator } = run.executor;
+    this.pace!.beginTurn();
+    run.advanceTime();
+    const end = this.goOn();
+    // Nobody times out behind a script that advances.
+    node.progress.made();
+    if (end !== PAUSED) return this.finish(end);
+    if (this.isOverdue) coordinator.holds.refuseOthers(suspension.hold, busyLineOf(this));
+    this.wait();
+  }
+
+  private finish(end: AttemptEnd | undefined): void {
+    this.end = end;
+    this.stop();
+    this.suspension.whenFetched(this.done);
+  }
+
+  private stop(): void {
+    if (this.isOver) return;
+    const { server, coordinator } = this.run.executor;
+    this.isOver = true;
+    this.script?.drop();
+    coordinator.holds.refuseOthers(this.suspension.hold, null);
+    server.scripts.long.end(this);
   }
 }

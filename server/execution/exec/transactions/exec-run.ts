@@ -2,7 +2,6 @@ import { askAgain, NotAtHand, Operation } from '../../../../cluster/replication/
 import { ClusterLevel, ONLY_GROUP, slotOf } from '../../../../cluster/ring/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
 import { largeSiblings } from '../../../../storage/records/index.js';
-import type { TextParts } from '../../../../storage/values/index.js';
 import type { ReplyBytes } from '../../../protocol/resp/index.js';
 import { hasPeers, withInternal } from '../../../services/call/index.js';
 import type { ExecDone, ExecOutcome, ScriptReport } from '../../../services/client/index.js';
@@ -11,8 +10,7 @@ import { isSerial, type KeyRef } from '../../../services/table/index.js';
 import { DraftReads } from '../../../services/tracking/index.js';
 import { COPIES } from '../../../settings/config/index.js';
 import { AtomicRun, NeedsRoom, type RunInput } from '../atomic-run.js';
-import { decodeAnswer, encodeExec, encodeOutcome, GARBLED } from '../call-codec.js';
-import type { CommandCall } from '../command-call.js';
+import { decodeAnswer, encodeExec, encodeOutcome, GARBLED, type Payload } from '../call-codec.js';
 import type { ExecHost } from '../exec-host.js';
 import { isJoint } from '../joint.js';
 import { argumentBytes } from '../request-memory.js';
@@ -20,7 +18,6 @@ import type { Routable } from '../routable.js';
 import { callerToForward } from '../scripts/script-caller.js';
 import { stepBytes, WorkingSet } from '../working-set.js';
 import { type AttemptEnd, ExecAttempt, PAUSED, Trial } from './exec-attempt.js';
-import { LongAttempt } from './long-attempt.js';
 
 /** A long script that starts anew takes only this many of its keys along, which decide where it runs. */
 const KEYS_TO_ROUTE = 64;
@@ -39,10 +36,6 @@ export class ExecRun extends AtomicRun {
    * changed.
    */
   hasRun: ((aborted: boolean) => void) | undefined;
-  /**
-   * The client's EXEC, script or SORT. It is undefined for a forwarded run and for a piece of a `LongExec`.
-   */
-  call: CommandCall | undefined;
   /** Starts the next run, after a script has turned out to need more keys. Without it that run stays here. */
   restart: ((run: ExecRun, before: ExecRun) => void) | undefined;
   /**
@@ -64,7 +57,7 @@ export class ExecRun extends AtomicRun {
   /** The number of keyless commands that have not replied yet, plus one for all commands with keys. */
   private unfinished = 1;
   /** The attempt that the operation's suspension belongs to. */
-  private long: LongAttempt | undefined;
+  private long: ExecAttempt | undefined;
 
   constructor(
     executor: ExecHost,
@@ -117,7 +110,7 @@ export class ExecRun extends AtomicRun {
   }
 
   /** Encodes only the commands with keys for forwarding. Those without keys run on the client's node. */
-  encode(): TextParts | undefined {
+  encode(): Payload {
     const { settings, watches } = this.input;
     for (const { row, argv } of this.withKeys)
       if (row.isScript) this.executor.server.scripts.keepForwarded(row.spec.name, argv[1], this.rights);
@@ -171,7 +164,7 @@ export class ExecRun extends AtomicRun {
     if (outcome instanceof NotAtHand) return this.waitInPlace(operation, outcome);
     this.executor.server.crossSlot.step(this);
     this.hasRun?.(outcome === null);
-    if (!this.serial && this.call?.row.reaches) this.call.markRun();
+    if (!this.serial && this.input.call?.row.reaches) this.input.call.markRun();
   }
 
   /**
@@ -181,7 +174,7 @@ export class ExecRun extends AtomicRun {
   private runAttributed(): ExecOutcome | NotAtHand {
     const { long, input } = this;
     const run = (): ExecOutcome | NotAtHand =>
-      long === undefined ? this.runAnew() : this.conclude(long.attempt, long.end!);
+      long === undefined ? this.runAnew() : this.conclude(long, long.end!);
     const isScripted = input.client.tracking !== null && input.queued.some(({ row }) => row.isScript);
     return isScripted ? this.executor.server.tracking.scripted(run) : run();
   }
@@ -230,7 +223,7 @@ export class ExecRun extends AtomicRun {
     const excess =
       workingSet.scriptBytes * COPIES.value + moreBytes - executor.coordinator.ledger.bytesWithoutTurn;
     if (excess <= 0 || needs.hasRoom || !this.hasTurns) return;
-    if (this.operation!.mayWait ? this.step === undefined : this.call === undefined) return;
+    if (this.operation!.mayWait ? this.step === undefined : input.call === undefined) return;
     // Admission has counted the arguments.
     this.sentBytes ??= input.queued.reduce((sum, { argv }) => sum + argumentBytes(argv), 0);
     if (excess > this.sentBytes * COPIES.argument) throw new NeedsRoom((done) => this.makeRoom(done));
@@ -255,9 +248,9 @@ export class ExecRun extends AtomicRun {
    * outcome, so the script must not run.
    */
   override makeRoom(done: (isWanted: boolean) => void): void {
-    const { executor, needs, call } = this;
+    const { executor, needs, input } = this;
     if (needs.hasRoom) return done(true);
-    const { client, server, startedAt } = call!;
+    const { client, server, startedAt } = input.call!;
     const goOn = (): void => {
       const isWanted =
         !client.hasLeft || server.preciseNow() - startedAt < server.settings.values.requestTimeout;
@@ -270,7 +263,7 @@ export class ExecRun extends AtomicRun {
     executor.defer(() => {
       if (client.largeCalls > 0) return executor.coordinator.ledger.whenTurn(goOn);
       executor.coordinator.ledger.reserveAll((release) => {
-        call!.onFinish = release;
+        input.call!.onFinish = release;
         goOn();
       });
     });
@@ -353,8 +346,8 @@ export class ExecRun extends AtomicRun {
       return this.restartAsLong();
     const end = operation.suspension === null ? attempt.goOn() : PAUSED;
     if (end !== PAUSED) return this.conclude(attempt, end);
-    this.long = new LongAttempt(this, attempt, operation.suspension!);
-    return new NotAtHand(this.long.complete);
+    this.long = attempt;
+    return attempt.pause();
   }
 
   /** Commits the overlay of an attempt that has its replies, or leaves it in the trial. */
@@ -393,7 +386,6 @@ export class ExecRun extends AtomicRun {
     next.addKeys(this.wanted);
     next.serial = this.serial ? this.isWrite || !this.isJoint : needs.isLong && this.mayBecomeStep;
     next.hasRun = this.hasRun;
-    next.call = this.call;
     next.trial = this.trial;
     askAgain(next, this, this.operation);
     if (this.outgrowsStep) next.deadline = 0;

@@ -1,9 +1,9 @@
 import { Failure } from '../../../../cluster/rpc/index.js';
 import type { ReplyBytes } from '../../../protocol/resp/index.js';
-import type { ExecDone, QueuedCommand } from '../../../services/client/index.js';
+import type { ExecDone } from '../../../services/client/index.js';
 import { unmeasuredKeys } from '../../../settings/config/index.js';
 import type { RunInput } from '../atomic-run.js';
-import { replyAt } from '../call-codec.js';
+import { type Queue, replyAt } from '../call-codec.js';
 import type { ExecHost } from '../exec-host.js';
 import { Pieces } from '../pieces/pieces.js';
 import { withScriptReports } from '../scripts/script-caller.js';
@@ -55,7 +55,7 @@ export class LongExec extends Pieces {
     // Only the first piece checks the watched keys. They are locked from then on.
     const watches = at === 0 ? input.watches : [];
     let hasRun = false;
-    const piece = { ...input, queued, watches };
+    const piece = { ...input, queued, watches, call: undefined };
     const done = withScriptReports(executor.server, piece, (outcome) => {
       // A failure ends the transaction if it happens in the trial, or before the watched keys were checked.
       if (outcome instanceof Failure && (trial !== null || (at === 0 && !hasRun))) this.failure ??= outcome;
@@ -93,7 +93,7 @@ export class LongExec extends Pieces {
  * Returns the commands of the piece that begins at `at`. A flush gets its own piece: see
  * `wayOfExec` in `ways.ts`.
  */
-function pieceAt(queued: readonly QueuedCommand[], at: number): readonly QueuedCommand[] {
+function pieceAt(queued: Queue, at: number): Queue {
   const most = Math.min(queued.length, at + COMMANDS_AT_ONCE);
   let end = at;
   for (let count = 0; end < most && count < ARGUMENTS_AT_ONCE; ) count += queued[end++].argv.length;

@@ -4,9 +4,9 @@ import { SERIAL, slotOf } from '../../../../cluster/ring/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
 import { Errors } from '../../../protocol/resp/index.js';
 import { hasPeers } from '../../../services/call/index.js';
-import type { ClientState, ExecDone, QueuedCommand, WatchedKey } from '../../../services/client/index.js';
-import type { RunInput } from '../atomic-run.js';
-import type { Stage } from '../call-codec.js';
+import type { ClientState, ExecDone, WatchedKey } from '../../../services/client/index.js';
+import type { OwnInput } from '../atomic-run.js';
+import type { Queue, Stage } from '../call-codec.js';
 import type { CommandCall } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
 import { route, routeAnySize } from '../router.js';
@@ -28,8 +28,8 @@ export function startScript(executor: ExecHost, call: CommandCall): void {
   if (call.remembered && !row.isScript) call.expectChanges();
   const reader = row.spec.readsAs?.(argv);
   const queued = [{ argv, row: reader === undefined ? row : server.table.named(reader)!, db }];
-  const caller = callerOf(server, client, queued, call.remembered);
-  const input = { client, settings, queued, watches: [], caller };
+  const caller = callerOf(call, queued, call.remembered);
+  const input = { client, settings, queued, watches: [], caller, call };
   client.scriptsUnderWay++;
   const done = withScriptReports(server, input, (outcome) => {
     client.scriptsUnderWay--;
@@ -37,16 +37,16 @@ export function startScript(executor: ExecHost, call: CommandCall): void {
     else call.answered(outcome![0]);
   });
   const run = new ExecRun(executor, input, call.now, done);
-  run.call = call;
   run.serial ||= call.serial;
   startRun(run);
 }
 
-/** Starts the transaction of the EXEC `call`. */
-export function startExec(executor: ExecHost, call: CommandCall, input: RunInput, done: ExecDone): void {
-  const way = wayOfExec(executor, call, input);
-  if (way === 'whole') return startWhole(executor, call, input, done);
+/** Starts the transaction of an EXEC. */
+export function startExec(executor: ExecHost, input: OwnInput, done: ExecDone): void {
+  const way = wayOfExec(executor, input);
+  if (way === 'whole') return startWhole(executor, input, done);
   if (way === 'in pieces') {
+    const { call } = input;
     const objection = executor.objection(call);
     if (objection !== null) return done(Failure.parse(objection));
     executor.server.syncedCopies.wrote(call.client, call.writeLevel, call.startedAt);
@@ -54,37 +54,28 @@ export function startExec(executor: ExecHost, call: CommandCall, input: RunInput
   }
   const parts = new Parts();
   const sorted = (): void => {
-    if (parts.all.length === 1 || !parts.canBeCut) startWhole(executor, call, input, done);
-    else startBySlot(executor, call, input, parts, done);
+    if (parts.all.length === 1 || !parts.canBeCut) startWhole(executor, input, done);
+    else startBySlot(executor, input, parts, done);
   };
   executor.work.each(input.queued, SORTED_AT_ONCE, (command, place) => parts.add(command, place), sorted);
 }
 
-function startWhole(
-  executor: ExecHost,
-  call: CommandCall,
-  input: RunInput,
-  answer: ExecDone,
-  isPart = false,
-): void {
-  const { client, server } = call;
-  const { hotReads, syncedCopies } = server;
+function startWhole(executor: ExecHost, input: OwnInput, answer: ExecDone, isPart = false): void {
+  const { client, call } = input;
+  const { server } = executor;
   const done = withScriptReports(server, input, answer);
   const end: ExecDone = (outcome, reports) => {
-    if (hotReads.on) hotReads.written(run.keys);
+    if (server.hotReads.on) server.hotReads.written(run.keys);
     if (run.repeatable === 'no')
-      syncedCopies.wrote(client, run.serial ? SERIAL : run.writeLevel, call.startedAt);
+      server.syncedCopies.wrote(client, run.serial ? SERIAL : run.writeLevel, call.startedAt);
     done(outcome, reports);
   };
   const run = new ExecRun(executor, input, call.now, end);
-  run.call = call;
   const way = wayOfRun(run, undefined, isPart);
   if (way instanceof Failure) return done(way);
   if (way === 'by slot') {
     const parts = new Parts(input.queued);
-    return parts.canBeCut
-      ? startBySlot(executor, call, input, parts, end)
-      : done(Failure.of(Errors.crossSlot));
+    return parts.canBeCut ? startBySlot(executor, input, parts, end) : done(Failure.of(Errors.crossSlot));
   }
   if (remembers(client, input.queued) && hasPeers(server))
     for (const { key } of keysOf(input.queued.filter(({ row }) => row.isRead && !row.isScript)))
@@ -99,24 +90,18 @@ function startRun(run: ExecRun, before?: ExecRun, way = wayOfRun(run, before)): 
   if (way instanceof Failure) run.finish(way);
   else if (way === 'here') run.start();
   // A run that starts again has counted its further keys itself.
-  else if (before !== undefined) route(run.executor, run, run.call!.lanes);
-  else routeAnySize(run.executor, run, run.withKeys, run.call!.lanes);
+  else if (before !== undefined) route(run.executor, run, run.input.call!.lanes);
+  else routeAnySize(run.executor, run, run.withKeys, run.input.call!.lanes);
 }
 
-function startBySlot(
-  executor: ExecHost,
-  whole: CommandCall,
-  { queued }: RunInput,
-  parts: Parts,
-  done: ExecDone,
-): void {
+function startBySlot(executor: ExecHost, { queued, call }: OwnInput, parts: Parts, done: ExecDone): void {
   const hostFor = (stage?: Stage): CrossSlotHost => ({
     executor,
-    together: (part, ended) => startWhole(executor, whole, inputOf(whole, part, [], stage), ended, true),
+    together: (part, ended) => startWhole(executor, inputOf(call, part, [], stage), ended, true),
     alone({ argv, row, db }, answered) {
-      const call = executor.partOf(whole, argv, answered, row);
-      call.db = db;
-      executor.start(call);
+      const part = executor.partOf(call, argv, answered, row);
+      part.db = db;
+      executor.start(part);
     },
   });
   const run = (stage?: Stage): void => new CrossSlotExec(queued, parts.all, hostFor(stage), done).start();
@@ -128,19 +113,15 @@ function startBySlot(
 }
 
 /** Returns the request for these commands of an EXEC. */
-export function inputOf(
-  { server, client, readLevel, writeLevel, noTouch, isFollower }: CommandCall,
-  queued: readonly QueuedCommand[],
-  watches: readonly WatchedKey[],
-  stage?: Stage,
-): RunInput {
+export function inputOf(call: CommandCall, queued: Queue, watches: WatchedKey[], stage?: Stage): OwnInput {
+  const { client, readLevel, writeLevel, noTouch, isFollower } = call;
   const settings = { db: client.db, resp: client.resp, readLevel, writeLevel, stage, noTouch, isFollower };
-  const caller = callerOf(server, client, queued, remembers(client, queued));
-  return { client, settings, queued, watches, caller };
+  const caller = callerOf(call, queued, remembers(client, queued));
+  return { client, settings, queued, watches, caller, call };
 }
 
 /** Whether CLIENT TRACKING applies to any of the commands. */
-function remembers({ tracking }: ClientState, queued: readonly QueuedCommand[]): boolean {
+function remembers({ tracking }: ClientState, queued: Queue): boolean {
   if (tracking === null) return false;
   if (tracking.remembers) return true;
   return tracking.options.optin && queued.some(({ row }) => row.spec.name === 'client|caching');

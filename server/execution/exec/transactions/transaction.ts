@@ -1,5 +1,7 @@
 import { Failure } from '../../../../cluster/rpc/index.js';
-import type { ReplyBytes } from '../../../protocol/resp/index.js';
+import { logDenial } from '../../../commands/index.js';
+import { parseInt32 } from '../../../protocol/formats/index.js';
+import { type Denial, denialLine } from '../../../services/acl/index.js';
 import type {
   ClientState,
   ClientTransaction,
@@ -9,10 +11,9 @@ import type {
 import type { CommandRow, KeyRef } from '../../../services/table/index.js';
 import type { CommandCall } from '../command-call.js';
 import type { Executor } from '../executor.js';
-import { argumentBytes, argumentsRefusal, commandMemory, NO_SIZE } from '../request-memory.js';
+import { ArgumentMeter, argumentBytes, NO_SIZE } from '../request-memory.js';
 import { inOneGroup, routeAnySize } from '../router.js';
 import { keysOf } from '../scripts/script-caller.js';
-import { databaseAfter, recheck } from './recheck.js';
 import { inputOf, startExec } from './start-run.js';
 import { type WatchDone, WatchRead } from './watch-read.js';
 
@@ -23,6 +24,14 @@ const ARGUMENT_BYTES = 32;
 const REPLIES_AT_ONCE = 20_000;
 
 const UNGUARDED = 'EXECABORT Transaction discarded because a WATCH before it failed.';
+
+const CHANGED =
+  'NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. This command is no longer allowed for the following reason: no permission to';
+const REASONS = {
+  command: 'execute the command or subcommand',
+  key: 'touch the specified keys',
+  channel: 'access one of the channels used as arguments',
+} as const;
 
 const nameOf = (db: number, key: string): string => `${db} ${key}`;
 
@@ -65,7 +74,7 @@ export class Transaction implements ClientTransaction {
     return this.commands.some(({ row }) => row.isWrite);
   }
 
-  get watched(): readonly WatchedKey[] {
+  get watched(): WatchedKey[] {
     return [...(this.watches?.values() ?? [])];
   }
 
@@ -92,21 +101,26 @@ export class Transaction implements ClientTransaction {
 
   queue(argv: readonly string[], row: CommandRow): string | null {
     if (!this.active || this.refusal !== null) return null;
-    this.memory = commandMemory(this.executor.server, row, argv, true, this.memory);
-    const refusal = argumentsRefusal(this.executor.server, this.client, this.memory);
-    if (refusal !== null) return this.refuse(refusal);
+    const { server } = this.executor;
+    const meter = new ArgumentMeter(server, this.client);
+    this.memory = meter.sizeOf(row, argv);
+    if (!meter.fits(this.memory)) return meter.refuse(this.memory);
     this.bytes += argumentBytes(argv, ARGUMENT_BYTES);
-    const { clientQueryBufferLimit } = this.executor.server.settings.values;
+    this.client.queued = this.commands.push(this.inDatabase(argv, row));
     // Queued commands count against `client-query-buffer-limit`, as in Redis.
-    if (this.bytes > clientQueryBufferLimit) {
-      this.executor.server.stats.inputLimitCloses++;
+    if (this.bytes > server.settings.values.clientQueryBufferLimit) {
+      server.stats.inputLimitCloses++;
       this.client.kill();
-      return null;
     }
-    const command = { argv, row, db: this.db };
-    this.client.queued = this.commands.push(command);
-    this.db = databaseAfter(command, this.executor.server);
     return null;
+  }
+
+  /** Gives the next command its database. A SELECT changes that of the commands after it. */
+  private inDatabase(argv: readonly string[], row: CommandRow): QueuedCommand {
+    const { db } = this;
+    const chosen = row.spec.name === 'select' ? (parseInt32(argv[1]) ?? -1) : -1;
+    if (chosen >= 0 && chosen < this.executor.server.settings.values.databases) this.db = chosen;
+    return { argv, row, db };
   }
 
   refuse(reason: string): string {
@@ -195,39 +209,56 @@ export class Transaction implements ClientTransaction {
 
   /** Runs the queued commands. `call` is the EXEC, whose reply may come later. */
   exec(call: CommandCall): void {
-    const { commands, spoiled, watched, failedWatches } = this;
+    const { client, executor, commands, spoiled, watched, failedWatches } = this;
     if (!this.active) return call.reply.error('ERR EXEC without MULTI');
     if (this.refusal !== null) return call.reply.error(this.abort(this.refusal));
     const kept = failedWatches?.size || spoiled ? [] : this.kept.splice(0);
     this.discard();
     if (failedWatches?.size) return call.reply.error(UNGUARDED);
     if (spoiled) return call.reply.error('EXECABORT Transaction discarded because of previous errors.');
-    const { queued, withDenials } = recheck(commands, call);
+    // The user's rights may have changed. As in Redis, a denied command gets an error, and the others run.
+    const { name, rights } = client.user;
+    const denials = rights.isAll ? [] : commands.map(({ row, argv }) => rights.denial(row, argv));
+    const queued = denials.some((denial) => denial !== null) ? this.allowedOf(commands, denials) : commands;
     // Load the scripts of queued SCRIPT LOAD commands early. Keyless commands run last, but the transaction's
     // EVALSHA may need these scripts.
     for (const { row, argv } of queued)
-      if (row.spec.name === 'script|load') call.server.scripts.take(argv[2], this.client.user.rights);
-    const late = call.later();
-    this.client.scriptsUnderWay++;
-    startExec(this.executor, call, inputOf(call, queued, watched), (outcome) => {
-      this.client.scriptsUnderWay--;
-      for (const keys of kept.splice(0)) this.executor.node.watched.remove(keys);
-      const { stats } = this.executor.server;
+      if (row.spec.name === 'script|load') call.server.scripts.take(argv[2], rights);
+    const { reply, done } = call.later();
+    client.scriptsUnderWay++;
+    startExec(executor, inputOf(call, queued, watched), (outcome) => {
+      client.scriptsUnderWay--;
+      for (const keys of kept.splice(0)) executor.node.watched.remove(keys);
+      const { stats } = executor.server;
       if (outcome instanceof Failure) {
         stats.finishedTogether(queued, call, outcome.line);
-        late.reply.error(outcome.line);
-      } else if (outcome === null) {
-        late.reply.nullArray();
-      } else {
-        const replies = withDenials(outcome);
-        late.reply.array(replies.length);
-        const add = (reply: ReplyBytes, i: number): void => {
+        reply.error(outcome.line);
+      } else if (outcome === null) reply.nullArray();
+      else {
+        reply.array(commands.length);
+        let next = 0;
+        const add = (_: QueuedCommand, i: number): void => {
           if (i % REPLIES_AT_ONCE === 0) stats.finishedTogether(queued, call, outcome, i, REPLIES_AT_ONCE);
-          late.reply.raw(reply);
+          if (denials[i]) deny(call, denials[i], name);
+          else reply.raw(outcome[next++]);
         };
-        return this.executor.work.each(replies, REPLIES_AT_ONCE, add, () => late.done());
+        return executor.work.each(commands, REPLIES_AT_ONCE, add, done);
       }
-      late.done();
+      done();
     });
   }
+
+  /** Leaves out the denied commands. The others get their databases anew, because a SELECT may be denied. */
+  private allowedOf(commands: QueuedCommand[], denials: readonly (Denial | null)[]): QueuedCommand[] {
+    this.db = this.client.db;
+    return commands.filter((_, i) => denials[i] === null).map(({ argv, row }) => this.inDatabase(argv, row));
+  }
+}
+
+/** Logs the denial of a queued command, and adds it to the reply of EXEC. */
+function deny({ server, client, reply }: CommandCall, denial: Denial, user: string): void {
+  logDenial(server, client, denial, 'multi', user);
+  reply.error(
+    denial.reason === 'pattern' ? denialLine(denial, user) : `${CHANGED} ${REASONS[denial.reason]}`,
+  );
 }

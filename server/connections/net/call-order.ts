@@ -1,0 +1,76 @@
+// Decides which commands of one connection may be in progress together.
+import { slotOf } from '../../../cluster/ring/index.js';
+import { hasSlotSteps } from '../../../cluster/rpc/index.js';
+import { type CommandCall, type Executor, promoteIfDependent } from '../../execution/exec/index.js';
+import { hasPeers } from '../../services/call/index.js';
+import { countedKeys } from '../../services/table/index.js';
+import type { Hold, PendingSlots } from './pending-slots.js';
+
+/**
+ * Whether the call may start beside its connection's pending commands. Also decides if it is a slot's step.
+ */
+export function mayOverlap(call: CommandCall, slots: PendingSlots, executor: Executor): boolean {
+  const { row, argv, db } = call;
+  if (isStep(call, executor)) return slots.size === 0;
+  if (slots.steps > 0) return !row.hasKeys;
+  promoteIfDependent(executor, call, slots.slotSteps > 0);
+  const slot = slotForSteps(call);
+  call.isSlotStep = slot !== undefined && ((call.isPromoted && call.isPipelined) || slots.isBusy(slot));
+  if (slots.size === 0) return true;
+  if (row.reaches && mayTouchAnything(call)) return false;
+  const hold = holdOf(call);
+  if (row.oneKey) return !slots.conflicts(slotOf(argv[1]), hold);
+  for (const { key } of row.keysOf(argv, db)) if (slots.conflicts(slotOf(key), hold)) return false;
+  return true;
+}
+
+/**
+ * Whether the call's reply may contain data from these slots. Always true for a script, which can read
+ * undeclared keys, and for a command that always runs alone, such as EXEC.
+ */
+export function mayReadSlots(call: CommandCall, slots: ReadonlySet<number>): boolean {
+  if (call.row.alone || call.row.isScript) return true;
+  for (let i = 0; i < call.keys.count; i++) if (slots.has(call.keys.at(i).slot)) return true;
+  return false;
+}
+
+/**
+ * Whether a script or SORT must be assumed to touch keys in any slot, so that no later command of its
+ * connection may overtake it. Returns false only for a script with declared keys in a sharded cluster. There
+ * only a plain read-only script can reach other slots, and it need not hold back reads (see `Hold`).
+ */
+export function mayTouchAnything({ argv, row, server }: CommandCall): boolean {
+  if (!row.isScript || countedKeys(2, argv).length === 0) return true;
+  return !hasPeers(server) || server.topology()!.unsharded;
+}
+
+/**
+ * Returns the slot whose register could run this script or promoted write as a step, or undefined if there is
+ * none. This works before the call's keys are added.
+ */
+function slotForSteps({ argv, row, serial, isPromoted, server }: CommandCall): number | undefined {
+  if (!serial || !row.isWrite) return undefined;
+  if (row.isScript ? !(Number(argv[2]) > 0) || argv.length < 4 : !isPromoted || !row.oneKey) return undefined;
+  const slot = slotOf(argv[row.isScript ? 3 : 1]);
+  const topology = server.topology();
+  return topology !== null && hasSlotSteps(topology, slot) ? slot : undefined;
+}
+
+export function holdOf(call: CommandCall): Hold {
+  if (call.isSlotStep) return 'slot step';
+  // A linearizable command waits in the register's own queue. Hold its slot exclusively, so that it stays in
+  // order with the commands before and after it.
+  if (call.serial && !call.isJoint) return 'exclusive';
+  if (!call.isWrite) return call.row.reaches ? 'wide read' : 'read';
+  return call.row.oneKey ? 'write' : 'exclusive';
+}
+
+/**
+ * Whether the register of an unsharded cluster keeps the call in order with its connection's other steps.
+ * Returns false for a script without declared keys, because such a script starts on this node.
+ */
+export function isStep(call: CommandCall, executor: Executor): boolean {
+  const { row, argv, db } = call;
+  if (!executor.isStep(call)) return false;
+  return !row.reaches || (row.isScript ? countedKeys(2, argv) : row.keysOf(argv, db)).length > 0;
+}
