@@ -31,10 +31,10 @@ export function follow(session: Session, changes: UserChanges, server: ServerCon
     if (client.userChanges === 0) client.kill();
     return;
   }
+  const host = client.via === 'unixsocket' ? undefined : client.address.replace(/^\[|\]?:\d+$/g, '');
   // As in Redis, once the default user needs no password, an unauthenticated client is logged in without
   // reconnecting.
-  if (user.name === 'default' && user.isOpen && !isKeptOut(server, hostOf(client)))
-    client.authenticated = true;
+  if (user.name === 'default' && user.isOpen && !isKeptOut(server, host)) client.authenticated = true;
   const { blockedCall } = session;
   const error = blockedCall && refuseByRights(server, client, blockedCall.row, blockedCall.argv);
   if (error) client.blocked?.end({ error });
@@ -51,10 +51,6 @@ export function logOut({ clients, stats }: ServerContext, names: ReadonlySet<str
     const isFed = client.subscribed || client.blocked !== null || client.tracking !== null;
     if (isFed || stats.monitors.has(client)) client.kill();
   }
-}
-
-function hostOf({ address, via }: ClientState): string | undefined {
-  return via === 'unixsocket' ? undefined : address.replace(/^\[|\]?:\d+$/g, '');
 }
 
 function maySubscribe({ rights }: User, { subscriptions }: ClientState): boolean {

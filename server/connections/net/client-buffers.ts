@@ -15,7 +15,7 @@ const LAST_TICKS = 400;
 const UNASKED_SHARE = 1 / 2;
 
 /** The part of a connection that `ClientBuffers` uses. */
-export interface Buffered extends Waiter {
+interface Buffered extends Waiter {
   /** True while the next command waits for this node, and not for the client or for a blocking command. */
   readonly waitsForNode: boolean;
   readonly client: { readonly subscribed: boolean; readonly scriptsUnderWay: number };
@@ -23,7 +23,7 @@ export interface Buffered extends Waiter {
   closeAtLimit(direction: Direction): void;
 }
 
-export type Direction = 'input' | 'output';
+type Direction = 'input' | 'output';
 
 /** The bytes that one connection holds in one direction. */
 export class ClientBuffer {

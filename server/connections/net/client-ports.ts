@@ -1,4 +1,4 @@
-import { chmodSync, lstatSync, rmSync } from 'node:fs';
+import { chmodSync, lstatSync, readFileSync, rmSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import {
   type ListenerTls,
@@ -6,11 +6,10 @@ import {
   type SocketListenerOptions,
 } from '../../../cluster/transport/index.js';
 import { hasTcpPort, type SettingValues } from '../../settings/config/index.js';
+import { identityOf, readFiles } from '../../settings/tls/index.js';
+import { endSoon } from './connection.js';
 
-interface PortsTls {
-  readonly clients: ListenerTls | undefined;
-  readonly tlsPort: ListenerTls | undefined;
-}
+type PortsTls = Readonly<Record<'clients' | 'tlsPort', ListenerTls | undefined>>;
 
 /** The `tcp-backlog` of Redis, which most copies of redis.conf spell out. */
 const USUAL_BACKLOG = 511;
@@ -102,4 +101,64 @@ async function removeStale(path: string): Promise<void> {
   probe.destroy();
   if (isInUse) throw new Error('another server listens there');
   rmSync(path);
+}
+
+export const LOADING =
+  'LOADING RingKV is checking its whole database, because its last runs ended uncleanly soon after starting: retry when the check is done, which may take minutes';
+
+/**
+ * Answers clients with LOADING during a long start, as Redis does. A health probe that found the port closed
+ * would get the node killed. Returns a function that frees the port.
+ */
+export async function openLoadingPort(values: SettingValues): Promise<() => void> {
+  const sockets = new Set<Socket>();
+  const tls = { clients: tlsOf(values, values.tls), tlsPort: tlsOf(values, values.tlsPort ? 'yes' : 'no') };
+  const options = { maxWaiting: () => values.tcpBacklog, refused: () => {} };
+  const ports = new ClientPorts(values, tls, options, (socket) => {
+    sockets.add(socket);
+    socket.on('error', () => {});
+    socket.on('close', () => sockets.delete(socket));
+    socket.once('data', () => {
+      socket.write(`-${LOADING}\r\n`);
+      endSoon(socket);
+    });
+  });
+  await ports.listen();
+  return () => {
+    ports.close();
+    for (const socket of sockets) socket.destroy();
+  };
+}
+
+function tlsOf(values: SettingValues, use: SettingValues['tls']): ListenerTls | undefined {
+  if (use === 'no') return undefined;
+  const { identity } = identityOf(readFiles(values));
+  const asksForCertificate = (): boolean => values.tlsAuthClients;
+  return { identity: () => identity, optional: use === 'optional', asksForCertificate };
+}
+
+/**
+ * File descriptors reserved for the database and for connections to other nodes. If the limit on open files
+ * is less than twice this number, half of the limit is reserved instead.
+ */
+const KEPT_FREE = 512;
+
+/**
+ * The process's limit on open files, read once at start. It is infinite where it cannot be read, as outside
+ * Linux.
+ */
+const OPEN_FILES = openFileLimit();
+
+/** Returns `wanted`, reduced to the number of clients that the limit on open files allows. */
+export function clientsThatFit(wanted: number): number {
+  return Math.min(wanted, Math.max(OPEN_FILES - KEPT_FREE, Math.floor(OPEN_FILES / 2)));
+}
+
+function openFileLimit(): number {
+  try {
+    const found = /^Max open files\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'latin1'));
+    return found === null ? Number.POSITIVE_INFINITY : Number(found[1]);
+  } catch {
+    return Number.POSITIVE_INFINITY;
+  }
 }

@@ -3,17 +3,10 @@ import type { ReplyBytes } from '../../protocol/resp/index.js';
 import type { ServerContext } from '../../services/call/index.js';
 import type { ClientState } from '../../services/client/index.js';
 import type { OutputLimit, OutputLimits } from '../../settings/config/index.js';
-import {
-  BEHIND_BYTES,
-  type Buffered,
-  ClientBuffer,
-  type ClientBuffers,
-  COUNTED_INPUT_BYTES,
-  type Direction,
-} from './client-buffers.js';
+import { BEHIND_BYTES, ClientBuffer, type ClientBuffers, COUNTED_INPUT_BYTES } from './client-buffers.js';
 import { Outbox } from './outbox.js';
 import type { Session } from './session.js';
-import { isOwedTooMuch, UnreadOutput } from './unread-output.js';
+import { UnreadOutput } from './unread-output.js';
 
 /** The most bytes that Node.js reads from a socket at once. */
 const WHOLE_CHUNK_BYTES = 64 * 1024;
@@ -25,6 +18,12 @@ const CHUNKS_IN_A_TURN = 4;
  * Until the reply ends, the disk cannot free the pages of the value that is being sent.
  */
 const STALL_SECONDS = 600;
+/**
+ * The replies that a client has yet to get count against its limit once it has read nothing for this many
+ * seconds. The kernel takes more only after about a megabyte, so a slow reader seems to pause: one at 20 KB a
+ * second for nearly this long.
+ */
+const DEAF_SECONDS = 60;
 
 /**
  * The output limit for unauthenticated clients, which only get errors. Redis has had the same limit since
@@ -44,7 +43,7 @@ export interface ConnectionWatcher {
  * One client's socket. It passes incoming bytes to the session, and writes the replies once per turn of the
  * event loop.
  */
-export class Connection implements Buffered {
+export class Connection {
   private paused = false;
   /** True once this node has begun to close the connection. */
   ended = false;
@@ -86,17 +85,17 @@ export class Connection implements Buffered {
     this.session.pump();
     this.answer();
     this.session.tidy();
-    if (chunk.length >= WHOLE_CHUNK_BYTES && ++this.wholeChunks % CHUNKS_IN_A_TURN === 0) this.giveWay();
-    const { buffered } = this.session.decoder;
-    const { blocked } = this.session;
+    const { blocked, decoder } = this.session;
+    // Pause until the end of the turn, so that other clients are served. Node.js would keep reading.
+    if (chunk.length >= WHOLE_CHUNK_BYTES && ++this.wholeChunks % CHUNKS_IN_A_TURN === 0 && !this.paused) {
+      this.pause();
+      this.wake();
+    }
     this.noteInput();
-    if (buffered > 0 || blocked) this.session.noteUnreadTime();
-    if (blocked ? buffered > this.aheadBytes : !this.buffers.mayRead(this.input)) this.pause();
-  }
-
-  /** How far the socket is read while the next command cannot start. */
-  private get aheadBytes(): number {
-    return this.buffers.ledger.input.overdraft > 0 ? COUNTED_INPUT_BYTES : WHOLE_CHUNK_BYTES;
+    if (decoder.buffered > 0 || blocked) this.session.noteUnreadTime();
+    // While the next command cannot start, the socket is read only this far.
+    const ahead = this.buffers.ledger.input.overdraft > 0 ? COUNTED_INPUT_BYTES : WHOLE_CHUNK_BYTES;
+    if (blocked ? decoder.buffered > ahead : !this.buffers.mayRead(this.input)) this.pause();
   }
 
   private noteInput(): void {
@@ -121,7 +120,7 @@ export class Connection implements Buffered {
     this.session.wake();
   }
 
-  closeAtLimit(direction: Direction): void {
+  closeAtLimit(direction: ClientBuffer['direction']): void {
     if (!this.socket.destroyed) this.server.stats[`${direction}LimitCloses`]++;
     this.destroy();
   }
@@ -152,16 +151,6 @@ export class Connection implements Buffered {
     this.paused = true;
     this.socket.pause();
     if (this.goOn !== null && this.hasRoomForPart) this.goOn();
-  }
-
-  /**
-   * Pauses the socket until the end of the turn, so that other clients are served. Node.js would otherwise
-   * keep reading from it.
-   */
-  private giveWay(): void {
-    if (this.paused) return;
-    this.pause();
-    this.session.wake();
   }
 
   /**
@@ -251,7 +240,10 @@ export class Connection implements Buffered {
       silentSeconds = mark === this.readingMark ? silentSeconds + 1 : 0;
       mark = this.readingMark;
       const owed = this.unread + this.session.long.owedBytes;
-      if (isOwedTooMuch(this.limits.normal, owed, silentSeconds)) this.closeAtLimit('output');
+      const { soft, seconds } = this.limits.normal;
+      const isTooMuch = owed > this.hardLimit || (soft > 0 && owed > soft && silentSeconds > seconds);
+      // Most of these bytes are still on the disk, so a client that reads may be owed any number.
+      if (isTooMuch && silentSeconds >= DEAF_SECONDS) this.closeAtLimit('output');
       else if (++waitedSeconds >= STALL_SECONDS) this.destroy();
     };
     return setInterval(check, 1000).unref();

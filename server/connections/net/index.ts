@@ -4,11 +4,9 @@
 export { BackPressure } from './back-pressure.js';
 export { isKeptOut, logOut, PROTECTED } from './changed-users.js';
 export { otherNode } from './client-migration.js';
-export { backlogOf, ClientPorts } from './client-ports.js';
+export { backlogOf, ClientPorts, clientsThatFit, LOADING, openLoadingPort } from './client-ports.js';
 export { isWebBrowser } from './command-checks.js';
 export { endSoon } from './connection.js';
-export { clientsThatFit } from './file-limit.js';
 export { innerSockets } from './inner-socket.js';
 export { firstClientId, Listener, type ListenerHost } from './listener.js';
-export { LOADING, openLoadingPort } from './loading-port.js';
 export { Pause } from './pause.js';

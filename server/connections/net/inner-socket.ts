@@ -5,17 +5,6 @@ class InnerSocket extends Duplex {
   other!: InnerSocket;
   private taken: (() => void) | undefined;
 
-  constructor(
-    readonly remoteAddress?: string,
-    readonly remotePort?: number,
-  ) {
-    super();
-  }
-
-  setKeepAlive(): this {
-    return this;
-  }
-
   setTimeout(): this {
     return this;
   }
@@ -46,8 +35,8 @@ class InnerSocket extends Duplex {
  * Creates an in-process socket pair: `near` for the client, and `far` for the listener. The listener sees the
  * client as coming from this address and port.
  */
-export function innerSockets(address?: string, port?: number): readonly [near: Duplex, far: Duplex] {
-  const [near, far] = [new InnerSocket(), new InnerSocket(address, port)];
+export function innerSockets(remoteAddress?: string, remotePort?: number): [near: Duplex, far: Duplex] {
+  const [near, far] = [new InnerSocket(), new InnerSocket()];
   [near.other, far.other] = [far, near];
-  return [near, far];
+  return [near, Object.assign(far, { remoteAddress, remotePort })];
 }

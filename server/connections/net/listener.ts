@@ -7,10 +7,9 @@ import { Admission } from './admission.js';
 import { follow, isKeptOut, PROTECTED } from './changed-users.js';
 import { ClientBuffers } from './client-buffers.js';
 import { tellToMove } from './client-migration.js';
-import type { ClientPorts } from './client-ports.js';
+import { type ClientPorts, clientsThatFit } from './client-ports.js';
 import { Connection, endSoon } from './connection.js';
 import { Draining, type DrainingClock } from './draining.js';
-import { clientsThatFit } from './file-limit.js';
 import { hasToMove } from './outage.js';
 import { Session, type SessionHost } from './session.js';
 
@@ -38,16 +37,18 @@ export class Listener {
   private toStart = new Set<Session>();
   private toAnswer = new Set<Session>();
   private nextId: number;
+  private readonly drainingClock: DrainingClock;
 
   constructor(host: ListenerHost) {
     const { node } = host.executor;
-    const { settings, stats } = host.server;
+    const { settings, stats, preciseNow, setTimer } = host.server;
     const { ledger } = node.coordinator;
     const requests = (): number => node.coordinator.underWay + node.forwardsUnderWay;
     const admission = new Admission(ledger, settings.values, requests, stats);
     this.host = { ...host, admission, wake: (session) => this.wake(session) };
     this.buffers = new ClientBuffers(ledger);
     node.addPart({ beforeRing: true, tick: (_, elapsedMs) => this.tick(elapsedMs) });
+    this.drainingClock = { preciseNow, setTimer, afterReading: setImmediate };
     this.nextId = host.firstClientId;
     host.turn.addStage('commands', () => this.startCommands());
     host.turn.addStage('clients', () => this.writeReplies());
@@ -95,11 +96,6 @@ export class Listener {
       return leaving;
     };
     new Draining(this.drainingClock, sweep, DISMISS_MS).run();
-  }
-
-  private get drainingClock(): DrainingClock {
-    const { preciseNow, setTimer } = this.host.server;
-    return { preciseNow, setTimer, afterReading: setImmediate };
   }
 
   /**
@@ -201,10 +197,10 @@ export class Listener {
   accept(socket: Socket, path?: string): ClientState | undefined {
     const { server, executor } = this.host;
     const { values } = server.settings;
+    socket.on('error', () => {});
     const isProtected = isKeptOut(server, socket.remoteAddress);
     if (isProtected || this.room <= 0) {
       server.stats.rejectedConnections++;
-      socket.on('error', () => {});
       socket.write(`-${isProtected ? PROTECTED : 'ERR max number of clients reached'}\r\n`);
       // Discard the rejected client's input. While input is left unread, the node would not notice that the
       // client has closed.
@@ -216,15 +212,9 @@ export class Listener {
     const id = this.nextId++;
     const address = shownAddress(path ?? socket.remoteAddress, socket.remotePort);
     const local = shownAddress(path ?? socket.localAddress, socket.localPort);
-    const client: ClientState = new ClientState(
-      id,
-      address,
-      local,
-      server.nowMs(),
-      !server.users.default.isOpen,
-      () => connection.destroy(),
-      () => ({ output: connection.unread, input: decoder.buffered }),
-    );
+    const kill = (): void => connection.destroy();
+    const buffers: ClientState['buffers'] = () => ({ output: connection.unread, input: decoder.buffered });
+    const client = new ClientState(id, address, local, server.nowMs(), true, kill, buffers);
     const decoder = new RequestDecoder({
       maxBulkBytes: () => values.protoMaxBulkLen,
       maxInlineBytes: values.protoInlineMaxBytes,
@@ -247,14 +237,14 @@ export class Listener {
     this.connections.set(session, connection);
     this.clients.set(id, client);
     server.census.add(client);
-    if (values.tcpKeepalive > 0) socket.setKeepAlive(true, values.tcpKeepalive * 1000);
+    if (values.tcpKeepalive > 0 && client.via !== 'process')
+      socket.setKeepAlive(true, values.tcpKeepalive * 1000);
     socket.on('data', (chunk) => {
       connection.take(chunk);
       server.census.touch(client);
     });
     socket.on('drain', () => connection.drained());
     socket.on('end', () => connection.inputEnded());
-    socket.on('error', () => {});
     socket.on('close', () => this.forget(connection));
     return client;
   }

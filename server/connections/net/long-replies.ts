@@ -19,8 +19,9 @@ export class LongReplies {
   outlet!: Outlet;
   /** For each call with an unfinished reply, the functions that release the pages of its values. */
   private readonly releases = new Map<CommandCall, (() => void)[]>();
-  private sending: CommandCall | null = null;
-  /** The bytes of `sending` that have been written. */
+  /** True while a long reply is partly sent. Nothing else may be written until it ends. */
+  isSending = false;
+  /** The bytes of that reply that have been written. */
   private sentBytes = 0;
   /** The bytes of the whole replies that wait in memory behind a long one. */
   private heldBytes = 0;
@@ -29,11 +30,6 @@ export class LongReplies {
     private readonly executor: Executor,
     private readonly sent: () => void,
   ) {}
-
-  /** Whether a long reply is partly sent. Nothing else may be written until it ends. */
-  get isSending(): boolean {
-    return this.sending !== null;
-  }
 
   /** Whether so many replies wait in memory behind a long one that no further command may start. */
   get isFull(): boolean {
@@ -61,8 +57,8 @@ export class LongReplies {
 
   /** Starts sending the call's reply, and calls `sent` at its end. All earlier replies must be complete. */
   start(call: CommandCall): void {
-    if (this.sending !== null) return;
-    this.sending = call;
+    if (this.isSending) return;
+    this.isSending = true;
     this.sentBytes = 0;
     this.scheduleSlice(call);
   }
@@ -78,26 +74,20 @@ export class LongReplies {
 
   private sendSlice(call: CommandCall): void {
     if (!this.releases.has(call)) return;
-    if (call.client.replyMode !== 'on') return this.end(call);
     try {
-      if (call.restOfReply!.slices.next().done !== true) {
+      if (call.client.replyMode === 'on' && !call.restOfReply!.slices.next().done) {
         this.sentBytes += call.reply.length;
-        if (call.reply.empty) this.scheduleSlice(call);
-        else this.outlet.sendPart(call.reply.take(), () => this.scheduleSlice(call));
-        return;
+        if (call.reply.empty) return this.scheduleSlice(call);
+        return this.outlet.sendPart(call.reply.take(), () => this.scheduleSlice(call));
       }
     } catch (error) {
       call.server.failed(call.row.spec.name, error as Error);
       return call.client.kill();
     }
-    this.end(call);
-  }
-
-  private end(call: CommandCall): void {
     for (const release of this.releases.get(call)!) release();
     this.releases.delete(call);
     call.restOfReply = null;
-    this.sending = null;
+    this.isSending = false;
     this.sent();
   }
 }

@@ -60,6 +60,7 @@ export class SessionBench {
   readonly server = {
     table: new CommandTable([...setCommands, ...getCommands]),
     settings: { values: this.settings },
+    hotReads: { written: () => {} },
     syncedCopies: { wrote: () => {} },
     stats: { finished: () => {}, failed: () => {} },
     crossSlot: { command: () => {} },

@@ -40,7 +40,7 @@ export interface RemoteSettings {
  * transaction.
  * - `trial`: run it as a test, and write nothing.
  * - `tried`: all parts have passed their trial or needed none, so size limits must not refuse it.
- * - `joint`: read or write its keys at one moment (see `joint.ts`).
+ * - `joint`: read or write its keys at one moment (see `isJoint` in `router.ts`).
  * - `large`: its sender has reserved the memory of a large request (see `ExecRun.makeRoom`).
  */
 export type Stage = 'trial' | 'tried' | 'joint' | 'large';
@@ -164,9 +164,12 @@ export function decodeRequest(payload: string, table: CommandTable): RemoteReque
 
 function encodeCaller(caller: ScriptCaller): string {
   const { userName, rights, renames, isOutOfMemory, lacksReplicas, isMonitored, reads } = caller;
-  const limits = (isOutOfMemory ? 'o' : '') + (lacksReplicas ? 'r' : '');
-  const reports = (isMonitored ? 'm' : '') + (reads === 'reported' ? 't' : '');
-  return packStrings([limits + reports, userName, rights.isAll ? '' : rights.text, ...renames.flat()])!;
+  const flags =
+    (isOutOfMemory ? 'o' : '') +
+    (isMonitored ? 'm' : '') +
+    (reads === 'reported' ? 't' : '') +
+    (lacksReplicas ? 'r' : '');
+  return packStrings([flags, userName, rights.isAll ? '' : rights.text, ...renames.flat()])!;
 }
 
 function decodeCaller(text: string): ScriptCaller | undefined {

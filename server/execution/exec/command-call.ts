@@ -30,10 +30,11 @@ import {
   TEXT_SLICE,
   textIn,
 } from '../../services/table/index.js';
+import { requestBytes } from '../../settings/config/index.js';
 import { encodeCommand, encodeReply, type Payload, type RemoteSettings } from './call-codec.js';
 import { restsOnExpiry } from './expired-read.js';
-import { declineIfLong } from './forwarded-reply.js';
 import { KeyAccess } from './key-access.js';
+import { hasChunks } from './long-value.js';
 import type { Routable } from './routable.js';
 import { NOT_BEGUN, STAGE_FIRST } from './staging.js';
 import { NEEDS_MEMORY, withPagesExplained } from './working-set.js';
@@ -42,6 +43,10 @@ import { NEEDS_MEMORY, withPagesExplained } from './working-set.js';
 export const LONG_REPLY = { elements: 10_000, bytes: 4 << 20 };
 /** A reply that is built in one piece is in memory twice, because sending copies it. */
 const REPLY_COPIES = 2;
+/** A replica declines no forwarded reply within this share of one request's memory limit. Tests lower it. */
+export const FORWARDED_REPLY = { share: 1 / 32 };
+/** A value is copied for a read only if the reply has at least this share of it. */
+const WORTH_COPYING = 1 / 8;
 const NOTHING: readonly string[] = [];
 
 /**
@@ -93,8 +98,6 @@ export class CommandCall extends KeyAccess implements ServerCall {
    */
   private mustStage = false;
   overwrites = false;
-  /** True if other commands of the same connection may be in progress at the same time. */
-  isPipelined = false;
   /**
    * True for a script in a sharded cluster that runs as a step of its slot's register. The connection's next
    * script on that slot can then be sent before the replicas have agreed on this one.
@@ -119,15 +122,8 @@ export class CommandCall extends KeyAccess implements ServerCall {
   admittedReads = 0;
   /** True if the `admittedBytes` are in the ledger's account of large requests. */
   isLarge = false;
-  /**
-   * When this read of a hot key began, by `Clock.elapsed`, or 0 if its record is not to be cached. `hotStamp`
-   * is the hot-key cache's change counter for the slot at that time. The record is cached only if the counter
-   * has not moved since.
-   */
-  hotSince = 0;
-  hotStamp = 0;
-  /** True if the call's keys must be dropped from the hot-key cache when it finishes. */
-  endsHotReads = false;
+  /** Puts the record that this read finds into the hot-key cache. It is null for most calls. */
+  keepHot: ((record: KeyRecord | null) => void) | null = null;
   /** The error line to reply with instead of running the command, or null if the command may run. */
   refusal: string | null = null;
   /**
@@ -183,8 +179,7 @@ export class CommandCall extends KeyAccess implements ServerCall {
     this.doubtful = false;
     this.isPipelined = false;
     this.isSlotStep = false;
-    this.hotSince = 0;
-    this.endsHotReads = false;
+    this.keepHot = null;
     this.mayReplyInSlices = false;
     this.restOfReply = null;
     this.isLate = false;
@@ -211,12 +206,9 @@ export class CommandCall extends KeyAccess implements ServerCall {
 
   /** Copies the client's current database, protocol, flags and consistency levels into this call. */
   takeSettings(client: ClientState): void {
-    this.db = client.db;
     this.physical = this.server.physicalDatabases();
-    this.reply.resp = client.resp;
-    this.noTouch = client.noTouch;
+    this.applySettings(client);
     this.isFollower = client.followRun !== 0;
-    this.takeLevels(client);
     this.remembered = client.tracking?.remembers === true && (this.row.isRead || this.row.isScript);
     if (client.watching > 0 && client.transaction.readsWatchedKey(this.row, this.argv))
       this.takeLevels({ readLevel: SERIAL, writeLevel: this.writeLevel });
@@ -229,7 +221,7 @@ export class CommandCall extends KeyAccess implements ServerCall {
     return { db, resp: reply.resp, readLevel, writeLevel, stage, noTouch, isFollower, isStaged };
   }
 
-  /** Applies the settings of a forwarded command, overriding those taken from `client`. */
+  /** Applies the settings of a client, or those that came with a forwarded command. */
   applySettings(settings: RemoteSettings): void {
     this.db = settings.db;
     this.reply.resp = settings.resp;
@@ -271,7 +263,7 @@ export class CommandCall extends KeyAccess implements ServerCall {
   replyInSlices(elements: Elements, count: number, slices: Iterator<void>): void {
     const bytes = bytesIn(elements, count);
     const isLong = count > LONG_REPLY.elements || bytes > LONG_REPLY.bytes;
-    if (isLong && this.incoming !== undefined) declineIfLong(this, bytes, bytesIn(elements, elements.size));
+    if (isLong && this.incoming !== undefined) this.declineIfLong(bytes, bytesIn(elements, elements.size));
     if (isLong && this.keys.count === 1 && this.replyLater(bytes, slices)) return;
     if (count > LONG_REPLY.elements) elements.meter?.expect(REPLY_COPIES * bytes);
     this.replyWhole(slices, elements.meter, false);
@@ -279,11 +271,23 @@ export class CommandCall extends KeyAccess implements ServerCall {
 
   replyFromText(bytes: number, slices: Iterator<void>, isShort = false): void {
     if (!isShort && this.incoming !== undefined)
-      declineIfLong(this, bytes, largeOf(this.record(0))?.chunks?.length ?? bytes);
+      this.declineIfLong(bytes, largeOf(this.record(0))?.chunks?.length ?? bytes);
     if (bytes > TEXT_SLICE.bytes && this.keys.count === 1 && this.replyLater(isShort ? 0 : bytes, slices))
       return;
     const meter = bytes > LONG_REPLY.bytes ? this.whole.workingSet.meterOf(this.argv[1]) : undefined;
     this.replyWhole(slices, meter, true);
+  }
+
+  /**
+   * On a replica, throws a `Refusal` if the reply to a forwarded plain read is so long that the client's node
+   * should copy the value instead (see `ForwardedRead.answered`). A copy takes little memory on both nodes.
+   */
+  private declineIfLong(bytes: number, valueBytes: number): void {
+    const { server, row, keys, serial } = this;
+    if (serial || !row.readsParts || keys.count !== 1 || bytes <= valueBytes * WORTH_COPYING) return;
+    // An older node would pass the refusal on to its client.
+    if (bytes <= requestBytes(server.settings.values) * FORWARDED_REPLY.share || !hasChunks(server)) return;
+    throw new Refusal(`${NEEDS_MEMORY} ${Math.ceil(bytes)} bytes of memory: send the read to a replica`);
   }
 
   private replyWhole(slices: Iterator<void>, meter: Meter | undefined, isText: boolean): void {
@@ -343,8 +347,7 @@ export class CommandCall extends KeyAccess implements ServerCall {
     if (this.mustAskLeader) return;
     // Discard the reply of an earlier attempt that was certainly not applied.
     if (this.serial || this.isPromoted) this.reply.take();
-    if (this.hotSince > 0)
-      this.server.hotReads.keep(this.keys.at(0), this.record(0), this.hotStamp, this.hotSince);
+    this.keepHot?.(this.record(0));
     this.execute(operation);
     if (this.restOfReply !== null && this.reply.errorLine !== undefined) this.restOfReply = null;
     // A linearizable command has not taken effect yet: it does so only when the register has decided.
@@ -368,12 +371,6 @@ export class CommandCall extends KeyAccess implements ServerCall {
 
   get elementNames(): readonly string[] | undefined {
     return namedElements(this.row.spec, this.argv);
-  }
-
-  /** Drops a write's keys from the hot-key cache, at once and again when the write has finished. */
-  dropHotReads(): void {
-    this.endsHotReads = this.server.hotReads.on;
-    if (this.endsHotReads) this.server.hotReads.written(this.keys);
   }
 
   /** Tells CLIENT TRACKING which keys the call is about to read. See `Tracking.expect`. */
@@ -449,7 +446,7 @@ export class CommandCall extends KeyAccess implements ServerCall {
       else if (this.fallsBack(failure)) return this.coordinator.begin(this);
       else this.reply.error(failure.ofRead().line);
     }
-    if (this.endsHotReads) this.server.hotReads.written(this.keys);
+    if (this.isWrite) this.server.hotReads.written(this.keys);
     if (this.isWrite && failure === null && this.inStats && !this.isInner) this.noteWrite();
     const notices = failure === null ? this.notices : null;
     this.onFinish?.();

@@ -10,6 +10,7 @@ import { type CommandCall, type ReplyDone, replyingTo } from './command-call.js'
  * `Executor`, which knows every way to run a request.
  */
 export abstract class ExecHost {
+  readonly coordinator: Coordinator;
   readonly work: LongWork;
   /** A pool of *frames*: the calls in which transactions and scripts run their commands with keys. */
   readonly frames: CommandCall[] = [];
@@ -29,12 +30,9 @@ export abstract class ExecHost {
     /** Makes this node the leader of an unsharded cluster. */
     readonly takeLead: () => void = () => {},
   ) {
+    this.coordinator = node.coordinator;
     this.work = new LongWork({ elapsed: () => server.preciseNow(), defer });
     this.writeWork = { soon: (piece) => disk.pace(() => this.work.soon(piece)) };
-  }
-
-  get coordinator(): Coordinator {
-    return this.node.coordinator;
   }
 
   /**

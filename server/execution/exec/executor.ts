@@ -4,14 +4,13 @@ import { Redirects } from '../node/index.js';
 import { CommandCall, type ReplyDone, replyingTo } from './command-call.js';
 import { ExecHost } from './exec-host.js';
 import { measure } from './large-steps.js';
-import { Fanout } from './pieces/fanout.js';
-import { canBeCut, isLong, LongCommand } from './pieces/long-command.js';
+import { canBeCut, Fanout, isLong, LongCommand } from './pieces/long-command.js';
 import { isLongSet, LongSet } from './pieces/long-set.js';
 import { LongStore } from './pieces/long-store.js';
 import { becomesStep, ForwardedRead, route } from './router.js';
 import { startScript } from './transactions/start-run.js';
 import { wayOfCommand } from './ways.js';
-import { keysRefusal } from './working-set.js';
+import { WorkingSet } from './working-set.js';
 
 /**
  * A command whose keys and values need more bytes than this is split into pieces if possible, because a
@@ -91,10 +90,10 @@ export class Executor extends ExecHost {
     const { db, keys, isWrite } = call;
     if (!isWrite) for (let i = 0; i < keys.count; i++) this.server.hotKeys.counts.read(db, keys.at(i).key);
     if (this.node.topology.alone) return false;
-    if (isWrite) call.dropHotReads();
+    if (isWrite) this.server.hotReads.written(keys);
     else if (keys.count === 1 && !call.serial) {
       if (this.server.hotReads.on && this.answerFromHotCache(call)) return true;
-      if (becomesStep(this, call, true)) call.askLeader = this.askLeader;
+      if (becomesStep(this.node, call, true)) call.askLeader = this.askLeader;
     }
     if (call.remembered) call.expectChanges();
     return false;
@@ -126,7 +125,7 @@ export class Executor extends ExecHost {
     if (call.serial) return true;
     if (!call.isWrite && client.readonlyMode && call.readLevel === DEFAULT) return false;
     // A command with too many keys for one step is split into pieces instead, if it can be.
-    if (isLong(call) && keysRefusal(this.server, true, (argv.length - 1) / row.spec.keys.step) !== null)
+    if (isLong(call) && new WorkingSet(this.server).keysRefusal(true, (argv.length - 1) / row.spec.keys.step))
       return false;
     // A read can become a step only if it is pipelined, is a script or SORT, or has several keys. Being
     // pipelined counts only if the read's level is exactly a majority: a read at ALL must ask every replica.
@@ -134,7 +133,7 @@ export class Executor extends ExecHost {
       (call.isPipelined && !call.isWrite && this.coordinator.aboveMajority(call) === 0) ||
       row.reaches ||
       (!call.isWrite && !row.oneKey && row.keysOf(argv, db).length > 1);
-    return becomesStep(this, call, isTogether);
+    return becomesStep(this.node, call, isTogether);
   }
 
   private split(call: CommandCall): void {
@@ -155,12 +154,9 @@ export class Executor extends ExecHost {
     if ((call.readLevel === DEFAULT ? parseLevel(settings.values.readQuorum) : call.readLevel) !== ONE)
       return false;
     const record = hotReads.find(place.db, place.key);
-    if (record === undefined) {
-      call.hotSince = hotReads.nowMs;
-      call.hotStamp = hotReads.stampOf(place.slot);
-      return false;
-    }
-    call.readAtOnce(record);
-    return true;
+    const [stamp, sinceMs] = [hotReads.stampOf(place.slot), hotReads.nowMs];
+    if (record === undefined) call.keepHot = (found) => hotReads.keep(place, found, stamp, sinceMs);
+    else call.readAtOnce(record);
+    return record !== undefined;
   }
 }

@@ -4,32 +4,26 @@
 // client's node first measures its own copies, a few at a time. A request that is refused here has not been
 // sent to any other node.
 
-import type { Request } from '../../../cluster/replication/index.js';
 import { Failure } from '../../../cluster/rpc/index.js';
 import { loadAll, type RecordEntry } from '../../../storage/records/index.js';
 import { COPIES, SMALL_STEP_KEYS, unmeasuredKeys } from '../../settings/config/index.js';
+import type { Queue } from './call-codec.js';
 import type { ExecHost } from './exec-host.js';
-import { loadedBytes } from './record-bytes.js';
 import { argumentBytes } from './request-memory.js';
 import type { Routable } from './routable.js';
-import { keysRefusal, stepBytes, valuesRefusal } from './working-set.js';
+import { loadedBytes, stepBytes, WorkingSet } from './working-set.js';
 
 /** The most records that are loaded at once to measure a step. */
 const KEYS_AT_ONCE = 512;
 /** The memory for the header of an argument's string. */
 const STRING_BYTES = 16;
 
-export type Commands = readonly { readonly argv: readonly string[] }[];
-
 /**
  * Whether the request has to be measured before it starts. `isFollowed` means that later requests of its
  * connection would overtake it during the measuring.
  */
-export function needsMeasuring(
-  { server }: ExecHost,
-  { keys, serial, hold, isFollower }: Routable,
-  isFollowed = false,
-): boolean {
+export function needsMeasuring({ server }: ExecHost, request: Routable, isFollowed = false): boolean {
+  const { keys, serial, hold, isFollower } = request;
   if (serial && keys.count > SMALL_STEP_KEYS) return true;
   if (keys.count === 1 || isFollowed || isFollower || hold !== undefined) return false;
   return keys.count > unmeasuredKeys(server.settings.values);
@@ -38,17 +32,18 @@ export function needsMeasuring(
 /** Calls `done` with null if the request fits. `textBytes` is the size of its arguments and stored values. */
 export function measure(
   { server, coordinator: { store, ledger }, node, work }: ExecHost,
-  request: Request,
-  commands: Commands,
+  request: Routable,
+  commands: Queue,
   done: (failure: Failure | null, textBytes: number) => void,
 ): void {
   const { keys, serial } = request;
   const sent = commands.reduce((sum, { argv }) => sum + argumentBytes(argv, STRING_BYTES), 0);
   const atOnce = Math.min(KEYS_AT_ONCE, unmeasuredKeys(server.settings.values));
+  const meter = new WorkingSet(server);
   const goOn = (from: number, stored: number): void => {
     const needed = stepBytes(keys.count, sent + stored);
     const refusal =
-      (serial ? keysRefusal(server, true, keys.count, needed) : null) ?? valuesRefusal(server, stored);
+      (serial ? meter.keysRefusal(true, keys.count, needed) : null) ?? meter.valuesRefusal(stored);
     const end = (): void => {
       request.now = server.nowMs();
       done(refusal && Failure.parse(refusal.message), sent + stored);

@@ -11,6 +11,8 @@ import { WatchRead } from './transactions/watch-read.js';
 
 /** The most finished call objects that are kept for reuse. */
 const KEPT_CALLS = 64;
+const UNKNOWN =
+  '-ERR the command was forwarded to a node that does not know it: check that all nodes run the same version\r\n';
 
 /** Runs the requests that other nodes forward to this node as the coordinator of their keys. */
 export class RemoteCommands implements CallOwner {
@@ -32,10 +34,7 @@ export class RemoteCommands implements CallOwner {
     const { settings } = request;
     if (request.kind === 'command') {
       const call = this.callFor(request, incoming.from);
-      if (call === undefined)
-        return reply(
-          '-ERR the command was forwarded to a node that does not know it: check that all nodes run the same version\r\n',
-        );
+      if (call === undefined) return reply(UNKNOWN);
       const isJoint = settings.stage === 'joint';
       if (incoming.step !== undefined || isJoint) call.promote(isJoint);
       return node.takeForwarded(call, incoming, () => coordinator.begin(call));
@@ -64,12 +63,18 @@ export class RemoteCommands implements CallOwner {
   private clientOf(peer: PeerId): ClientState {
     const { clients, executor } = this;
     if (clients[peer] !== undefined) return clients[peer];
-    const now = executor.server.nowMs();
     const noBuffers = () => ({ output: 0, input: 0 });
-    const client = new ClientState(0, 'another node', '', now, false, () => {}, noBuffers);
-    client.transaction = new Transaction(client, executor);
-    clients[peer] = client;
-    return client;
+    clients[peer] = new ClientState(
+      0,
+      'another node',
+      '',
+      executor.server.nowMs(),
+      false,
+      () => {},
+      noBuffers,
+    );
+    clients[peer].transaction = new Transaction(clients[peer], executor);
+    return clients[peer];
   }
 
   private callFor(request: RemoteRequest & { kind: 'command' }, from: PeerId): CommandCall | undefined {
@@ -79,9 +84,8 @@ export class RemoteCommands implements CallOwner {
     if (typeof row === 'string' || !row.hasKeys) return undefined;
     if (visit !== undefined) {
       const awaited = awaitedBy(row.spec, argv);
-      if (awaited === undefined) return undefined;
       const command = { argv, row, client: this.clientOf(from), settings };
-      return new BlockingAttempt(this.executor, command, awaited, visit, from, this);
+      return awaited && new BlockingAttempt(this.executor, command, awaited, visit, from, this);
     }
     const call = this.free.pop() ?? this.executor.newCall();
     call.init(argv, row, this.clientOf(from), this, server.nowMs());

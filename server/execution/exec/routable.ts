@@ -18,6 +18,8 @@ export abstract class Routable implements Request {
    */
   isPromoted = false;
   isJoint = false;
+  /** True if other commands of the same connection may be in progress at the same time. */
+  isPipelined = false;
   readLevel: Level = DEFAULT;
   writeLevel: Level = DEFAULT;
   deadline = 0;
@@ -59,7 +61,7 @@ export abstract class Routable implements Request {
 
   /**
    * Sends the request through a register. `isJoint` means that this is only to access its keys at one moment
-   * (see `joint.ts`).
+   * (see `isJoint` in `router.ts`).
    */
   promote(isJoint = false): void {
     this.isJoint = isJoint;

@@ -1,3 +1,4 @@
+import type { Node } from '../../../cluster/node/index.js';
 import { ONLY_GROUP, slotOf, type Topology } from '../../../cluster/ring/index.js';
 import {
   type Bounce,
@@ -8,11 +9,10 @@ import {
   type Step,
 } from '../../../cluster/rpc/index.js';
 import { Errors } from '../../protocol/resp/index.js';
-import type { Levels } from '../../services/table/index.js';
-import { type Payload, SCRIPT_TOO_LONG } from './call-codec.js';
-import type { CommandCall } from './command-call.js';
+import { SMALL_STEP_KEYS } from '../../settings/config/index.js';
+import { type Payload, type Queue, SCRIPT_TOO_LONG } from './call-codec.js';
 import type { ExecHost } from './exec-host.js';
-import { type Commands, measure, needsMeasuring } from './large-steps.js';
+import { measure, needsMeasuring } from './large-steps.js';
 import type { Routable } from './routable.js';
 import { NEEDS_MEMORY } from './working-set.js';
 
@@ -34,28 +34,11 @@ export function route(host: ExecHost, request: Routable, lanes?: Lanes): void {
 /**
  * Like `route`, but first measures the memory of a request with many keys.
  */
-export function routeAnySize(host: ExecHost, request: Routable, commands: Commands, lanes?: Lanes): void {
+export function routeAnySize(host: ExecHost, request: Routable, commands: Queue, lanes?: Lanes): void {
   if (!needsMeasuring(host, request, lanes !== undefined)) return route(host, request, lanes);
   measure(host, request, commands, (failure) =>
     failure ? request.finish(failure) : route(host, request, lanes),
   );
-}
-
-/**
- * Whether an unsharded cluster sends a request through its register although the request need not be
- * linearizable. It does so for every write whose level is a majority or more. It does so for a read at such a
- * level only if `isJoint`: the read must be consistent with other keys or commands. See `promoteIfDependent`
- * for a cluster that has sharded itself.
- */
-export function becomesStep(
-  host: ExecHost,
-  request: Levels & { readonly isWrite: boolean },
-  isJoint: boolean,
-): boolean {
-  const { topology } = host.node;
-  if (request.isWrite ? !topology.hasSteps && !topology.hasSerialWrites : !topology.hasSteps || !isJoint)
-    return false;
-  return host.coordinator.aboveMajority(request) >= 0;
 }
 
 /** Whether these keys can be written in one atomic operation. */
@@ -122,11 +105,8 @@ export class Forwarded extends ForwardedRequest {
 
 /** A plain read that goes to a replica, because this node may lack the large value that it reads. */
 export class ForwardedRead extends Forwarded {
-  constructor(host: ExecHost, call: CommandCall) {
-    super(host, call);
-    // In a pipeline, only the coordinator is certain to have the connection's earlier writes.
-    this.avoidsFilling = !call.isPipelined;
-  }
+  /** In a pipeline, only the coordinator is certain to have the connection's earlier writes. */
+  override avoidsFilling = !this.request.isPipelined;
 
   /**
    * A replica must build a forwarded reply whole, and refuses if that takes too much memory. This node can
@@ -137,4 +117,48 @@ export class ForwardedRead extends Forwarded {
     if (request.keys.count === 1 && answer.startsWith(`-${NEEDS_MEMORY} `)) host.coordinator.begin(request);
     else super.answered(answer);
   }
+}
+
+type Leveled = Pick<Routable, 'isWrite' | 'readLevel' | 'writeLevel'>;
+
+/**
+ * Whether a plain request with `count` keys of one slot is *joint*: a sharded cluster sends it through the
+ * slot's register, so that its keys are read or written at one moment. Otherwise replicas apply a write
+ * record by record, and a quorum read asks for each key separately.
+ *
+ * A joint request falls back to a plain one if:
+ * - no majority votes;
+ * - it is a write that the slot's coordinator cannot lead (another leader would race with the coordinator's
+ *   plain writes);
+ * - it has more than 20,000 keys, or would propose more than 4 MB;
+ * - it is a read-only script that reaches into another slot.
+ *
+ * Only the sending node makes a write fall back, because only it knows that no other attempt is in progress.
+ */
+export function isJoint(node: Node, request: Routable, slot: number, count: number): boolean {
+  const { topology } = node;
+  if (request.serial || request.hold !== undefined || count < 2 || count > SMALL_STEP_KEYS) return false;
+  if (topology.alone || topology.unsharded) return false;
+  if (topology.sizeOf(slot) === 1 || topology.liveReplicas(slot) < topology.majorityOf(slot)) return false;
+  return node.coordinator.aboveMajority(request, slot) === 0;
+}
+
+/** Makes the request joint, if it has several keys of one slot and `isJoint` allows it. */
+export function promoteIfJoint(node: Node, request: Routable): void {
+  const { keys } = request;
+  if (keys.count > 1 && keys.inOneSlot && isJoint(node, request, keys.slot, keys.count))
+    request.promote(true);
+}
+
+/**
+ * Whether an unsharded cluster sends a request through its register although the request need not be
+ * linearizable. It does so for every write whose level is a majority or more. It does so for a read at such a
+ * level only if `isTogether`: the read must be consistent with other keys or commands. See
+ * `promoteIfDependent` for a cluster that has sharded itself.
+ */
+export function becomesStep({ topology, coordinator }: Node, request: Leveled, isTogether = false): boolean {
+  const mayBe = request.isWrite
+    ? topology.hasSteps || topology.hasSerialWrites
+    : topology.hasSteps && isTogether;
+  return mayBe && coordinator.aboveMajority(request) >= 0;
 }

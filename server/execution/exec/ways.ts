@@ -8,12 +8,11 @@ import type { QueuedCommand } from '../../services/client/index.js';
 import type { OwnInput, RunInput } from './atomic-run.js';
 import type { CommandCall } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
-import { isJoint, promoteIfJoint } from './joint.js';
 import { haveDatabases } from './key-access.js';
 import { needsMeasuring } from './large-steps.js';
 import { canBeCut, isLong } from './pieces/long-command.js';
 import { isLongSet } from './pieces/long-set.js';
-import { becomesStep } from './router.js';
+import { becomesStep, isJoint, promoteIfJoint } from './router.js';
 import type { ExecRun } from './transactions/exec-run.js';
 
 /**
@@ -102,7 +101,7 @@ export function wayOfRun(run: ExecRun, before?: ExecRun, isPart = false): RunWay
       return mayBeCut(call, input) ? 'by slot' : Failure.of(Errors.crossSlot);
     const isWrite = run.isKeyless ? run.isWrite : run.repeatable === 'no';
     if (unsharded || (!run.isTrial && input.queued.some(dependsOnValue)))
-      run.serial ||= becomesStep(executor, { ...input.settings, isWrite }, true);
+      run.serial ||= becomesStep(executor.node, { ...input.settings, isWrite }, true);
   }
   // A transaction over several slots is not atomic anyway, and would need a consensus round in each slot.
   if (!isPart && !run.isTrial) promoteIfJoint(executor.node, run);
@@ -128,7 +127,7 @@ export function promoteIfDependent(host: ExecHost, call: CommandCall, followsSte
   if (!call.isWrite || call.serial || !host.node.ready || !host.node.topology.hasSerialWrites) return;
   const { row, argv, db } = call;
   const isPiece = call.hold !== undefined || call.isStaged || call.client.isImporting;
-  if (isPiece || !row.fetchesKeys || !becomesStep(host, call, false)) return;
+  if (isPiece || !row.fetchesKeys || !becomesStep(host.node, call)) return;
   if (!dependsOnValue(call) && !(followsSteps && row.oneKey && call.overwrites && !isLongSet(call))) return;
   if (row.oneKey || (!isLong(call) && new Set(row.keysOf(argv, db).map(({ key }) => slotOf(key))).size === 1))
     call.promote();

@@ -1,25 +1,27 @@
 import type { Operation } from '../../../cluster/replication/index.js';
 import { ClusterLevel } from '../../../cluster/ring/index.js';
+import { largeSiblings } from '../../../storage/records/index.js';
 import {
+  CHUNKS,
   ELEMENT_OVERHEAD,
   type KeyRecord,
   type LargeElements,
+  LargeVersion,
   type RangeWrite,
+  SingleRecord,
   TooManyExpired,
   UnreadablePage,
 } from '../../../storage/values/index.js';
 import { Refusal } from '../../protocol/resp/index.js';
 import { hasPeers, quoted, type ServerContext } from '../../services/call/index.js';
-import { type Edit, type Meter, memoryOfAll, type NewElement } from '../../services/table/index.js';
+import { ahead, type Edit, type Meter, memoryOfAll, type NewElement } from '../../services/table/index.js';
 import {
   COPIES,
   commandBytes,
   requestBytes,
-  type SettingValues,
   SMALL_STEP_KEYS,
   unmeasuredKeys,
 } from '../../settings/config/index.js';
-import { bytesOfChunks, loadedBytes, newBytes, originalsOf, pagesOf } from './record-bytes.js';
 import { limitText } from './request-memory.js';
 import type { Routable } from './routable.js';
 
@@ -53,6 +55,13 @@ const UNMEASURED_SHARE = 1 / 32;
 const DEFERRED_BYTES = 200;
 /** The start of the refusal at `max-command-memory`. Nodes recognise it in their peers' replies. */
 export const NEEDS_MEMORY = 'ERR this needs at least';
+const TOO_MANY_KEYS = `ERR more than ${SMALL_STEP_KEYS} keys in one linearizable operation are not allowed until all nodes are upgraded`;
+
+/**
+ * A large collection or a string stored in chunks counts as a value of this many bytes. `WorkingSet` counts
+ * its contents when they are used.
+ */
+const LARGE_COLLECTION_BYTES = 1024;
 
 type LoadedKey = { readonly key: string; readonly record: KeyRecord | null | undefined };
 
@@ -150,28 +159,33 @@ export class WorkingSet {
    * The keys that are loaded predict their size. A command that `hasBegun` is refused only if its values do
    * not even fit without copies.
    */
-  reach(
-    { serial, isFollower }: Routable,
-    { places, overlay }: Operation,
-    more: number,
-    hasBegun: boolean,
-  ): number {
-    const { server } = this;
+  reach({ serial, isFollower }: Routable, operation: Operation, more: number, hasBegun: boolean): number {
+    const { places, overlay } = operation;
     const values = this.valuesOf(places);
-    const tooLong = isFollower ? null : valuesRefusal(server, values, hasBegun ? values : undefined);
+    const tooLong = isFollower ? null : this.valuesRefusal(values, hasBegun ? values : undefined);
     if (tooLong !== null) throw tooLong;
     const count = places.length + more;
-    const portion = more === 1 ? 1 : portionAfter(places.length, values, server.settings.values);
+    const portion = more === 1 ? 1 : this.portionAfter(places.length, values);
     if (count <= SMALL_STEP_KEYS) return portion;
     const textBytes = ((values + this.loaded!.names) * count) / Math.max(places.length, SMALL_STEP_KEYS);
     // A slot's register proposes the keys that were read too. A command with very many keys may write them
     // all.
-    const isAll = more > SMALL_STEP_KEYS || (serial && !server.topology()!.unsharded);
+    const isAll = more > SMALL_STEP_KEYS || (serial && !this.server.topology()!.unsharded);
     const proposed = isAll ? count : serial ? (overlay?.size ?? 0) : 0;
     this.ofKeys = stepBytes(count, textBytes, proposed);
-    const tooMany = keysRefusal(server, serial, count, this.ofKeys);
+    const tooMany = this.keysRefusal(serial, count, this.ofKeys);
     if (tooMany !== null) throw tooMany;
     return portion;
+  }
+
+  /** Returns how many more keys fit beside these, if they are alike. A few keys predict only a few more. */
+  private portionAfter(keys: number, valueBytes: number): number {
+    const least = unmeasuredKeys(this.server.settings.values);
+    if (keys < least) return least;
+    const fitting = Math.floor(
+      (keys * (requestBytes(this.server.settings.values) - valueBytes)) / (valueBytes + 1),
+    );
+    return Math.max(least, keys < SMALL_STEP_KEYS ? Math.min(fitting, SMALL_STEP_KEYS) : fitting);
   }
 
   /**
@@ -211,9 +225,25 @@ export class WorkingSet {
 
   /** Throws a `Refusal` if values of this length exceed what `memory-limit` allows. */
   expectValues(bytes: number, needed?: number): void {
-    if (bytes <= ALWAYS_BYTES || !this.refuses) return;
-    const refusal = valuesRefusal(this.server, bytes, needed);
+    const refusal = bytes > ALWAYS_BYTES && this.refuses ? this.valuesRefusal(bytes, needed) : null;
     if (refusal !== null) throw refusal;
+  }
+
+  /** Returns a refusal if values or replies of this length exceed the memory limit of one request. */
+  valuesRefusal(bytes: number, needed = bytes * COPIES.value): Refusal | null {
+    if (needed <= requestBytes(this.server.settings.values)) return null;
+    return needsMemory(needed, `for ${bytes} bytes of values`, limitText(this.server));
+  }
+
+  /**
+   * Returns a refusal if a request has more than `SMALL_STEP_KEYS` keys, and either exceeds
+   * `max-command-memory` or goes through the register of a member that is too old for that many.
+   */
+  keysRefusal(serial: boolean, keys: number, needed = stepBytes(keys, 0)): Refusal | null {
+    if (keys <= SMALL_STEP_KEYS) return null;
+    if (serial && hasOlderPeers(this.server)) return new Refusal(TOO_MANY_KEYS);
+    const most = commandBytes(this.server.settings.values);
+    return needed <= most ? null : needsMemory(needed, `for ${keys} keys`, `max-command-memory is ${most}`);
   }
 
   meterOf(key: string): Meter {
@@ -232,9 +262,8 @@ export class WorkingSet {
     if (needed <= ALWAYS_BYTES || !this.refuses) return;
     const most = commandBytes(this.server.settings.values);
     if (needed <= most) return;
-    throw new Refusal(
-      `${NEEDS_MEMORY} ${needed} bytes of memory with the elements of ${quoted(key)}, and max-command-memory is ${most}: read, write or remove fewer elements at once`,
-    );
+    const advice = 'read, write or remove fewer elements';
+    throw needsMemory(needed, `with the elements of ${quoted(key)}`, `max-command-memory is ${most}`, advice);
   }
 
   /**
@@ -245,11 +274,12 @@ export class WorkingSet {
     const { server } = this;
     const most = server.settings.values.maxStoredElements;
     if (count <= Math.min(most, ALWAYS_STORED) || !this.refuses || !hasPeers(server)) return;
-    if (count > most) throw tooManyStored(key, count, String(most));
-    if (!server.settings.isDefault('max-stored-elements')) return;
-    if (hasOlderPeers(server))
-      throw tooManyStored(key, count, `${ALWAYS_STORED} until all nodes are upgraded`);
-    this.expect(key, count * PROPOSED_ELEMENT_BYTES);
+    if (count <= most && !server.settings.isDefault('max-stored-elements')) return;
+    if (count <= most && !hasOlderPeers(server)) return this.expect(key, count * PROPOSED_ELEMENT_BYTES);
+    const limit = count > most ? most : `${ALWAYS_STORED} until all nodes are upgraded`;
+    throw new Refusal(
+      `ERR this would write at least ${count} elements to ${quoted(key)} at once, and max-stored-elements is ${limit}: write them in smaller batches`,
+    );
   }
 
   /** Counts the elements of a new collection while they are made. `anyCount` lifts `max-stored-elements`. */
@@ -289,7 +319,10 @@ export class WorkingSet {
    * `length`, the string's size before this change.
    */
   patch(db: number, key: string, patches: readonly RangeWrite[], length: number): void {
-    this.wrote(db, key, Math.min(length, this.writtenByKey?.[db]?.get(key) ?? 0) + bytesOfChunks(patches));
+    // Each chunk in which a patch begins is written whole.
+    const firsts = new Set(patches.map(([offset]) => Math.floor(offset / CHUNKS.bytes)));
+    const added = patches.reduce((sum, [, bytes]) => sum + bytes.length, firsts.size * CHUNKS.bytes);
+    this.wrote(db, key, Math.min(length, this.writtenByKey?.[db]?.get(key) ?? 0) + added);
   }
 
   /**
@@ -305,27 +338,8 @@ export class WorkingSet {
   }
 }
 
-/** Returns how many more keys fit beside these, if they are alike. A few keys predict only a few more. */
-function portionAfter(keys: number, valueBytes: number, values: SettingValues): number {
-  const least = unmeasuredKeys(values);
-  if (keys < least) return least;
-  const fitting = Math.floor((keys * (requestBytes(values) - valueBytes)) / (valueBytes + 1));
-  return Math.max(least, keys < SMALL_STEP_KEYS ? Math.min(fitting, SMALL_STEP_KEYS) : fitting);
-}
-
-/**
- * Returns a refusal if values or replies of this length exceed the memory limit of one request, and otherwise
- * null.
- */
-export function valuesRefusal(
-  server: ServerContext,
-  valueBytes: number,
-  needed = valueBytes * COPIES.value,
-): Refusal | null {
-  if (needed <= requestBytes(server.settings.values)) return null;
-  return new Refusal(
-    `${NEEDS_MEMORY} ${needed} bytes of memory for ${valueBytes} bytes of values, and ${limitText(server)}: use fewer keys at once`,
-  );
+function needsMemory(bytes: number, cause: string, limit: string, advice = 'use fewer keys'): Refusal {
+  return new Refusal(`${NEEDS_MEMORY} ${bytes} bytes of memory ${cause}, and ${limit}: ${advice} at once`);
 }
 
 /**
@@ -339,39 +353,11 @@ export function stepBytes(keys: number, textBytes: number, proposed = keys): num
 }
 
 /**
- * Returns a refusal if a request has more than `SMALL_STEP_KEYS` keys, and either exceeds
- * `max-command-memory` or goes through the register of a member that is too old for that many.
- */
-export function keysRefusal(
-  server: ServerContext,
-  serial: boolean,
-  keys: number,
-  needed = stepBytes(keys, 0),
-): Refusal | null {
-  if (keys <= SMALL_STEP_KEYS) return null;
-  if (serial && hasOlderPeers(server))
-    return new Refusal(
-      `ERR more than ${SMALL_STEP_KEYS} keys in one linearizable operation are not allowed until all nodes are upgraded`,
-    );
-  const most = commandBytes(server.settings.values);
-  if (needed <= most) return null;
-  return new Refusal(
-    `${NEEDS_MEMORY} ${needed} bytes of memory for ${keys} keys, and max-command-memory is ${most}: use fewer keys at once`,
-  );
-}
-
-/**
  * Whether a member runs an older version, which would declare a node dead while that node works on a large
  * step.
  */
 function hasOlderPeers(server: ServerContext): boolean {
   return hasPeers(server) && server.topology()!.clusterLevel < ClusterLevel.LargeSteps;
-}
-
-function tooManyStored(key: string, count: number, most: string): Refusal {
-  return new Refusal(
-    `ERR this would write at least ${count} elements to ${quoted(key)} at once, and max-stored-elements is ${most}: write them in smaller batches`,
-  );
 }
 
 /**
@@ -383,4 +369,54 @@ export function withPagesExplained(error: unknown): unknown {
   if (!(error instanceof UnreadablePage)) return error;
   const why = error.isDamage ? 'is damaged or gone' : 'could not be read';
   return new Refusal(`ERR a part of the stored value of this key ${why} (${error.message})`);
+}
+
+/** The bytes of values that a loaded record keeps in memory. */
+export function loadedBytes(record: KeyRecord | null | undefined): number {
+  if (record instanceof SingleRecord) return record.payload.length;
+  let bytes = 0;
+  for (const version of record?.siblings ?? [])
+    bytes += version instanceof LargeVersion ? LARGE_COLLECTION_BYTES : version.payload.length;
+  return bytes;
+}
+
+/** The memory needed to load the saved leaf pages that these edits touch. */
+function pagesOf(large: LargeElements, edits: readonly Edit[]): number {
+  if (large.home === undefined) return 0;
+  const pages = new Set<number>();
+  let bytes = 0;
+  const names = edits.filter((edit) => 'name' in edit).map(({ name }) => name);
+  for (const name of names.length > 1 ? ahead({ large }, names) : names) {
+    const { home, page, weight, size } = large.tree.nodeFor(large.placeOf(name), 0);
+    if (home === undefined || pages.has(page)) continue;
+    pages.add(page);
+    bytes += weight + size * ELEMENT_OVERHEAD;
+  }
+  return bytes;
+}
+
+/** The large values as they were before the run, by their `family`, which a rename does not change. */
+function originalsOf({ places }: Operation): Map<object, LargeElements> {
+  const large = places.flatMap(({ record }) => largeSiblings(record) ?? []);
+  return new Map(large.map(({ collection: { elements } }) => [elements.family, elements]));
+}
+
+/** The bytes of a written record. Of a large value, only the new elements or chunks count. */
+function newBytes(record: KeyRecord | null, originals: ReadonlyMap<object, LargeElements>): number {
+  let bytes = 0;
+  for (const version of record?.siblings ?? []) {
+    if (!(version instanceof LargeVersion)) {
+      bytes += version.payload.length;
+      continue;
+    }
+    const { elements } = version.collection;
+    // Reading the sum also makes the tree let go of the elements that were replaced.
+    const all = elements.sum.bytes;
+    const original = originals.get(elements.family);
+    if (original === undefined) bytes += all;
+    else
+      for (const { name, element } of original.differencesTo(elements))
+        if (element !== undefined) bytes += name.length + element.payload.length;
+  }
+  return bytes;
 }

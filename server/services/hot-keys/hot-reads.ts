@@ -91,6 +91,7 @@ export class HotReads {
    * each write through this node.
    */
   written(keys: RequestKeys): void {
+    if (!this.on) return;
     for (let i = 0; i < keys.count; i++) {
       const { db, slot, key } = keys.at(i);
       this.stamps[slot % STAMPS]++;

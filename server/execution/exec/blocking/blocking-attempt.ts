@@ -38,8 +38,8 @@ export class BlockingAttempt extends CommandCall {
   constructor(
     { server, coordinator }: ExecHost,
     { argv, row, client, settings }: Pick<CommandCall, 'argv' | 'row' | 'client' | 'settings'>,
-    private readonly awaited: Awaited,
-    private readonly visit: Visit,
+    readonly awaited: Awaited,
+    readonly visit: Visit,
     /** The node that the client is connected to. */
     peer: PeerId,
     owner: CallOwner,

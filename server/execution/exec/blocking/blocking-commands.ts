@@ -1,46 +1,77 @@
-import {
-  type Blocking,
-  type BlockingCommand,
-  type Ending,
-  OUTCOME_LOST,
-  type Visit,
-  type VisitDone,
-} from '../../../../cluster/blocking/index.js';
+import { type Blocking, type Ending, OUTCOME_LOST } from '../../../../cluster/blocking/index.js';
 import { DEFAULT, slotOf } from '../../../../cluster/ring/index.js';
-import { SELF } from '../../../../cluster/rpc/index.js';
+import { Failure, type ForwardedRequest, SELF } from '../../../../cluster/rpc/index.js';
 import { refuseByRights } from '../../../commands/index.js';
-import { Errors, type ReplyBytes } from '../../../protocol/resp/index.js';
+import { Errors, isError, type ReplyBytes } from '../../../protocol/resp/index.js';
 import { type Awaited, awaitedBy, type BlockingCalls, type Reading } from '../../../services/call/index.js';
 import { type Call, CommandRow, type Levels } from '../../../services/table/index.js';
 import { type CommandCall, type ReplyDone, replyingTo } from '../command-call.js';
 import type { Executor } from '../executor.js';
-import { promoteIfJoint } from '../joint.js';
-import { becomesStep, Forwarded, inOneGroup, route } from '../router.js';
+import { becomesStep, Forwarded, inOneGroup, promoteIfJoint, route } from '../router.js';
 import { BlockingAttempt, WAITS } from './blocking-attempt.js';
-import { PopOutcome } from './pop-outcome.js';
 
 const DEFAULT_LEVELS: Levels = { readLevel: DEFAULT, writeLevel: DEFAULT };
 const NO_ENTRIES: ReadonlySet<ReplyBytes> = new Set(['*-1\r\n', '_\r\n']);
 
 /** Runs blocking commands such as `BLPOP`, which wait until a key has an element to take. */
 export class BlockingCommands implements BlockingCalls {
-  isStopping = false;
+  private isStopping = false;
 
   constructor(
-    readonly executor: Executor,
+    private readonly executor: Executor,
     readonly blocking: Blocking,
   ) {}
 
   start(call: CommandCall, awaited: Awaited): void {
-    const refusal = this.refusal(call, awaited);
-    const late = call.later();
-    if (refusal !== null) {
-      late.reply.error(refusal);
-      return late.done();
-    }
-    const client = this.blocking.clients.add(new BlockedCommand(this, call, awaited));
-    call.client.blocked = client;
-    client.go();
+    const { server, client, row, argv } = call;
+    const { keys, target, timeoutMs, isDue } = awaited;
+    const { node } = this.executor;
+    call.later();
+    if (node.ready && target !== undefined && !inOneGroup(node.topology, [target, keys[0]]))
+      return end(call, { error: Errors.crossSlot });
+    // Check the ACL again: the user's rights may have changed during the first read of an XREAD.
+    const error = refuseByRights(server, client, row, argv) ?? this.executor.objection(call);
+    if (error !== null) return end(call, { error });
+    let lastReply: ReplyBytes = '';
+    client.blocked = this.blocking.clients.add({
+      slots: [...new Set(keys.map(slotOf))],
+      timeoutMs,
+      isRestless: isDue !== undefined,
+      visit: (visit, done) => {
+        const owner = replyingTo((reply) => {
+          lastReply = reply;
+          const text = typeof reply === 'string' ? reply : '';
+          const ticket = text.startsWith(WAITS) ? Number(text.slice(WAITS.length)) : 0;
+          if (outcome.isLost(reply)) done(0, OUTCOME_LOST);
+          else done(ticket, isError(text) ? text.slice(1, -2) : null, outcome.isRerouted);
+        });
+        // Restart the timer, so that statistics and the slow log count the work and not the waiting.
+        call.startedAt = server.preciseNow();
+        const attempt = new BlockingAttempt(this.executor, call, awaited, visit, SELF, owner);
+        const outcome = new PopOutcome(attempt);
+        this.send(attempt);
+      },
+      blocked: () => {
+        // Wake the connection, so that it checks whether the client has closed its side meanwhile.
+        call.owner.ran(call);
+        if (this.isStopping) client.blocked?.end('stopping');
+      },
+      ended: (how) => {
+        client.blocked = null;
+        end(call, how, lastReply);
+      },
+    });
+    client.blocked.go();
+  }
+
+  private send(attempt: BlockingAttempt): void {
+    const { node } = this.executor;
+    const { takes, slot } = attempt.visit;
+    if (becomesStep(node, attempt)) attempt.promote();
+    if (takes && attempt.awaited.target !== undefined) promoteIfJoint(node, attempt);
+    // Joining a wait queue is not a write, but must still be forwarded: the coordinator keeps the queues.
+    if (takes || node.topology.alone || node.forwarder.runsHere(slot)) route(this.executor, attempt);
+    else node.forwarder.start(new Forwarded(this.executor, attempt));
   }
 
   /**
@@ -75,10 +106,8 @@ export class BlockingCommands implements BlockingCalls {
     const readsFirst = awaited.keys.length > 1 && (inOneGroup(node.topology, awaited.keys) || neverWaits);
     if (call.row.isWrite && !readsFirst) return this.start(call, awaited);
     const read = this.readOf(call, (reply) => {
-      if (outcome.isLost(reply)) {
-        call.client.closeAfterReply = true;
-        call.finish(null);
-      } else if (NO_ENTRIES.has(reply) && call.server.clients.has(call.client.id)) this.start(call, awaited);
+      if (outcome.isLost(reply)) end(call, 'lost');
+      else if (NO_ENTRIES.has(reply) && call.server.clients.has(call.client.id)) this.start(call, awaited);
       else call.answered(reply);
     });
     const outcome = new PopOutcome(read);
@@ -91,7 +120,7 @@ export class BlockingCommands implements BlockingCalls {
     read.reply.resp = call.reply.resp;
     read.takeLevels(levels);
     // Promote the read to a step here, because the executor does not do that for blocking commands.
-    if (this.executor.node.ready && becomesStep(this.executor, read, false)) read.promote();
+    if (this.executor.node.ready && becomesStep(this.executor.node, read)) read.promote();
     return read;
   }
 
@@ -104,74 +133,54 @@ export class BlockingCommands implements BlockingCalls {
     for (const { blocked } of this.executor.server.clients.values())
       if (blocked?.isBlocked) blocked.end('stopping');
   }
-
-  private refusal(call: CommandCall, { keys, target }: Awaited): string | null {
-    const { node } = this.executor;
-    const isFar = node.ready && target !== undefined && !inOneGroup(node.topology, [target, keys[0]]);
-    if (isFar) return Errors.crossSlot;
-    // Check the ACL again: the user's rights may have changed during the first read of an XREAD.
-    return refuseByRights(call.server, call.client, call.row, call.argv) ?? this.executor.objection(call);
-  }
 }
 
-/** The state of one blocking command, on the node that its client is connected to. */
-class BlockedCommand implements BlockingCommand {
-  readonly slots: readonly number[];
-  readonly timeoutMs: number;
-  readonly isRestless: boolean;
-  private reply: ReplyBytes = '';
+/** Finishes a blocking command. `reply` is that of its last attempt. */
+function end(call: CommandCall, how: Ending, reply: ReplyBytes = ''): void {
+  if (how === 'served') call.reply.raw(reply);
+  else if (how === 'stopping' || how === 'lost') call.client.closeAfterReply = true;
+  else {
+    call.startedAt = call.server.preciseNow();
+    if (typeof how !== 'string') call.reply.error(how.error);
+    else call.reply.nullArray();
+  }
+  call.finish(null);
+}
 
-  constructor(
-    private readonly commands: BlockingCommands,
-    private readonly call: CommandCall,
-    private readonly awaited: Awaited,
-  ) {
-    this.slots = [...new Set(awaited.keys.map(slotOf))];
-    this.timeoutMs = awaited.timeoutMs;
-    this.isRestless = awaited.isDue !== undefined;
+/**
+ * Error codes that come from the cluster. Unlike a command's own error, they do not show whether an earlier
+ * attempt took an element.
+ */
+const CLUSTER_CODES = ['NOQUORUM', 'OVERLOADED', 'CLUSTERDOWN', 'MISCONF'];
+const REPLY_LOST = '-ERR the command was run';
+
+/**
+ * Tracks the outcome of a call that may take an element for a blocking command. If the call is linearizable,
+ * the forwarder keeps asking until the outcome is known, even while there is no majority.
+ */
+class PopOutcome {
+  private forwarded: ForwardedRequest | undefined;
+
+  constructor(call: CommandCall) {
+    call.onForward = (forwarded) => {
+      // A joint write uses the register only to change its keys at one moment (see `isJoint` in `router.ts`).
+      // The forwarder does not keep asking for its outcome, so that it can fall back to a plain write.
+      forwarded.awaitsOutcome = call.isWrite && call.serial && !call.isJoint;
+      forwarded.client = call.client;
+      this.forwarded = forwarded;
+    };
   }
 
-  visit(visit: Visit, done: VisitDone): void {
-    const { executor } = this.commands;
-    const { forwarder, topology } = executor.node;
-    // Restart the timer, so that statistics and the slow log count the work and not the waiting.
-    this.call.startedAt = executor.server.preciseNow();
-    const owner = replyingTo((reply) => this.visited(reply, outcome, done));
-    const visited = new BlockingAttempt(executor, this.call, this.awaited, visit, SELF, owner);
-    const outcome = new PopOutcome(visited);
-    if (becomesStep(executor, visited, false)) visited.promote();
-    if (visit.takes && this.awaited.target !== undefined) promoteIfJoint(executor.node, visited);
-    // Joining a wait queue is not a write, but must still be forwarded: the coordinator keeps the queues.
-    if (visit.takes || topology.alone || forwarder.runsHere(visit.slot)) route(executor, visited);
-    else forwarder.start(new Forwarded(executor, visited));
+  /** Whether the call may have run on a node other than the slot's coordinator. */
+  get isRerouted(): boolean {
+    return this.forwarded !== undefined && (this.forwarded.doubtful || this.forwarded.passedBy !== undefined);
   }
 
-  blocked(): void {
-    const { call } = this;
-    // Wake the connection, so that it checks whether the client has closed its side meanwhile.
-    call.owner.ran(call);
-    if (this.commands.isStopping) call.client.blocked?.end('stopping');
-  }
-
-  ended(how: Ending): void {
-    const { call } = this;
-    call.client.blocked = null;
-    if (how === 'served') call.reply.raw(this.reply);
-    else if (how === 'stopping' || how === 'lost') call.client.closeAfterReply = true;
-    else {
-      call.startedAt = call.server.preciseNow();
-      if (typeof how !== 'string') call.reply.error(how.error);
-      else call.reply.nullArray();
-    }
-    call.finish(null);
-  }
-
-  private visited(reply: ReplyBytes, outcome: PopOutcome, done: VisitDone): void {
-    this.reply = reply;
-    const { isRerouted } = outcome;
-    if (outcome.isLost(reply)) done(0, OUTCOME_LOST);
-    else if (typeof reply !== 'string') done(0, null, isRerouted);
-    else if (reply.startsWith(WAITS)) done(Number(reply.slice(WAITS.length)), null, isRerouted);
-    else done(0, reply.startsWith('-') ? reply.slice(1, -2) : null, isRerouted);
+  /** Whether a linearizable call may have taken an element that this reply does not contain. */
+  isLost(reply: ReplyBytes): boolean {
+    if (!this.forwarded?.awaitsOutcome || typeof reply !== 'string') return false;
+    const failure = Failure.inReply(reply);
+    if (failure === undefined || !CLUSTER_CODES.includes(failure.code)) return reply.startsWith(REPLY_LOST);
+    return this.forwarded.doubtful || failure.isInDoubt;
   }
 }

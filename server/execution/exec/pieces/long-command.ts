@@ -1,10 +1,12 @@
+import { slotOf, type Topology } from '../../../../cluster/ring/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
 import type { ReplyBytes } from '../../../protocol/resp/index.js';
 import { COPIES, SMALL_STEP_KEYS, unmeasuredKeys } from '../../../settings/config/index.js';
 import type { CommandCall } from '../command-call.js';
-import { valuesRefusal, WorkingSet } from '../working-set.js';
+import { Forwarded } from '../router.js';
+import { WorkingSet } from '../working-set.js';
 import { isLongSet } from './long-set.js';
-import { CommandPieces } from './pieces.js';
+import { AT_ONCE, CommandPieces, splitKeys } from './pieces.js';
 
 /** A command with more arguments than this is long, if it also meets the other conditions of `isLong`. */
 const LONG_ARGUMENTS = 2048;
@@ -105,12 +107,12 @@ export class LongCommand extends CommandPieces {
 
   /** Fails a read as soon as its reply and the records that it has locked no longer fit into memory. */
   private checkMemory(): void {
-    const { listBytes, hold, whole } = this;
+    const { listBytes, hold } = this;
     // A cluster locks no records, but the messages that carried the values take as much memory as the reply.
     const heldBytes = hold === undefined ? listBytes : this.held.valuesOf(hold.entries);
     // A value that is both held and returned costs as much as in a command that runs whole.
     const needed = Math.ceil(((heldBytes + listBytes) * COPIES.value) / 2);
-    const refusal = valuesRefusal(whole.server, Math.max(heldBytes, listBytes), needed);
+    const refusal = this.held.valuesRefusal(Math.max(heldBytes, listBytes), needed);
     if (refusal === null) return;
     this.isRefused = true;
     this.failure = Failure.parse(refusal.message);
@@ -130,4 +132,101 @@ export class LongCommand extends CommandPieces {
     }
     whole.finish(null);
   }
+}
+
+/**
+ * Runs a write of independent keys (DEL, MSET) in a cluster. Each piece is split into one part for each node
+ * that coordinates some of its keys. Like any write across slots, it is not atomic.
+ */
+export class Fanout extends LongCommand {
+  private readonly width = this.whole.row.spec.keys.step;
+  /** The keys of the pieces in progress, except those of the command's last piece. */
+  private readonly keys = new Set<string>();
+  private hasSeveralPieces = false;
+
+  protected override begin(ran: () => void, ended: () => void): boolean {
+    const { width, at, keys } = this;
+    const { argv, server } = this.whole;
+    // Limit the piece by `max-pipeline`. More keys at once would queue at the replicas until the last ones
+    // time out.
+    let end = this.endOfPiece(Math.max(1, Math.floor(server.settings.values.maxPipeline / AT_ONCE)) * width);
+    // End the piece before a key that an earlier piece is still writing, so that a repeated key is written in
+    // order.
+    if (keys.size > 0) for (let i = at; i < end; i += width) if (keys.has(argv[i])) end = i;
+    if (end === at) return false;
+    this.at = end;
+    const isLast = end === argv.length;
+    this.hasSeveralPieces ||= !isLast;
+    if (!isLast) for (let i = at; i < end; i += width) keys.add(argv[i]);
+    this.beginParts(this.partsOf([argv[0], ...argv.slice(at, end)]), () => {
+      if (!isLast) for (let i = at; i < end; i += width) keys.delete(argv[i]);
+      ended();
+    });
+    ran();
+    return true;
+  }
+
+  /** Splits a piece into one command for each coordinating node, or for each key during a ring change. */
+  private partsOf(argv: readonly string[]): string[][] {
+    const { topology } = this.executor.node;
+    if (!takesManyKeys(topology)) return splitKeys(argv, this.width);
+    return splitKeys(argv, this.width, (key) => topology.firstLive[slotOf(key)]);
+  }
+
+  /** Starts the parts, and calls `ended` once all have ended. */
+  private beginParts(parts: readonly string[][], ended: () => void): void {
+    let left = parts.length;
+    const partEnded = (): void => {
+      if (--left === 0) ended();
+    };
+    for (const argv of parts) this.beginPart(argv, partEnded);
+  }
+
+  private beginPart(argv: readonly string[], ended: () => void): void {
+    const { executor, whole, width } = this;
+    const cut = (): void => this.beginParts(splitKeys(argv, width), ended);
+    const part: CommandCall = executor.partOf(whole, argv, (reply) => {
+      if (argv.length > 1 + width && this.mayRepeat(part, reply)) return cut();
+      this.take(reply);
+      ended();
+    });
+    // Share the long command's locks. A single node may have gained peers in mid-command, and the part must
+    // not wait for its own command.
+    part.hold = whole.hold;
+    this.parts++;
+    if (argv.length === 1 + width || executor.isStep(part)) return executor.startAdmitted(part);
+    part.takeKeys(whole.row.keysOf(argv, part.db));
+    executor.server.hotReads.written(part.keys);
+    if (executor.node.forwarder.runsHere(part.keys.slot)) return executor.coordinator.begin(part);
+    const forwarded = new Forwarded(executor, part);
+    forwarded.fallsApart = (topology) => {
+      const isApart = !sharesCoordinator(part, topology);
+      if (isApart) cut();
+      return isApart;
+    };
+    executor.node.forwarder.start(forwarded);
+  }
+
+  /**
+   * Whether a part that missed its quorum is retried, key by key, so that one slow replica does not fail a
+   * long command. The command must have several pieces, and the part must be unapplied or harmless to repeat.
+   */
+  private mayRepeat({ overwrites, row }: CommandCall, reply: ReplyBytes): boolean {
+    const failure = this.hasSeveralPieces ? Failure.inReply(reply) : undefined;
+    return failure?.lacksQuorum === true && ((overwrites && row.answersAlike) || failure.isNotApplied);
+  }
+}
+
+function sharesCoordinator({ keys }: CommandCall, topology: Topology): boolean {
+  const { firstLive } = topology;
+  for (let i = 1; i < keys.count; i++) if (firstLive[keys.at(i).slot] !== firstLive[keys.slot]) return false;
+  return takesManyKeys(topology);
+}
+
+/**
+ * Whether a coordinator accepts one write for keys that have different replicas. It does not during a ring
+ * change, because moving slots need more replicas than other slots.
+ */
+function takesManyKeys({ ring }: Topology): boolean {
+  return ring.phase === 'stable';
 }

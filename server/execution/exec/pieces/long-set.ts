@@ -13,10 +13,8 @@ export const LONG_SET = { aboveBytes: 4 << 20, pieceBytes: 1 << 20 };
 
 /** Whether the command's value is written in pieces. Such a command runs alone on its connection. */
 export function isLongSet({ row, argv, server, isStaged }: CommandCall): boolean {
-  const { valueAt } = row.spec;
-  return (
-    valueAt !== undefined && argv[valueAt].length > LONG_SET.aboveBytes && !isStaged && hasChunks(server)
-  );
+  const bytes = row.spec.valueAt === undefined ? 0 : argv[row.spec.valueAt].length;
+  return bytes > LONG_SET.aboveBytes && !isStaged && hasChunks(server);
 }
 
 /**

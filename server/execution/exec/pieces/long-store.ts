@@ -57,14 +57,10 @@ export class LongStore extends CommandPieces {
     const { coordinator } = this.executor;
     const { key, type, elements, scores, records } = order;
     const dot = order.nextDot();
-    this.filling = {
-      order,
-      dot,
-      body: new StagedBody(coordinator.store, { ...key, hash: fnv1a(key.key) }, type),
-      versions: versionsOf(dot, type, elements, coordinator.writers),
-      ranks: scores?.[Symbol.iterator](),
-      releases: records.map((record) => coordinator.hold(record)),
-    };
+    const body = new StagedBody(coordinator.store, { ...key, hash: fnv1a(key.key) }, type);
+    const versions = versionsOf(dot, type, elements, coordinator.writers);
+    const releases = records.map((record) => coordinator.hold(record));
+    this.filling = { order, dot, body, versions, ranks: scores?.[Symbol.iterator](), releases };
     throw STAGE_FIRST;
   }
 
@@ -89,15 +85,14 @@ export class LongStore extends CommandPieces {
    * disk.
    */
   private run(ended: () => void): void {
-    const { executor, whole, hold } = this;
-    const part = this.partOf(whole.argv, (reply) => {
+    const part = this.partOf(this.whole.argv, (reply) => {
       this.isFilling = reply === '';
       if (!this.isFilling) this.at = this.length;
-      whole.reply.raw(reply);
+      this.whole.reply.raw(reply);
       ended();
     });
-    part.staging = hold === undefined ? undefined : (order) => this.take(order);
-    executor.startAdmitted(part);
+    part.staging = this.hold && ((order) => this.take(order));
+    this.executor.startAdmitted(part);
   }
 
   private fill(filling: Filling, ended: () => void): void {
@@ -138,16 +133,14 @@ export class LongStore extends CommandPieces {
    */
   private isUnchanged({ order: first, dot }: Filling, { records, key, nextDot }: StagingOrder): boolean {
     const { store, writers } = this.executor.coordinator;
-    const isSame = (record: KeyRecord | null, i: number): boolean => {
-      const before = first.records[i];
-      // Two records that are both invisible count as equal: an expired key may have been swept, or a
-      // tombstone collected.
-      return (
-        record === before ||
-        [before, record].every((one) => visible(one, this.hold!.now, writers) === undefined)
-      );
-    };
-    return records.every(isSame) && store.flushedUpTo(key.db) < dot.hlc && nextDot().writer === dot.writer;
+    // Two records that are both invisible count as equal: an expired key may have been swept, or a tombstone
+    // collected.
+    const isGone = (record: KeyRecord | null): boolean =>
+      visible(record, this.hold!.now, writers) === undefined;
+    const areSame = first.records.every(
+      (old, i) => old === records[i] || (isGone(old) && isGone(records[i])),
+    );
+    return areSame && store.flushedUpTo(key.db) < dot.hlc && nextDot().writer === dot.writer;
   }
 }
 

@@ -35,7 +35,7 @@ beforeEach(() => {
     crossSlot: { command: () => {}, step: () => {} },
     table: new CommandTable([...getCommands, ...setCommands, ...msetCommands]),
     policies: { ofRecord: () => null },
-    hotReads: { on: false },
+    hotReads: { on: false, written: () => {} },
     hotKeys: { counts: { read: () => {} } },
     stats: { hits: 0, misses: 0 },
     physicalDatabases: () => physical,

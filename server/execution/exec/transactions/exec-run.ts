@@ -12,9 +12,8 @@ import { COPIES } from '../../../settings/config/index.js';
 import { AtomicRun, NeedsRoom, type RunInput } from '../atomic-run.js';
 import { decodeAnswer, encodeExec, encodeOutcome, GARBLED, type Payload } from '../call-codec.js';
 import type { ExecHost } from '../exec-host.js';
-import { isJoint } from '../joint.js';
 import { argumentBytes } from '../request-memory.js';
-import type { Routable } from '../routable.js';
+import { isJoint } from '../router.js';
 import { callerToForward } from '../scripts/script-caller.js';
 import { stepBytes, WorkingSet } from '../working-set.js';
 import { type AttemptEnd, ExecAttempt, PAUSED, Trial } from './exec-attempt.js';
@@ -44,7 +43,10 @@ export class ExecRun extends AtomicRun {
    */
   trial: Trial | null = null;
   draftReads: DraftReads | undefined;
+  readonly repeatable: 'no' | 'reads';
   private readonly mayReach: boolean;
+  /** True if the client has asked for a linearizable run, which only a cluster has to arrange. */
+  private readonly asksForSerial: boolean;
   private sentBytes: number | undefined;
   /**
    * The outcome of the last attempt. It has replies only for the commands with keys. `NotAtHand` means that
@@ -77,9 +79,9 @@ export class ExecRun extends AtomicRun {
     this.isWrite = !this.mayReach || queued.some(({ row }) => row.isWrite || !row.reaches);
     this.readLevel = settings.readLevel;
     this.writeLevel = settings.writeLevel;
-    this.serial =
-      (watches.length > 0 || queued.some(({ row, argv }) => isSerial(row, argv, settings))) &&
-      hasPeers(executor.server);
+    this.repeatable = queued.some(({ row }) => row.isWrite) ? 'no' : 'reads';
+    this.asksForSerial = watches.length > 0 || queued.some(({ row, argv }) => isSerial(row, argv, settings));
+    this.serial = this.asksForSerial && hasPeers(executor.server);
     this.addKeys(watches);
     for (const { row, argv, db } of this.withKeys) this.addKeys(row.keysOf(argv, db));
     this.isKeyless = this.keys.count === 0;
@@ -98,15 +100,8 @@ export class ExecRun extends AtomicRun {
     return this.trial !== null || this.input.settings.stage === 'trial';
   }
 
-  get repeatable(): Routable['repeatable'] {
-    return this.input.queued.some(({ row }) => row.isWrite) ? 'no' : 'reads';
-  }
-
   override get isPlainRead(): boolean {
-    const { queued, watches, settings } = this.input;
-    return (
-      watches.length === 0 && !queued.some(({ row, argv }) => row.isWrite || isSerial(row, argv, settings))
-    );
+    return this.repeatable === 'reads' && !this.asksForSerial;
   }
 
   /** Encodes only the commands with keys for forwarding. Those without keys run on the client's node. */
@@ -122,16 +117,14 @@ export class ExecRun extends AtomicRun {
   answered(answer: string): void {
     const { outcome, reports } = decodeAnswer(answer);
     this.isJoint = false;
-    if (outcome instanceof Failure) this.finish(outcome);
-    else if (outcome === null || this.isTrial) this.done(outcome);
-    else if (outcome.length !== this.withKeys.length) this.done(GARBLED);
-    else {
-      // Discard the notifications of any attempt on this node before the request was passed on.
-      this.dropEffects();
-      this.outcome = outcome;
-      this.remoteReports = reports;
-      this.finish(null);
-    }
+    if (outcome instanceof Failure) return this.finish(outcome);
+    if (outcome === null || this.isTrial) return this.done(outcome);
+    if (outcome.length !== this.withKeys.length) return this.done(GARBLED);
+    // Discard the notifications of any attempt on this node before the request was passed on.
+    this.dropEffects();
+    this.outcome = outcome;
+    this.remoteReports = reports;
+    this.finish(null);
   }
 
   override wholeAnswer(): string | null {
@@ -192,8 +185,8 @@ export class ExecRun extends AtomicRun {
   }
 
   /**
-   * Whether a read that uses the register only to see its keys at one moment (see `joint.ts`) needs a key of
-   * another slot. It then falls back to a plain read.
+   * Whether a read that uses the register only to see its keys at one moment (see `isJoint` in `router.ts`)
+   * needs a key of another slot. It then falls back to a plain read.
    */
   private get leavesSlot(): boolean {
     return this.isJoint && this.wanted.some(({ key }) => slotOf(key) !== this.keys.slot);

@@ -7,7 +7,7 @@ import { type Queue, replyAt } from '../call-codec.js';
 import type { ExecHost } from '../exec-host.js';
 import { Pieces } from '../pieces/pieces.js';
 import { withScriptReports } from '../scripts/script-caller.js';
-import { valuesRefusal, WorkingSet } from '../working-set.js';
+import { WorkingSet } from '../working-set.js';
 import { Trial } from './exec-attempt.js';
 import { ExecRun } from './exec-run.js';
 
@@ -61,7 +61,7 @@ export class LongExec extends Pieces {
       if (outcome instanceof Failure && (trial !== null || (at === 0 && !hasRun))) this.failure ??= outcome;
       else if (outcome !== null && trial === null)
         for (let i = 0; i < queued.length; i++) this.replies[at + i] = replyAt(outcome, i);
-      const refusal = trial && valuesRefusal(executor.server, this.held.valuesOf(this.hold!.entries));
+      const refusal = trial && this.held.valuesRefusal(this.held.valuesOf(this.hold!.entries));
       if (refusal !== null) this.failure ??= Failure.parse(refusal.message);
       ended();
     });

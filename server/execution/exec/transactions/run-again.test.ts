@@ -88,6 +88,7 @@ function start(): {
     stats: { hits: 0, misses: 0 },
     physicalDatabases: () => [0],
     preciseNow: () => 0,
+    hotReads: { written: () => {} },
     syncedCopies: { wrote: () => {} },
     keyEvents: { isOn: false },
     memory: { uses: { isOn: false } },

@@ -65,7 +65,7 @@ function startWhole(executor: ExecHost, input: OwnInput, answer: ExecDone, isPar
   const { server } = executor;
   const done = withScriptReports(server, input, answer);
   const end: ExecDone = (outcome, reports) => {
-    if (server.hotReads.on) server.hotReads.written(run.keys);
+    server.hotReads.written(run.keys);
     if (run.repeatable === 'no')
       server.syncedCopies.wrote(client, run.serial ? SERIAL : run.writeLevel, call.startedAt);
     done(outcome, reports);
@@ -84,8 +84,7 @@ function startWhole(executor: ExecHost, input: OwnInput, answer: ExecDone, isPar
 }
 
 function startRun(run: ExecRun, before?: ExecRun, way = wayOfRun(run, before)): void {
-  const { hotReads } = run.executor.server;
-  if (hotReads.on && run.isWrite) hotReads.written(run.keys);
+  if (run.isWrite) run.executor.server.hotReads.written(run.keys);
   run.restart = startRun;
   if (way instanceof Failure) run.finish(way);
   else if (way === 'here') run.start();
