@@ -8,6 +8,7 @@ import { genericCommands } from './generic/generic.js';
 import { geoCommands } from './geo/geo.js';
 import { hashCommands } from './hashes/hashes.js';
 import { hyperloglogCommands } from './hyperloglog/hyperloglog.js';
+import { jsonCommands } from './json/json.js';
 import { listCommands } from './lists/lists.js';
 import { pubsubCommands } from './pubsub/pubsub.js';
 import { backupCommand } from './ringkv/backup.js';
@@ -45,6 +46,7 @@ export function commandTable(renames: readonly Rename[] = []): CommandTable {
     ...bitmapCommands,
     ...geoCommands,
     ...hyperloglogCommands,
+    ...jsonCommands,
     ...genericCommands,
     ...connectionCommands,
     ...pubsubCommands,

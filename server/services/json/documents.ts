@@ -22,7 +22,7 @@ const FIRST_CACHE_BYTES = 8 << 20;
 const MAX_CACHED_DOCUMENTS = 1024;
 
 /** Returns a copy that keeps no larger string alive, such as a socket's chunk. */
-function detached(text: string): string {
+export function detached(text: string): string {
   return Buffer.from(text, 'latin1').toString('latin1');
 }
 
@@ -56,16 +56,16 @@ export class DocumentCache {
     return this.keep(cached ?? parsed(text, budget));
   }
 
-  /** Returns the text of an edited tree, whose new values come from `argumentBytes` of arguments. */
-  edit(old: JsonDocument, root: JsonValue, argumentBytes: number, budget: Budget): string {
+  /** Returns the document of an edited tree, whose new values come from `argumentBytes` of arguments. */
+  edit(old: JsonDocument, root: JsonValue, argumentBytes: number, budget: Budget): JsonDocument {
+    budget.spendOnText(old.treeBytes);
     const { start, end, text: added } = spliceOf(old.text, old.root, root, budget);
     expectDocumentBytes(old.text.length - (end - start) + added.length);
     const text = [old.text.slice(0, start), added, old.text.slice(end)].join('');
     const treeBytes = old.treeBytes + treeBytesOf(added) - treeBytesOf(old.text.slice(start, end));
     const sourceBytes = old.sourceBytes + argumentBytes;
     this.drop(old.text);
-    this.keep({ text, root, treeBytes, sourceBytes });
-    return text;
+    return this.keep({ text, root, treeBytes, sourceBytes });
   }
 
   private keep(document: JsonDocument): JsonDocument {

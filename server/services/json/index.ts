@@ -2,8 +2,10 @@
 
 export { canonicalJson, parseJson } from './canonical.js';
 export { isSameJson } from './compare.js';
-export { hotDocument, hotDocuments, type JsonDocument, parseArgument } from './documents.js';
-export { Budget, MAX_JSON_DEPTH } from './limits.js';
+export { detached, hotDocument, hotDocuments, type JsonDocument, parseArgument } from './documents.js';
+export { Draft, outerFirst } from './draft.js';
+export { Budget, expectDocumentBytes, MAX_JSON_DEPTH } from './limits.js';
+export { countShallowCopy, merged } from './members.js';
 export { type JsonPath, onlyKeyOf, parsePath } from './path.js';
 export { type Layout, printJson } from './print.js';
 export { clampedIndex, type Match, selectMatches, selectValues } from './select.js';
@@ -12,6 +14,7 @@ export {
   isContainer,
   isJsonInteger,
   isJsonNumber,
+  type JsonContainer,
   type JsonNumber,
   type JsonObject,
   type JsonValue,

@@ -63,7 +63,7 @@ class Printer {
 
   private container(container: JsonContainer, depth: number): void {
     const { layout, maxDepth = depth } = this.options;
-    if (depth > maxDepth) throw new CommandError(TOO_DEEP);
+    if (depth > maxDepth) throw new CommandError(`ERR ${TOO_DEEP}`);
     const isArray = Array.isArray(container);
     let isEmpty = true;
     this.add(isArray ? '[' : '{');

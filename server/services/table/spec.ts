@@ -62,6 +62,7 @@ export type CommandGroup =
   | 'bitmap'
   | 'geo'
   | 'hyperloglog'
+  | 'json'
   | 'bf'
   | 'generic'
   | 'connection'

@@ -12,6 +12,7 @@ const TITLES: Readonly<Record<CommandGroup, string>> = {
   bitmap: 'Bitmaps',
   geo: 'Geospatial',
   hyperloglog: 'HyperLogLog',
+  json: 'JSON',
   bf: 'Bloom filters',
   generic: 'Keys',
   transactions: 'Transactions',

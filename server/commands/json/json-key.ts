@@ -1,0 +1,100 @@
+import { JSON_DOCUMENT } from '../../../storage/values/index.js';
+import type { ServerCall } from '../../services/call/index.js';
+import {
+  Budget,
+  Draft,
+  hotDocuments,
+  type JsonDocument,
+  type JsonPath,
+  type JsonValue,
+  type Match,
+  parseArgument,
+  parsePath,
+  selectMatches,
+  selectValues,
+} from '../../services/json/index.js';
+import { KEEP_EXPIRY, type Value } from '../../services/table/index.js';
+import { cacheBytes } from '../../settings/config/index.js';
+import { fail, JsonErrors } from './errors.js';
+
+/** Parsed documents may take this share of `cache-size`, in addition to it. */
+const CACHE_SHARE = 1 / 4;
+
+/** Returns a command's budget. It asks for the request's meter only when it holds much. */
+export function budgetOf(call: ServerCall, key: string): Budget {
+  return new Budget({ expect: (bytes) => call.meterOf(key).expect(bytes) });
+}
+
+/**
+ * One command's view of a key's document, which is parsed only if the command needs its tree. A command
+ * must not fail after it has written, so `save` comes last, after the reply.
+ */
+export class JsonKey {
+  private newText: string | undefined;
+  private parsed: JsonDocument | undefined;
+  private argumentBytes = 0;
+
+  constructor(
+    readonly call: ServerCall,
+    readonly name: string = call.argv[1],
+    readonly budget: Budget = budgetOf(call, name),
+    readonly stored: Value | undefined = call.readAny(name),
+  ) {
+    if (stored !== undefined && stored.type !== JSON_DOCUMENT) fail(JsonErrors.wrongType);
+  }
+
+  get exists(): boolean {
+    return this.stored !== undefined || this.newText !== undefined;
+  }
+
+  /** Parses a path and counts that work, for commands that may have very many paths. */
+  path(text: string): JsonPath {
+    this.budget.spend(text.length);
+    return parsePath(text);
+  }
+
+  argument(json: string): JsonValue {
+    this.argumentBytes += json.length;
+    return parseArgument(json, this.budget);
+  }
+
+  matches({ segments }: Pick<JsonPath, 'segments'>): Match[] {
+    return selectMatches(segments, this.document().root, this.budget);
+  }
+
+  values(path: JsonPath): JsonValue[] {
+    return selectValues(path, this.document().root, this.budget);
+  }
+
+  draft(): Draft {
+    return new Draft(this.document().root, this.budget);
+  }
+
+  /** Takes over a draft's changes. Throws if the document would be too long or too deep. */
+  apply(draft: Draft): void {
+    if (!draft.isChanged) return;
+    this.parsed = hotDocuments.edit(this.document(), draft.root, this.argumentBytes, this.budget);
+    this.newText = this.parsed.text;
+    this.argumentBytes = 0;
+  }
+
+  replace(canonicalText: string): void {
+    this.newText = canonicalText;
+    this.parsed = undefined;
+  }
+
+  /** Writes the document if it was changed. As in Redis, even a new root keeps the key's expiry. */
+  save(): void {
+    if (this.newText === undefined) return;
+    this.call.writeKind(this.name, JSON_DOCUMENT, this.newText, this.stored === undefined ? 0 : KEEP_EXPIRY);
+  }
+
+  private document(): JsonDocument {
+    if (this.parsed !== undefined) return this.parsed;
+    const text = this.newText ?? this.stored?.payload ?? fail(JsonErrors.noKey);
+    hotDocuments.maxBytes = cacheBytes(this.call.server.settings.values) * CACHE_SHARE;
+    this.parsed = hotDocuments.open(text, this.budget);
+    this.budget.spendOnText(this.parsed.treeBytes);
+    return this.parsed;
+  }
+}

@@ -1,0 +1,23 @@
+import type { ServerCommandSpec } from '../../services/call/index.js';
+import { ONE_KEY } from '../../services/table/index.js';
+
+type Fields = Pick<ServerCommandSpec, 'arity' | 'summary' | 'syntax' | 'run'> & Partial<ServerCommandSpec>;
+
+const FLAGS = {
+  reads: ['readonly', 'module'],
+  grows: ['write', 'denyoom', 'module'],
+  writes: ['write', 'module'],
+} as const;
+
+/** Builds the row of a JSON command, whose name is the first word of its syntax. */
+export function jsonRow(access: keyof typeof FLAGS, fields: Fields): ServerCommandSpec {
+  return {
+    name: fields.syntax.split(' ')[0].toLowerCase(),
+    flags: FLAGS[access],
+    keys: ONE_KEY,
+    since: '1.0.0',
+    group: 'json',
+    complexity: 'O(N) for N bytes of JSON',
+    ...fields,
+  };
+}
