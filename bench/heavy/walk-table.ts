@@ -62,6 +62,7 @@ export const WALK: readonly string[] = `
   XACK !tasks team <#-0>; XTRIM !tasks MAXLEN 1 | XACKDEL !tasks team IDS $N <#-0>
 
   PFADD ~out <e#> | PFCOUNT <{w}none#> | PFMERGE ~out <{w}none#> | PFSELFTEST
+  BF.MADD ~out <e#>; BF.SCANDUMP ~out 1 | BF.INSERT ~out CAPACITY $N ITEMS <e#>; BF.MEXISTS ~out <e#>
   BZPOPMIN <{w}none#> 0.01 | BZPOPMAX <{w}none#> 0.01
   SUBSCRIBE <c#>; UNSUBSCRIBE | PSUBSCRIBE <c#*>; PUNSUBSCRIBE | SSUBSCRIBE <{w}c#>; SUNSUBSCRIBE | PUBSUB NUMSUB <c#>
 
@@ -102,6 +103,8 @@ export const NOT_WALKED: Readonly<Record<string, string>> = {
     command config info latency module monitor role replicaof slaveof slowlog time lolwut lastsave replconf acl quit
     select reset auth hello client readonly readwrite asking kv.consistency kv.import kv.nodes kv.where kv.hints
     kv.standalone kv.ring kv.hotkeys kv.follow kv.stage bgrewriteaof`,
+  'they touch one item, the headers or one piece of a filter':
+    'bf.reserve bf.add bf.exists bf.info bf.card bf.debug bf.loadchunk',
   'a cluster refuses them': 'swapdb',
   'they take the same snapshot as SAVE': 'bgsave sync psync kv.backup',
   'they change the ring, and data moves in the background':

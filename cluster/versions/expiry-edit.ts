@@ -95,7 +95,7 @@ function withDot(
     return { ...head, ...unchanged(makeRecord(context, [version]), now, dot, writers) };
   // The new version replaces no sibling, so it has seen only what the old one had.
   const { context: seen } = version.collection;
-  return chunkedVersion(head, version.chunks!.copy(), advanced(seen, dot, writers), writers);
+  return chunkedVersion(head, version.chunks!.writtenAs(dot), advanced(seen, dot, writers), writers);
 }
 
 function isNumber(versions: readonly Version[], now: number, dot: NewDot, writers: WriterTable): boolean {

@@ -28,5 +28,5 @@ export function chunked(
       ? undefined
       : newStamps(record, now, dot, { type: chunks.type, payload: '', expireAt }, changes, writers);
   const seen = advanced(record?.context ?? [], dot, writers);
-  return chunkedVersion({ writer, hlc, expireAt, stamps }, chunks, seen, writers);
+  return chunkedVersion({ writer, hlc, expireAt, stamps }, chunks.writtenAs(dot), seen, writers);
 }

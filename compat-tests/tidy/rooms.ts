@@ -10,7 +10,7 @@ const under = (folder: string, names: string): string[] =>
 const FLOORS: Readonly<Record<string, string>> = {
   protocol: 'resp/ formats/',
   settings: 'config/ tls/',
-  services: `table/ streams/ json/ rdb/ acl/ client/ hot-keys/ policies/ pubsub/ tracking/ scripts/ observe/
+  services: `table/ streams/ json/ bloom/ rdb/ acl/ client/ hot-keys/ policies/ pubsub/ tracking/ scripts/ observe/
     sharding/ search/ call/ info/ notifications/ migration/`,
   commands: '',
   execution: 'node/ exec/ backup/',

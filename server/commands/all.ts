@@ -2,6 +2,7 @@ import { CommandTable } from '../services/table/index.js';
 import { type Rename, renamesOnWire } from '../settings/config/index.js';
 import { aclCommand } from './acl/acl.js';
 import { bitmapCommands } from './bitmap/bitmap.js';
+import { bloomCommands } from './bloom/bloom.js';
 import { clusterCommands } from './cluster/cluster.js';
 import { connectionCommands } from './connection/connection.js';
 import { genericCommands } from './generic/generic.js';
@@ -47,6 +48,7 @@ export function commandTable(renames: readonly Rename[] = []): CommandTable {
     ...geoCommands,
     ...hyperloglogCommands,
     ...jsonCommands,
+    ...bloomCommands,
     ...genericCommands,
     ...connectionCommands,
     ...pubsubCommands,

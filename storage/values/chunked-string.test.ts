@@ -51,3 +51,16 @@ it('a record carries the chunks with their dots, also those of writers that its 
   expect(decoded.siblings[0]).toMatchObject({ hlc: 9, expireAt: 5, payload: 'x'.repeat(10_000) });
   expect(chunksOf(decoded.siblings[0])!.elements.differencesTo(chunks.elements)).toEqual([]);
 });
+
+it('a string that is replaced by a longer or shorter text keeps its equal chunks, and no old byte', () => {
+  const head = 'h'.repeat(3 * CHUNKS.bytes);
+  const tails = ['', 'x', 'x'.repeat(5000), '\0'.repeat(9000), 'y'.repeat(CHUNKS.bytes)];
+  const dot = { writer: A, hlc: 3 };
+  for (const before of tails)
+    for (const after of tails) {
+      const chunks = ChunkedString.of(head + before, { writer: A, hlc: 2 }).replacedBy(head + after, dot);
+      expect(chunks.length).toBe(head.length + after.length);
+      expect(chunks.patched([], 30_000, dot).slice(0, 30_000)).toBe((head + after).padEnd(30_000, '\0'));
+      expect(chunks.elements.tree.slice(1, 4).map(({ hlc }) => hlc)).toEqual([2, 2, 2]);
+    }
+});

@@ -43,7 +43,7 @@ const SCRATCH = Buffer.alloc(CHUNKS.bytes);
 
 /**
  * A long string, as a tree of chunks in the order of their offsets. It shares pages, journals and transfers
- * with large collections, but it is one value: the chunks of concurrent versions never merge.
+ * with large collections, but it is one value: concurrent versions do not merge chunk by chunk.
  *
  * Missing chunks, and the bytes that a short chunk lacks, are zeros. The first element has the length in its
  * name, which the root of the tree knows without a read.
@@ -52,6 +52,8 @@ export class ChunkedString {
   constructor(
     readonly elements: LargeElements,
     readonly type: TextType,
+    /** The names of the chunks that `merged` has changed. They still need a dot of their own. */
+    private readonly undated: readonly string[] = [],
   ) {}
 
   static of(text: string, dot: Dot, type: TextType = STRING): ChunkedString {
@@ -71,6 +73,12 @@ export class ChunkedString {
     if (end <= start) return '';
     const { tree } = this.elements;
     const [first, last] = [this.indexAt(start), this.indexAt(end - 1)];
+    if (first === last) {
+      const within = start - first * this.chunkBytes;
+      return this.chunk(first)
+        .slice(within, within + end - start)
+        .padEnd(end - start, '\0');
+    }
     const out = Buffer.alloc(end - start);
     const to = this.countBefore(last + 1);
     for (let at = this.countBefore(first); at < to; at += CHUNKS_AT_ONCE)
@@ -88,6 +96,20 @@ export class ChunkedString {
    * chunks get the writer and HLC of `dot`.
    */
   patched(patches: readonly RangeWrite[], least: number, dot: Dot): ChunkedString {
+    return this.changed(this.patching(patches, least, dot));
+  }
+
+  /** Like `patched`, for a merge of siblings. `dot` is borrowed from one of them until `writtenAs`. */
+  merged(patches: Iterable<RangeWrite>, least: number, dot: Dot): ChunkedString {
+    const differences = this.patching(patches, least, dot);
+    return this.changed(differences, this.undated.concat(differences.map(({ name }) => name)));
+  }
+
+  private changed(differences: readonly Difference[], undated = this.undated): ChunkedString {
+    return new ChunkedString(this.elements.withDifferences(differences), this.type, undated);
+  }
+
+  private patching(patches: Iterable<RangeWrite>, least: number, dot: Dot): Difference[] {
     const length = Math.max(least, this.length);
     const chunks = new Map<number, string>();
     for (const [offset, bytes] of patches)
@@ -101,23 +123,38 @@ export class ChunkedString {
       }
     const differences = this.resizing(length, dot);
     for (const [index, chunk] of chunks) this.setChunk(index, chunk, dot, differences);
-    return new ChunkedString(this.elements.withDifferences(differences), this.type);
+    return differences;
   }
 
   /** Returns `text` as a string that shares the unchanged chunks of this one. */
   replacedBy(text: string, dot: Dot): ChunkedString {
-    const { chunkBytes, elements } = this;
+    const { chunkBytes } = this;
     const differences = this.resizing(text.length, dot);
     for (let at = 0, end = Math.max(text.length, this.length); at < end; at += chunkBytes) {
       const [index, part] = [at / chunkBytes, text.slice(at, at + chunkBytes)];
       if (part !== this.chunk(index)) this.setChunk(index, patchedChunk('', 0, part), dot, differences);
     }
-    return new ChunkedString(elements.withDifferences(differences), this.type);
+    return this.changed(differences);
   }
 
-  /** Returns the string for use in another version. See `LargeElements.copy`. */
-  copy(): ChunkedString {
-    return new ChunkedString(this.elements.copy(), this.type);
+  /**
+   * Returns the string for the new version `dot`. Merged chunks get that dot, because replicas take chunks
+   * with the same dot for equal.
+   */
+  writtenAs(dot: Dot): ChunkedString {
+    const { elements } = this;
+    const dated = this.undated
+      .flatMap((name) => elements.get(name) ?? [])
+      .map(({ name, payload }) => ({ name, element: element(name, payload, dot) }));
+    return new ChunkedString(elements.withDifferences(dated).copy(), this.type);
+  }
+
+  /** Returns the ranges of bytes in which the strings may differ. Pages that they share are not read. */
+  rangesApartFrom({ elements }: ChunkedString): (readonly [start: number, end: number])[] {
+    return this.elements
+      .differencesTo(elements)
+      .filter(({ name }) => name.charCodeAt(0) === CHUNK)
+      .map(({ name }) => [numberIn(name) * this.chunkBytes, (numberIn(name) + 1) * this.chunkBytes]);
   }
 
   private resizing(length: number, dot: Dot): Difference[] {

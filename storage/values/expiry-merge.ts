@@ -2,7 +2,7 @@ import { swept } from './collections/collection-merge.js';
 import { expiringAt } from './collections/collection-version.js';
 import { hlcFromMs } from './hlc-time.js';
 import { isDeletion, type Version } from './key-record.js';
-import { isSketch } from './sketch.js';
+import { isUnitable } from './sketch-siblings.js';
 import { stampsOf, typeBefore } from './stamps.js';
 import { isCollection, TOMBSTONE } from './version-type.js';
 import { isSerial, type WriterTable } from './writers.js';
@@ -103,13 +103,14 @@ function replacesValue(version: Version, other: Version): boolean {
 }
 
 /**
- * Whether the two versions are collections of one type, or HyperLogLogs, which clients see merged. If
- * `version` is a tombstone, it counts as a HyperLogLog, because it may be what is left of an expired one.
+ * Whether the two versions are collections of one type, HyperLogLogs or Bloom filters, which clients see
+ * merged. If `version` is a tombstone, it counts as one of the last two, because it may be what is left of an
+ * expired one.
  */
 function areUnited(setter: Version, version: Version): boolean {
   const type = typeBefore(version);
   if (isCollection(type)) return typeBefore(setter) === type;
-  return isSketch(setter) && (type === TOMBSTONE || isSketch(version));
+  return isUnitable(setter) && (type === TOMBSTONE || (type === setter.type && isUnitable(version)));
 }
 
 function newestValueFirst(a: Version, b: Version): number {

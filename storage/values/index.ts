@@ -153,6 +153,18 @@ export {
 export { addShare, baseAt, type Counter, encodeCounter, nothingAt } from './counter.js';
 export { addDecimals, type Int, negated, plainDecimal } from './decimal.js';
 export { reconciled, withLatestExpiry } from './expiry-merge.js';
+export {
+  decodeLayerHeader,
+  encodeLayerHeader,
+  endOfLayers,
+  FILTER_HEADER_BYTES,
+  headerWrite,
+  LAYER_HEADER_BYTES,
+  type Layer,
+  type LayerHeader,
+  layersIn,
+  nextLayer,
+} from './filter-layout.js';
 export { freeMemory } from './free-memory.js';
 export { hlcFromMs, hlcToMs } from './hlc-time.js';
 export type { KeyRecord, Stamps, Version } from './key-record.js';

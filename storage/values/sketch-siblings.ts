@@ -1,33 +1,54 @@
+import { expiringAt } from './collections/collection-version.js';
 import { hlcToMs } from './hlc-time.js';
 import { isDeletion, isNeverWritten, type Version } from './key-record.js';
 import { isSketch, unionOfSketches } from './sketch.js';
 import { writtenAt } from './stamps.js';
+import { BLOOM_FILTER } from './version-type.js';
+
+/** Whether the version is a HyperLogLog or a Bloom filter. Concurrent ones of the same type are united. */
+export function isUnitable(version: Version): boolean {
+  return version.type === BLOOM_FILTER || isSketch(version);
+}
 
 /**
  * Merges a key's concurrent HyperLogLogs into the newest one, so that the elements from both sides of a
- * partition count. Returns undefined if the newest version is not a HyperLogLog, or there is nothing to
- * merge.
+ * partition count. Of Bloom filters it merges only the expiry, because their bits may be on disk
+ * (`filter-union.ts`). Returns undefined if the newest version is neither, or there is nothing to merge.
+ */
+export function unitedSketch(siblings: readonly Version[]): Version | undefined {
+  const parts = partsOfUnion(siblings);
+  if (parts === undefined) return undefined;
+  const { versions, expireAt } = parts;
+  const [newest] = versions;
+  if (newest.type === BLOOM_FILTER) return expiringAt(newest, expireAt, newest.stamps);
+  const payload = unionOfSketches(versions.map((version) => version.payload));
+  return payload === undefined ? undefined : { ...newest, payload, expireAt };
+}
+
+/**
+ * Selects the versions to unite, newest first, and the expiry of their union.
  *
  * A deletion, or a value of another kind, hides all older versions. An expiry ends the key on all sides: it
  * removes every version written before the expiry time, even if its writer did not know of the expiry. It
  * does not matter which replicas have swept an expired version, because a swept version keeps its expiry
  * time.
  */
-export function unitedSketch(siblings: readonly Version[]): Version | undefined {
+export function partsOfUnion(
+  siblings: readonly Version[],
+): { readonly versions: readonly Version[]; readonly expireAt: number } | undefined {
   const written = siblings.filter((version) => !isNeverWritten(version));
   const [newest] = written;
-  if (newest === undefined || written.length < 2 || !isSketch(newest)) return undefined;
+  if (newest === undefined || written.length < 2 || !isUnitable(newest)) return undefined;
   const newestAt = hlcToMs(writtenAt(newest));
   const endedAt = Math.max(0, ...written.map(({ expireAt }) => (expireAt <= newestAt ? expireAt : 0)));
-  const sketches = [newest.payload];
+  const versions = [newest];
   let { expireAt } = newest;
   for (const version of written.slice(1)) {
     if (hlcToMs(writtenAt(version)) < endedAt || isDeletion(version)) break;
     if (version.expireAt !== 0 && (expireAt === 0 || version.expireAt < expireAt))
       expireAt = version.expireAt;
-    if (!isSketch(version)) break;
-    sketches.push(version.payload);
+    if (version.type !== newest.type || !isUnitable(version)) break;
+    versions.push(version);
   }
-  const payload = unionOfSketches(sketches);
-  return payload === undefined ? undefined : { ...newest, payload, expireAt };
+  return { versions, expireAt };
 }

@@ -33,19 +33,26 @@ import {
 } from './counter.js';
 import { plainDecimal } from './decimal.js';
 import { reconciled } from './expiry-merge.js';
+import { unitedFilter } from './filter-union.js';
 import { isNeverWritten, type KeyRecord, type Version } from './key-record.js';
 import { firstVersion, SingleRecord } from './single-record.js';
-import { isSketch } from './sketch.js';
-import { unitedSketch } from './sketch-siblings.js';
+import { isUnitable, partsOfUnion, unitedSketch } from './sketch-siblings.js';
 import { withStamps, writtenAt } from './stamps.js';
-import { COUNTER, type CollectionType, isCollection, STRING, TOMBSTONE } from './version-type.js';
+import {
+  BLOOM_FILTER,
+  COUNTER,
+  type CollectionType,
+  isCollection,
+  STRING,
+  TOMBSTONE,
+} from './version-type.js';
 import type { WriterTable } from './writers.js';
 
 /**
  * Returns the version that a plain client sees at `now` (Unix ms), or undefined if the key is deleted or
- * expired. Concurrent counters, collections and HyperLogLogs are merged; otherwise the newest version wins. A
- * counter is returned as a string. Its value includes all increments of the newest starting value, and later
- * increments by writers that did not know the key.
+ * expired. Concurrent counters, collections, HyperLogLogs and Bloom filters are merged; otherwise the newest
+ * version wins. A counter is returned as a string. Its value includes all increments of the newest starting
+ * value, and later increments by writers that did not know the key.
  */
 export function visible(record: KeyRecord | null, now: number, writers: WriterTable): Version | undefined {
   if (record === null) return undefined;
@@ -117,7 +124,7 @@ function mayNeedMerge(record: KeyRecord): boolean {
     siblings.length > 1 &&
     siblings.some(
       (version) =>
-        isMerged(version) || isNeverWritten(version) || isSketch(version) || version.stamps !== undefined,
+        isMerged(version) || isNeverWritten(version) || isUnitable(version) || version.stamps !== undefined,
     )
   );
 }
@@ -238,9 +245,28 @@ export function visibleCollection(
 
 function visibleOfAll(siblings: readonly Version[], now: number, writers: WriterTable): Version | undefined {
   const shown = mergeSiblings(siblings, now, writers);
-  if (shown === undefined || !('resolved' in shown)) return shown;
+  if (shown === undefined) return undefined;
+  if (!('resolved' in shown))
+    return shown.type === BLOOM_FILTER ? withOlderFilters(shown, siblings, now, writers) : shown;
   const { newest, expireAt, collection } = shown;
   return collectionVersion(newest, newest.type as CollectionType, expireAt, collection, writers);
+}
+
+function withOlderFilters(
+  shown: Version,
+  siblings: readonly Version[],
+  now: number,
+  writers: WriterTable,
+): Version {
+  const texts = textsAmong(reconciled(siblings, writers), now);
+  const filters =
+    partsOfUnion(texts.slice(texts.findIndex(({ type }) => type === BLOOM_FILTER)))?.versions ?? [];
+  return filters.length < 2 || filters.some(isHead) ? shown : unitedFilter(shown, filters, siblings, writers);
+}
+
+/** This includes expired collections, because an expired value of any type hides older strings. */
+function textsAmong(siblings: readonly Version[], now: number): readonly Version[] {
+  return siblings.filter((version) => !isCollection(version.type) || hasExpired(version, now));
 }
 
 /**
@@ -252,8 +278,7 @@ function contenders(
   now: number,
   writers: WriterTable,
 ): { readonly text: Version | undefined; readonly newest: Version | undefined } {
-  // Include expired collections, because an expired value of any type hides older strings.
-  const texts = siblings.filter((version) => !isCollection(version.type) || hasExpired(version, now));
+  const texts = textsAmong(siblings, now);
   const text = texts.length === 0 ? undefined : visibleTogether(texts, now, writers);
   const newest = siblings.find((version) => isCollection(version.type) && !hasExpired(version, now));
   const isHidden = newest !== undefined && text !== undefined && writtenAt(text) > writtenAt(newest);

@@ -344,7 +344,7 @@ export abstract class KeyAccess extends Routable implements Whole {
     changes: Changes,
   ): void {
     this.changeAt(this.placeOf(key, db), (record, dot) =>
-      chunked(record, this.expiredUpTo, dot, chunksBy(dot).copy(), expireAt, changes, this.writers),
+      chunked(record, this.expiredUpTo, dot, chunksBy(dot), expireAt, changes, this.writers),
     );
   }
 

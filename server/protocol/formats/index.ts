@@ -1,7 +1,9 @@
 // Small formats that several rooms read and write: numbers, scores, patterns and units.
 
+export { generalText } from './general-text.js';
 export { globMatch } from './glob.js';
 export { imagePassword } from './image-password.js';
+export { type Halves, murmur64 } from './murmur64.js';
 export {
   addInt64,
   MAX_DATABASES,

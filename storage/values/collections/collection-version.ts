@@ -209,7 +209,7 @@ export function collectionOf(version: Pick<Version, 'payload'>, writers: WriterT
 }
 
 /** Returns a copy of the version with another expiry and other stamps. */
-export function expiringAt(version: Version, expireAt: number, stamps: Stamps): Version {
+export function expiringAt(version: Version, expireAt: number, stamps: Stamps | undefined): Version {
   if (!(version instanceof LargeVersion)) return { ...version, expireAt, stamps };
   const { writer, hlc, type, collection, writers } = version;
   return new LargeVersion(writer, hlc, type, expireAt, collection, writers, stamps);

@@ -1,5 +1,5 @@
+import { generalText } from '../../../protocol/formats/index.js';
 import { toInt } from './c-integers.js';
-import { generalText } from './number-text.js';
 import { type LuaState, LuaType, type Pointer } from './state.js';
 
 /** The options of `cjson.encode` that scripts can change. */

@@ -1,0 +1,119 @@
+import { afterEach, describe, expect, it } from 'vitest';
+import { ClusterLevel } from '../../../cluster/ring/index.js';
+import { useTinyPages } from '../../../storage/records/tiny-pages.js';
+import { brokenBodies } from '../checks/bodies.js';
+import { replicasDiffer } from '../checks/replicas.js';
+import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
+
+const items = (side: string, count: number): string =>
+  Array.from({ length: count }, (_, i) => side + i).join(' ');
+const found = (replies: string): number => replies.match(/1/g)?.length ?? 0;
+const LARGE = 'BF.RESERVE {k}f 0.01 10000';
+
+let restore: (() => void) | undefined;
+afterEach(() => {
+  restore?.();
+  restore = undefined;
+});
+
+/** Runs the commands of each side on a node that is cut off, one side after the other, and heals. */
+function split(scene: ThreeNodes, ...sides: (readonly string[])[]): void {
+  const nodes = [scene.first, scene.third, scene.second];
+  scene.world.runFor(100);
+  for (const node of nodes) scene.isolate(node);
+  scene.world.runFor(NOTICED_MS);
+  for (const [i, lines] of sides.entries()) {
+    expect(scene.ask(nodes[i], 'KV.CONSISTENCY READ ONE WRITE ONE', ...lines)).not.toMatch(/[A-Z]{3}/);
+    scene.world.runFor(100);
+  }
+  scene.world.network.healAll();
+  scene.world.runFor(4 * NOTICED_MS);
+}
+
+function restart({ world }: ThreeNodes): void {
+  world.runFor(NOTICED_MS);
+  for (const node of world.nodes) node.crash();
+  for (const node of world.nodes) node.start();
+  world.runFor(2 * NOTICED_MS);
+}
+
+function expectEverywhere(scene: ThreeNodes, key: string, all: string): void {
+  for (const node of scene.world.nodes)
+    expect(found(scene.ask(node, `KV.AT ONE BF.MEXISTS ${key} ${all}`))).toBe(all.split(' ').length);
+}
+
+function bytesSentFor(scene: ThreeNodes, line: string): number {
+  scene.world.runFor(500);
+  let bytes = 0;
+  scene.world.network.meddle = (frame) => {
+    bytes += frame.length;
+    return frame;
+  };
+  expect(scene.ask(scene.first, line)).not.toMatch(/[A-Z]{3}/);
+  scene.world.runFor(100);
+  return bytes;
+}
+
+describe.each(['auto', 'yes'] as const)('with sharding %s', (sharding) => {
+  it.each([
+    ['a small filter that grew differently', 'BF.RESERVE {k}f 0.01 10', [], 'BF.ADD {k}f last'],
+    ['a large filter', LARGE, [], 'BF.ADD {k}f last'],
+    ['a filter that then gets an expiry', LARGE, [], 'EXPIRE {k}f 9000'],
+    ['a filter that is then renamed', LARGE, [], 'RENAME {k}f {k}g'],
+    ['a filter that each side created, and that is then copied', 'PING', [], 'COPY {k}f {k}g'],
+    [
+      'filters with different options',
+      'PING',
+      [LARGE, 'BF.RESERVE {k}f 0.001 5000', 'BF.RESERVE {k}f 0.1 50 NONSCALING'],
+      'BF.ADD {k}f last',
+    ],
+  ])('%s: no item is forgotten after a partition', (_, before, creations, after) => {
+    restore = useTinyPages();
+    const scene = new ThreeNodes(1, { sharding });
+    const added = [items('a', 30), items('b', 200), items('c', 5)];
+    scene.ask(scene.first, before);
+    split(scene, ...added.map((some, i) => [...creations.slice(i, i + 1), `BF.MADD {k}f ${some}`]));
+    expectEverywhere(scene, '{k}f', added.join(' '));
+    restart(scene);
+    expectEverywhere(scene, '{k}f', added.join(' '));
+    expect(scene.ask(scene.first, 'KEYS {k}*', 'TYPE {k}f')).toBe('[{k}f] MBbloom--');
+    // This node misses the write that stores the union, and fetches the chunks that differ.
+    scene.second.crash();
+    scene.world.runFor(NOTICED_MS);
+    expect(scene.ask(scene.first, after)).toMatch(/^(1|OK)$/);
+    scene.second.start();
+    scene.world.runFor(3 * NOTICED_MS);
+    restart(scene);
+    expectEverywhere(scene, after.endsWith('g') ? '{k}g' : '{k}f', added.join(' '));
+    const { nodes } = scene.world;
+    expect([...scene.violations, ...replicasDiffer(nodes), ...brokenBodies(nodes)]).toEqual([]);
+  });
+
+  it('an add sends a few chunks of a large filter', () => {
+    const scene = new ThreeNodes(1, { sharding });
+    scene.ask(scene.first, `BF.INSERT f CAPACITY 100000 ITEMS ${items('a', 500)}`);
+    expect(bytesSentFor(scene, 'BF.ADD f more')).toBeLessThan(8000);
+  });
+});
+
+it.each([
+  ['a later expiry keeps the items of the other side', 'EXPIREAT {k}f 4000000000', '1 4000000000'],
+  ['a later deletion removes the filter', 'DEL {k}f', '0 -2'],
+  ['a later string replaces the filter', 'SET {k}f text', '0 -1'],
+])('after a partition, %s', (_, line, replies) => {
+  const scene = new ThreeNodes(1);
+  scene.ask(scene.first, LARGE);
+  split(scene, ['BF.ADD {k}f a'], [line]);
+  expect(scene.ask(scene.second, 'BF.EXISTS {k}f a', 'EXPIRETIME {k}f')).toBe(replies);
+});
+
+it('while a node has an older version, a transaction or script that writes a kind leaves nothing', () => {
+  const scene = new ThreeNodes(1, {}, ClusterLevel.Modules - 1);
+  const script = "EVAL redis.call('set','s',1);redis.pcall('bf.add','f','a') 0";
+  for (const level of ['ONE', 'QUORUM'])
+    for (const lines of [[LARGE], ['MULTI', 'SET s 1', 'BF.ADD f a', 'EXEC'], [script]])
+      expect(scene.ask(scene.second, `KV.CONSISTENCY WRITE ${level}`, ...lines)).toContain(
+        'until all nodes are upgraded; nothing was applied',
+      );
+  expect(scene.ask(scene.first, 'EXISTS s f {k}f')).toBe('0');
+});
