@@ -1,9 +1,7 @@
-import { parseScore } from '../../protocol/formats/index.js';
+import { METRES, parseScore } from '../../protocol/formats/index.js';
 import { Errors } from '../../protocol/resp/index.js';
 import { type Position, WORLD } from './cell.js';
 import type { Shape } from './shape.js';
-
-const METRES: Readonly<Record<string, number>> = { m: 1, km: 1000, ft: 0.3048, mi: 1609.34 };
 
 /** Returns the length of the unit in metres, or an error line. */
 export function parseUnit(text: string): number | string {

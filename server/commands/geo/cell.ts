@@ -1,3 +1,5 @@
+import { MAX_LATITUDE, type Position } from '../../protocol/formats/index.js';
+
 /**
  * A cell of the geohash grid. A member's score encodes its position: the world is halved 26 times by
  * longitude and 26 times by latitude, and the resulting bits are interleaved, longitude first. So the members
@@ -11,10 +13,7 @@ export interface Cell {
   readonly step: number;
 }
 
-export interface Position {
-  readonly longitude: number;
-  readonly latitude: number;
-}
+export type { Position };
 
 /** The edges of an area, in degrees. */
 export interface Area {
@@ -25,7 +24,7 @@ export interface Area {
 }
 
 /** The area of valid positions. It is that of a Mercator map, which excludes the poles. */
-export const WORLD: Area = { west: -180, east: 180, south: -85.05112878, north: 85.05112878 };
+export const WORLD: Area = { west: -180, east: 180, south: -MAX_LATITUDE, north: MAX_LATITUDE };
 export const FINEST_STEP = 26;
 const LOW_BITS = 13;
 const FINEST_CELLS = 2 ** FINEST_STEP;

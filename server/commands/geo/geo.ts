@@ -1,11 +1,11 @@
 import { SORTED_SET } from '../../../storage/values/index.js';
+import { distance } from '../../protocol/formats/index.js';
 import { Errors } from '../../protocol/resp/index.js';
 import { type Call, type CommandSpec, ONE_KEY } from '../../services/table/index.js';
 import { scoreOf } from '../sorted-sets/sorted-set.js';
 import { zadd } from '../sorted-sets/zadd.js';
 import { parsePosition, parseUnit } from './arguments.js';
 import { positionOf, scoreAt } from './cell.js';
-import { distance } from './distance.js';
 import { geohashText } from './geohash-text.js';
 import { searchCommands } from './search-rows.js';
 import { writeDistance, writePosition } from './write.js';

@@ -1,6 +1,7 @@
 // Geometry for Valkey's BYPOLYGON search. Edges are straight lines on a flat map of longitudes and latitudes.
+
+import { degrees, radians } from '../../protocol/formats/index.js';
 import { type Area, type Position, WORLD } from './cell.js';
-import { degrees, radians } from './distance.js';
 
 /**
  * Returns true if the position is inside the polygon by the even-odd rule: a ray from it to the east crosses

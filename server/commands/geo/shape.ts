@@ -1,5 +1,11 @@
+import {
+  degrees,
+  distance,
+  EARTH_RADIUS_M,
+  latitudeDistance,
+  radians,
+} from '../../protocol/formats/index.js';
 import { type Area, areaOf, type Cell, cellAt, FINEST_STEP, type Position } from './cell.js';
-import { degrees, distance, EARTH_RADIUS_M, latitudeDistance, radians } from './distance.js';
 import { areaAround, isInside } from './polygon.js';
 
 /** The area of a geo search: a circle or box around the centre, or a polygon. Lengths are in metres. */

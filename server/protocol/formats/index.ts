@@ -1,5 +1,15 @@
 // Small formats that several rooms read and write: numbers, scores, patterns and units.
 
+export {
+  degrees,
+  distance,
+  EARTH_RADIUS_M,
+  latitudeDistance,
+  MAX_LATITUDE,
+  METRES,
+  type Position,
+  radians,
+} from './earth.js';
 export { generalText } from './general-text.js';
 export { globMatch } from './glob.js';
 export { imagePassword } from './image-password.js';

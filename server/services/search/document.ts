@@ -1,3 +1,4 @@
+import type { Position } from '../../protocol/formats/index.js';
 import type { JsonValue } from '../json/index.js';
 import type { Field, GeoField, NumericField, TagField, TextField, VectorField } from './schema.js';
 
@@ -11,10 +12,7 @@ export type Source = { readonly hash: HashFields } | { readonly json: JsonValue;
 
 export type Vector = Float32Array | Float64Array;
 
-export interface Point {
-  readonly longitude: number;
-  readonly latitude: number;
-}
+export type Point = Position;
 
 /**
  * Maps the terms of a text to their ascending positions. A term is a word in lower case, or a marked stem.

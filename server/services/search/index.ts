@@ -1,5 +1,8 @@
 // What a search means: schemas, documents, queries, matching, scores and replies. It knows no storage.
 
+export { Best } from './best.js';
+export { allFields, fieldReader, numberText } from './content.js';
+export { createArguments, parseAlter, parseCreate } from './create.js';
 export {
   type Document,
   type HashFields,
@@ -8,6 +11,12 @@ export {
   type Source,
   type Vector,
 } from './document.js';
+export { documentOf } from './extract.js';
+export { parsePoint } from './geo.js';
+export { byDistance, hitMaker, hitOrder, plainHits } from './hits.js';
+export { matcherOf } from './match.js';
+export { parseQuery } from './parse-query.js';
+export { parseSearch } from './parse-search.js';
 export type {
   GeoNode,
   Knn,
@@ -21,6 +30,9 @@ export type {
   VectorRangeNode,
   VectorTarget,
 } from './query.js';
+export { leavesOf } from './query.js';
+export { QueryOptions } from './query-options.js';
+export { writeSearchReply } from './reply.js';
 export type { Corpus, Hit, Rank, Scorer, SearchRequest, Selection } from './request.js';
 export {
   coversKey,
@@ -34,3 +46,6 @@ export {
   type TextField,
   type VectorField,
 } from './schema.js';
+export { foldCase } from './text.js';
+export { distanceBetween } from './vectors.js';
+export { badArguments, unsupported, Words } from './words.js';

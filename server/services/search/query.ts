@@ -98,3 +98,19 @@ export interface Query {
   /** The names of the distances that hits can have. */
   readonly distanceNames: readonly string[];
 }
+
+export const NOTHING: QueryNode = { kind: 'none' };
+
+/** Returns the node and all nodes below it. */
+export function nodesOf(root: QueryNode): QueryNode[] {
+  const nodes = [root];
+  for (const node of nodes) {
+    if ('children' in node) nodes.push(...node.children);
+    else if ('child' in node) nodes.push(node.child);
+  }
+  return nodes;
+}
+
+export function leavesOf(root: QueryNode): QueryNode[] {
+  return nodesOf(root).filter((node) => !('children' in node || 'child' in node));
+}

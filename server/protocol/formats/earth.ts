@@ -1,4 +1,11 @@
-import type { Position } from './cell.js';
+export interface Position {
+  readonly longitude: number;
+  readonly latitude: number;
+}
+
+/** The map of geohashes ends at this latitude, north and south. */
+export const MAX_LATITUDE = 85.05112878;
+export const METRES: Readonly<Record<string, number>> = { m: 1, km: 1000, ft: 0.3048, mi: 1609.34 };
 
 /** The Earth's quadratic mean radius in metres, as in Redis. */
 export const EARTH_RADIUS_M = 6372797.560856;

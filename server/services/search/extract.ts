@@ -1,0 +1,196 @@
+// Makes a document of a hash or a JSON value. All fields are checked at once, but split only on demand.
+
+import { parseScore } from '../../protocol/formats/index.js';
+import { CommandError } from '../../protocol/resp/index.js';
+import {
+  isJsonNumber,
+  type JsonPath,
+  type JsonValue,
+  jsonTypeOf,
+  numberOf,
+  parsePath,
+  selectValues,
+} from '../json/index.js';
+import {
+  type Document,
+  IndexingFailure,
+  type Point,
+  type Source,
+  type Terms,
+  type Vector,
+} from './document.js';
+import { parsePoint } from './geo.js';
+import { MAX_INDEXED_BYTES } from './limits.js';
+import type {
+  Field,
+  GeoField,
+  IndexDefinition,
+  NumericField,
+  TagField,
+  TextField,
+  VectorField,
+} from './schema.js';
+import { foldCase, type SplitText, splitTags, splitText, stopWordsOf } from './text.js';
+import { blobBytes, vectorOf } from './vectors.js';
+import { shown } from './words.js';
+
+/** A number for NUMERIC, a list for a JSON vector, and otherwise a string. */
+type Checked = string | number | readonly number[];
+
+const NONE: readonly Checked[] = [];
+/** Towards `MAX_INDEXED_BYTES`, a number counts as this many bytes, and no value as fewer. */
+const VALUE_BYTES = 4;
+const paths = new WeakMap<Field, JsonPath>();
+
+export function documentOf(definition: IndexDefinition, source: Source): Document | IndexingFailure {
+  const values: (readonly Checked[])[] = [];
+  let bytes = 0;
+  for (const field of definition.fields) {
+    try {
+      const own =
+        !field.isIndexed && !field.isSortable ? lenientValuesOf(field, source) : valuesOf(field, source);
+      if (field.isIndexed) for (const value of own) bytes += bytesOf(value);
+      values.push(own);
+    } catch (error) {
+      if (error instanceof CommandError) return new IndexingFailure(field, error.message);
+      throw error;
+    }
+    if (bytes > MAX_INDEXED_BYTES)
+      return new IndexingFailure(field, `The indexed fields have more than ${MAX_INDEXED_BYTES} bytes`);
+  }
+  return new LazyDocument(definition, source, values);
+}
+
+function bytesOf(value: Checked): number {
+  if (typeof value === 'number') return VALUE_BYTES;
+  return typeof value === 'string' ? Math.max(VALUE_BYTES, value.length) : value.length * VALUE_BYTES;
+}
+
+/** Returns undefined if the work ends with an error reply. */
+export function unlessRefused<T>(work: () => T): T | undefined {
+  try {
+    return work();
+  } catch (error) {
+    if (error instanceof CommandError) return undefined;
+    throw error;
+  }
+}
+
+function lenientValuesOf(field: Field, source: Source): readonly Checked[] {
+  return unlessRefused(() => valuesOf(field, source)) ?? NONE;
+}
+
+function valuesOf(field: Field, source: Source): readonly Checked[] {
+  if ('hash' in source) {
+    const text = source.hash.get(field.identifier);
+    return text === undefined ? NONE : [checkedText(field, text)];
+  }
+  if (!paths.has(field)) paths.set(field, parsePath(field.identifier));
+  const matches = selectValues(paths.get(field)!, source.json);
+  const [first] = matches;
+  const isList = field.type !== 'VECTOR' && matches.length === 1 && Array.isArray(first);
+  return (isList ? first : matches)
+    .filter((value) => value !== null)
+    .map((value) => checkedJson(field, value));
+}
+
+function checkedText(field: Field, text: string): Checked {
+  if (field.type === 'NUMERIC') {
+    const number = parseScore(text);
+    if (number === undefined) throw new CommandError(`Invalid numeric value: '${shown(text)}'`);
+    return number;
+  }
+  if (field.type === 'GEO' && parsePoint(text) === undefined) throw new CommandError('Invalid geo string');
+  if (field.type === 'VECTOR' && text.length !== blobBytes(field))
+    throw new CommandError(
+      `Could not add vector with blob size ${text.length} (expected size ${blobBytes(field)})`,
+    );
+  return text;
+}
+
+function checkedJson(field: Field, value: JsonValue): Checked {
+  if (field.type === 'VECTOR') {
+    if (!Array.isArray(value) || value.length !== field.dimensions || !value.every(isJsonNumber))
+      throw new CommandError(`Invalid vector: expected an array of ${field.dimensions} numbers`);
+    return value.map(numberOf);
+  }
+  if (field.type === 'NUMERIC' && isJsonNumber(value)) return numberOf(value);
+  if (field.type !== 'NUMERIC' && typeof value === 'string') return checkedText(field, value);
+  if (field.type === 'TAG' && typeof value === 'boolean') return String(value);
+  throw new CommandError(`Invalid JSON type: ${jsonTypeOf(value)} in a ${field.type} field`);
+}
+
+class LazyDocument implements Document {
+  private readonly texts: (SplitText | undefined)[] = [];
+  private readonly tagLists: (string[] | undefined)[] = [];
+  private readonly vectorLists: (Vector[] | undefined)[] = [];
+
+  constructor(
+    private readonly definition: IndexDefinition,
+    readonly source: Source,
+    private readonly values: readonly (readonly Checked[])[],
+  ) {}
+
+  get score(): number {
+    const { source } = this;
+    const { scoreField, score } = this.definition;
+    if (scoreField === undefined) return score;
+    const own =
+      'hash' in source
+        ? parseScore(source.hash.get(scoreField) ?? '')
+        : unlessRefused(() => selectValues(parsePath(scoreField), source.json)[0]);
+    return isJsonNumber(own) ? numberOf(own) : score;
+  }
+
+  get length(): number {
+    let length = 0;
+    for (const field of this.definition.fields)
+      if (field.type === 'TEXT' && field.isIndexed) length += field.weight * this.text(field).wordCount;
+    return length;
+  }
+
+  has(field: Field): boolean {
+    return this.values[field.id].length > 0;
+  }
+
+  terms(field: TextField): Terms {
+    return this.text(field).terms;
+  }
+
+  tags(field: TagField): readonly string[] {
+    this.tagLists[field.id] ??= splitTags(field, this.strings(field));
+    return this.tagLists[field.id]!;
+  }
+
+  numbers(field: NumericField): readonly number[] {
+    return this.values[field.id] as readonly number[];
+  }
+
+  points(field: GeoField): readonly Point[] {
+    return this.strings(field).map((text) => parsePoint(text)!);
+  }
+
+  vectors(field: VectorField): readonly Vector[] {
+    this.vectorLists[field.id] ??= this.values[field.id].map((value) =>
+      vectorOf(field, value as Exclude<Checked, number>),
+    );
+    return this.vectorLists[field.id]!;
+  }
+
+  sortValue(field: Field): string | number | undefined {
+    const [value] = this.values[field.id];
+    if (typeof value === 'object') return undefined;
+    const keepsCase =
+      !field.isSortable || field.isUnnormalized || (field.type === 'TAG' && field.isCaseSensitive);
+    return typeof value === 'string' && !keepsCase ? foldCase(value) : value;
+  }
+
+  private text(field: TextField): SplitText {
+    this.texts[field.id] ??= splitText(field, this.strings(field), stopWordsOf(this.definition));
+    return this.texts[field.id]!;
+  }
+
+  private strings(field: TextField | TagField | GeoField): readonly string[] {
+    return this.values[field.id] as readonly string[];
+  }
+}

@@ -1,0 +1,87 @@
+// Turns matching documents into hits, and orders them.
+
+import type { Document } from './document.js';
+import { matcherOf } from './match.js';
+import { type Knn, nodesOf } from './query.js';
+import type { Corpus, Hit, Rank, Selection } from './request.js';
+import { scoringOf } from './score.js';
+import { distanceTo } from './vectors.js';
+
+type Order = (a: Rank, b: Rank) => number;
+
+const NO_DISTANCES: ReadonlyMap<string, number> = new Map();
+
+/**
+ * Returns the function that checks and measures one candidate. For KNN, the caller keeps the nearest hits.
+ */
+export function hitMaker(
+  selection: Selection,
+  corpus: Corpus,
+): (key: string, document: Document) => Hit | undefined {
+  const { definition, query, scorer, keys, sortBy } = selection;
+  const { root, knn } = query;
+  const matches = matcherOf(root);
+  const scoreOf = scorer && scoringOf(definition, root, scorer, corpus);
+  const ranges = nodesOf(root).filter((node) => node.kind === 'vectorRange');
+  const distancesOf = (document: Document): ReadonlyMap<string, number> => {
+    const distances = new Map<string, number>();
+    if (knn !== undefined) distances.set(knn.alias, distanceTo(knn, document)!);
+    for (const range of ranges) {
+      if (range.alias === undefined) continue;
+      const distance = distanceTo(range, document) ?? NaN;
+      if (distance <= range.radius) distances.set(range.alias, distance);
+    }
+    return distances;
+  };
+  return (key, document) => {
+    if (keys?.has(key) === false || (knn !== undefined && !document.has(knn.field)) || !matches(document))
+      return undefined;
+    const distances = query.distanceNames.length === 0 ? NO_DISTANCES : distancesOf(document);
+    const sortValue =
+      sortBy && (sortBy.field === undefined ? distances.get(sortBy.name) : document.sortValue(sortBy.field));
+    return { key, document, score: scoreOf?.(document) || 0, sortValue, distances };
+  };
+}
+
+function compare(a: string | number, b: string | number): number {
+  return a < b ? -1 : a > b ? 1 : 0;
+}
+
+const byKey: Order = (a, b) => compare(a.key, b.key);
+
+export function byDistance({ alias }: Knn): Order {
+  return (a, b) => compare(a.distances.get(alias)!, b.distances.get(alias)!) || byKey(a, b);
+}
+
+/** Returns the order of a reply. Hits without a value for SORTBY come last in both directions. */
+export function hitOrder({ sortBy, query: { knn } }: Selection): Order {
+  if (sortBy === undefined) {
+    const ofTies = knn === undefined ? byKey : byDistance(knn);
+    return (a, b) => compare(b.score, a.score) || ofTies(a, b);
+  }
+  const sign = sortBy.isDescending ? -1 : 1;
+  return (a, b) => {
+    if (a.sortValue === b.sortValue) return sign * byKey(a, b);
+    if (a.sortValue === undefined) return 1;
+    return b.sortValue === undefined ? -1 : sign * compare(a.sortValue, b.sortValue);
+  };
+}
+
+/** Searches without an index, and returns all hits in order. Tests compare indexes with this function. */
+export function plainHits(selection: Selection, documents: ReadonlyMap<string, Document>): Hit[] {
+  const all = [...documents.values()];
+  const fields = selection.definition.fields
+    .filter((field) => field.type === 'TEXT')
+    .filter((field) => field.isIndexed);
+  const hitOf = hitMaker(selection, {
+    documents: all.length,
+    averageLength: all.reduce((sum, document) => sum + document.length, 0) / all.length,
+    documentsWith: (term) =>
+      all.filter((document) => fields.some((field) => document.terms(field).has(term))).length,
+  });
+  const hits = [...documents].flatMap(([key, document]) => hitOf(key, document) ?? []);
+  const { knn } = selection.query;
+  return (knn === undefined ? hits : hits.sort(byDistance(knn)).slice(0, knn.count)).sort(
+    hitOrder(selection),
+  );
+}

@@ -1,0 +1,19 @@
+// A command beyond one of these limits gets an error that names the limit.
+
+export const MAX_FIELDS = 1024;
+export const MAX_DIMENSIONS = 32_768;
+/** The bytes of a query, with each use of a parameter. */
+export const MAX_QUERY_BYTES = 1 << 20;
+/** Parentheses, negations and fields inside each other. All walks of a query's tree recurse. */
+export const MAX_QUERY_DEPTH = 128;
+/** The words and conditions of a query. A list of tags counts once, since one look-up checks all of them. */
+export const MAX_CLAUSES = 8192;
+/** Prefixes, wildcards and fuzzy words. Each is compared with every word of a candidate. */
+export const MAX_PATTERNS = 256;
+/** The length of a wildcard pattern or a fuzzy word, by which the cost of a comparison grows. */
+export const MAX_PATTERN_BYTES = 256;
+/** The offset and the count of LIMIT, as in Redis. */
+export const MAX_RESULTS = 1_000_000;
+
+/** A document with more bytes in its indexed fields is an indexing failure: it is split without a pause. */
+export const MAX_INDEXED_BYTES = 4 << 20;

@@ -1,0 +1,151 @@
+// Decides whether one document matches. An index only proposes candidates, so this file defines every result.
+
+import { distance } from '../../protocol/formats/index.js';
+import type { Document } from './document.js';
+import type { AndNode, PatternNode, QueryNode, RangeNode, TermNode } from './query.js';
+import type { TextField } from './schema.js';
+import { distanceTo } from './vectors.js';
+
+type Matcher = (document: Document) => boolean;
+/** Returns the ascending positions of the words that match, or undefined if the document does not match. */
+type Locator = (document: Document) => readonly number[] | undefined;
+
+/** The positions of two fields are this far apart, so that no phrase spans both. */
+export const FIELD_GAP = 2 ** 32;
+
+export function matcherOf(node: QueryNode): Matcher {
+  switch (node.kind) {
+    case 'all':
+    case 'optional':
+      return () => true;
+    case 'none':
+      return () => false;
+    case 'and': {
+      if (needsPositions(node)) {
+        const locate = locatorOf(node);
+        return (document) => locate(document) !== undefined;
+      }
+      // Conditions on text come last, because they make the document split its texts.
+      const children = node.children.toSorted((a, b) => costOf(a) - costOf(b)).map(matcherOf);
+      return (document) => children.every((matches) => matches(document));
+    }
+    case 'or': {
+      const children = node.children.map(matcherOf);
+      return (document) => children.some((matches) => matches(document));
+    }
+    case 'not': {
+      const matches = matcherOf(node.child);
+      return (document) => !matches(document);
+    }
+    case 'missing':
+      return (document) => !document.has(node.field);
+    case 'term':
+    case 'pattern':
+      return (document) => node.fields.some((field) => termsFound(node, document, field).length > 0);
+    case 'tag': {
+      const tags = new Set(node.tags);
+      const isWanted = (tag: string): boolean => tags.has(tag) || node.patterns.some(({ test }) => test(tag));
+      return (document) => document.tags(node.field).some(isWanted);
+    }
+    case 'range':
+      return (document) => document.numbers(node.field).some((number) => isInRange(node, number));
+    case 'geo':
+      return (document) =>
+        document.points(node.field).some((point) => distance(node.center, point) <= node.meters);
+    case 'vectorRange':
+      return (document) => (distanceTo(node, document) ?? NaN) <= node.radius;
+  }
+}
+
+function costOf({ kind }: QueryNode): number {
+  return kind === 'tag' || kind === 'range' || kind === 'missing' ? 0 : 1;
+}
+
+function isInRange({ min, max, excludesMin, excludesMax }: RangeNode, number: number): boolean {
+  return (excludesMin ? number > min : number >= min) && (excludesMax ? number < max : number <= max);
+}
+
+export function needsPositions(node: AndNode): boolean {
+  return node.slop !== undefined || node.isInOrder === true;
+}
+
+/** Returns those terms of a field that the node looks for. */
+export function termsFound(node: TermNode | PatternNode, document: Document, field: TextField): string[] {
+  const terms = document.terms(field);
+  return node.kind === 'term'
+    ? node.terms.filter((term) => terms.has(term))
+    : [...terms.keys()].filter(node.pattern.test);
+}
+
+export function locatorOf(node: QueryNode): Locator {
+  if (node.kind === 'term' || node.kind === 'pattern')
+    return (document) => {
+      const lists = node.fields.flatMap((field) =>
+        termsFound(node, document, field).map((term) =>
+          document
+            .terms(field)
+            .get(term)!
+            .map((position) => field.id * FIELD_GAP + position),
+        ),
+      );
+      return lists.length === 0 ? undefined : merged(lists);
+    };
+  if (node.kind !== 'and' && node.kind !== 'or') {
+    const matches = matcherOf(node);
+    return (document) => (matches(document) ? [] : undefined);
+  }
+  const children = node.children.map(locatorOf);
+  return (document) => {
+    const lists: (readonly number[])[] = [];
+    let isMatch = false;
+    for (const locate of children) {
+      const positions = locate(document);
+      if (positions === undefined && node.kind === 'and') return undefined;
+      isMatch ||= positions !== undefined;
+      if (positions?.length) lists.push(positions);
+    }
+    if (node.kind === 'and' && needsPositions(node) && lists.length > 1) {
+      const span = node.isInOrder ? shortestOrderedSpan(lists) : shortestSpan(lists);
+      isMatch = span - (lists.length - 1) <= (node.slop ?? Number.MAX_VALUE);
+    }
+    return isMatch ? merged(lists) : undefined;
+  };
+}
+
+function merged(lists: readonly (readonly number[])[]): readonly number[] {
+  return lists.length === 1 ? lists[0] : lists.flat().sort((a, b) => a - b);
+}
+
+/** Returns the least distance from the first to the last of ascending positions, one from each list. */
+function shortestOrderedSpan(lists: readonly (readonly number[])[]): number {
+  const cursors = lists.map(() => 0);
+  let shortest = Infinity;
+  for (const first of lists[0]) {
+    let last = first;
+    for (let i = 1; i < lists.length; i++) {
+      while (lists[i][cursors[i]] <= last) cursors[i]++;
+      if (cursors[i] === lists[i].length) return shortest;
+      last = lists[i][cursors[i]];
+    }
+    shortest = Math.min(shortest, last - first);
+  }
+  return shortest;
+}
+
+/** Returns the length of the shortest stretch that has a position of each list. */
+export function shortestSpan(lists: readonly (readonly number[])[]): number {
+  const cursors = lists.map(() => 0);
+  let shortest = Infinity;
+  for (let first = -1; ; ) {
+    const passed = first;
+    let last = 0;
+    first = Infinity;
+    for (let i = 0; i < lists.length; i++) {
+      while (lists[i][cursors[i]] <= passed) cursors[i]++;
+      if (cursors[i] === lists[i].length) return shortest;
+      first = Math.min(first, lists[i][cursors[i]]);
+      last = Math.max(last, lists[i][cursors[i]]);
+    }
+    shortest = Math.min(shortest, last - first);
+  }
+}

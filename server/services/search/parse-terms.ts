@@ -1,0 +1,112 @@
+// The parts of a query that look for strings: words, phrases, patterns and tags.
+
+import { CommandError } from '../../protocol/resp/index.js';
+import { MAX_PATTERN_BYTES } from './limits.js';
+import { affixPattern, fuzzyPattern, ofWords, wildcardPattern } from './patterns.js';
+import { NOTHING, type Pattern, type QueryNode } from './query.js';
+import { beyondLimit, type FieldUse, QUOTED, type Scanner, TERM, WILDCARD } from './scanner.js';
+import type { TextField } from './schema.js';
+import { foldCase, foldTag, foldWord, formsOf, stopWordsOf, unescaped, wordsIn } from './text.js';
+
+const NO_WORDS: ReadonlySet<string> = new Set();
+const NOT_EMPTY = 'Use `INDEXEMPTY` in field creation in order to index and query for empty strings';
+
+function endsWithStar(term: string): boolean {
+  if (!term.endsWith('*')) return false;
+  let backslashes = 0;
+  while (term[term.length - 2 - backslashes] === '\\') backslashes++;
+  return backslashes % 2 === 0;
+}
+
+/** Whether a word without stars comes next. */
+export function isAtWord(scanner: Scanner): boolean {
+  const term = scanner.peek(TERM);
+  return term !== undefined && term[0] !== '*' && !endsWithStar(term) && scanner.peek(WILDCARD) === undefined;
+}
+
+function short(pattern: string): string {
+  if (pattern.length > MAX_PATTERN_BYTES)
+    throw beyondLimit(MAX_PATTERN_BYTES, 'bytes in a wildcard or fuzzy word');
+  return pattern;
+}
+
+function readPattern(scanner: Scanner, fold: (text: string) => string): Pattern {
+  scanner.countPattern();
+  const wildcard = scanner.take(WILDCARD);
+  if (wildcard !== undefined) return wildcardPattern(fold(short(scanner.resolve(wildcard.slice(2, -1)))));
+  const term = scanner.take(TERM) ?? scanner.fail();
+  const [isOpenBefore, isOpenAfter] = [term[0] === '*', endsWithStar(term)];
+  const text = scanner.resolve(term.slice(isOpenBefore ? 1 : 0, isOpenAfter ? -1 : undefined));
+  return affixPattern(fold(unescaped(text)), isOpenBefore, isOpenAfter);
+}
+
+function readFuzzy(scanner: Scanner): Pattern {
+  scanner.countPattern();
+  const signs = scanner.take(/%{1,3}/y)!;
+  if (!isAtWord(scanner)) scanner.fail();
+  const word = foldWord(short(scanner.resolve(scanner.take(TERM)!)));
+  scanner.expect(signs);
+  return fuzzyPattern(word, signs.length);
+}
+
+/** Reads a word, a phrase or a pattern. Returns undefined if it has only stop words. */
+export function readText(scanner: Scanner, fields: readonly TextField[]): QueryNode | undefined {
+  const { definition, options } = scanner;
+  const stopWords = options.keepsStopWords ? NO_WORDS : stopWordsOf(definition);
+  if (isAtWord(scanner)) {
+    const word = foldWord(scanner.resolve(scanner.take(TERM)!));
+    if (stopWords.has(word)) return undefined;
+    return termNode(scanner, fields, word, !options.isVerbatim && fields.some((field) => field.isStemmed));
+  }
+  const phrase = scanner.take(QUOTED)?.slice(1, -1);
+  if (phrase !== undefined) {
+    const words = phrase === '' ? [''] : wordsIn(phrase, stopWords);
+    const children = words.map((word) => termNode(scanner, fields, word, false));
+    return children.length > 1 ? { kind: 'and', children, slop: 0, isInOrder: true } : children[0];
+  }
+  const pattern = ofWords(scanner.next === '%' ? readFuzzy(scanner) : readPattern(scanner, foldCase));
+  return fields.length === 0 ? NOTHING : { kind: 'pattern', fields, pattern };
+}
+
+function termNode(
+  scanner: Scanner,
+  fields: readonly TextField[],
+  word: string,
+  isStemmed: boolean,
+): QueryNode {
+  scanner.countClause();
+  if (fields.length === 0) return NOTHING;
+  if (word === '' && !fields.some((field) => field.indexesEmpty)) throw new CommandError(NOT_EMPTY);
+  return { kind: 'term', fields, terms: isStemmed ? formsOf(word) : [word] };
+}
+
+/** Reads a list of tags, after its opening brace. */
+export function readTags(scanner: Scanner, use: FieldUse): QueryNode {
+  const field = scanner.typed(use, 'TAG');
+  const fold = (tag: string): string => (field === undefined ? tag : foldTag(field, tag));
+  const tags = new Set<string>();
+  const patterns: Pattern[] = [];
+  do {
+    if (isAtWord(scanner)) tags.add(fold(readTagWords(scanner)));
+    else if (scanner.peek(/\*?["']/y) === undefined) patterns.push(readPattern(scanner, fold));
+    else {
+      const isOpenBefore = scanner.accept('*');
+      const tag = fold(unescaped((scanner.take(QUOTED) ?? scanner.fail()).slice(1, -1)));
+      const isOpenAfter = scanner.accept('*');
+      if (isOpenBefore || isOpenAfter) {
+        scanner.countPattern();
+        patterns.push(affixPattern(tag, isOpenBefore, isOpenAfter));
+      } else tags.add(tag);
+    }
+  } while (scanner.accept('|'));
+  scanner.expect('}');
+  if (field === undefined) return NOTHING;
+  if (tags.has('') && !field.indexesEmpty) throw new CommandError(NOT_EMPTY);
+  return { kind: 'tag', field, tags: [...tags], patterns };
+}
+
+function readTagWords(scanner: Scanner): string {
+  const words: string[] = [];
+  while (isAtWord(scanner)) words.push(unescaped(scanner.resolve(scanner.take(TERM)!)));
+  return words.join(' ');
+}

@@ -1,0 +1,62 @@
+import { CommandError } from '../../protocol/resp/index.js';
+import type { Scorer } from './request.js';
+import { SCORERS } from './score.js';
+import { readLanguage } from './text.js';
+import { shown, unsupported, type Words } from './words.js';
+
+const MAX_DIALECT = 4;
+
+/** The options that FT.SEARCH and FT.AGGREGATE share. */
+export class QueryOptions {
+  dialect = 1;
+  scorer: Scorer = 'BM25STD';
+  isVerbatim = false;
+  keepsStopWords = false;
+  slop: number | undefined;
+  isInOrder = false;
+  /** INFIELDS: words are looked for only in these fields. */
+  textFields: ReadonlySet<string> | undefined;
+  readonly parameters = new Map<string, string>();
+
+  /** Reads one option. Returns false, and takes no word, if the next word is not a shared option. */
+  read(words: Words): boolean {
+    if (words.accept('DIALECT')) this.readDialect(words);
+    else if (words.accept('PARAMS')) this.readParameters(words.list('PARAMS'));
+    else if (words.accept('SCORER')) this.readScorer(words);
+    else if (words.accept('VERBATIM')) this.isVerbatim = true;
+    else if (words.accept('NOSTOPWORDS')) this.keepsStopWords = true;
+    else if (words.accept('INORDER')) this.isInOrder = true;
+    else if (words.accept('SLOP')) this.slop = words.accept('-1') ? undefined : words.count('SLOP');
+    else if (words.accept('LANGUAGE')) readLanguage(words);
+    // A search is never cut short, so its timeout is only a hint.
+    else if (words.accept('TIMEOUT')) words.count('TIMEOUT');
+    else if (words.accept('INFIELDS')) {
+      const names = words.list('INFIELDS');
+      this.textFields = names.length === 0 ? undefined : new Set(names);
+    } else if (words.accept('FORMAT')) {
+      if (!words.accept('STRING')) throw unsupported(`FORMAT ${words.next('FORMAT')}`);
+    } else return false;
+    return true;
+  }
+
+  private readDialect(words: Words): void {
+    this.dialect = words.count('DIALECT');
+    if (this.dialect < 1 || this.dialect > MAX_DIALECT)
+      throw new CommandError(`DIALECT requires a non negative integer >=1 and <= ${MAX_DIALECT}`);
+  }
+
+  private readScorer(words: Words): void {
+    const scorer = words.acceptAny(SCORERS);
+    if (scorer === undefined) throw unsupported(`SCORER ${words.next('SCORER')}`);
+    this.scorer = scorer;
+  }
+
+  private readParameters(pairs: readonly string[]): void {
+    if (this.parameters.size > 0) throw new CommandError('Multiple PARAMS are not allowed');
+    if (pairs.length % 2 !== 0) throw new CommandError('Parameters must be specified in PARAM VALUE pairs');
+    for (let i = 0; i < pairs.length; i += 2) {
+      if (this.parameters.has(pairs[i])) throw new CommandError(`Duplicate parameter \`${shown(pairs[i])}\``);
+      this.parameters.set(pairs[i], pairs[i + 1]);
+    }
+  }
+}

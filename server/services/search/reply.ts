@@ -1,0 +1,82 @@
+// The reply of FT.SEARCH.
+
+import { scoreText } from '../../protocol/formats/index.js';
+import type { ReplyWriter } from '../../protocol/resp/index.js';
+import { allFields, fieldReader, numberText } from './content.js';
+import type { Hit, SearchRequest } from './request.js';
+
+/** Writes the reply for the hits that LIMIT leaves. A refused JSON path throws before anything is written. */
+export function writeSearchReply(
+  reply: ReplyWriter,
+  request: SearchRequest,
+  total: number,
+  page: readonly Hit[],
+): void {
+  const { hasContent, withScores, withSortKeys } = request;
+  const contents = hasContent ? page.map(contentReader(request)) : [];
+  const parts = 1 + Number(withScores) + Number(withSortKeys) + Number(hasContent);
+  const isMap = reply.resp === 3;
+  const named = (name: string): ReplyWriter => {
+    if (isMap) reply.simple(name);
+    return reply;
+  };
+  if (isMap) {
+    reply.map(5);
+    named('attributes').array(0);
+    named('total_results').integer(total);
+    named('format').simple('STRING');
+    named('results').array(page.length);
+  } else {
+    reply.array(1 + page.length * parts);
+    reply.integer(total);
+  }
+  for (const [i, hit] of page.entries()) {
+    if (isMap) reply.map(parts + 1);
+    named('id').bulk(hit.key);
+    if (withScores) named('score').double(scoreText(hit.score));
+    if (withSortKeys) named('sortkey').bulk(sortKeyOf(request, hit));
+    if (hasContent) {
+      named('extra_attributes').map(contents[i].size);
+      for (const [name, value] of contents[i]) {
+        reply.bulk(name);
+        reply.bulk(value);
+      }
+    }
+    if (isMap) named('values').array(0);
+  }
+  if (isMap) named('warning').array(0);
+}
+
+/** As in Redis, the distances come first, and then the field of SORTBY. */
+function contentReader(request: SearchRequest): (hit: Hit) => Map<string, string> {
+  const { definition, dialect, query, returned, sortBy } = request;
+  const leading = new Set(query.distanceNames);
+  if (sortBy !== undefined) leading.add(sortBy.name);
+  const placeOf = (name: string): number => (!leading.has(name) ? 2 : name === sortBy?.field?.name ? 1 : 0);
+  const columns = (returned ?? [...leading].map((name) => ({ name, identifier: name })))
+    .map((column) => ({ ...column, read: fieldReader(definition, column.identifier, dialect) }))
+    .sort((a, b) => placeOf(a.name) - placeOf(b.name));
+  return ({ document, distances }) => {
+    const content = new Map<string, string>();
+    for (const { name, identifier, read } of columns) {
+      const distance = distances.get(identifier);
+      const value = distance === undefined ? read(document) : numberText(distance);
+      if (value !== undefined) content.set(name, value);
+    }
+    if (returned === undefined)
+      for (const [name, value] of allFields(document, dialect))
+        if (!distances.has(name)) content.set(name, value);
+    return content;
+  };
+}
+
+function sortKeyOf(
+  { sortBy, hasContent, returned }: SearchRequest,
+  { sortValue, document: { source } }: Hit,
+): string | undefined {
+  if (sortValue === undefined) return undefined;
+  // When Redis loads a whole hash, the stored text replaces a sort key that did not come from its index.
+  if (hasContent && returned === undefined && 'hash' in source && sortBy?.field?.isSortable === false)
+    return `$${source.hash.get(sortBy.field.identifier)}`;
+  return typeof sortValue === 'number' ? `#${scoreText(sortValue)}` : `$${sortValue}`;
+}
