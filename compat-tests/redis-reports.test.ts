@@ -39,7 +39,6 @@ const NOT_IN_INFO: LeftOut = [
   ['the time above maxmemory is not measured', '*_eviction_exceeded_time'],
   ['not counted', 'dump_payload_sanitizations'],
   ['a certificate names no user', 'acl_access_denied_tls_cert'],
-  ['there are no modules', 'module'],
   ['sizes of keys are not counted', 'db0_distrib_*'],
 ];
 const NOT_IN_CLIENT_LIST: LeftOut = [

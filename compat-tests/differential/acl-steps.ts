@@ -58,7 +58,8 @@ function command(random: Random): string[] {
 }
 
 const ROWS = [...commandTable().everyRow()].filter(
-  ({ spec }) => !/^(kv\.|cas$|delifeq$)|maint_notifications$/.test(spec.name),
+  ({ spec }) =>
+    !spec.flags.includes('module') && !/^(kv\.|cas$|delifeq$)|maint_notifications$/.test(spec.name),
 );
 
 /** Any command that Redis has too, with arguments that fit its arity and often nothing else. */

@@ -1,6 +1,7 @@
 import { parseInteger } from '../../protocol/formats/index.js';
 import { beforeNul, Errors } from '../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import { writeModules } from '../../services/info/index.js';
 import { serverMode } from '../../settings/config/index.js';
 import { REDIS_VERSION } from '../../version.js';
 import { BAD_NAME, isPlainWord } from './client-name.js';
@@ -93,7 +94,7 @@ function writeGreeting({ client, reply, server }: ServerCall): void {
   reply.bulk('id');
   reply.integer(client.id);
   for (const text of ['mode', serverMode(server.settings), 'role', role, 'modules']) reply.bulk(text);
-  reply.array(0);
+  writeModules(reply, server);
 }
 
 /** AUTH and HELLO. */

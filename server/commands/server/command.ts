@@ -1,6 +1,7 @@
 import { globMatch } from '../../protocol/formats/index.js';
 import { type ReplyBytes, ReplyWriter } from '../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import { moduleOfGroup } from '../../services/info/index.js';
 import {
   type CommandRow,
   categoriesOf,
@@ -84,7 +85,7 @@ function listFilter(options: readonly string[]): ((row: CommandRow) => boolean) 
   const wanted = options[2];
   switch (options[1].toLowerCase()) {
     case 'module':
-      return () => false;
+      return (row) => moduleOfGroup(row.spec.group) === wanted;
     case 'aclcat':
       return (row) => categoriesOf(row.spec).includes(`@${wanted.toLowerCase()}`);
     case 'pattern':

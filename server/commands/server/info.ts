@@ -42,7 +42,9 @@ export const infoCommand: ServerCommandSpec = {
 };
 
 function textOf(title: string, fields: InfoFields): string {
-  const lines = Object.keys(fields).map((field) => `${field}:${fields[field]}\r\n`);
+  const lines = Object.keys(fields).map(
+    (field) => `${title === 'Modules' ? 'module' : field}:${fields[field]}\r\n`,
+  );
   return `# ${title}\r\n${lines.join('')}`;
 }
 

@@ -1,8 +1,9 @@
 import type { ServerCommandSpec } from '../../services/call/index.js';
+import { writeModules } from '../../services/info/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 import { container, helpRow } from '../container.js';
 
-/** MODULE LIST is always empty. Tools call it to find out which commands they can offer. */
+/** Tools call MODULE LIST to find out which commands they can offer. */
 const list: ServerCommandSpec = {
   name: 'module|list',
   arity: 2,
@@ -10,12 +11,12 @@ const list: ServerCommandSpec = {
   keys: NO_KEYS,
   since: '4.0.0',
   group: 'server',
-  summary: 'Tells that no module is loaded',
+  summary: 'Names the modules of Redis whose commands are built in',
   complexity: 'O(1)',
   syntax: 'MODULE LIST',
-  run: ({ reply }) => reply.array(0),
+  run: ({ reply, server }) => writeModules(reply, server),
 };
 
-const help = helpRow('module', '5.0.0', ['LIST', '    Name the modules. RingKV has none.']);
+const help = helpRow('module', '5.0.0', ['LIST', '    Name the built-in modules.']);
 
 export const moduleCommand = container('module', 'Tells about modules', '4.0.0', [list, help]);

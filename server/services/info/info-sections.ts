@@ -24,6 +24,7 @@ import type { InfoFields } from './info-fields.js';
 import { memory } from './info-memory.js';
 import { persistence } from './info-persistence.js';
 import { replication } from './info-replication.js';
+import { moduleFields } from './modules.js';
 
 /** The parts whose figures INFO shows. */
 export interface InfoSources {
@@ -67,7 +68,7 @@ export function infoSections(sources: InfoSources): InfoSections {
     Replication: () => replication(sources.server),
     CPU: cpu,
     ...(sources.tls && { TLS: () => sources.tls! }),
-    Modules: () => ({}),
+    Modules: () => moduleFields(sources.server),
     Commandstats: () => commandStats(sources),
     Latencystats: () => latencyStats(sources),
     Errorstats: () => errorStats(sources),

@@ -24,6 +24,7 @@ const NAMES: Readonly<Record<string, Names | ((argv: readonly string[]) => Names
   ...events('zincr', 'zincrby'),
   ...events('zadd', 'geoadd'),
   ...events('pfadd', 'pfmerge'),
+  ...events('json.del', 'json.forget'),
   sort: ['', 'sortstore'],
   copy: ['', 'copy_to'],
   increx: (argv) => [argv.some((word, i) => i > 1 && /^byfloat$/i.test(word)) ? 'incrbyfloat' : 'incrby'],
@@ -57,7 +58,7 @@ export const TELLS_LAST_FIRST: ReadonlySet<string> = new Set(['lmove', 'rpoplpus
  */
 export const MAKES_ANEW: ReadonlySet<string> = new Set(['copy', 'move', 'rename', 'renamenx']);
 /** These events already say that the key is gone, so no `del` event follows. */
-const LEAVES = /^(rename|move)_from$/;
+const LEAVES = /^((rename|move)_from|json\.del)$/;
 /**
  * Commands that write only their first key. The other keys are sources and get no event, even if one of them
  * is also the destination.
@@ -72,6 +73,7 @@ const CLASS_OF_GROUP: Readonly<Record<string, EventClass>> = {
   'sorted-set': 'z',
   geo: 'z',
   stream: 't',
+  json: 'd',
 };
 
 /**
@@ -88,6 +90,8 @@ export interface WrittenKey {
 
 /** Returns the names of the events for one written key, in the order in which they are published. */
 export function eventsOf({ spec }: CommandRow, argv: readonly string[], key: WrittenKey): string[] {
+  // RedisBloom publishes no events.
+  if (spec.group === 'bf') return [];
   const given = NAMES[spec.name] ?? [spec.name.replace('|', '-')];
   const names = typeof given === 'function' ? given(argv) : given;
   const name = names[Math.min(key.place, names.length - 1)];

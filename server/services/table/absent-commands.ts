@@ -6,7 +6,10 @@ export const ABSENT_COMMANDS: readonly (readonly [names: string, why: string])[]
   ['failover', 'a cluster replicates and fails over by itself'],
   ['cluster|migration cluster|syncslots trimslots', 'slots move by themselves when nodes come and go'],
   ['hotkeys hotkeys|*', '`KV.HOTKEYS` tells which keys are read most'],
-  ['module|load module|loadex module|unload', 'there are no modules'],
+  [
+    'module|load module|loadex module|unload',
+    'JSON, search and Bloom filters are built in, and no other module can be loaded',
+  ],
   [
     'arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop arring arscan arseek arset',
     'arrays: not yet',

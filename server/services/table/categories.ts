@@ -18,13 +18,16 @@ const BY_GROUP: Partial<Record<CommandGroup, string>> = {
   bitmap: '@bitmap',
   geo: '@geo',
   hyperloglog: '@hyperloglog',
+  json: '@json',
+  search: '@search',
+  bf: '@bloom',
   generic: '@keyspace',
   connection: '@connection',
   transactions: '@transaction',
   scripting: '@scripting',
 };
 
-/** Redis's order of categories (`ACLCommandCategories` in `src/acl.c`). */
+/** Redis's order of categories (`ACLCommandCategories` in `src/acl.c`), then those of its modules. */
 export const CATEGORIES: readonly string[] = [
   '@keyspace',
   '@read',
@@ -48,6 +51,9 @@ export const CATEGORIES: readonly string[] = [
   '@connection',
   '@transaction',
   '@scripting',
+  '@bloom',
+  '@search',
+  '@json',
 ];
 
 /** Returns a command's ACL categories: those that its flags and group imply, and its `extraCategories`. */

@@ -64,6 +64,7 @@ export type CommandGroup =
   | 'hyperloglog'
   | 'json'
   | 'bf'
+  | 'search'
   | 'generic'
   | 'connection'
   | 'pubsub'

@@ -4,6 +4,9 @@ import { REDIS_SETTINGS } from './redis-settings.js';
 import type { GivenSetting } from './settings-file.js';
 import type { SettingValues } from './table.js';
 
+/** Matches the files of the modules, of Redis and of Valkey, whose commands RingKV has. */
+const BUILT_IN_MODULE = /(^|\/)(lib)?(re|redis?|valkey)?[-_]?(json|search|bloom)\b[^/]*$/i;
+
 /**
  * Stores the values of Redis settings that have no effect in RingKV, because tools expect to read back what
  * they set.
@@ -42,6 +45,12 @@ export class IdleValues {
       `these Redis settings are accepted, but have no effect in RingKV: ${[...names].join(', ')}`,
     ];
     for (const { name, value, source } of lines) {
+      // Only the path is shown, because a module's arguments may hold a password.
+      const path = name === 'loadmodule' ? value.split(' ')[0] : undefined;
+      if (path !== undefined && !BUILT_IN_MODULE.test(path))
+        notes.push(
+          `the module ${path} in ${source} is not loaded, so its commands are missing: RingKV has only JSON, search and Bloom filters`,
+        );
       const setting = IDLE_SETTINGS.get(name);
       const addsUp = name === 'save' && value !== '';
       try {

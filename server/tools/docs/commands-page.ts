@@ -13,6 +13,7 @@ const TITLES: Readonly<Record<CommandGroup, string>> = {
   geo: 'Geospatial',
   hyperloglog: 'HyperLogLog',
   json: 'JSON',
+  search: 'Search',
   bf: 'Bloom filters',
   generic: 'Keys',
   transactions: 'Transactions',

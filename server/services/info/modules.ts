@@ -1,0 +1,52 @@
+// The modules of Redis whose commands are built in. Libraries look for them before they use these commands.
+
+import type { ReplyWriter } from '../../protocol/resp/index.js';
+import type { ServerContext } from '../call/index.js';
+import type { CommandGroup } from '../table/index.js';
+import type { InfoFields } from './info-fields.js';
+
+interface Module {
+  readonly name: string;
+  readonly version: number;
+  readonly group: CommandGroup;
+}
+
+/**
+ * The versions are those of Redis Stack 7.4, which fit `REDIS_VERSION`. redisvl needs search 2.8.10, and a
+ * version of 8 would promise commands such as FT.HYBRID.
+ */
+const MODULES: readonly Module[] = [
+  { name: 'ReJSON', version: 20803, group: 'json' },
+  { name: 'search', version: 21005, group: 'search' },
+  { name: 'bf', version: 20802, group: 'bf' },
+];
+
+export function moduleOfGroup(group: CommandGroup): string | undefined {
+  return MODULES.find((one) => one.group === group)?.name;
+}
+
+/** A sharded cluster does not name search, so that a program with a fallback uses the fallback. */
+function modulesOf(server: ServerContext): readonly Module[] {
+  return MODULES.filter(({ group }) => group !== 'search' || server.topology()?.unsharded !== false);
+}
+
+/** Writes the list that MODULE LIST and HELLO give. */
+export function writeModules(reply: ReplyWriter, server: ServerContext): void {
+  const modules = modulesOf(server);
+  reply.array(modules.length);
+  for (const { name, version } of modules) {
+    reply.map(4);
+    for (const text of ['name', name, 'ver']) reply.bulk(text);
+    reply.integer(version);
+    for (const text of ['path', '', 'args']) reply.bulk(text);
+    reply.array(0);
+  }
+}
+
+/** Returns the values of INFO's `module` lines, by the module's name. */
+export function moduleFields(server: ServerContext): InfoFields {
+  const rest = 'api=1,filters=0,usedby=[],using=[],options=[]';
+  return Object.fromEntries(
+    modulesOf(server).map(({ name, version }) => [name, `name=${name},ver=${version},${rest}`]),
+  );
+}
