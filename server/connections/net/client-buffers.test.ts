@@ -16,7 +16,7 @@ beforeEach(() => {
 class Client {
   readonly input = new ClientBuffer(this, 'input');
   readonly output = new ClientBuffer(this, 'output');
-  waitsForNode = false;
+  session = { waitsForNode: false };
   client = { subscribed: false, scriptsUnderWay: 0 };
   state = 'read';
 
@@ -71,7 +71,7 @@ describe('input', () => {
     ['makes way if it only trickles', 1 / MB, false, 'read'],
   ])('%s', (_, growth, waitsForNode, next) => {
     const clients = sending(30, 5);
-    clients[0].waitsForNode = waitsForNode;
+    clients[0].session.waitsForNode = waitsForNode;
     tick(25, (i) => clients[0].sends(30 + i * growth));
     expect(clients[1].state).toBe(next);
   });
@@ -160,7 +160,7 @@ it('commands that were set aside behind blocking ones do not hold themselves bac
   ledger.input.line.add(new Client());
   for (let i = 0; i < 25; i++) buffers.tick();
   expect(ledger.isBackedUp).toBe(true);
-  for (const client of clients) client.waitsForNode = true;
+  for (const client of clients) client.session.waitsForNode = true;
   tick(1);
   expect(ledger.isBackedUp).toBe(false);
 });

@@ -16,8 +16,7 @@ const UNASKED_SHARE = 1 / 2;
 
 /** The part of a connection that `ClientBuffers` uses. */
 interface Buffered extends Waiter {
-  /** True while the next command waits for this node, and not for the client or for a blocking command. */
-  readonly waitsForNode: boolean;
+  readonly session: { readonly waitsForNode: boolean };
   readonly client: { readonly subscribed: boolean; readonly scriptsUnderWay: number };
   wake(): void;
   closeAtLimit(direction: Direction): void;
@@ -146,7 +145,8 @@ export class ClientBuffers {
 
   private isUploading({ connection, bytes, checkedBytes }: ClientBuffer): boolean {
     const { input, large } = this.ledger;
-    const isHeld = connection.waitsForNode || input.line.has(connection) || large.line.has(connection);
+    const isHeld =
+      connection.session.waitsForNode || input.line.has(connection) || large.line.has(connection);
     return isHeld || connection.client.scriptsUnderWay > 0 || bytes - checkedBytes >= PROGRESS_BYTES;
   }
 

@@ -6,7 +6,6 @@ import type { OutputLimit, OutputLimits } from '../../settings/config/index.js';
 import { BEHIND_BYTES, ClientBuffer, type ClientBuffers, COUNTED_INPUT_BYTES } from './client-buffers.js';
 import { Outbox } from './outbox.js';
 import type { Session } from './session.js';
-import { UnreadOutput } from './unread-output.js';
 
 /** The most bytes that Node.js reads from a socket at once. */
 const WHOLE_CHUNK_BYTES = 64 * 1024;
@@ -54,7 +53,6 @@ export class Connection {
   private isFinishing = false;
   readonly input = new ClientBuffer(this, 'input');
   readonly output = new ClientBuffer(this, 'output');
-  private readonly outputLimit = new UnreadOutput();
   private readonly outbox: Outbox;
   readonly client: ClientState;
   /** Resumes a long reply that is waiting for the client to read, or is null if none is waiting. */
@@ -110,10 +108,6 @@ export class Connection {
     if (!this.paused || this.session.blocked || !this.buffers.mayRead(this.input)) return;
     this.paused = false;
     this.socket.resume();
-  }
-
-  get waitsForNode(): boolean {
-    return this.session.blocked && !this.session.isBehindOpenWait;
   }
 
   wake(): void {
@@ -321,7 +315,7 @@ export class Connection {
     if (unread + written >= BEHIND_BYTES) this.noteUnread(false);
     const own = client.subscribed ? limits.pubsub : limits.normal;
     const limit = client.authenticated ? own : UNAUTHENTICATED_LIMIT;
-    if (this.outputLimit.exceeds(limit, unread, written, server.preciseNow())) this.closeAtLimit('output');
+    if (this.outbox.exceeds(limit, unread, written, server.preciseNow())) this.closeAtLimit('output');
   }
 }
 

@@ -113,19 +113,15 @@ export class Draining {
       for (const connection of connections) connection.destroy();
       return done?.();
     }
-    const open = connections.filter(({ ended }) => !ended);
-    const staying = open.filter((one) => !this.moving.has(one));
-    const isGranted = (one: DrainedConnection): boolean =>
-      lasted < this.patienceMs / 2 && this.watches.get(one)?.isLearning === true;
-    if (lasted >= this.lastCommandsMs) for (const one of open) if (!isGranted(one)) one.finish();
-    const due = staying.map((one) => this.watchOf(one)).filter((watch) => watch.pauses());
+    const due: Watch[] = [];
+    for (const connection of connections.filter(({ ended }) => !ended)) {
+      if (!this.moving.has(connection) && !this.watches.has(connection))
+        this.watches.set(connection, new Watch(connection, this.clock, this.beganAt));
+      const watch = this.watches.get(connection);
+      if (lasted >= (watch?.isLearning ? this.patienceMs / 2 : this.lastCommandsMs)) connection.finish();
+      if (watch?.pauses()) due.push(watch);
+    }
     this.endEach(due, () => this.clock.setTimer(CHECK_MS, () => this.run(done)));
-  }
-
-  private watchOf(connection: DrainedConnection): Watch {
-    const watch = this.watches.get(connection) ?? new Watch(connection, this.clock, this.beganAt);
-    this.watches.set(connection, watch);
-    return watch;
   }
 
   private endEach(due: Watch[], done: () => void): void {

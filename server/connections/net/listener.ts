@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import type { Turn } from '../../../cluster/turn.js';
-import { ArgumentMeter, Transaction } from '../../execution/exec/index.js';
+import { Transaction } from '../../execution/exec/index.js';
 import { RequestDecoder } from '../../protocol/resp/index.js';
 import { ClientState } from '../../services/client/index.js';
 import { Admission } from './admission.js';
@@ -103,8 +103,7 @@ export class Listener {
    * not count.
    */
   get touchesKeys(): boolean {
-    for (const session of this.connections.keys()) if (session.touchesKeys) return true;
-    return false;
+    return [...this.connections.keys()].some((session) => session.touchesKeys);
   }
 
   private wake(session: Session): void {
@@ -157,8 +156,8 @@ export class Listener {
     if (this.host.executor.node.calls.unread.ofClient(elapsedMs) === 0) return;
     // The process was suspended. Add that time to the age of the waiting commands. Ordinary waiting for
     // admission does not count.
-    for (const [session, connection] of this.connections)
-      if (connection.waitsForNode && !session.isPaused) session.noteUnreadTime();
+    for (const session of this.connections.keys())
+      if (session.waitsForNode && !session.isPaused) session.noteUnreadTime();
   }
 
   /**
@@ -221,7 +220,7 @@ export class Listener {
       maxMultibulk: MAX_MULTIBULK,
       authenticated: () => client.authenticated,
       maxQueryBuffer: () => values.clientQueryBufferLimit,
-      maxCommandBytes: (name, count) => new ArgumentMeter(server, client).mostBytes(name, count),
+      maxCommandBytes: (name, count): number => session.weight.mostBytes(name, count),
       isUsedInPieces: (name, index) =>
         !client.transaction.active && server.table.names.find([name])?.spec.valueAt === index,
     });

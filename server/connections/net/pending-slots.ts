@@ -79,7 +79,7 @@ export class PendingSlots {
   conflicts(slot: number, hold: Hold): boolean {
     if (hold === 'wide read') return this.size > this.reads + this.wideReads;
     if (this.wideReads > 0 && hold !== 'read') return true;
-    if (this.uncounted !== null) this.count(this.uncounted);
+    if (this.uncounted !== null) this.change(this.uncounted, 1);
     this.uncounted = null;
     const count = this.counts?.get(slot);
     if (count === undefined) return false;
@@ -94,7 +94,7 @@ export class PendingSlots {
     this.countKind(hold, 1);
     if (hold === 'step') this.steps++;
     else if (this.size++ === 0) this.uncounted = command;
-    else this.count(command);
+    else this.change(command, 1);
   }
 
   /** Releases the command's slots. Returns false if the command was not pending. */
@@ -116,22 +116,16 @@ export class PendingSlots {
   }
 
   /**
-   * Counts the slots of the command's current keys. Keys that it adds later, while it runs, are not counted.
+   * Counts the slots of the command's keys, or takes them back. Keys that it adds in between do not count.
    */
-  private count(command: Pending): void {
-    command.countedKeys = command.keys.count;
-    this.change(command, 1);
-  }
-
-  private change({ keys, slotHold, countedKeys }: Pending, by: 1 | -1): void {
+  private change(command: Pending, by: 1 | -1): void {
+    if (by === 1) command.countedKeys = command.keys.count;
+    const { keys, slotHold, countedKeys } = command;
     this.counts ??= new Map();
     for (let i = 0; i < countedKeys; i++) {
       const { slot } = keys.at(i);
-      let count = this.counts.get(slot);
-      if (count === undefined) {
-        count = { reads: 0, writes: 0, steps: 0 };
-        this.counts.set(slot, count);
-      }
+      const count = this.counts.get(slot) ?? { reads: 0, writes: 0, steps: 0 };
+      if (count.reads + count.writes === 0) this.counts.set(slot, count);
       if (slotHold !== 'write') count.reads += by;
       if (slotHold !== 'read' && slotHold !== 'wide read') count.writes += by;
       if (slotHold === 'slot step') count.steps += by;

@@ -1,8 +1,6 @@
 import { refuseByRights } from '../../commands/index.js';
-import { ArgumentMeter, type CommandCall } from '../../execution/exec/index.js';
-import { isRefusal, type SkippedCommand } from '../../protocol/resp/index.js';
-import type { ServerContext } from '../../services/call/index.js';
-import type { ClientState } from '../../services/client/index.js';
+import type { CommandCall } from '../../execution/exec/index.js';
+import { isRefusal } from '../../protocol/resp/index.js';
 
 /**
  * Rejects a call with an error. Call this only after earlier commands have finished, because it marks the
@@ -28,15 +26,6 @@ export function enqueue(call: CommandCall): void {
   call.inStats = false;
   call.reply.simple('QUEUED');
   call.finish(null);
-}
-
-/**
- * Returns the error line for a command that was too long to read, and refuses the client's open transaction
- * with the same error.
- */
-export function skippedLine(command: SkippedCommand, client: ClientState, server: ServerContext): string {
-  const meter = new ArgumentMeter(server, client);
-  return meter.refuse(meter.sizeOfUnread(command.name, command.count, command.bytes));
 }
 
 /** Sends a protocol error, after which the connection closes. An empty message closes it without a reply. */

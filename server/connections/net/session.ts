@@ -18,7 +18,7 @@ import { hasWrites, isOutOfMemory, isWebBrowser, mayReplicate, objectionTo } fro
 import { LongReplies } from './long-replies.js';
 import { explainOutage, RefusalPace } from './outage.js';
 import { PendingSlots } from './pending-slots.js';
-import { endStream, enqueue, redirect, reject, skippedLine } from './rejections.js';
+import { endStream, enqueue, redirect, reject } from './rejections.js';
 import { countsForAdmission, isListing, isLongGet, usesKeys, Weight } from './weights.js';
 
 /** What a session needs of its server. */
@@ -74,7 +74,7 @@ export class Session implements CallOwner, Applicant {
   private waiting: CommandCall | null = null;
   /** The ACL user that the waiting command was last checked against. */
   private checkedAs: User | null = null;
-  private readonly weight = new Weight();
+  readonly weight: Weight;
   /**
    * How long the client's first `unreadUpTo` bytes may have lain unread while the process was suspended, in
    * ms.
@@ -102,6 +102,7 @@ export class Session implements CallOwner, Applicant {
     readonly decoder: RequestDecoder,
     private readonly host: SessionHost,
   ) {
+    this.weight = new Weight(host.server, client);
     this.long = new LongReplies(host.executor, () => this.emitDone());
   }
 
@@ -128,11 +129,11 @@ export class Session implements CallOwner, Applicant {
   }
 
   /**
-   * Whether the next command waits for something that may never end, such as a BLPOP or a client that reads
-   * no replies.
+   * Whether the next command waits for this node, and not for something that may never end, such as a BLPOP
+   * or a client that reads no replies.
    */
-  get isBehindOpenWait(): boolean {
-    return this.alone?.admittedBytes === 0 || this.long.isSending || this.isAheadOfClient;
+  get waitsForNode(): boolean {
+    return this.blocked && this.alone?.admittedBytes !== 0 && !this.long.isSending && !this.isAheadOfClient;
   }
 
   get isBehind(): boolean {
@@ -311,7 +312,7 @@ export class Session implements CallOwner, Applicant {
   }
 
   private startNext(): boolean {
-    const { waiting, client } = this;
+    const { waiting, client, weight } = this;
     const { server } = this.host;
     if (waiting !== null && client.closeAfterReply) {
       // Drop the waiting command. The previous one may have ended without a reply, and the client would
@@ -342,7 +343,8 @@ export class Session implements CallOwner, Applicant {
     const argv = this.decoder.next();
     if (argv === null) return false;
     if (argv instanceof ProtocolError) endStream(this.addCall(['?'], server.table.none), argv.message);
-    else if (argv instanceof SkippedCommand) this.accept([argv.name], skippedLine(argv, client, server));
+    else if (argv instanceof SkippedCommand)
+      this.accept([argv.name], weight.refuse(weight.sizeOfUnread(argv)));
     else this.accept(argv);
     return true;
   }
@@ -460,27 +462,23 @@ export class Session implements CallOwner, Applicant {
   }
 
   private runAfter(call: CommandCall): void {
-    const due = this.afterwards.filter(({ after }) => after === call);
-    this.afterwards = this.afterwards.filter(({ after }) => after !== call);
-    for (const { run } of due) run();
+    const all = this.afterwards;
+    this.afterwards = all.filter(({ after }) => after !== call);
+    for (const { after, run } of all) if (after === call) run();
   }
 
-  private emit(call: CommandCall): void {
-    const { client } = this;
-    explainOutage(call.reply, client, call.server);
-    if (client.replyMode === 'on' || call.row.subscribes) this.send(call.reply);
-    else call.reply.take();
+  private emit({ reply, row, client, server }: CommandCall): void {
+    explainOutage(reply, client, server);
+    if (client.replyMode !== 'on' && !row.subscribes) reply.take();
+    else if (reply.errorLine?.startsWith('-NOQUORUM ')) {
+      this.refusals ??= new RefusalPace(server, (bytes) => this.add(bytes));
+      this.refusals.refuse(reply.take());
+    } else {
+      this.refusals?.release();
+      this.out.raw(reply.take());
+    }
     if (client.replyMode === 'skip') client.replyMode = 'on';
     else if (client.replyMode === 'skip-next') client.replyMode = 'skip';
-  }
-
-  private send(reply: ReplyWriter): void {
-    if (reply.errorLine?.startsWith('-NOQUORUM ')) {
-      this.refusals ??= new RefusalPace(this.host.server, (bytes) => this.add(bytes));
-      return this.refusals.refuse(reply.take());
-    }
-    this.refusals?.release();
-    this.out.raw(reply.take());
   }
 }
 

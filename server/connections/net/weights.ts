@@ -17,7 +17,7 @@ const UNLIMITED_LISTING_BYTES = 256 << 20;
 type Command = Pick<CommandCall, 'row' | 'argv' | 'db'>;
 
 /** The memory that a session's next command reserves in the ledger. */
-export class Weight {
+export class Weight extends ArgumentMeter {
   /** The memory of its arguments while it waits to start. */
   heldBytes = 0;
   /** Its memory while it runs, with its reply. For EXEC that is the whole transaction's. */
@@ -42,9 +42,8 @@ export class Weight {
     let keys = 0;
     let readKeys = 0;
     if (bytes > HEAVY_BYTES && !transaction.active) {
-      const meter = new ArgumentMeter(server, client);
-      const memory = meter.sizeOf(row, argv);
-      if (!meter.fits(memory)) return meter.refuse(memory);
+      const memory = this.sizeOf(row, argv);
+      if (!this.fits(memory)) return this.refuse(memory);
       bytes = Math.max(bytes, memory.needed);
     }
     const queued = row.alone && row.spec.name === 'exec' ? transaction.commands : null;

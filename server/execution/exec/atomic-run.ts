@@ -3,10 +3,10 @@ import { slotOf } from '../../../cluster/ring/index.js';
 import { expiriesOf, type KeyRecord, visible } from '../../../storage/values/index.js';
 import { CommandError, type ReplyBytes, type RespVersion } from '../../protocol/resp/index.js';
 import { ALL_RIGHTS, type Rights } from '../../services/acl/index.js';
-import type { ClientState, QueuedCommand, ScriptReport, WatchedKey } from '../../services/client/index.js';
+import type { ClientState, QueuedCommand, ScriptReport } from '../../services/client/index.js';
 import type { OwnWrite, ScriptNeeds } from '../../services/scripts/index.js';
 import type { KeyRef } from '../../services/table/index.js';
-import type { Queue, RemoteSettings, ScriptCaller } from './call-codec.js';
+import type { ExecRequest, Queue } from './call-codec.js';
 import { type CommandCall, NO_OWNER, type ReplyDone, replyingTo } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
 import { haveDatabases, type Whole } from './key-access.js';
@@ -27,12 +27,8 @@ const NO_KEYS: readonly KeyRef[] = [];
 export class NeedsRoom extends NotAtHand {}
 
 /** The client's request for a transaction or script. It stays the same if the request runs again. */
-export interface RunInput {
+export interface RunInput extends ExecRequest {
   readonly client: ClientState;
-  readonly settings: RemoteSettings;
-  readonly queued: Queue;
-  readonly watches: readonly WatchedKey[];
-  readonly caller?: ScriptCaller | undefined;
   /** The client's EXEC, script or SORT. A forwarded run and a piece of a `LongExec` have none. */
   readonly call?: CommandCall | undefined;
 }

@@ -74,7 +74,7 @@ describe('an EXEC', () => {
   it('arrives with as many arguments as a client may send', () => {
     const argv = ['MGET', ...Array.from({ length: 300_000 }, (_, i) => String(i))];
     const queued = [{ db: 0, argv, row: table.lookup('mget')! }];
-    const request = decodeRequest(encodeExec(settings, [], queued) as string, table);
+    const request = decodeRequest(encodeExec({ settings, watches: [], queued }) as string, table);
     if (request?.kind !== 'exec') throw new Error('not an exec');
     expect(request.queued[0].argv).toEqual(argv);
   });
@@ -85,7 +85,7 @@ describe('an EXEC', () => {
     fc.assert(
       fc.property(anySettings, fc.array(watch, { maxLength: 3 }), queue, (sent, watches, commands) => {
         const queued = commands.map(({ db, argv }) => ({ db, argv, row: table.lookup(argv[0])! }));
-        const request = decodeRequest(encodeExec(sent, watches, queued) as string, table);
+        const request = decodeRequest(encodeExec({ settings: sent, watches, queued }) as string, table);
         expect(request).toMatchObject({ kind: 'exec', settings: sent, watches });
         if (request?.kind !== 'exec') throw new Error('not an exec');
         expect(request.queued.map(({ db, argv }) => ({ db, argv }))).toEqual(commands);
@@ -109,7 +109,7 @@ describe('an EXEC', () => {
       isMonitored: true,
       reads: 'reported',
     };
-    const payload = encodeExec(settings, [], queued, caller) as string;
+    const payload = encodeExec({ settings, watches: [], queued, caller }) as string;
     expect(decodeRequest(payload, table)).toEqual({ kind: 'exec', settings, watches: [], queued, caller });
     expect(decodeRequest(payload.replace('+@all', '!@all'), table)).toBeUndefined();
   });
@@ -118,7 +118,7 @@ describe('an EXEC', () => {
     const row = table.lookup('get')!;
     for (const argv of [['nosuch', 'k'], ['get'], ['get', 'a', 'b']])
       expect(
-        decodeRequest(encodeExec(settings, [], [{ db: 0, argv, row }]) as string, table),
+        decodeRequest(encodeExec({ settings, watches: [], queued: [{ db: 0, argv, row }] }) as string, table),
       ).toBeUndefined();
   });
 });
@@ -162,7 +162,7 @@ describe('a garbled request', () => {
     const watches = [{ db: 0, key: 'w', state: 's' }];
     for (const payload of [
       encodeCommand(settings, ['get', 'k']) as string,
-      encodeExec(settings, watches, queued) as string,
+      encodeExec({ settings, watches, queued }) as string,
     ]) {
       for (let at = 0; at < payload.length; at++) {
         decodeRequest(payload.slice(0, at) + payload.slice(at + 1), table);

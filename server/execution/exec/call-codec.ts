@@ -74,11 +74,19 @@ export type Queue = readonly QueuedCommand[];
 /** An encoded request, or undefined if it is too long to send. */
 export type Payload = TextParts | undefined;
 
+/** The part of a transaction or script that can travel to another node. */
+export interface ExecRequest {
+  readonly settings: RemoteSettings;
+  readonly queued: Queue;
+  readonly watches: readonly WatchedKey[];
+  readonly caller?: ScriptCaller | undefined;
+}
+
 /** A forwarded request. A command has a `visit` if it is an attempt of a blocking command. */
 export type RemoteRequest = { settings: RemoteSettings } & (
   | { kind: 'command'; argv: string[]; visit?: Visit }
   | { kind: 'watch'; keys: string[] }
-  | { kind: 'exec'; watches: WatchedKey[]; queued: QueuedCommand[]; caller?: ScriptCaller }
+  | ({ kind: 'exec' } & ExecRequest)
 );
 
 export const GARBLED = Failure.of('ERR received a malformed answer from another node');
@@ -109,12 +117,7 @@ export function encodeWatch(settings: RemoteSettings, keys: readonly string[]): 
   return packStrings([WATCH, encodeSettings(settings), ...keys]);
 }
 
-export function encodeExec(
-  settings: RemoteSettings,
-  watches: readonly WatchedKey[],
-  queued: Queue,
-  caller?: ScriptCaller,
-): Payload {
+export function encodeExec({ settings, watches, queued, caller }: ExecRequest): Payload {
   const parts = [caller === undefined ? EXEC : CALLED_EXEC, encodeSettings(settings), String(watches.length)];
   for (const { db, key, state } of watches) parts.push(String(db), key, state);
   for (const { db, argv } of queued) {
@@ -202,19 +205,14 @@ export function replyAt(outcome: NonNullable<ExecOutcome>, index: number): Reply
  */
 export function encodeOutcome(outcome: ExecOutcome, reports?: readonly ScriptReport[]): string {
   if (outcome === null) return packStrings(['aborted'])!;
-  const parts = outcome instanceof Failure ? ['error', outcome.line] : repliesOf(outcome, reports);
-  return (parts && packStrings(parts)) ?? TOO_LONG;
-}
-
-function repliesOf(outcome: readonly ReplyBytes[], reports?: readonly ScriptReport[]): string[] | undefined {
+  if (outcome instanceof Failure) return packStrings(['error', outcome.line]) ?? TOO_LONG;
   const length = outcome.reduce((sum, reply) => sum + lengthOfParts(reply), 0);
-  if (length > constants.MAX_STRING_LENGTH) return undefined;
-  if (reports === undefined) return ['ok', ...outcome.map(encodeReply)];
-  const lists = reports
-    .flatMap(({ shown, reads, denials }) => [shown, reads, denials.map(encodeDenial)])
-    .map((list) => packStrings(list));
-  const packed = lists.every((list) => list !== undefined) ? packStrings(lists) : undefined;
-  return packed === undefined ? undefined : ['reported', packed, ...outcome.map(encodeReply)];
+  if (length > constants.MAX_STRING_LENGTH) return TOO_LONG;
+  if (reports === undefined) return packStrings(['ok', ...outcome.map(encodeReply)]) ?? TOO_LONG;
+  const lists = reports.flatMap(({ shown, reads, denials }) => [shown, reads, denials.map(encodeDenial)]);
+  const texts = lists.map(packStrings);
+  const packed = texts.every((text) => text !== undefined) ? packStrings(texts) : undefined;
+  return (packed && packStrings(['reported', packed, ...outcome.map(encodeReply)])) ?? TOO_LONG;
 }
 
 function decodeReports(packed: string): ScriptReport[] {
@@ -250,8 +248,7 @@ export function decodeAnswer(answer: string): { outcome: ExecOutcome; reports?: 
   if (parts?.[0] === 'reported' && parts.length > 1)
     return { outcome: parts.slice(2), reports: decodeReports(parts[1]) };
   if (parts?.[0] === 'aborted') return { outcome: null };
-  if (parts?.[1] === undefined) return { outcome: GARBLED };
-  return { outcome: Failure.parse(parts[1]) };
+  return { outcome: parts?.[1] === undefined ? GARBLED : Failure.parse(parts[1]) };
 }
 
 function encodeSettings(settings: RemoteSettings): string {

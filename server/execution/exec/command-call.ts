@@ -34,9 +34,8 @@ import { requestBytes } from '../../settings/config/index.js';
 import { encodeCommand, encodeReply, type Payload, type RemoteSettings } from './call-codec.js';
 import { restsOnExpiry } from './expired-read.js';
 import { KeyAccess } from './key-access.js';
-import { hasChunks } from './long-value.js';
+import { hasChunks, NOT_BEGUN, STAGE_FIRST } from './long-value.js';
 import type { Routable } from './routable.js';
-import { NOT_BEGUN, STAGE_FIRST } from './staging.js';
 import { NEEDS_MEMORY, withPagesExplained } from './working-set.js';
 
 /** A reply with more elements or bytes than this is sent in slices, if the connection allows that. */
@@ -93,10 +92,6 @@ export class CommandCall extends KeyAccess implements ServerCall {
    * `pieces/long-set.ts`.
    */
   isStaged = false;
-  /**
-   * True if the handler's last run threw `STAGE_FIRST`: its new collection has to be written to disk first.
-   */
-  private mustStage = false;
   overwrites = false;
   /**
    * True for a script in a sharded cluster that runs as a step of its slot's register. The connection's next
@@ -148,10 +143,11 @@ export class CommandCall extends KeyAccess implements ServerCall {
     readonly bytes: number;
   } | null = null;
   /** Takes over the call if its handler has thrown `STAGE_FIRST` to build a long collection on disk. */
-  storeLong: ((call: CommandCall) => void) | undefined;
+  storeLong: ((call: CommandCall) => void) | null = null;
   /** Sends a quorum read to the leader if it finds an expiry (`expired-read.ts`). Null for other calls. */
   askLeader: ((call: CommandCall) => void) | null = null;
-  private mustAskLeader = false;
+  /** Set if the last run had no effect, and `storeLong` or `askLeader` is to take the call over. */
+  private takeOver: ((call: CommandCall) => void) | null = null;
   private isLate = false;
 
   load(argv: readonly string[], row: CommandRow, client: ClientState, now: number): void {
@@ -197,9 +193,10 @@ export class CommandCall extends KeyAccess implements ServerCall {
 
   private leaveRoute(): void {
     this.askLeader = null;
-    this.mustAskLeader = false;
+    this.takeOver = null;
     this.operation = null;
     this.found = null;
+    this.stagedValue = undefined;
     this.leaveRegister();
     this.incoming = undefined;
   }
@@ -274,7 +271,7 @@ export class CommandCall extends KeyAccess implements ServerCall {
       this.declineIfLong(bytes, largeOf(this.record(0))?.chunks?.length ?? bytes);
     if (bytes > TEXT_SLICE.bytes && this.keys.count === 1 && this.replyLater(isShort ? 0 : bytes, slices))
       return;
-    const meter = bytes > LONG_REPLY.bytes ? this.whole.workingSet.meterOf(this.argv[1]) : undefined;
+    const meter = bytes > LONG_REPLY.bytes ? this.meterOf(this.argv[1]) : undefined;
     this.replyWhole(slices, meter, true);
   }
 
@@ -343,15 +340,15 @@ export class CommandCall extends KeyAccess implements ServerCall {
   run(operation: Operation | null): void {
     this.operation = operation;
     this.notices = null;
-    this.mustAskLeader = this.askLeader !== null && restsOnExpiry(this, this.record(0));
-    if (this.mustAskLeader) return;
+    this.takeOver = this.askLeader !== null && restsOnExpiry(this, this.record(0)) ? this.askLeader : null;
+    if (this.takeOver !== null) return;
     // Discard the reply of an earlier attempt that was certainly not applied.
     if (this.serial || this.isPromoted) this.reply.take();
     this.keepHot?.(this.record(0));
     this.execute(operation);
     if (this.restOfReply !== null && this.reply.errorLine !== undefined) this.restOfReply = null;
     // A linearizable command has not taken effect yet: it does so only when the register has decided.
-    if (!this.serial && !this.mustStage) this.markRun();
+    if (!this.serial && this.takeOver === null) this.markRun();
   }
 
   /**
@@ -430,14 +427,10 @@ export class CommandCall extends KeyAccess implements ServerCall {
   }
 
   finish(failure: Failure | null): void {
-    if (this.mustAskLeader && failure === null) {
-      const { askLeader } = this;
+    const { takeOver } = this;
+    if (takeOver !== null && failure === null) {
       this.leaveRoute();
-      return askLeader!(this);
-    }
-    if (this.mustStage) {
-      this.mustStage = false;
-      if (failure === null && this.hold === undefined) return this.storeLong!(this);
+      return takeOver(this);
     }
     if (failure !== null) {
       this.reply.take();
@@ -476,7 +469,7 @@ export class CommandCall extends KeyAccess implements ServerCall {
     const isAlone = this.server.topology()?.alone === true && !this.serial && this.incoming === undefined;
     // A piece of a long transaction must not start a `LongStore`, which would wait for that transaction to
     // end.
-    const isFree = this.staging !== NOT_BEGUN || (this.hold === undefined && this.storeLong !== undefined);
+    const isFree = this.staging !== NOT_BEGUN || (this.hold === undefined && this.storeLong !== null);
     return isAlone && isFree && !this.isInner && this.operation?.isDraft === true;
   }
 
@@ -516,8 +509,9 @@ export class CommandCall extends KeyAccess implements ServerCall {
       // write, so that is the usual case.
       if (this.operationIndexes === null && this.operation?.wrote) throw thrown;
       this.reply.take();
-      this.mustStage = thrown === STAGE_FIRST;
-      if (this.mustStage) return;
+      // A run that a `LongStore` has started ends with an empty reply instead.
+      if (thrown === STAGE_FIRST && this.hold === undefined) this.takeOver = this.storeLong;
+      if (thrown === STAGE_FIRST) return;
       const error = withPagesExplained(thrown);
       const told = error instanceof CommandError ? error : this.failed(error as Error);
       if (told instanceof Refusal && this.operation?.isDraft) throw told;
@@ -544,12 +538,8 @@ export class CommandCall extends KeyAccess implements ServerCall {
     const value = this.read(name, MARKS_DB);
     if (!name.endsWith(` ${textIn(value).length}`)) return this.reply.error(STAGED_VALUE_LOST);
     this.stagedValue = value;
-    try {
-      if (this.server.keyEvents.isOn) this.server.keyEvents.run(this);
-      else runCommand(this);
-    } finally {
-      this.stagedValue = undefined;
-    }
+    if (this.server.keyEvents.isOn) this.server.keyEvents.run(this);
+    else runCommand(this);
     this.remove(name, MARKS_DB);
   }
 

@@ -14,10 +14,6 @@ export abstract class ExecHost {
   readonly work: LongWork;
   /** A pool of *frames*: the calls in which transactions and scripts run their commands with keys. */
   readonly frames: CommandCall[] = [];
-  /**
-   * Schedules the pieces of long writes. Unlike `work`, it delays a piece while RocksDB is falling behind.
-   */
-  readonly writeWork: Pick<LongWork, 'soon'>;
 
   constructor(
     readonly server: ServerContext,
@@ -25,14 +21,13 @@ export abstract class ExecHost {
     /** Returns the reason why this node has not joined a cluster yet, or null if there is none to report. */
     private readonly joinWaitsFor: () => string | null,
     /** Runs a piece of a long write, at once or after a delay if RocksDB is falling behind. */
-    disk: { pace(piece: () => void): void } = { pace: (piece) => piece() },
+    readonly disk: { pace(piece: () => void): void } = { pace: (piece) => piece() },
     readonly defer: Clock['defer'] = setImmediate,
     /** Makes this node the leader of an unsharded cluster. */
     readonly takeLead: () => void = () => {},
   ) {
     this.coordinator = node.coordinator;
     this.work = new LongWork({ elapsed: () => server.preciseNow(), defer });
-    this.writeWork = { soon: (piece) => disk.pace(() => this.work.soon(piece)) };
   }
 
   /**

@@ -4,7 +4,6 @@ import {
   type Addition,
   begun,
   begunWith,
-  type Changes,
   type Content,
   chunked,
   edited,
@@ -28,7 +27,6 @@ import {
   isCollection,
   isKind,
   type KeyRecord,
-  type Kind,
   LargeElements,
   LargeVersion,
   longestWhole,
@@ -68,9 +66,8 @@ import {
 } from '../../services/table/index.js';
 import type { DraftReads } from '../../services/tracking/index.js';
 import { COPIES } from '../../settings/config/index.js';
-import { expectKinds, hasChunks, LongValue } from './long-value.js';
+import { expectKinds, hasChunks, LongValue, type Staging, type Supply } from './long-value.js';
 import { Routable } from './routable.js';
-import type { Staging } from './staging.js';
 import { WorkingSet } from './working-set.js';
 
 /**
@@ -79,6 +76,9 @@ import { WorkingSet } from './working-set.js';
  */
 const FEW_EDITS = 64;
 
+/** A string to write: whole, in chunks, or in chunks that need the dot of the write. */
+type NewText = string | ChunkedString | ((dot: NewDot) => ChunkedString);
+type NewElements = Iterable<NewElement> | Staged;
 type ContentOf = (record: KeyRecord | null, dot: NewDot) => Content;
 
 /**
@@ -222,7 +222,7 @@ export abstract class KeyAccess extends Routable implements Whole {
           );
     this.countRead(value !== undefined);
     if (!(value instanceof LargeVersion) || value.chunks === undefined) return value;
-    return new LongValue(value.chunks, value.expireAt, () => this.wholeText(key, value)!);
+    return new LongValue(value.chunks.type, value.chunks, value.expireAt, () => this.wholeText(key, value)!);
   }
 
   typeOf(key: string): VersionType {
@@ -274,48 +274,38 @@ export abstract class KeyAccess extends Routable implements Whole {
 
   write(key: string, payload: string, expireAt: number, db = this.db): void {
     const staged = this.stagedValue;
-    this.writeText(key, db, STRING, staged?.chunks ?? staged?.payload ?? payload, expireAt);
+    this.writeKind(key, STRING, staged?.chunks ?? staged?.payload ?? payload, expireAt, db);
   }
 
-  writeKind(key: string, kind: Kind, payload: string, expireAt: number, db = this.db): void {
-    expectKinds(this.server);
-    this.writeText(key, db, kind, payload, expireAt);
+  writeKind(key: string, type: TextType, text: NewText, expireAt: number, db = this.db): void {
+    const old = expireAt === KEEP_EXPIRY ? this.readAny(key, db) : undefined;
+    this.writeText(this.placeOf(key, db), type, text, expireAt, old);
   }
 
-  private writeText(
-    key: string,
-    db: number,
-    type: TextType,
-    text: string | ChunkedString,
-    expireAt: number,
-  ): void {
+  /** With `KEEP_EXPIRY`, `old` must be the key's value. */
+  private writeText(index: number, type: TextType, text: NewText, expireAt: number, old?: Value): void {
+    if (isKind(type)) expectKinds(this.server);
     const keeps = expireAt === KEEP_EXPIRY;
-    const old = keeps ? this.readAny(key, db) : undefined;
+    if (typeof text === 'string' && !keeps) return this.writeAt(index, type, text, expireAt);
     const until = keeps ? (old?.expireAt ?? 0) : expireAt;
-    if (typeof text !== 'string')
-      return this.writeChunks(key, db, () => text, until, keeps ? 'value' : 'all');
-    if (!keeps) return this.writeAt(this.placeOf(key, db), type, text, until);
-    if (isKind(type) && old?.chunks?.type === type && text.length > longestWhole(type))
-      return this.writeChunks(key, db, (dot) => old.chunks!.replacedBy(text, dot), until, 'value');
-    this.changeAt(this.placeOf(key, db), (record, dot) =>
-      rewritten(record, this.expiredUpTo, dot, text, until, this.writers, type),
-    );
+    this.changeAt(index, (record, dot) => {
+      const { expiredUpTo: now, writers } = this;
+      let next = typeof text === 'function' ? text(dot) : text;
+      // A long value of a kind keeps those of its chunks that have not changed.
+      const base = isKind(type) && old?.type === type ? old.chunks : undefined;
+      if (base && typeof next === 'string' && next.length > longestWhole(type))
+        next = base.replacedBy(next, dot);
+      if (typeof next === 'string') return rewritten(record, now, dot, next, until, writers, type);
+      return chunked(record, now, dot, next, until, keeps ? 'value' : 'all', writers);
+    });
   }
 
   patch(key: string, patches: readonly RangeWrite[], length: number): void {
     this.patchKind(key, STRING, patches, length);
   }
 
-  patchKind(
-    key: string,
-    type: TextType,
-    patches: readonly RangeWrite[],
-    length: number,
-    db = this.db,
-    expireAt?: number,
-  ): void {
-    const value = this.readKind(key, type, db);
-    if (isKind(type)) expectKinds(this.server);
+  patchKind(key: string, type: TextType, patches: readonly RangeWrite[], length: number): void {
+    const value = this.readKind(key, type);
     const oldLength = textIn(value).length;
     let padding = length - oldLength;
     for (const patch of patches) padding -= patch[1].length;
@@ -323,34 +313,23 @@ export abstract class KeyAccess extends Routable implements Whole {
     if (value?.chunks === undefined && !(isLong && hasChunks(this.server))) {
       if (padding > 0) this.whole.workingSet.pad(padding);
       const text = patchedText(value?.payload ?? '', patches, length);
-      return this.writeText(key, db, type, text, expireAt ?? KEEP_EXPIRY);
+      return this.writeText(this.placeOf(key), type, text, KEEP_EXPIRY, value);
     }
-    const patched = (dot: NewDot): ChunkedString =>
-      (value?.chunks ?? ChunkedString.of(value?.payload ?? '', dot, type)).patched(patches, length, dot);
     if (this.whole !== this || patches.length > FEW_EDITS)
-      this.whole.workingSet.patch(db, key, patches, value?.chunks?.length ?? length);
-    this.writeChunks(key, db, patched, expireAt ?? value?.expireAt ?? 0, expireAt ? 'all' : 'value');
+      this.whole.workingSet.patch(this.db, key, patches, value?.chunks?.length ?? length);
+    const patched = (dot: NewDot): ChunkedString => inChunks(value, type, dot).patched(patches, length, dot);
+    this.writeText(this.placeOf(key), type, patched, KEEP_EXPIRY, value);
   }
 
   stagePiece(name: string, piece: RangeWrite, expireAt: number): void {
-    this.patchKind(name, STRING, [piece], piece[0] + piece[1].length, MARKS_DB, expireAt);
-  }
-
-  private writeChunks(
-    key: string,
-    db: number,
-    chunksBy: (dot: NewDot) => ChunkedString,
-    expireAt: number,
-    changes: Changes,
-  ): void {
-    this.changeAt(this.placeOf(key, db), (record, dot) =>
-      chunked(record, this.expiredUpTo, dot, chunksBy(dot), expireAt, changes, this.writers),
-    );
+    const [value, length] = [this.read(name, MARKS_DB), piece[0] + piece[1].length];
+    const patched: NewText = (dot) => inChunks(value, STRING, dot).patched([piece], length, dot);
+    this.writeKind(name, STRING, patched, expireAt, MARKS_DB);
   }
 
   move(key: string, value: Value): void {
     const { chunks, expireAt } = value;
-    if (chunks !== undefined) return this.writeChunks(key, this.db, () => chunks, expireAt, 'all');
+    if (chunks !== undefined) return this.writeKind(key, chunks.type, chunks, expireAt);
     if (!(value instanceof LargeVersion) || !this.mayInherit(value)) return this.put(key, value, expireAt);
     const index = this.placeOf(key);
     const dot = this.coordinator.nextDot(this.operation!, this.operationIndex(index));
@@ -407,26 +386,19 @@ export abstract class KeyAccess extends Routable implements Whole {
     if (isKind(type)) return this.writeKind(key, type, value.payload, expireAt, db);
     if (!isCollection(type)) return this.write(key, value.payload, expireAt, db);
     const { elements } = collectionOf(value, this.writers);
-    const large = elements instanceof LargeElements ? elements : undefined;
-    const isLong = large !== undefined && isLongToStore(large.size, large.bytes);
-    const staged = isLong
-      ? this.stage(key, db, type, textsOf(large), type === SORTED_SET ? large : undefined)
-      : undefined;
-    if (large !== undefined && staged === undefined) {
-      this.expectStored(key, large.size);
-      this.whole.workingSet.expect(key, memoryOfAll(large));
+    if (elements instanceof LargeElements) {
+      const isLong = isLongToStore(elements.size, elements.bytes);
+      const staged = isLong && this.stage(this.placeOf(key, db), type, textsOf(elements), elements);
+      if (staged) return this.replace(key, type, staged, expireAt, db);
+      this.expectStored(key, elements.size);
+      this.whole.workingSet.expect(key, memoryOfAll(elements));
     }
-    this.replace(key, type, staged ?? textsOf(elements), expireAt, db);
+    this.replace(key, type, textsOf(elements), expireAt, db);
   }
 
-  staged(
-    key: string,
-    type: CollectionType,
-    elements: Iterable<NewElement | undefined>,
-    { walked, least, bytes }: Forecast,
-  ): Staged | undefined {
-    this.expectStored(key, least);
-    return isLongToStore(walked, bytes) ? this.stage(key, this.db, type, elements) : undefined;
+  staged(key: string, type: CollectionType, elements: Supply, size: Forecast): Staged | undefined {
+    this.expectStored(key, size.least);
+    return isLongToStore(size.walked, size.bytes) ? this.stage(this.placeOf(key), type, elements) : undefined;
   }
 
   /**
@@ -443,32 +415,16 @@ export abstract class KeyAccess extends Routable implements Whole {
    */
   protected abstract get mayStageOnDisk(): boolean;
 
-  private stage(
-    key: string,
-    db: number,
-    type: CollectionType,
-    elements: Iterable<NewElement | undefined>,
-    scored?: LargeElements,
-  ): Staged | undefined {
+  /** Stages a new collection for the key at index `to`. It is a copy of `from`, if that is given. */
+  private stage(to: number, type: CollectionType, supply: Supply, from?: LargeElements): Staged | undefined {
     if (!this.mayStageOnDisk) return undefined;
-    const index = this.placeOf(key, db);
-    return this.staging?.({
-      key: this.keys.at(index),
-      type,
-      elements,
-      scores: scored?.scores,
-      records: Array.from({ length: this.keys.count }, (_, i) => this.record(i)),
-      nextDot: () => this.coordinator.nextDot(this.operation!, index),
-    });
+    const scores = type === SORTED_SET ? from?.scores : undefined;
+    const records = Array.from({ length: this.keys.count }, (_, i) => this.record(i));
+    const nextDot = (): NewDot => this.coordinator.nextDot(this.operation!, to);
+    return this.staging?.({ key: this.keys.at(to), type, elements: supply, scores, records, nextDot });
   }
 
-  replace(
-    key: string,
-    type: CollectionType,
-    elements: Iterable<NewElement> | Staged,
-    expireAt: number,
-    db = this.db,
-  ): void {
+  replace(key: string, type: CollectionType, elements: NewElements, expireAt: number, db = this.db): void {
     const index = this.placeOf(key, db);
     if ('dot' in elements) {
       const contentOf: ContentOf = (record, dot) =>
@@ -496,9 +452,9 @@ export abstract class KeyAccess extends Routable implements Whole {
    * versions, and leaves concurrent writes visible.
    */
   supersede(key: string, context: Context, payload: string | null, expireAt: number): void {
-    const index = this.placeOf(key);
-    if (payload === null) this.writeAt(index, TOMBSTONE, NEVER_WRITTEN, 0, context);
-    else this.writeAt(index, STRING, payload, expireAt, context);
+    const index = this.operationIndex(this.placeOf(key));
+    if (payload !== null) this.coordinator.write(this.operation!, index, STRING, payload, expireAt, context);
+    else this.coordinator.write(this.operation!, index, TOMBSTONE, NEVER_WRITTEN, 0, context);
   }
 
   /**
@@ -522,14 +478,8 @@ export abstract class KeyAccess extends Routable implements Whole {
     return this.whole.isTried ? content : allowed(key, content);
   }
 
-  private writeAt(
-    index: number,
-    type: VersionType,
-    payload: string,
-    expireAt: number,
-    over: Context | null = null,
-  ): void {
-    this.coordinator.write(this.operation!, this.operationIndex(index), type, payload, expireAt, over);
+  private writeAt(index: number, type: VersionType, payload: string, expireAt: number): void {
+    this.coordinator.write(this.operation!, this.operationIndex(index), type, payload, expireAt);
   }
 
   private changeAt(index: number, contentOf: ContentOf, dot?: NewDot): void {
@@ -557,6 +507,10 @@ export abstract class KeyAccess extends Routable implements Whole {
     if (index === -1) throw new Error(`${this.row.spec.name} touches a key that its row does not name`);
     return index;
   }
+}
+
+function inChunks(value: Value | undefined, type: TextType, dot: NewDot): ChunkedString {
+  return value?.chunks ?? ChunkedString.of(value?.payload ?? '', dot, type);
 }
 
 function isLongToStore(elements: number, bytes: number): boolean {

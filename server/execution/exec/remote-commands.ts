@@ -63,16 +63,7 @@ export class RemoteCommands implements CallOwner {
   private clientOf(peer: PeerId): ClientState {
     const { clients, executor } = this;
     if (clients[peer] !== undefined) return clients[peer];
-    const noBuffers = () => ({ output: 0, input: 0 });
-    clients[peer] = new ClientState(
-      0,
-      'another node',
-      '',
-      executor.server.nowMs(),
-      false,
-      () => {},
-      noBuffers,
-    );
+    clients[peer] = new ClientState(0, 'another node', '', executor.server.nowMs(), false);
     clients[peer].transaction = new Transaction(clients[peer], executor);
     return clients[peer];
   }

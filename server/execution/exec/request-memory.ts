@@ -1,6 +1,6 @@
 // Decides whether the arguments of a command or transaction are too large.
 
-import { Refusal } from '../../protocol/resp/index.js';
+import { Refusal, type SkippedCommand } from '../../protocol/resp/index.js';
 import { hasPeers, type ServerContext } from '../../services/call/index.js';
 import type { ClientState, RequestSize } from '../../services/client/index.js';
 import type { CommandRow } from '../../services/table/index.js';
@@ -47,7 +47,7 @@ export class ArgumentMeter {
   }
 
   /** Like `sizeOf`, for a command of which only the name and the sizes are known. */
-  sizeOfUnread(name: string, count: number, bytes: number): RequestSize {
+  sizeOfUnread({ name, count, bytes }: SkippedCommand): RequestSize {
     const row = this.server.table.names.find([name]) ?? this.server.table.none;
     return this.sum(row, count, bytes, row.spec.valueAt === undefined ? 0 : bytes, 0);
   }
@@ -57,7 +57,7 @@ export class ArgumentMeter {
    * many arguments.
    */
   mostBytes(name: string, count: number): number {
-    const [empty, long] = [0, 2 ** 30].map((bytes) => this.sizeOfUnread(name, count, bytes));
+    const [empty, long] = [0, 2 ** 30].map((bytes) => this.sizeOfUnread({ name, count, bytes }));
     if (!this.fits(empty)) return -1;
     return Math.ceil((2 ** 30 * (this.limit(requestBytes) - empty.needed)) / (long.needed - empty.needed));
   }

@@ -40,8 +40,10 @@ export abstract class Routable implements Request {
   abstract readonly repeatable: ForwardedRequest['repeatable'];
   /** True if an earlier attempt of the request may have been applied. */
   doubtful = false;
-  /** Called before the forwarder takes the request. */
-  onForward: ((forwarded: ForwardedRequest) => void) | undefined;
+  /** The client for whose blocking command this request may take an element. */
+  popsFor: ForwardedRequest['client'] = null;
+  /** The forwarder's state of such a request, which shows whether its outcome is certain. */
+  forwardedPop: ForwardedRequest | undefined;
   /** Called once when the command finishes. Only a command that has outgrown its first way has one. */
   onFinish: (() => void) | undefined;
 

@@ -1,3 +1,5 @@
+// Takes a request to where it runs: whether it is measured first, goes through a register, or is forwarded.
+
 import type { Node } from '../../../cluster/node/index.js';
 import { ONLY_GROUP, slotOf, type Topology } from '../../../cluster/ring/index.js';
 import {
@@ -8,13 +10,19 @@ import {
   type Outgrown,
   type Step,
 } from '../../../cluster/rpc/index.js';
+import { loadAll, type RecordEntry } from '../../../storage/records/index.js';
 import { Errors } from '../../protocol/resp/index.js';
-import { SMALL_STEP_KEYS } from '../../settings/config/index.js';
+import { COPIES, SMALL_STEP_KEYS, unmeasuredKeys } from '../../settings/config/index.js';
 import { type Payload, type Queue, SCRIPT_TOO_LONG } from './call-codec.js';
 import type { ExecHost } from './exec-host.js';
-import { measure, needsMeasuring } from './large-steps.js';
+import { argumentBytes } from './request-memory.js';
 import type { Routable } from './routable.js';
-import { NEEDS_MEMORY } from './working-set.js';
+import { loadedBytes, NEEDS_MEMORY, stepBytes, WorkingSet } from './working-set.js';
+
+/** The most records that are loaded at once to measure a step. */
+const KEYS_AT_ONCE = 512;
+/** The memory for the header of an argument's string. */
+const STRING_BYTES = 16;
 
 /**
  * Starts a request on the right node: a plain read on this node, anything else on its keys' coordinator. Pass
@@ -41,6 +49,103 @@ export function routeAnySize(host: ExecHost, request: Routable, commands: Queue,
   );
 }
 
+/**
+ * Whether the request has to be measured before it starts. `isFollowed` means that later requests of its
+ * connection would overtake it during the measuring.
+ */
+export function needsMeasuring({ server }: ExecHost, request: Routable, isFollowed = false): boolean {
+  const { keys, serial, hold, isFollower } = request;
+  if (serial && keys.count > SMALL_STEP_KEYS) return true;
+  if (keys.count === 1 || isFollowed || isFollower || hold !== undefined) return false;
+  return keys.count > unmeasuredKeys(server.settings.values);
+}
+
+/**
+ * Measures the stored values of a request with so many keys that they might not fit into memory together.
+ * Calls `done` with null if the request fits. `textBytes` is the size of its arguments and stored values.
+ *
+ * Every replica holds all records of a step at once, and the request does not show how long they are. So the
+ * client's node first measures its own copies, a few at a time. A request that is refused here has not been
+ * sent to any other node.
+ */
+export function measure(
+  { server, coordinator: { store, ledger }, node, work }: ExecHost,
+  request: Routable,
+  commands: Queue,
+  done: (failure: Failure | null, textBytes: number) => void,
+): void {
+  const { keys, serial } = request;
+  const sent = commands.reduce((sum, { argv }) => sum + argumentBytes(argv, STRING_BYTES), 0);
+  const atOnce = Math.min(KEYS_AT_ONCE, unmeasuredKeys(server.settings.values));
+  const meter = new WorkingSet(server);
+  const goOn = (from: number, stored: number): void => {
+    const needed = stepBytes(keys.count, sent + stored);
+    const refusal =
+      (serial ? meter.keysRefusal(true, keys.count, needed) : null) ?? meter.valuesRefusal(stored);
+    const end = (): void => {
+      request.now = server.nowMs();
+      done(refusal && Failure.parse(refusal.message), sent + stored);
+    };
+    if (refusal !== null || from >= keys.count)
+      return stored * COPIES.value > ledger.bytesWithoutTurn ? ledger.whenTurn(end) : end();
+    const entries: RecordEntry[] = [];
+    for (let i = from; i < Math.min(keys.count, from + atOnce); i++) {
+      const { db, slot, key } = keys.at(i);
+      if (node.topology.isReplica[slot] === 1) entries.push(store.pin(db, slot, key));
+    }
+    loadAll(store, entries, () => {
+      const bytes = entries.reduce((sum, { record }) => sum + loadedBytes(record), stored);
+      for (const entry of entries) store.unpin(entry);
+      work.soon(() => goOn(from + atOnce, bytes));
+    });
+  };
+  goOn(0, 0);
+}
+
+type Leveled = Pick<Routable, 'isWrite' | 'readLevel' | 'writeLevel'>;
+
+/**
+ * Whether a plain request with `count` keys of one slot is *joint*: a sharded cluster sends it through the
+ * slot's register, so that its keys are read or written at one moment. Otherwise replicas apply a write
+ * record by record, and a quorum read asks for each key separately.
+ *
+ * A joint request falls back to a plain one if:
+ * - no majority votes;
+ * - it is a write that the slot's coordinator cannot lead (another leader would race with the coordinator's
+ *   plain writes);
+ * - it has more than 20,000 keys, or would propose more than 4 MB;
+ * - it is a read-only script that reaches into another slot.
+ *
+ * Only the sending node makes a write fall back, because only it knows that no other attempt is in progress.
+ */
+export function isJoint(node: Node, request: Routable, slot: number, count: number): boolean {
+  const { topology } = node;
+  if (request.serial || request.hold !== undefined || count < 2 || count > SMALL_STEP_KEYS) return false;
+  if (topology.alone || topology.unsharded) return false;
+  if (topology.sizeOf(slot) === 1 || topology.liveReplicas(slot) < topology.majorityOf(slot)) return false;
+  return node.coordinator.aboveMajority(request, slot) === 0;
+}
+
+/** Makes the request joint, if it has several keys of one slot and `isJoint` allows it. */
+export function promoteIfJoint(node: Node, request: Routable): void {
+  const { keys } = request;
+  if (keys.count > 1 && keys.inOneSlot && isJoint(node, request, keys.slot, keys.count))
+    request.promote(true);
+}
+
+/**
+ * Whether an unsharded cluster sends a request through its register although the request need not be
+ * linearizable. It does so for every write whose level is a majority or more. It does so for a read at such a
+ * level only if `isTogether`: the read must be consistent with other keys or commands. See
+ * `promoteIfDependent` for a cluster that has sharded itself.
+ */
+export function becomesStep({ topology, coordinator }: Node, request: Leveled, isTogether = false): boolean {
+  const mayBe = request.isWrite
+    ? topology.hasSteps || topology.hasSerialWrites
+    : topology.hasSteps && isTogether;
+  return mayBe && coordinator.aboveMajority(request) >= 0;
+}
+
 /** Whether these keys can be written in one atomic operation. */
 export function inOneGroup(topology: Topology, keys: readonly string[]): boolean {
   return topology.alone || new Set(keys.map((key) => topology.groupOf(slotOf(key)))).size === 1;
@@ -59,7 +164,12 @@ export class Forwarded extends ForwardedRequest {
     this.isOfSlot = serial && !isStep && !request.isKeyless && (isFollowed || repeatable !== 'reads');
     this.isJointWrite = request.isJoint && request.isWrite;
     this.isStep = (isStep || this.isOfSlot) && wholeAnswer !== undefined;
-    request.onForward?.(this);
+    if (request.popsFor === null) return;
+    // The forwarder keeps asking for the outcome of a linearizable pop, even while there is no majority. A
+    // joint write must instead be able to fall back to a plain one.
+    this.awaitsOutcome = request.isWrite && serial && !request.isJoint;
+    this.client = request.popsFor;
+    request.forwardedPop = this;
   }
 
   payload(): Payload {
@@ -117,48 +227,4 @@ export class ForwardedRead extends Forwarded {
     if (request.keys.count === 1 && answer.startsWith(`-${NEEDS_MEMORY} `)) host.coordinator.begin(request);
     else super.answered(answer);
   }
-}
-
-type Leveled = Pick<Routable, 'isWrite' | 'readLevel' | 'writeLevel'>;
-
-/**
- * Whether a plain request with `count` keys of one slot is *joint*: a sharded cluster sends it through the
- * slot's register, so that its keys are read or written at one moment. Otherwise replicas apply a write
- * record by record, and a quorum read asks for each key separately.
- *
- * A joint request falls back to a plain one if:
- * - no majority votes;
- * - it is a write that the slot's coordinator cannot lead (another leader would race with the coordinator's
- *   plain writes);
- * - it has more than 20,000 keys, or would propose more than 4 MB;
- * - it is a read-only script that reaches into another slot.
- *
- * Only the sending node makes a write fall back, because only it knows that no other attempt is in progress.
- */
-export function isJoint(node: Node, request: Routable, slot: number, count: number): boolean {
-  const { topology } = node;
-  if (request.serial || request.hold !== undefined || count < 2 || count > SMALL_STEP_KEYS) return false;
-  if (topology.alone || topology.unsharded) return false;
-  if (topology.sizeOf(slot) === 1 || topology.liveReplicas(slot) < topology.majorityOf(slot)) return false;
-  return node.coordinator.aboveMajority(request, slot) === 0;
-}
-
-/** Makes the request joint, if it has several keys of one slot and `isJoint` allows it. */
-export function promoteIfJoint(node: Node, request: Routable): void {
-  const { keys } = request;
-  if (keys.count > 1 && keys.inOneSlot && isJoint(node, request, keys.slot, keys.count))
-    request.promote(true);
-}
-
-/**
- * Whether an unsharded cluster sends a request through its register although the request need not be
- * linearizable. It does so for every write whose level is a majority or more. It does so for a read at such a
- * level only if `isTogether`: the read must be consistent with other keys or commands. See
- * `promoteIfDependent` for a cluster that has sharded itself.
- */
-export function becomesStep({ topology, coordinator }: Node, request: Leveled, isTogether = false): boolean {
-  const mayBe = request.isWrite
-    ? topology.hasSteps || topology.hasSerialWrites
-    : topology.hasSteps && isTogether;
-  return mayBe && coordinator.aboveMajority(request) >= 0;
 }

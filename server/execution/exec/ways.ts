@@ -9,10 +9,9 @@ import type { OwnInput, RunInput } from './atomic-run.js';
 import type { CommandCall } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
 import { haveDatabases } from './key-access.js';
-import { needsMeasuring } from './large-steps.js';
 import { canBeCut, isLong } from './pieces/long-command.js';
 import { isLongSet } from './pieces/long-set.js';
-import { becomesStep, isJoint, promoteIfJoint } from './router.js';
+import { becomesStep, isJoint, needsMeasuring, promoteIfJoint } from './router.js';
 import type { ExecRun } from './transactions/exec-run.js';
 
 /**

@@ -182,9 +182,8 @@ export class WorkingSet {
   private portionAfter(keys: number, valueBytes: number): number {
     const least = unmeasuredKeys(this.server.settings.values);
     if (keys < least) return least;
-    const fitting = Math.floor(
-      (keys * (requestBytes(this.server.settings.values) - valueBytes)) / (valueBytes + 1),
-    );
+    const leftBytes = requestBytes(this.server.settings.values) - valueBytes;
+    const fitting = Math.floor((keys * leftBytes) / (valueBytes + 1));
     return Math.max(least, keys < SMALL_STEP_KEYS ? Math.min(fitting, SMALL_STEP_KEYS) : fitting);
   }
 
@@ -403,12 +402,10 @@ function originalsOf({ places }: Operation): Map<object, LargeElements> {
 
 /** The bytes of a written record. Of a large value, only the new elements or chunks count. */
 function newBytes(record: KeyRecord | null, originals: ReadonlyMap<object, LargeElements>): number {
-  let bytes = 0;
-  for (const version of record?.siblings ?? []) {
-    if (!(version instanceof LargeVersion)) {
-      bytes += version.payload.length;
-      continue;
-    }
+  const large = largeSiblings(record) ?? [];
+  // Begin with the bytes of the other siblings.
+  let bytes = loadedBytes(record) - large.length * LARGE_COLLECTION_BYTES;
+  for (const version of large) {
     const { elements } = version.collection;
     // Reading the sum also makes the tree let go of the elements that were replaced.
     const all = elements.sum.bytes;

@@ -138,12 +138,12 @@ export class ClientState {
      * Closes the connection at once, without sending pending replies. To send them first, set
      * `closeAfterReply` instead.
      */
-    readonly kill: () => void,
+    readonly kill: () => void = () => {},
     /**
      * Returns the bytes of replies that wait to be sent (`output`), and the received bytes that wait to be
      * parsed into a command (`input`).
      */
-    readonly buffers: () => { output: number; input: number },
+    readonly buffers: () => { output: number; input: number } = () => ({ output: 0, input: 0 }),
   ) {
     this.authenticated = !needsPassword;
     this.lastCommandMs = createdMs;

@@ -1,6 +1,6 @@
 import { type Blocking, type Ending, OUTCOME_LOST } from '../../../../cluster/blocking/index.js';
 import { DEFAULT, slotOf } from '../../../../cluster/ring/index.js';
-import { Failure, type ForwardedRequest, SELF } from '../../../../cluster/rpc/index.js';
+import { Failure, SELF } from '../../../../cluster/rpc/index.js';
 import { refuseByRights } from '../../../commands/index.js';
 import { Errors, isError, type ReplyBytes } from '../../../protocol/resp/index.js';
 import { type Awaited, awaitedBy, type BlockingCalls, type Reading } from '../../../services/call/index.js';
@@ -12,6 +12,12 @@ import { BlockingAttempt, WAITS } from './blocking-attempt.js';
 
 const DEFAULT_LEVELS: Levels = { readLevel: DEFAULT, writeLevel: DEFAULT };
 const NO_ENTRIES: ReadonlySet<ReplyBytes> = new Set(['*-1\r\n', '_\r\n']);
+/**
+ * Error codes that come from the cluster. Unlike a command's own error, they do not show whether an earlier
+ * attempt took an element.
+ */
+const CLUSTER_CODES = ['NOQUORUM', 'OVERLOADED', 'CLUSTERDOWN', 'MISCONF'];
+const REPLY_LOST = '-ERR the command was run';
 
 /** Runs blocking commands such as `BLPOP`, which wait until a key has an element to take. */
 export class BlockingCommands implements BlockingCalls {
@@ -42,13 +48,15 @@ export class BlockingCommands implements BlockingCalls {
           lastReply = reply;
           const text = typeof reply === 'string' ? reply : '';
           const ticket = text.startsWith(WAITS) ? Number(text.slice(WAITS.length)) : 0;
-          if (outcome.isLost(reply)) done(0, OUTCOME_LOST);
-          else done(ticket, isError(text) ? text.slice(1, -2) : null, outcome.isRerouted);
+          // The attempt may have run on a node other than the slot's coordinator.
+          const isRerouted = attempt.forwardedPop?.doubtful || attempt.forwardedPop?.passedBy !== undefined;
+          if (isLost(attempt, reply)) done(0, OUTCOME_LOST);
+          else done(ticket, isError(text) ? text.slice(1, -2) : null, isRerouted);
         });
         // Restart the timer, so that statistics and the slow log count the work and not the waiting.
         call.startedAt = server.preciseNow();
         const attempt = new BlockingAttempt(this.executor, call, awaited, visit, SELF, owner);
-        const outcome = new PopOutcome(attempt);
+        attempt.popsFor = client;
         this.send(attempt);
       },
       blocked: () => {
@@ -106,11 +114,11 @@ export class BlockingCommands implements BlockingCalls {
     const readsFirst = awaited.keys.length > 1 && (inOneGroup(node.topology, awaited.keys) || neverWaits);
     if (call.row.isWrite && !readsFirst) return this.start(call, awaited);
     const read = this.readOf(call, (reply) => {
-      if (outcome.isLost(reply)) end(call, 'lost');
+      if (isLost(read, reply)) end(call, 'lost');
       else if (NO_ENTRIES.has(reply) && call.server.clients.has(call.client.id)) this.start(call, awaited);
       else call.answered(reply);
     });
-    const outcome = new PopOutcome(read);
+    read.popsFor = call.client;
     this.executor.admit(read);
   }
 
@@ -147,40 +155,10 @@ function end(call: CommandCall, how: Ending, reply: ReplyBytes = ''): void {
   call.finish(null);
 }
 
-/**
- * Error codes that come from the cluster. Unlike a command's own error, they do not show whether an earlier
- * attempt took an element.
- */
-const CLUSTER_CODES = ['NOQUORUM', 'OVERLOADED', 'CLUSTERDOWN', 'MISCONF'];
-const REPLY_LOST = '-ERR the command was run';
-
-/**
- * Tracks the outcome of a call that may take an element for a blocking command. If the call is linearizable,
- * the forwarder keeps asking until the outcome is known, even while there is no majority.
- */
-class PopOutcome {
-  private forwarded: ForwardedRequest | undefined;
-
-  constructor(call: CommandCall) {
-    call.onForward = (forwarded) => {
-      // A joint write uses the register only to change its keys at one moment (see `isJoint` in `router.ts`).
-      // The forwarder does not keep asking for its outcome, so that it can fall back to a plain write.
-      forwarded.awaitsOutcome = call.isWrite && call.serial && !call.isJoint;
-      forwarded.client = call.client;
-      this.forwarded = forwarded;
-    };
-  }
-
-  /** Whether the call may have run on a node other than the slot's coordinator. */
-  get isRerouted(): boolean {
-    return this.forwarded !== undefined && (this.forwarded.doubtful || this.forwarded.passedBy !== undefined);
-  }
-
-  /** Whether a linearizable call may have taken an element that this reply does not contain. */
-  isLost(reply: ReplyBytes): boolean {
-    if (!this.forwarded?.awaitsOutcome || typeof reply !== 'string') return false;
-    const failure = Failure.inReply(reply);
-    if (failure === undefined || !CLUSTER_CODES.includes(failure.code)) return reply.startsWith(REPLY_LOST);
-    return this.forwarded.doubtful || failure.isInDoubt;
-  }
+/** Whether a linearizable pop may have taken an element that this reply does not contain. */
+function isLost({ forwardedPop }: CommandCall, reply: ReplyBytes): boolean {
+  if (!forwardedPop?.awaitsOutcome || typeof reply !== 'string') return false;
+  const failure = Failure.inReply(reply);
+  if (failure === undefined || !CLUSTER_CODES.includes(failure.code)) return reply.startsWith(REPLY_LOST);
+  return forwardedPop.doubtful || failure.isInDoubt;
 }

@@ -29,7 +29,7 @@ export function canBeCut({ row, argv }: Pick<CommandCall, 'row' | 'argv'>): bool
 
 /**
  * Whether the command must be the only one in progress on its connection. That includes a command with so
- * many keys that it is measured first (`large-steps.ts`): later commands would overtake it meanwhile.
+ * many keys that it is measured first (`router.ts`): later commands would overtake it meanwhile.
  */
 export function runsAlone(call: CommandCall): boolean {
   const { row, argv, db, server } = call;

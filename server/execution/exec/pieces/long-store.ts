@@ -12,7 +12,7 @@ import {
   visible,
 } from '../../../../storage/values/index.js';
 import type { Staged } from '../../../services/table/index.js';
-import { STAGE_FIRST, type StagingOrder } from '../staging.js';
+import { STAGE_FIRST, type StagingOrder } from '../long-value.js';
 import { withPagesExplained } from '../working-set.js';
 import { CommandPieces } from './pieces.js';
 
@@ -95,36 +95,29 @@ export class LongStore extends CommandPieces {
     this.executor.startAdmitted(part);
   }
 
+  /** Writes the next piece of the collection to disk. */
   private fill(filling: Filling, ended: () => void): void {
     const written = (error: Error | null): void => {
       if (error !== null) this.failure = failureOf(error);
       ended();
     };
-    let some: Element[];
-    let ranks: Ranked[] | undefined;
+    const some: Element[] = [];
+    const ranks: Ranked[] = [];
     try {
-      some = this.nextElements(filling);
-      ranks = filling.ranks && some.map(() => filling.ranks!.next().value as Ranked);
+      for (let left = PIECES.scattered, room = PIECES.bytes; left > 0 && room > 0 && this.isFilling; left--) {
+        const next = filling.versions.next();
+        this.isFilling = !next.done;
+        if (next.done || next.value === undefined) continue;
+        const [name, version] = next.value;
+        some.push(elementOf(name, liesByName(filling.order.type), version));
+        if (filling.ranks !== undefined) ranks.push(filling.ranks.next().value as Ranked);
+        room -= name.length + version.payload.length;
+      }
     } catch (error) {
       return written(error as Error);
     }
     if (some.length === 0) written(null);
-    else filling.body.add(some, written, ranks);
-  }
-
-  private nextElements({ versions, order }: Filling): Element[] {
-    const some: Element[] = [];
-    const areByName = liesByName(order.type);
-    for (let left = PIECES.scattered, room = PIECES.bytes; left > 0 && room > 0; left--) {
-      const next = versions.next();
-      this.isFilling = next.done !== true;
-      if (next.done) break;
-      if (next.value === undefined) continue;
-      const [name, version] = next.value;
-      some.push(elementOf(name, areByName, version));
-      room -= name.length + version.payload.length;
-    }
-    return some;
+    else filling.body.add(some, written, filling.ranks && ranks);
   }
 
   /**
@@ -135,18 +128,14 @@ export class LongStore extends CommandPieces {
     const { store, writers } = this.executor.coordinator;
     // Two records that are both invisible count as equal: an expired key may have been swept, or a tombstone
     // collected.
-    const isGone = (record: KeyRecord | null): boolean =>
-      visible(record, this.hold!.now, writers) === undefined;
-    const areSame = first.records.every(
-      (old, i) => old === records[i] || (isGone(old) && isGone(records[i])),
-    );
+    const isGone = (one: KeyRecord | null): boolean => visible(one, this.hold!.now, writers) === undefined;
+    const areSame = first.records.every((old, i) => old === records[i] || [old, records[i]].every(isGone));
     return areSame && store.flushedUpTo(key.db) < dot.hlc && nextDot().writer === dot.writer;
   }
 }
 
 function failureOf(error: Error): Failure {
   const explained = withPagesExplained(error) as Error;
-  return explained === error
-    ? Failure.of(`MISCONF Errors writing to disk: ${error.message}`, Effect.NotApplied)
-    : Failure.parse(explained.message);
+  if (explained !== error) return Failure.parse(explained.message);
+  return Failure.of(`MISCONF Errors writing to disk: ${error.message}`, Effect.NotApplied);
 }

@@ -66,8 +66,9 @@ export abstract class Pieces {
     if (this.isBusy || this.underWay === this.atOnce) return;
     this.isBusy = true;
     const yields = this.hold !== undefined || (begun > 0 && begun % this.perTurn === 0 && this.hasMore());
-    if (yields) (this.isWrite ? executor.writeWork : executor.work).soon(() => this.next());
-    else this.next();
+    if (!yields) this.next();
+    else if (this.isWrite) executor.disk.pace(() => executor.work.soon(() => this.next()));
+    else executor.work.soon(() => this.next());
   }
 
   /** Releases the locks and replies. Called when all pieces have finished. */

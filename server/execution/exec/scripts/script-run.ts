@@ -2,14 +2,7 @@ import { NotAtHand } from '../../../../cluster/replication/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
 import { denialOf } from '../../../commands/index.js';
 import { globMatch, parseInt64 } from '../../../protocol/formats/index.js';
-import {
-  CommandError,
-  Errors,
-  isError,
-  Refusal,
-  type ReplyBytes,
-  ReplyWriter,
-} from '../../../protocol/resp/index.js';
+import { CommandError, Errors, Refusal, type ReplyBytes, ReplyWriter } from '../../../protocol/resp/index.js';
 import { type Denial, denialLine } from '../../../services/acl/index.js';
 import { hasPeers, NO_REPLICAS, type ServerContext } from '../../../services/call/index.js';
 import { Kind, type QueuedCommand } from '../../../services/client/index.js';
@@ -154,12 +147,11 @@ export class ScriptRun implements ScriptCalls {
     else if (paused === undefined) this.start(program);
     else if (!paused.resume()) this.paused = paused;
     if (this.paused !== undefined) return undefined;
-    const reply = this.reply.take();
-    if (typeof program === 'string' || !isError(reply)) return reply;
+    const error = typeof program === 'string' ? undefined : this.reply.errorLine;
     // Redis would not have given an error of RingKV, so a script that does not catch it leaves nothing.
-    if (CATCHABLE.test(asText(reply))) throw refusalOf(withLuaLimit(asText(reply), this.server));
-    this.trace.counts.endedWith(asText(reply));
-    return reply;
+    if (error !== undefined && CATCHABLE.test(error)) throw refusalOf(withLuaLimit(error, this.server));
+    if (error !== undefined) this.trace.counts.endedWith(error);
+    return this.reply.take();
   }
 
   /** Ends a paused script. Returns the line at which it was, or '' if that is unknown. */

@@ -30,12 +30,8 @@ export class ScriptTrace {
   constructor(private readonly caller: ScriptCaller | undefined) {}
 
   get report(): ScriptReport {
-    const { shown, notShown } = this;
-    return {
-      shown: notShown === 0 ? shown : [...shown, scriptLine([`... (${notShown} more calls)`], 0)],
-      reads: [...(this.reads ?? [])],
-      denials: this.denials,
-    };
+    const rest = this.notShown === 0 ? [] : [scriptLine([`... (${this.notShown} more calls)`], 0)];
+    return { shown: this.shown.concat(rest), reads: [...(this.reads ?? [])], denials: this.denials };
   }
 
   /** Records a command that the script has run. `db` is the script's database after that command. */

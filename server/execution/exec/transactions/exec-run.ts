@@ -1,7 +1,6 @@
-import { askAgain, NotAtHand, Operation } from '../../../../cluster/replication/index.js';
+import { askAgain, hasLargeValue, NotAtHand, Operation } from '../../../../cluster/replication/index.js';
 import { ClusterLevel, ONLY_GROUP, slotOf } from '../../../../cluster/ring/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
-import { largeSiblings } from '../../../../storage/records/index.js';
 import type { ReplyBytes } from '../../../protocol/resp/index.js';
 import { hasPeers, withInternal } from '../../../services/call/index.js';
 import type { ExecDone, ExecOutcome, ScriptReport } from '../../../services/client/index.js';
@@ -107,11 +106,12 @@ export class ExecRun extends AtomicRun {
   /** Encodes only the commands with keys for forwarding. Those without keys run on the client's node. */
   encode(): Payload {
     const { settings, watches } = this.input;
-    for (const { row, argv } of this.withKeys)
+    const queued = this.withKeys;
+    for (const { row, argv } of queued)
       if (row.isScript) this.executor.server.scripts.keepForwarded(row.spec.name, argv[1], this.rights);
     const caller = callerToForward(this.input);
     const stage = this.isJoint ? 'joint' : this.needs.hasRoom ? 'large' : undefined;
-    return encodeExec(stage ? { ...settings, stage } : settings, watches, this.withKeys, caller);
+    return encodeExec({ settings: stage ? { ...settings, stage } : settings, watches, queued, caller });
   }
 
   answered(answer: string): void {
@@ -152,24 +152,17 @@ export class ExecRun extends AtomicRun {
   run(operation: Operation): void {
     this.operation = operation;
     if (operation.suspension === null) this.long = undefined;
-    const outcome = this.runAttributed();
+    const { long, input } = this;
+    // Run the commands, or commit the long attempt that has run them.
+    const run = (): ExecOutcome | NotAtHand => (long ? this.conclude(long, long.end!) : this.runAnew());
+    // CLIENT TRACKING treats the writes of scripts differently from a client's own writes.
+    const isScripted = input.client.tracking !== null && input.queued.some(({ row }) => row.isScript);
+    const outcome = isScripted ? this.executor.server.tracking.scripted(run) : run();
     this.outcome = outcome;
     if (outcome instanceof NotAtHand) return this.waitInPlace(operation, outcome);
     this.executor.server.crossSlot.step(this);
     this.hasRun?.(outcome === null);
     if (!this.serial && this.input.call?.row.reaches) this.input.call.markRun();
-  }
-
-  /**
-   * Runs the commands, or commits the long attempt that has run them. Marks the writes of scripts as such,
-   * because CLIENT TRACKING treats them differently from a client's own writes.
-   */
-  private runAttributed(): ExecOutcome | NotAtHand {
-    const { long, input } = this;
-    const run = (): ExecOutcome | NotAtHand =>
-      long === undefined ? this.runAnew() : this.conclude(long, long.end!);
-    const isScripted = input.client.tracking !== null && input.queued.some(({ row }) => row.isScript);
-    return isScripted ? this.executor.server.tracking.scripted(run) : run();
   }
 
   /**
@@ -316,7 +309,7 @@ export class ExecRun extends AtomicRun {
    */
   private get hasLargeValue(): boolean {
     if (this.input.queued.some(({ row }) => row.spec.pads)) return true;
-    return this.operation!.places.some(({ record }) => largeSiblings(record) !== undefined);
+    return this.operation!.places.some(({ record }) => hasLargeValue(record));
   }
 
   /**

@@ -94,10 +94,9 @@ export class LongExec extends Pieces {
  * `wayOfExec` in `ways.ts`.
  */
 function pieceAt(queued: Queue, at: number): Queue {
-  const most = Math.min(queued.length, at + COMMANDS_AT_ONCE);
-  let end = at;
-  for (let count = 0; end < most && count < ARGUMENTS_AT_ONCE; ) count += queued[end++].argv.length;
-  const commands = queued.slice(at, end);
-  const flushAt = commands.findIndex(({ row }) => row.isFlush);
-  return flushAt === -1 ? commands : commands.slice(0, Math.max(1, flushAt));
+  const most = queued[at].row.isFlush ? at + 1 : Math.min(queued.length, at + COMMANDS_AT_ONCE);
+  let [end, count] = [at + 1, queued[at].argv.length];
+  while (end < most && count < ARGUMENTS_AT_ONCE && !queued[end].row.isFlush)
+    count += queued[end++].argv.length;
+  return queued.slice(at, end);
 }

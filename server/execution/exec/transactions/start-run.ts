@@ -121,7 +121,6 @@ export function inputOf(call: CommandCall, queued: Queue, watches: WatchedKey[],
 
 /** Whether CLIENT TRACKING applies to any of the commands. */
 function remembers({ tracking }: ClientState, queued: Queue): boolean {
-  if (tracking === null) return false;
-  if (tracking.remembers) return true;
-  return tracking.options.optin && queued.some(({ row }) => row.spec.name === 'client|caching');
+  const optsIn = tracking?.options.optin && queued.some(({ row }) => row.spec.name === 'client|caching');
+  return optsIn || tracking?.remembers === true;
 }

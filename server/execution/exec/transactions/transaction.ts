@@ -124,8 +124,7 @@ export class Transaction implements ClientTransaction {
   }
 
   refuse(reason: string): string {
-    if (!this.active) return reason;
-    this.refusal ??= reason;
+    if (this.active) this.refusal ??= reason;
     this.dropCommands();
     return reason;
   }

@@ -1,13 +1,7 @@
 import type { Operation } from '../../../../cluster/replication/index.js';
 import { slotOf } from '../../../../cluster/ring/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
-import {
-  type KeyRecord,
-  UnreadablePage,
-  visible,
-  type WriterTable,
-  written,
-} from '../../../../storage/values/index.js';
+import { type KeyRecord, presence, type WriterTable, written } from '../../../../storage/values/index.js';
 import { hasPeers } from '../../../services/call/index.js';
 import { decodeAnswer, encodeWatch, GARBLED, type RemoteSettings } from '../call-codec.js';
 import type { ExecHost } from '../exec-host.js';
@@ -19,19 +13,10 @@ import { Routable } from '../routable.js';
  */
 export function fingerprint(record: KeyRecord | null, now: number, writers: WriterTable): string {
   if (record === null) return '';
-  const dots = written(record.siblings)
-    .map((version) => `${writers.id(version.writer)}:${version.hlc}`)
-    .join();
+  const dots = written(record.siblings).map(({ writer, hlc }) => `${writers.id(writer)}:${hlc}`);
   // A record without any written version is left by a transaction that only read a missing key. In Redis that
   // is not a change.
-  if (dots === '') return '';
-  try {
-    return (visible(record, now, writers) === undefined ? GONE : ALIVE) + dots;
-  } catch (error) {
-    // Treat the key as existing. The command that reads the unreadable page will report the error.
-    if (error instanceof UnreadablePage) return ALIVE + dots;
-    throw error;
-  }
+  return dots.length === 0 ? '' : (presence(record, now, writers) === undefined ? GONE : ALIVE) + dots.join();
 }
 
 const ALIVE = '+';
