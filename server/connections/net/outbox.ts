@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { lengthOfParts } from '../../../storage/values/index.js';
 import type { ReplyBytes } from '../../protocol/resp/index.js';
 import type { OutputLimit } from '../../settings/config/index.js';
 
@@ -33,12 +34,10 @@ export class Outbox {
       this.socket.write(reply, 'latin1');
       return reply.length;
     }
-    let added = 0;
-    for (const chunk of typeof reply === 'string' ? [reply] : reply) {
+    const added = lengthOfParts(reply);
+    for (const chunk of typeof reply === 'string' ? [reply] : reply)
       for (let at = 0; at < chunk.length; at += PIECE_BYTES)
         this.chunks.push(chunk.slice(at, at + PIECE_BYTES));
-      added += chunk.length;
-    }
     this.bytes += added;
     this.handOver();
     return added;

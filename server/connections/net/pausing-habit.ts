@@ -25,10 +25,8 @@ export class PausingHabit {
 
   /** Notes a silence of `ms` after the reply to this command. */
   note(command: string, ms: number): void {
-    const silences = this.byCommand.get(command) ?? { count: 0, shortestMs: ms };
-    silences.count++;
-    silences.shortestMs = Math.min(silences.shortestMs, ms);
-    this.byCommand.set(command, silences);
+    const { count, shortestMs } = this.byCommand.get(command) ?? { count: 0, shortestMs: ms };
+    this.byCommand.set(command, { count: count + 1, shortestMs: Math.min(shortestMs, ms) });
     this.totalMs += ms;
     this.count++;
     if (ms < LEAST_PAUSE_MS) return;

@@ -24,6 +24,10 @@ const KEYS_AT_ONCE = 512;
 /** The memory for the header of an argument's string. */
 const STRING_BYTES = 16;
 
+/** Gets null if the request fits. `textBytes` is the size of its arguments and stored values. */
+type Measured = (failure: Failure | null, textBytes: number) => void;
+type Leveled = Pick<Routable, 'isWrite' | 'readLevel' | 'writeLevel'>;
+
 /**
  * Starts a request on the right node: a plain read on this node, anything else on its keys' coordinator. Pass
  * the connection's `lanes` if later requests may be sent before this one is answered.
@@ -44,9 +48,8 @@ export function route(host: ExecHost, request: Routable, lanes?: Lanes): void {
  */
 export function routeAnySize(host: ExecHost, request: Routable, commands: Queue, lanes?: Lanes): void {
   if (!needsMeasuring(host, request, lanes !== undefined)) return route(host, request, lanes);
-  measure(host, request, commands, (failure) =>
-    failure ? request.finish(failure) : route(host, request, lanes),
-  );
+  const goOn: Measured = (failure) => (failure ? request.finish(failure) : route(host, request, lanes));
+  measure(host, request, commands, goOn);
 }
 
 /**
@@ -62,18 +65,14 @@ export function needsMeasuring({ server }: ExecHost, request: Routable, isFollow
 
 /**
  * Measures the stored values of a request with so many keys that they might not fit into memory together.
- * Calls `done` with null if the request fits. `textBytes` is the size of its arguments and stored values.
  *
  * Every replica holds all records of a step at once, and the request does not show how long they are. So the
  * client's node first measures its own copies, a few at a time. A request that is refused here has not been
  * sent to any other node.
  */
-export function measure(
-  { server, coordinator: { store, ledger }, node, work }: ExecHost,
-  request: Routable,
-  commands: Queue,
-  done: (failure: Failure | null, textBytes: number) => void,
-): void {
+export function measure(host: ExecHost, request: Routable, commands: Queue, done: Measured): void {
+  const { server, node, work } = host;
+  const { store, ledger } = host.coordinator;
   const { keys, serial } = request;
   const sent = commands.reduce((sum, { argv }) => sum + argumentBytes(argv, STRING_BYTES), 0);
   const atOnce = Math.min(KEYS_AT_ONCE, unmeasuredKeys(server.settings.values));
@@ -101,8 +100,6 @@ export function measure(
   };
   goOn(0, 0);
 }
-
-type Leveled = Pick<Routable, 'isWrite' | 'readLevel' | 'writeLevel'>;
 
 /**
  * Whether a plain request with `count` keys of one slot is *joint*: a sharded cluster sends it through the
@@ -140,9 +137,8 @@ export function promoteIfJoint(node: Node, request: Routable): void {
  * `promoteIfDependent` for a cluster that has sharded itself.
  */
 export function becomesStep({ topology, coordinator }: Node, request: Leveled, isTogether = false): boolean {
-  const mayBe = request.isWrite
-    ? topology.hasSteps || topology.hasSerialWrites
-    : topology.hasSteps && isTogether;
+  const { hasSteps, hasSerialWrites } = topology;
+  const mayBe = request.isWrite ? hasSteps || hasSerialWrites : hasSteps && isTogether;
   return mayBe && coordinator.aboveMajority(request) >= 0;
 }
 

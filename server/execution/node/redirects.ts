@@ -56,7 +56,8 @@ export class Redirects {
     if (slot === null) return null;
     if (slot === 'several')
       return isForAll && (topology.alone || !topology.unsharded) ? Errors.crossSlot : null;
-    const isWrite = row.spec.name === 'exec' ? client.transaction.writes : row.isWrite;
+    const isWrite =
+      row.spec.name === 'exec' ? client.transaction.commands.some((one) => one.row.isWrite) : row.isWrite;
     const readsReplica = client.readonlyMode && !isWrite;
     const isHere = mastersOf(topology)[slot] === topology.self || (readsReplica && topology.isSource(slot));
     if (!isForAll) {

@@ -54,8 +54,6 @@ export interface ClientTransaction {
   readonly active: boolean;
   /** The commands queued since MULTI. */
   readonly commands: readonly QueuedCommand[];
-  /** True if at least one queued command is a write. */
-  readonly writes: boolean;
   /** The approximate memory of the queued commands, in bytes. */
   readonly bytes: number;
   /**

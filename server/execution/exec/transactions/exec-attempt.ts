@@ -114,10 +114,9 @@ export class ExecAttempt implements LongScript {
   }
 
   private tryFlush({ row, db }: QueuedCommand, trial: Trial): void {
-    const { physical } = this.run;
     this.overlay.commit();
-    if (row.spec.name === 'flushall') trial.flush(physical);
-    else if (row.spec.name === 'flushdb') trial.flush([physical[db]]);
+    if (row.spec.name === 'flushall') trial.flush(this.run.physical);
+    else if (row.spec.name === 'flushdb') trial.flush([this.run.physical[db]]);
   }
 
   /** Returns undefined if the command has paused. A script that has begun decides that itself. */

@@ -69,11 +69,6 @@ export class Transaction implements ClientTransaction {
     private readonly executor: Executor,
   ) {}
 
-  /** Whether a queued command is a write. */
-  get writes(): boolean {
-    return this.commands.some(({ row }) => row.isWrite);
-  }
-
   get watched(): WatchedKey[] {
     return [...(this.watches?.values() ?? [])];
   }
