@@ -15,9 +15,17 @@ import { RecordStore } from '../../storage/records/record-store.js';
 import { visitRecords } from '../../storage/records/visit-records.js';
 import { collectionOf, LargeVersion } from '../../storage/values/collections/collection-version.js';
 import { textOf, visible } from '../../storage/values/record.js';
-import { isCollection, LIST, SORTED_SET, STREAM } from '../../storage/values/version-type.js';
+import {
+  BLOOM_FILTER,
+  isCollection,
+  JSON_DOCUMENT,
+  LIST,
+  SORTED_SET,
+  STREAM,
+} from '../../storage/values/version-type.js';
 import { WriterTable } from '../../storage/values/writers.js';
 import { readRows } from '../execution/node/saved-rows.js';
+import { Filter } from '../services/bloom/index.js';
 
 // `testdata/format-<n>.json.gz` is the data folder of a node, written by the first commit with this format
 // (CONTRIBUTING.md): a gzipped object of file names and their bytes, latin1. Three nodes were running when
@@ -25,6 +33,7 @@ import { readRows } from '../execution/node/saved-rows.js';
 // `format-4.json.gz` is that of format 3 with `large` converted, and with a sorted set that has a journal.
 // `format-5.json.gz` is that of format 4 with `ranked` renamed, and with a long string.
 // `format-6.json.gz` is that of format 5 with a hash whose only page is stored in parts.
+// `format-7.json.gz` is that of format 6 with a JSON document, and a Bloom filter in chunks.
 
 let dir: string;
 beforeEach(() => {
@@ -79,6 +88,11 @@ function dataKeys(engine: DiskEngine): Promise<DataKey[]> {
 function shown({ record }: RecordEntry, writers: WriterTable): unknown {
   const version = visible(record ?? null, Date.now(), writers);
   if (version === undefined) return null;
+  if (version.type === JSON_DOCUMENT) return JSON.parse(version.payload);
+  if (version.type === BLOOM_FILTER) {
+    const filter = new Filter(version.payload, { take: () => {}, expect: () => {} });
+    return ['a', 'b', 'c'].filter((item) => filter.has(item));
+  }
   if (!isCollection(version.type)) return textOf(version);
   const elements = [...collectionOf(version, writers).elements];
   // Positions and the parts of a stream have binary names.
@@ -146,6 +160,8 @@ const CHUNKED = ['a', '\0', 'b'].map((byte, i) => byte.repeat(i === 1 ? 12_288 :
 
 const SPLIT = { field: 'abcdefg'.repeat(400_000) };
 
+const KINDS = { document: { a: [1] }, filter: ['a', 'c'] };
+
 it.each([
   ['format-1', CONTENT, 1],
   ['format-2', CONTENT, 1],
@@ -154,6 +170,7 @@ it.each([
   ['format-4', { ...CONTENT, ...COLLECTIONS, ranked: RANKED }, 4],
   ['format-5', { ...CONTENT, ...COLLECTIONS, renamed: RANKED, chunked: CHUNKED }, 5],
   ['format-6', { ...CONTENT, ...COLLECTIONS, renamed: RANKED, chunked: CHUNKED, split: SPLIT }, 6],
+  ['format-7', { ...CONTENT, ...COLLECTIONS, renamed: RANKED, chunked: CHUNKED, split: SPLIT, ...KINDS }, 7],
 ])('the data folder %s opens with all it had', async (name, content, formatAfterStop) => {
   unpack(name);
   const folder = await openDataFolder(dir, { randomId: () => 'f'.repeat(32) });

@@ -117,3 +117,62 @@ it('while a node has an older version, a transaction or script that writes a kin
       );
   expect(scene.ask(scene.first, 'EXISTS s f {k}f')).toBe('0');
 });
+
+it('of concurrent documents the newer wins, and the other is a sibling until the next write', () => {
+  const scene = new ThreeNodes(1);
+  split(scene, ['JSON.SET d $ [111]'], ['JSON.SET d $ [222]']);
+  expect(scene.ask(scene.second, 'JSON.GET d', 'KV.SIBLINGS d')).toMatch(/^\[222].*\[222].*\[111]/);
+  expect(scene.ask(scene.second, 'JSON.ARRAPPEND d $ 3', 'KV.SIBLINGS d')).not.toContain('[111]');
+});
+
+it('a document that is a number never becomes a counter', () => {
+  const scene = new ThreeNodes(1);
+  split(scene, ['JSON.SET d $ 5', 'EXPIRE d 9000'], ['INCR d']);
+  expect(scene.ask(scene.second, 'PERSIST d', 'JSON.GET d', 'OBJECT ENCODING d')).toMatch(/ 5 raw$/);
+});
+
+it('a long document sends only its changed chunks, and may alternate with a string and a filter', () => {
+  const scene = new ThreeNodes(1);
+  const long = 'x'.repeat(600_000);
+  const create = `JSON.SET d $ [1,"${long}"]`;
+  scene.ask(scene.first, create);
+  expect(bytesSentFor(scene, 'JSON.NUMINCRBY d $[0] 1')).toBeLessThan(12_000);
+  for (const line of [`SET d ${long}`, 'BF.INSERT d CAPACITY 10000 ITEMS a', create]) {
+    scene.ask(scene.first, 'MULTI', 'DEL d', line, 'EXEC');
+    scene.world.runFor(500);
+    expect(replicasDiffer(scene.world.nodes)).toEqual([]);
+  }
+  restart(scene);
+  expect(scene.ask(scene.third, 'KV.AT ONE JSON.STRLEN d $[1]')).toBe('[600000]');
+});
+
+it('no acknowledged item is forgotten while nodes die and are cut off at random', () => {
+  restore = useTinyPages();
+  for (let seed = 1; seed <= 4; seed++) {
+    const scene = new ThreeNodes(seed, { sharding: seed % 2 === 0 ? 'yes' : 'auto' });
+    const { world } = scene;
+    const { random, nodes } = world;
+    const added: string[] = [];
+    for (let round = 0; round < 12; round++) {
+      world.network.healAll();
+      if (random.pick([true, false])) scene.isolate(random.pick(nodes));
+      world.runFor(random.pick([1, 300, NOTICED_MS]));
+      const sent = nodes.map((node, i) => {
+        const some = items(`${round}.${i}.`, 5);
+        const insert = `BF.INSERT f CAPACITY ${random.pick([10, 4000])} ITEMS ${some}`;
+        return { some, replies: scene.send(node, `KV.AT ${random.pick(['ONE', 'QUORUM'])} ${insert}`) };
+      });
+      world.runFor(random.pick([1, 3, 50]));
+      const victim = random.pick([undefined, random.pick(nodes)]);
+      victim?.crash();
+      victim?.start();
+      for (const { some, replies } of sent) if (replies().startsWith('[')) added.push(some);
+    }
+    world.network.healAll();
+    world.runFor(4 * NOTICED_MS);
+    expect(found(scene.ask(scene.first, `KV.AT ALL BF.MEXISTS f ${added.join(' ')}`)), `seed ${seed}`).toBe(
+      5 * added.length,
+    );
+    expect([...scene.violations, ...brokenBodies(nodes)]).toEqual([]);
+  }
+});

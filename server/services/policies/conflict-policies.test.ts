@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { STRING, TOMBSTONE, type Version } from '../../../storage/values/record.js';
+import { JSON_DOCUMENT } from '../../../storage/values/version-type.js';
 import { parseRules } from '../../settings/config/policy-rules.js';
 import { ConflictPolicies, type MergeFunction, ownPolicy } from './conflict-policies.js';
 
@@ -43,6 +44,14 @@ describe('the policy of a key', () => {
 });
 
 describe('several versions', () => {
+  it('have no policy if one of them has a kind', () => {
+    const [a, b] = versions('[1]', '[2]');
+    const policyOf = (...siblings: Version[]) =>
+      policies('k union').ofRecord(0, 'k', { context: [], siblings });
+    expect(policyOf(a, b)).not.toBeNull();
+    expect(policyOf(a, { ...b, type: JSON_DOCUMENT })).toBeNull();
+  });
+
   it('are an error under `siblings` that says how many, with a delete among them too', () => {
     expect(() => seen('siblings', versions('a', 'b'))).toThrow(
       'SIBLINGS 2 concurrent versions, use KV.SIBLINGS',
