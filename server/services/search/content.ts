@@ -12,8 +12,6 @@ const DIGITS = 12;
 
 /** Formats a computed number as Redis does: an integer in full, and others as C's `%.12g`. */
 export function numberText(number: number): string {
-  if (Number.isNaN(number)) return 'nan';
-  if (!Number.isFinite(number)) return scoreText(number);
   if (Number.isInteger(number) && Math.abs(number) < 2 ** 63) return String(BigInt(number));
   return generalText(number, DIGITS);
 }
