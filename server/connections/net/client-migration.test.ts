@@ -5,7 +5,7 @@ import { Topology } from '../../../cluster/ring/topology.js';
 import { connectionCommands } from '../../commands/connection/connection.js';
 import { TestDesk } from '../../commands/server-bench.test-support.js';
 import type { ClientState } from '../../services/client/client.js';
-import { otherNode, tellToMove } from './client-migration.js';
+import { otherNode, tellToMove } from './draining.js';
 
 let desk: TestDesk;
 let client: ClientState;

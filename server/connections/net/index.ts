@@ -3,10 +3,10 @@
 
 export { BackPressure } from './back-pressure.js';
 export { isKeptOut, logOut, PROTECTED } from './changed-users.js';
-export { otherNode } from './client-migration.js';
 export { backlogOf, ClientPorts, clientsThatFit, LOADING, openLoadingPort } from './client-ports.js';
 export { isWebBrowser } from './command-checks.js';
 export { endSoon } from './connection.js';
+export { otherNode } from './draining.js';
 export { innerSockets } from './inner-socket.js';
 export { firstClientId, Listener, type ListenerHost } from './listener.js';
 export { Pause } from './pause.js';

@@ -6,10 +6,9 @@ import { ClientState } from '../../services/client/index.js';
 import { Admission } from './admission.js';
 import { follow, isKeptOut, PROTECTED } from './changed-users.js';
 import { ClientBuffers } from './client-buffers.js';
-import { tellToMove } from './client-migration.js';
 import { type ClientPorts, clientsThatFit } from './client-ports.js';
 import { Connection, endSoon } from './connection.js';
-import { Draining, type DrainingClock } from './draining.js';
+import { Draining, type DrainingClock, tellToMove } from './draining.js';
 import { hasToMove } from './outage.js';
 import { Session, type SessionHost } from './session.js';
 

@@ -11,7 +11,7 @@ import { type CommandCall, NO_OWNER, type ReplyDone, replyingTo } from './comman
 import type { ExecHost } from './exec-host.js';
 import { haveDatabases, type Whole } from './key-access.js';
 import { Routable } from './routable.js';
-import type { ScriptTrace } from './scripts/script-trace.js';
+import type { ScriptTrace } from './scripts/script-caller.js';
 import { fingerprint, isChanged } from './transactions/watch-read.js';
 import { WorkingSet } from './working-set.js';
 

@@ -34,7 +34,7 @@ import { requestBytes } from '../../settings/config/index.js';
 import { encodeCommand, encodeReply, type Payload, type RemoteSettings } from './call-codec.js';
 import { restsOnExpiry } from './expired-read.js';
 import { KeyAccess } from './key-access.js';
-import { hasChunks, NOT_BEGUN, STAGE_FIRST } from './long-value.js';
+import { hasChunks, STAGE_FIRST } from './long-value.js';
 import type { Routable } from './routable.js';
 import { NEEDS_MEMORY, withPagesExplained } from './working-set.js';
 
@@ -179,7 +179,6 @@ export class CommandCall extends KeyAccess implements ServerCall {
     this.mayReplyInSlices = false;
     this.restOfReply = null;
     this.isLate = false;
-    this.staging = NOT_BEGUN;
     this.leaveRoute();
   }
 
@@ -469,7 +468,7 @@ export class CommandCall extends KeyAccess implements ServerCall {
     const isAlone = this.server.topology()?.alone === true && !this.serial && this.incoming === undefined;
     // A piece of a long transaction must not start a `LongStore`, which would wait for that transaction to
     // end.
-    const isFree = this.staging !== NOT_BEGUN || (this.hold === undefined && this.storeLong !== null);
+    const isFree = this.staging !== undefined || (this.hold === undefined && this.storeLong !== null);
     return isAlone && isFree && !this.isInner && this.operation?.isDraft === true;
   }
 

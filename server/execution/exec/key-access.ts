@@ -66,7 +66,7 @@ import {
 } from '../../services/table/index.js';
 import type { DraftReads } from '../../services/tracking/index.js';
 import { COPIES } from '../../settings/config/index.js';
-import { expectKinds, hasChunks, LongValue, type Staging, type Supply } from './long-value.js';
+import { expectKinds, hasChunks, LongValue, STAGE_FIRST, type Staging, type Supply } from './long-value.js';
 import { Routable } from './routable.js';
 import { WorkingSet } from './working-set.js';
 
@@ -123,7 +123,7 @@ export abstract class KeyAccess extends Routable implements Whole {
    * null.
    */
   protected operationIndexes: number[] | null = null;
-  /** Lets the command write a long new collection to disk before the command ends. */
+  /** Writes a long new collection to disk. It is set once a `LongStore` has locked the keys. */
   staging: Staging | undefined;
   /** The value of a long `SET`, read from its internal key. It replaces the value argument. */
   protected stagedValue: Value | undefined;
@@ -418,10 +418,11 @@ export abstract class KeyAccess extends Routable implements Whole {
   /** Stages a new collection for the key at index `to`. It is a copy of `from`, if that is given. */
   private stage(to: number, type: CollectionType, supply: Supply, from?: LargeElements): Staged | undefined {
     if (!this.mayStageOnDisk) return undefined;
+    if (this.staging === undefined) throw STAGE_FIRST;
     const scores = type === SORTED_SET ? from?.scores : undefined;
     const records = Array.from({ length: this.keys.count }, (_, i) => this.record(i));
     const nextDot = (): NewDot => this.coordinator.nextDot(this.operation!, to);
-    return this.staging?.({ key: this.keys.at(to), type, elements: supply, scores, records, nextDot });
+    return this.staging({ key: this.keys.at(to), type, elements: supply, scores, records, nextDot });
   }
 
   replace(key: string, type: CollectionType, elements: NewElements, expireAt: number, db = this.db): void {

@@ -74,8 +74,3 @@ export interface StagingOrder {
  * Otherwise throws `STAGE_FIRST`.
  */
 export type Staging = (order: StagingOrder) => Staged | undefined;
-
-/** The staging of a command that has not locked its keys yet. */
-export const NOT_BEGUN: Staging = () => {
-  throw STAGE_FIRST;
-};

@@ -47,7 +47,7 @@ export class RemoteCommands implements CallOwner {
       if (settings.stage === 'joint') run.promote(true);
       return node.takeForwarded(run, incoming, () => run.start());
     }
-    const read = new WatchRead(this.executor, settings, request.keys, server.nowMs(), done);
+    const read = new WatchRead(this.executor, settings, request.keys, done);
     node.takeForwarded(read, incoming, () => coordinator.begin(read));
   }
 

@@ -107,7 +107,6 @@ export class BlockingAttempt extends CommandCall {
   }
 
   private isDue({ key, type }: AwaitedKey): boolean {
-    const { awaited } = this;
-    return awaited.isDue !== undefined && this.typeOf(key) === type && awaited.isDue(this, key);
+    return this.awaited.isDue !== undefined && this.typeOf(key) === type && this.awaited.isDue(this, key);
   }
 }

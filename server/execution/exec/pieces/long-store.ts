@@ -91,7 +91,7 @@ export class LongStore extends CommandPieces {
       this.whole.reply.raw(reply);
       ended();
     });
-    part.staging = this.hold && ((order) => this.take(order));
+    part.staging = (order) => this.hold && this.take(order);
     this.executor.startAdmitted(part);
   }
 

@@ -1,5 +1,10 @@
+// What a script must know of its client, and what it reports to that client's node.
+
 import { slotOf } from '../../../../cluster/ring/index.js';
+import { partOf } from '../../../../storage/values/index.js';
 import { logDenial } from '../../../commands/index.js';
+import { isError } from '../../../protocol/resp/index.js';
+import type { Denial } from '../../../services/acl/index.js';
 import {
   asksForReplicas,
   hasPeers,
@@ -7,10 +12,21 @@ import {
   type ServerCall,
   type ServerContext,
 } from '../../../services/call/index.js';
-import type { ExecDone } from '../../../services/client/index.js';
-import type { KeyRef } from '../../../services/table/index.js';
-import type { RunInput } from '../atomic-run.js';
-import type { Queue, ScriptCaller } from '../call-codec.js';
+import type { ClientState, ExecDone, ScriptReport } from '../../../services/client/index.js';
+import { ScriptCounts, scriptLine } from '../../../services/observe/index.js';
+import type { CommandRow, KeyRef } from '../../../services/table/index.js';
+import type { ExecRequest, Queue, ScriptCaller } from '../call-codec.js';
+
+/** MONITOR shows at most this many bytes of one script's calls. Further calls are only counted. */
+const MAX_SHOWN_BYTES = 4 << 20;
+/**
+ * The most denials of one script that reach ACL LOG. `MAX_OBJECT_CHARS` limits the key or channel name in
+ * each.
+ */
+const MAX_DENIALS = 256;
+const MAX_OBJECT_CHARS = 4096;
+
+type OfClient = ExecRequest & { readonly client: ClientState };
 
 /**
  * Captures the caller of a request. Returns undefined if the request has no script, or if its scripts need
@@ -41,7 +57,7 @@ export function callerOf(call: ServerCall, queued: Queue, remembers: boolean): S
  * Returns the caller to send with a forwarded request, or undefined if the other node does not need it. SORT
  * needs none, because the client's node checks its rights.
  */
-export function callerToForward({ caller, queued }: RunInput): ScriptCaller | undefined {
+export function callerToForward({ caller, queued }: ExecRequest): ScriptCaller | undefined {
   if (caller === undefined || !queued.some(({ row }) => row.isScript)) return undefined;
   const isLimited =
     !caller.rights.isAll || caller.lacksReplicas || caller.isOutOfMemory || caller.renames.length > 0;
@@ -52,7 +68,7 @@ export function callerToForward({ caller, queued }: RunInput): ScriptCaller | un
  * Wraps `done`, so that the scripts' reports first reach MONITOR, ACL LOG and CLIENT TRACKING. Call this on
  * the client's node before the request starts.
  */
-export function withScriptReports(server: ServerContext, input: RunInput, done: ExecDone): ExecDone {
+export function withScriptReports(server: ServerContext, input: OfClient, done: ExecDone): ExecDone {
   const { client, queued, caller } = input;
   const scripts = caller === undefined ? [] : queued.filter(({ row }) => row.isScript);
   if (scripts.length === 0) return done;
@@ -80,4 +96,47 @@ function slotsOf(server: ServerContext, queued: Queue): number[] | null {
 
 export function keysOf(queued: Queue): KeyRef[] {
   return queued.flatMap(({ row, argv, db }) => (row.hasKeys ? row.keysOf(argv, db) : []));
+}
+
+/**
+ * Records the commands that one run of a script has called. The counts stay on the node that ran it, and the
+ * report goes to the client's node.
+ */
+export class ScriptTrace {
+  readonly counts = new ScriptCounts();
+  private readonly shown: string[] = [];
+  private shownBytes = 0;
+  private notShown = 0;
+  private reads: Set<string> | undefined;
+  private readonly denials: Denial[] = [];
+
+  constructor(private readonly caller: ScriptCaller | undefined) {}
+
+  get report(): ScriptReport {
+    const rest = this.notShown === 0 ? [] : [scriptLine([`... (${this.notShown} more calls)`], 0)];
+    return { shown: this.shown.concat(rest), reads: [...(this.reads ?? [])], denials: this.denials };
+  }
+
+  /** Records a command that the script has run. `db` is the script's database after that command. */
+  ran(row: CommandRow, argv: readonly string[], db: number, reply: string): void {
+    const { caller } = this;
+    this.counts.ran(row, isError(reply) ? reply : undefined);
+    if (caller === undefined) return;
+    if (caller.isMonitored && !row.spec.flags.includes('admin')) this.show(argv, db);
+    if (caller.reads !== 'reported' || !row.isRead) return;
+    this.reads ??= new Set();
+    for (const { key } of row.keysOf(argv, db)) this.reads.add(key);
+  }
+
+  denied({ reason, object }: Denial): void {
+    if (this.denials.length < MAX_DENIALS)
+      this.denials.push({ reason, object: partOf(object, 0, MAX_OBJECT_CHARS) });
+  }
+
+  private show(argv: readonly string[], db: number): void {
+    if (this.shownBytes >= MAX_SHOWN_BYTES) return void this.notShown++;
+    const line = scriptLine(argv, db);
+    this.shown.push(line);
+    this.shownBytes += line.length;
+  }
 }

@@ -20,8 +20,8 @@ import { type CommandRow, countedKeys } from '../../../services/table/index.js';
 import { COPIES, luaBytes, MOST_LUA_BYTES, memoryLimitOf } from '../../../settings/config/index.js';
 import { type AtomicRun, NOT_LOCAL } from '../atomic-run.js';
 import { replyingTo } from '../command-call.js';
+import { ScriptTrace } from './script-caller.js';
 import type { ScriptPace } from './script-pace.js';
-import { ScriptTrace } from './script-trace.js';
 
 const NO_SCRIPT = 'NOSCRIPT No matching script. Please use EVAL.';
 const FLUSHES = 'ERR FLUSHALL, FLUSHDB and SWAPDB are not allowed from script';

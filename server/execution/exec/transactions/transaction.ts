@@ -185,7 +185,7 @@ export class Transaction implements ClientTransaction {
     };
     const objection = executor.objection(call);
     if (objection !== null) return done(Failure.parse(objection));
-    routeAnySize(executor, new WatchRead(executor, call.settings, keys, call.now, done), [call]);
+    routeAnySize(executor, new WatchRead(executor, call.settings, keys, done), [call]);
   }
 
   /**

@@ -46,11 +46,10 @@ export class WatchRead extends Routable {
     private readonly executor: ExecHost,
     private readonly settings: RemoteSettings,
     private readonly names: readonly string[],
-    now: number,
     private readonly done: WatchDone,
   ) {
     super();
-    this.now = now;
+    this.now = executor.server.nowMs();
     this.readLevel = settings.readLevel;
     this.serial = hasPeers(executor.server);
     const db = executor.server.physicalDatabases()[settings.db];
