@@ -7,7 +7,7 @@ import type { ClientState, QueuedCommand, ScriptReport } from '../../services/cl
 import type { OwnWrite, ScriptNeeds } from '../../services/scripts/index.js';
 import type { KeyRef } from '../../services/table/index.js';
 import type { ExecRequest, Queue } from './call-codec.js';
-import { type CommandCall, NO_OWNER, type ReplyDone, replyingTo } from './command-call.js';
+import type { CommandCall, ReplyDone } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
 import { haveDatabases, type Whole } from './key-access.js';
 import { Routable } from './routable.js';
@@ -73,14 +73,6 @@ export abstract class AtomicRun extends Routable implements Whole {
     return this.input.watches.some((watched) =>
       isChanged(watched.state, fingerprint(this.operation!.record(this.indexOf(watched)), this.now, writers)),
     );
-  }
-
-  /**
-   * Whether earlier steps of the slot have writes that the replicas have not agreed on yet. A keyspace
-   * command such as KEYS would miss those writes.
-   */
-  get isAhead(): boolean {
-    return this.operation?.isAhead === true;
   }
 
   get mayBuildLongReply(): boolean {
@@ -166,15 +158,21 @@ export abstract class AtomicRun extends Routable implements Whole {
 
   /** Starts a command without keys. Its reply may come later. */
   startCall(command: QueuedCommand, resp = this.input.settings.resp, done?: ReplyDone): CommandCall {
-    const call = this.newCall(command, resp, done && replyingTo(done));
+    const call = this.newCall(command, resp, done);
     call.join(this, []);
     call.runWithoutKeys();
     return call;
   }
 
-  private newCall(command: QueuedCommand, resp = this.input.settings.resp, owner = NO_OWNER): CommandCall {
+  private newCall(command: QueuedCommand, resp = this.input.settings.resp, done?: ReplyDone): CommandCall {
     const call = this.executor.newCall();
-    call.init(command.argv, command.row, this.input.client, owner, this.now);
+    call.init(
+      command.argv,
+      command.row,
+      this.input.client,
+      { finished: () => done?.(call.reply.take()) },
+      this.now,
+    );
     this.applySettings(call, command, resp);
     return call;
   }

@@ -58,7 +58,7 @@ export interface CallOwner {
    * Called once the command has changed its records, or never will. Later commands on the same keys may then
    * start.
    */
-  ran(call: CommandCall): void;
+  ran?(call: CommandCall): void;
   /**
    * Called once the call has finished. Its reply is in `call.reply`, except for any part that
    * `call.restOfReply` has yet to write.
@@ -68,11 +68,9 @@ export interface CallOwner {
 
 export type ReplyDone = (reply: ReplyBytes) => void;
 
-export const NO_OWNER: CallOwner = { ran: () => {}, finished: () => {} };
-
 /** Returns an owner that passes the final reply to `done`, and does nothing else. */
 export function replyingTo(done: ReplyDone): CallOwner {
-  return { ran: NO_OWNER.ran, finished: (call) => done(call.reply.take()) };
+  return { finished: (call) => done(call.reply.take()) };
 }
 
 /**
@@ -475,7 +473,7 @@ export class CommandCall extends KeyAccess implements ServerCall {
   markRun(): void {
     if (this.hasRun) return;
     this.hasRun = true;
-    this.owner.ran(this);
+    this.owner.ran?.(this);
   }
 
   execute(operation: Operation | null): void {

@@ -427,16 +427,14 @@ export abstract class KeyAccess extends Routable implements Whole {
 
   replace(key: string, type: CollectionType, elements: NewElements, expireAt: number, db = this.db): void {
     const index = this.placeOf(key, db);
+    const { writers } = this;
     if ('dot' in elements) {
-      const contentOf: ContentOf = (record, dot) =>
-        this.allowed(key, begunWith(record, dot, type, elements.elements, expireAt, this.writers));
-      return this.changeAt(index, contentOf, elements.dot);
+      const content = begunWith(this.record(index), elements.dot, type, elements.elements, expireAt, writers);
+      return this.changeAt(index, () => this.allowed(key, content), elements.dot);
     }
     if (Array.isArray(elements)) this.expectStored(key, elements.length);
     const all = this.whole.workingSet.storing(db, key, elements, this.isFollower);
-    this.changeAt(index, (record, dot) =>
-      this.allowed(key, begun(record, dot, type, all, expireAt, this.writers)),
-    );
+    this.changeAt(index, (old, dot) => this.allowed(key, begun(old, dot, type, all, expireAt, writers)));
   }
 
   keepUntil(key: string, expireAt: number, db = this.db): void {

@@ -51,8 +51,6 @@ export class RemoteCommands implements CallOwner {
     node.takeForwarded(read, incoming, () => coordinator.begin(read));
   }
 
-  ran(): void {}
-
   finished(call: CommandCall): void {
     call.incoming!.reply(encodeReply(call.reply.take()));
     if (call instanceof BlockingAttempt || this.free.length === KEPT_CALLS) return;

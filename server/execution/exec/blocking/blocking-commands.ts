@@ -61,7 +61,7 @@ export class BlockingCommands implements BlockingCalls {
       },
       blocked: () => {
         // Wake the connection, so that it checks whether the client has closed its side meanwhile.
-        call.owner.ran(call);
+        call.owner.ran?.(call);
         if (this.isStopping) client.blocked?.end('stopping');
       },
       ended: (how) => {

@@ -72,8 +72,11 @@ export function withScriptReports(server: ServerContext, input: OfClient, done: 
   const { client, queued, caller } = input;
   const scripts = caller === undefined ? [] : queued.filter(({ row }) => row.isScript);
   if (scripts.length === 0) return done;
-  const remember =
-    caller!.reads === 'reported' ? server.tracking.expectScript(client, slotsOf(server, queued)) : undefined;
+  const isReported = caller!.reads === 'reported';
+  // Only a writing request in a sharded cluster is confined to the slots of its keys. Null means any slot.
+  const isConfined = isReported && !server.topology()!.unsharded && queued.some(({ row }) => row.isWrite);
+  const slots = isConfined ? keysOf(queued).map(({ key }) => slotOf(key)) : [];
+  const remember = isReported ? server.tracking.expectScript(client, slots.length > 0 ? slots : null) : null;
   return (outcome, reports = []) => {
     for (const [i, { shown, denials }] of reports.entries()) {
       server.stats.monitors.noteCalls(scripts[i].argv, shown);
@@ -82,16 +85,6 @@ export function withScriptReports(server: ServerContext, input: OfClient, done: 
     remember?.(reports.flatMap(({ reads }) => [...reads]));
     done(outcome);
   };
-}
-
-/**
- * Returns the slots that the request's scripts can read, or null for any slot. Only a writing request in a
- * sharded cluster is confined to the slot of its keys.
- */
-function slotsOf(server: ServerContext, queued: Queue): number[] | null {
-  if (server.topology()!.unsharded || !queued.some(({ row }) => row.isWrite)) return null;
-  const refs = keysOf(queued);
-  return refs.length === 0 ? null : refs.map(({ key }) => slotOf(key));
 }
 
 export function keysOf(queued: Queue): KeyRef[] {

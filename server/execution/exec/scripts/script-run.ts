@@ -294,7 +294,7 @@ export class ScriptRun implements ScriptCalls {
     // A long script does not run anew for the next answer, and may be waiting for this one to change.
     if (this.atomic.needs.isLong) answers.delete(question);
     if (known !== undefined) return known;
-    if (this.atomic.isAhead && LOOKS_AT_ALL.has(row.spec.name)) throw new NotAtHand();
+    if (this.atomic.operation!.isAhead && LOOKS_AT_ALL.has(row.spec.name)) throw new NotAtHand();
     // Restore the client's database afterwards, because a SELECT in a script applies only to that script.
     const { client } = this.atomic.input;
     const { db } = client;

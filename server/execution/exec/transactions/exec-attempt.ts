@@ -62,7 +62,7 @@ export class ExecAttempt implements LongScript {
   /** How a paused attempt has ended. It stays undefined if the suspension did not stay intact. */
   end: AttemptEnd | undefined;
   sender: number | undefined;
-  /** Set by `pause`, and `done` by `complete`. */
+  /** Both are set once the attempt has paused. `done` is called after the last turn. */
   private suspension!: Suspension;
   private done!: () => void;
   private isOver = false;
@@ -149,7 +149,11 @@ export class ExecAttempt implements LongScript {
     this.run.needs.isLong = true;
     this.suspension = this.operation.suspension!;
     this.suspension.onEnd.push(() => this.stop());
-    return new NotAtHand((done) => this.complete(done));
+    return new NotAtHand((done) => {
+      this.done = done;
+      this.run.executor.server.scripts.long.begin(this);
+      this.wait();
+    });
   }
 
   get argv(): readonly string[] {
@@ -173,13 +177,6 @@ export class ExecAttempt implements LongScript {
     return thresholdMs > 0 && this.pace!.redisMs >= thresholdMs;
   }
 
-  /** Runs the further turns, and calls `done` after the last. */
-  complete(done: () => void): void {
-    this.done = done;
-    this.run.executor.server.scripts.long.begin(this);
-    this.wait();
-  }
-
   kill(line: string): string | null {
     // Earlier pieces of a long transaction are applied already.
     if (this.run.hold !== undefined && this.trial === undefined) return UNKILLABLE;
@@ -194,7 +191,7 @@ export class ExecAttempt implements LongScript {
     const { lack } = this.pace!;
     const turn = (): void => run.executor.server.scripts.long.soon(() => this.turn());
     if (lack === null) return turn();
-    const isOfKeys = run.wanted.length > 0 || run.isAhead;
+    const isOfKeys = run.wanted.length > 0 || this.operation.isAhead;
     lack.obtain(() => {
       if (this.isOver) return;
       run.addWanted();

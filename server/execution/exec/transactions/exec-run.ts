@@ -141,10 +141,10 @@ export class ExecRun extends AtomicRun {
   }
 
   private runWithoutKeys(operation: Operation): void {
-    operation.obtain = null;
     this.run(operation);
-    if (this.long !== undefined && this.long.end === undefined)
-      return this.long.complete(() => this.runWithoutKeys(operation));
+    const { obtain } = operation;
+    operation.obtain = null;
+    if (obtain !== null) return obtain(() => this.runWithoutKeys(operation));
     operation.endSuspension();
     this.finish(null);
   }
