@@ -123,6 +123,7 @@ function checkedJson(field: Field, value: JsonValue): Checked {
 class LazyDocument implements Document {
   private readonly texts: (SplitText | undefined)[] = [];
   private readonly tagLists: (string[] | undefined)[] = [];
+  private readonly pointLists: (Point[] | undefined)[] = [];
   private readonly vectorLists: (Vector[] | undefined)[] = [];
 
   constructor(
@@ -167,7 +168,8 @@ class LazyDocument implements Document {
   }
 
   points(field: GeoField): readonly Point[] {
-    return this.strings(field).map((text) => parsePoint(text)!);
+    this.pointLists[field.id] ??= this.strings(field).map((text) => parsePoint(text)!);
+    return this.pointLists[field.id]!;
   }
 
   vectors(field: VectorField): readonly Vector[] {

@@ -12,6 +12,8 @@ export const MAX_CLAUSES = 8192;
 export const MAX_PATTERNS = 256;
 /** The length of a wildcard pattern or a fuzzy word, by which the cost of a comparison grows. */
 export const MAX_PATTERN_BYTES = 256;
+/** The values and positions that a query visits in one document, without a pause. */
+export const MAX_STEPS = 10_000_000;
 /** The offset and the count of LIMIT, as in Redis. */
 export const MAX_RESULTS = 1_000_000;
 

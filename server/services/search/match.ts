@@ -2,6 +2,7 @@
 
 import { distance } from '../../protocol/formats/index.js';
 import type { Document } from './document.js';
+import { Effort } from './effort.js';
 import type { AndNode, PatternNode, QueryNode, RangeNode, TermNode } from './query.js';
 import type { TextField } from './schema.js';
 import { distanceTo } from './vectors.js';
@@ -13,7 +14,12 @@ type Locator = (document: Document) => readonly number[] | undefined;
 /** The positions of two fields are this far apart, so that no phrase spans both. */
 export const FIELD_GAP = 2 ** 32;
 
-export function matcherOf(node: QueryNode): Matcher {
+export function matcherOf(root: QueryNode): Matcher {
+  const effort = new Effort();
+  return effort.bounded(conditionOf(root, effort));
+}
+
+export function conditionOf(node: QueryNode, effort: Effort): Matcher {
   switch (node.kind) {
     case 'all':
     case 'optional':
@@ -22,38 +28,44 @@ export function matcherOf(node: QueryNode): Matcher {
       return () => false;
     case 'and': {
       if (needsPositions(node)) {
-        const locate = locatorOf(node);
+        const locate = locatorOf(node, effort);
         return (document) => locate(document) !== undefined;
       }
       // Conditions on text come last, because they make the document split its texts.
-      const children = node.children.toSorted((a, b) => costOf(a) - costOf(b)).map(matcherOf);
+      const children = node.children
+        .toSorted((a, b) => costOf(a) - costOf(b))
+        .map((child) => conditionOf(child, effort));
       return (document) => children.every((matches) => matches(document));
     }
     case 'or': {
-      const children = node.children.map(matcherOf);
+      const children = node.children.map((child) => conditionOf(child, effort));
       return (document) => children.some((matches) => matches(document));
     }
     case 'not': {
-      const matches = matcherOf(node.child);
+      const matches = conditionOf(node.child, effort);
       return (document) => !matches(document);
     }
     case 'missing':
       return (document) => !document.has(node.field);
     case 'term':
     case 'pattern':
-      return (document) => node.fields.some((field) => termsFound(node, document, field).length > 0);
+      return (document) => node.fields.some((field) => termsFound(node, document, field, effort).length > 0);
     case 'tag': {
       const tags = new Set(node.tags);
-      const isWanted = (tag: string): boolean => tags.has(tag) || node.patterns.some(({ test }) => test(tag));
-      return (document) => document.tags(node.field).some(isWanted);
+      const isWanted = (tag: string): boolean =>
+        tags.has(tag) || node.patterns.some((pattern) => effort.fits(pattern, tag));
+      return (document) => effort.on(document.tags(node.field)).some(isWanted);
     }
     case 'range':
-      return (document) => document.numbers(node.field).some((number) => isInRange(node, number));
+      return (document) => effort.on(document.numbers(node.field)).some((number) => isInRange(node, number));
     case 'geo':
       return (document) =>
-        document.points(node.field).some((point) => distance(node.center, point) <= node.meters);
+        effort.on(document.points(node.field)).some((point) => distance(node.center, point) <= node.meters);
     case 'vectorRange':
-      return (document) => (distanceTo(node, document) ?? NaN) <= node.radius;
+      return (document) => {
+        effort.spend(document.vectors(node.field).length * node.field.dimensions);
+        return (distanceTo(node, document) ?? NaN) <= node.radius;
+      };
   }
 }
 
@@ -70,31 +82,33 @@ export function needsPositions(node: AndNode): boolean {
 }
 
 /** Returns those terms of a field that the node looks for. */
-export function termsFound(node: TermNode | PatternNode, document: Document, field: TextField): string[] {
+export function termsFound(
+  node: TermNode | PatternNode,
+  document: Document,
+  field: TextField,
+  effort: Effort,
+): string[] {
   const terms = document.terms(field);
   return node.kind === 'term'
-    ? node.terms.filter((term) => terms.has(term))
-    : [...terms.keys()].filter(node.pattern.test);
+    ? effort.on(node.terms).filter((term) => terms.has(term))
+    : [...terms.keys()].filter((term) => effort.fits(node.pattern, term));
 }
 
-export function locatorOf(node: QueryNode): Locator {
+export function locatorOf(node: QueryNode, effort: Effort): Locator {
   if (node.kind === 'term' || node.kind === 'pattern')
     return (document) => {
       const lists = node.fields.flatMap((field) =>
-        termsFound(node, document, field).map((term) =>
-          document
-            .terms(field)
-            .get(term)!
-            .map((position) => field.id * FIELD_GAP + position),
+        termsFound(node, document, field, effort).map((term) =>
+          effort.on(document.terms(field).get(term)!).map((position) => field.id * FIELD_GAP + position),
         ),
       );
       return lists.length === 0 ? undefined : merged(lists);
     };
   if (node.kind !== 'and' && node.kind !== 'or') {
-    const matches = matcherOf(node);
+    const matches = conditionOf(node, effort);
     return (document) => (matches(document) ? [] : undefined);
   }
-  const children = node.children.map(locatorOf);
+  const children = node.children.map((child) => locatorOf(child, effort));
   return (document) => {
     const lists: (readonly number[])[] = [];
     let isMatch = false;
@@ -102,10 +116,10 @@ export function locatorOf(node: QueryNode): Locator {
       const positions = locate(document);
       if (positions === undefined && node.kind === 'and') return undefined;
       isMatch ||= positions !== undefined;
-      if (positions?.length) lists.push(positions);
+      if (positions?.length) lists.push(effort.on(positions));
     }
     if (node.kind === 'and' && needsPositions(node) && lists.length > 1) {
-      const span = node.isInOrder ? shortestOrderedSpan(lists) : shortestSpan(lists);
+      const span = node.isInOrder ? shortestOrderedSpan(lists, effort) : shortestSpan(lists, effort);
       isMatch = span - (lists.length - 1) <= (node.slop ?? Number.MAX_VALUE);
     }
     return isMatch ? merged(lists) : undefined;
@@ -117,7 +131,7 @@ function merged(lists: readonly (readonly number[])[]): readonly number[] {
 }
 
 /** Returns the least distance from the first to the last of ascending positions, one from each list. */
-function shortestOrderedSpan(lists: readonly (readonly number[])[]): number {
+function shortestOrderedSpan(lists: readonly (readonly number[])[], effort: Effort): number {
   const cursors = lists.map(() => 0);
   let shortest = Infinity;
   for (const first of lists[0]) {
@@ -127,13 +141,14 @@ function shortestOrderedSpan(lists: readonly (readonly number[])[]): number {
       if (cursors[i] === lists[i].length) return shortest;
       last = lists[i][cursors[i]];
     }
+    effort.spend(lists.length);
     shortest = Math.min(shortest, last - first);
   }
   return shortest;
 }
 
 /** Returns the length of the shortest stretch that has a position of each list. */
-export function shortestSpan(lists: readonly (readonly number[])[]): number {
+export function shortestSpan(lists: readonly (readonly number[])[], effort: Effort): number {
   const cursors = lists.map(() => 0);
   let shortest = Infinity;
   for (let first = -1; ; ) {
@@ -146,6 +161,7 @@ export function shortestSpan(lists: readonly (readonly number[])[]): number {
       first = Math.min(first, lists[i][cursors[i]]);
       last = Math.max(last, lists[i][cursors[i]]);
     }
+    effort.spend(lists.length);
     shortest = Math.min(shortest, last - first);
   }
 }

@@ -8,8 +8,8 @@ export function affixPattern(text: string, isOpenBefore: boolean, isOpenAfter: b
 }
 
 /** Restricts a pattern to the words that stand in a text, which excludes stems. */
-export function ofWords({ prefix, test }: Pattern): Pattern {
-  return { prefix, test: (term) => term !== '' && term[0] !== STEM_MARK && test(term) };
+export function ofWords({ prefix, cost, test }: Pattern): Pattern {
+  return { prefix, cost, test: (term) => term !== '' && term[0] !== STEM_MARK && test(term) };
 }
 
 const ANY_ONE = 0;
@@ -26,7 +26,11 @@ export function wildcardPattern(text: string): Pattern {
     else parts.push(character === '*' ? ANY_RUN : character === '?' ? ANY_ONE : character);
   }
   const [prefix] = text.split(/[*?\\]/, 1);
-  return { prefix, test: (term) => term.startsWith(prefix) && fitsWildcard(parts, charactersOf(term)) };
+  return {
+    prefix,
+    cost: parts.length,
+    test: (term) => term.startsWith(prefix) && fitsWildcard(parts, charactersOf(term)),
+  };
 }
 
 /** Backtracks only to the latest star, so the time is at most the product of the lengths. */
@@ -51,7 +55,11 @@ function fitsWildcard(parts: readonly WildcardPart[], term: ArrayLike<string>): 
 /** Returns the pattern for the terms within a Levenshtein distance of at most 3. */
 export function fuzzyPattern(word: string, edits: number): Pattern {
   const characters = charactersOf(word);
-  return { prefix: '', test: (term) => isWithin(edits, characters, 0, charactersOf(term), 0) };
+  return {
+    prefix: '',
+    cost: 3 ** edits,
+    test: (term) => isWithin(edits, characters, 0, charactersOf(term), 0),
+  };
 }
 
 function isWithin(edits: number, a: ArrayLike<string>, i: number, b: ArrayLike<string>, j: number): boolean {

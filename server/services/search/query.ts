@@ -7,6 +7,8 @@ import type { Field, GeoField, NumericField, TagField, TextField, VectorField } 
 export interface Pattern {
   /** Every member begins with these bytes, which may be none. */
   readonly prefix: string;
+  /** How often a test may look at one byte. The default is 1. */
+  readonly cost?: number;
   test(term: string): boolean;
 }
 

@@ -1,19 +1,26 @@
 // The reply of FT.SEARCH.
 
 import { scoreText } from '../../protocol/formats/index.js';
-import type { ReplyWriter } from '../../protocol/resp/index.js';
+import { Refusal, type ReplyWriter } from '../../protocol/resp/index.js';
 import { allFields, fieldReader, numberText } from './content.js';
 import type { Hit, SearchRequest } from './request.js';
 
-/** Writes the reply for the hits that LIMIT leaves. A refused JSON path throws before anything is written. */
+/** The memory that a field takes in a reply, besides its name and value. */
+const FIELD_BYTES = 64;
+
+/**
+ * Writes the reply for the hits that LIMIT leaves. RETURN can repeat a value under many names, so its fields
+ * are bounded by `mostBytes`. A refusal comes before anything is written.
+ */
 export function writeSearchReply(
   reply: ReplyWriter,
   request: SearchRequest,
   total: number,
   page: readonly Hit[],
+  mostBytes = Infinity,
 ): void {
   const { hasContent, withScores, withSortKeys } = request;
-  const contents = hasContent ? page.map(contentReader(request)) : [];
+  const contents = hasContent ? page.map(contentReader(request, mostBytes)) : [];
   const parts = 1 + Number(withScores) + Number(withSortKeys) + Number(hasContent);
   const isMap = reply.resp === 3;
   const named = (name: string): ReplyWriter => {
@@ -48,7 +55,7 @@ export function writeSearchReply(
 }
 
 /** As in Redis, the distances come first, and then the field of SORTBY. */
-function contentReader(request: SearchRequest): (hit: Hit) => Map<string, string> {
+function contentReader(request: SearchRequest, mostBytes: number): (hit: Hit) => Map<string, string> {
   const { definition, dialect, query, returned, sortBy } = request;
   const leading = new Set(query.distanceNames);
   if (sortBy !== undefined) leading.add(sortBy.name);
@@ -56,12 +63,17 @@ function contentReader(request: SearchRequest): (hit: Hit) => Map<string, string
   const columns = (returned ?? [...leading].map((name) => ({ name, identifier: name })))
     .map((column) => ({ ...column, read: fieldReader(definition, column.identifier, dialect) }))
     .sort((a, b) => placeOf(a.name) - placeOf(b.name));
+  let bytes = 0;
   return ({ document, distances }) => {
     const content = new Map<string, string>();
     for (const { name, identifier, read } of columns) {
       const distance = distances.get(identifier);
       const value = distance === undefined ? read(document) : numberText(distance);
-      if (value !== undefined) content.set(name, value);
+      if (value === undefined) continue;
+      bytes += FIELD_BYTES + name.length + value.length;
+      if (bytes > mostBytes)
+        throw new Refusal(`ERR the reply needs more than ${mostBytes} bytes: lower LIMIT or RETURN less`);
+      content.set(name, value);
     }
     if (returned === undefined)
       for (const [name, value] of allFields(document, dialect))

@@ -13,7 +13,8 @@ const DOUBLE_QUOTED = String.raw`"(?:[^"\\]|\\[^])*"`;
 /** Punctuation without a meaning separates words, as a space does. */
 const BLANK = String.raw`[\x00- !#&+,./<>?^\x60\x7f]|=(?!>)|\\(?![\t-\r -\xff])`;
 const BLANKS_1 = sticky(`(?:${BLANK}|')*`);
-const BLANKS_2 = sticky(`(?:${BLANK}|(?!${SINGLE_QUOTED})')*`);
+/** From dialect 2 on, an apostrophe opens a phrase, unless it follows a letter or is never closed. */
+const BLANKS_2 = sticky(String.raw`(?:${BLANK}|(?<=[\w\x80-\xff])'|(?!${SINGLE_QUOTED})')*`);
 const NUMBER = /(?:-?(?:\d+(?:\.\d*)?|\.\d+)(?:e[-+]?\d+)?|-?inf(?:inity)?)(?!\w)/iy;
 const NAME = sticky(WORD);
 const PARAMETER = sticky(String.raw`\$${WORD}`);

@@ -1,7 +1,8 @@
 // The scorers of Redis (https://redis.io/docs/latest/develop/ai/search-and-query/advanced-concepts/scoring/).
 
 import type { Document } from './document.js';
-import { FIELD_GAP, locatorOf, matcherOf, needsPositions, shortestSpan, termsFound } from './match.js';
+import { Effort } from './effort.js';
+import { conditionOf, FIELD_GAP, locatorOf, needsPositions, shortestSpan, termsFound } from './match.js';
 import type { PatternNode, QueryNode, TermNode } from './query.js';
 import type { Corpus, Scorer } from './request.js';
 import type { IndexDefinition } from './schema.js';
@@ -34,12 +35,13 @@ export function scoringOf(
   corpus: Corpus,
 ): Measure {
   if (scorer === 'DOCSCORE') return (document) => document.score;
-  const part = new TermScores(scorer, corpus).of(root);
+  const effort = new Effort();
+  const part = effort.bounded(new TermScores(scorer, corpus, effort).of(root));
   if (scorer === 'DISMAX') return (document) => part(document) ?? 0;
   const sum: Measure = (document) => (part(document) ?? 0) * document.score;
   if (scorer === 'BM25STD') return sum;
   if (scorer === 'BM25STD.TANH') return (document) => Math.tanh(sum(document) / TANH_FACTOR);
-  const spread = spreadOf(root);
+  const spread = effort.bounded(spreadOf(root, effort));
   if (scorer === 'BM25') return (document) => sum(document) / spread(document);
   return (document) => {
     const norm = scorer === 'TFIDF' ? highestFrequency(definition, document) : document.length;
@@ -54,6 +56,7 @@ class TermScores {
   constructor(
     private readonly scorer: Scorer,
     private readonly corpus: Corpus,
+    private readonly effort: Effort,
   ) {
     this.isStandard = scorer.startsWith('BM25STD');
   }
@@ -75,13 +78,13 @@ class TermScores {
       return (document) => part(document) ?? 0;
     }
     if (node.kind !== 'and' && node.kind !== 'or') {
-      const matches = matcherOf(node);
+      const matches = conditionOf(node, this.effort);
       const score = node.kind === 'tag' || node.kind === 'all' ? 1 : 0;
       return (document) => (matches(document) ? score : undefined);
     }
     const parts = node.children.map((child) => this.of(child));
     if (node.kind === 'or') return (document) => this.union(parts.map((part) => part(document)));
-    const matches = needsPositions(node) ? matcherOf(node) : undefined;
+    const matches = needsPositions(node) ? conditionOf(node, this.effort) : undefined;
     return (document) => {
       let sum = 0;
       for (const part of parts) {
@@ -104,7 +107,7 @@ class TermScores {
   private ofText(node: TermNode | PatternNode, document: Document): number | undefined {
     const frequencies = new Map<string, number>();
     for (const field of node.fields)
-      for (const term of termsFound(node, document, field))
+      for (const term of termsFound(node, document, field, this.effort))
         frequencies.set(
           term,
           (frequencies.get(term) ?? 0) + field.weight * document.terms(field).get(term)!.length,
@@ -151,15 +154,15 @@ function highestFrequency(definition: IndexDefinition, document: Document): numb
 }
 
 /** Measures how far apart the query's consecutive words stand in a document. The least is 1. */
-function spreadOf(root: QueryNode): Measure {
-  const locators = 'children' in root ? root.children.map(locatorOf) : [];
+function spreadOf(root: QueryNode, effort: Effort): Measure {
+  const locators = 'children' in root ? root.children.map((child) => locatorOf(child, effort)) : [];
   return (document) => {
     let squares = 0;
     let previous: readonly number[] | undefined;
     for (const locate of locators) {
       const positions = locate(document);
       if (!positions?.length) continue;
-      const span = previous === undefined ? 0 : shortestSpan([previous, positions]);
+      const span = previous === undefined ? 0 : shortestSpan([previous, positions], effort);
       squares += (span > FIELD_GAP / 2 ? FAR_APART : span) ** 2;
       previous = positions;
     }

@@ -1,0 +1,98 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { ReplyWriter } from '../../protocol/resp/index.js';
+import { Best } from './best.js';
+import { floats, PlainIndex } from './plain-index.test-support.js';
+import { writeSearchReply } from './reply.js';
+
+const hashes = new PlainIndex('SCORE_FIELD s SCHEMA t TEXT WEIGHT 2 SORTABLE n NUMERIC', {
+  a: { t: 'red old fox fox', n: 10, s: 0.5 },
+  b: { t: 'Wolf', n: 9 },
+  c: { t: 'fox' },
+});
+const json = new PlainIndex(
+  'ON JSON SCHEMA $.c[*] AS c TAG $.v AS v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2',
+  { a: { c: ['x', 'y'], v: [3] }, b: { v: [0.5] } },
+);
+const BM25 = 0.5 * ((Math.log(8 / 3) * 4.4) / 4.1 + (Math.log(1.6) * 8.8) / 6.1);
+
+test.each([
+  ['BM25STD', BM25],
+  ['BM25STD.TANH', Math.tanh(BM25 / 4)],
+  ['BM25', (4 / 5 + 4 / 7) / 4],
+  ['TFIDF', 0.5],
+  ['TFIDF.DOCNORM', 0.25],
+  ['DISMAX', 6],
+  ['DOCSCORE', 0.5],
+])('%s follows its formula', (scorer, score) => {
+  expect(hashes.hits('red fox', `SCORER ${scorer}`)[0].score).toBeCloseTo(score, 10);
+});
+
+test('rare, weighted and optional words rank a document higher', () => {
+  expect(hashes.ranked('fox|wolf')).toBe('bca');
+  expect(hashes.ranked('fox=>{$weight:9}|wolf')).toBe('cab');
+  expect(hashes.ranked('fox ~red')).toBe('ac');
+});
+
+test('SORTBY compares numbers by value and sortable texts in lower case, and puts missing values last', () => {
+  expect(['n', 'n DESC', 't'].map((order) => hashes.ranked('*', `SORTBY ${order}`))).toEqual([
+    'bac',
+    'abc',
+    'cab',
+  ]);
+});
+
+test('a reply has the parts that were asked for, in RESP2 and RESP3', () => {
+  const options = 'WITHSCORES SCORER DISMAX WITHSORTKEYS SORTBY n RETURN 5 t AS name none n';
+  expect(hashes.reply(2, 'wolf', options)).toBe('*5 :1 b 2 #9 *4 n 9 name Wolf');
+  expect(hashes.reply(3, 'wolf', options)).toBe(
+    '%5 +attributes *0 +total_results :1 +format +STRING +results *1 ' +
+      '%5 +id b +score ,2 +sortkey #9 +extra_attributes %2 n 9 name Wolf +values *0 +warning *0',
+  );
+  expect(hashes.reply(2, 'wolf')).toBe('*3 :1 b *4 t Wolf n 9');
+  for (const bare of ['NOCONTENT', 'RETURN 0'])
+    expect(hashes.reply(2, 'fox', bare, 'LIMIT 1 5')).toBe('*2 :2 a');
+});
+
+test('RETURN gives the first match of a JSON path, and all matches in dialect 3', () => {
+  expect(json.reply(2, '@c:{y}', 'RETURN 2 c $.v')).toBe('*3 :1 a *4 c x $.v [3]');
+  expect(json.reply(2, '@c:{y}', 'RETURN 2 c $.v DIALECT 3')).toBe('*3 :1 a *4 c ["x","y"] $.v [[3]]');
+});
+
+test('KNN returns the nearest document first, with its distance', () => {
+  expect(json.reply(2, '*=>[KNN 2 @v $v]', 'LIMIT 0 1 PARAMS 2 v', floats(0))).toBe(
+    '*3 :2 b *4 __v_score 0.25 $ {"v":[0.5]}',
+  );
+});
+
+test.each([
+  ['HIGHLIGHT', 'HIGHLIGHT is not supported'],
+  ['SCORER HAMMING', 'SCORER HAMMING is not supported'],
+  ['SORTBY x', 'not loaded nor in schema'],
+  ['LIMIT 0 -1', 'Bad arguments for LIMIT'],
+  ['LIMIT 0 1000001', 'exceeds maximum'],
+  ['DIALECT 5', 'DIALECT requires'],
+  ['PARAMS 4 a 1 a 2', 'Duplicate parameter'],
+  ['quickly', 'Unknown argument `quickly`'],
+])('FT.SEARCH refuses %s', (options, error) => {
+  expect(() => hashes.request('*', options)).toThrow(error);
+});
+
+test('Best keeps the first items and hands back all others', () => {
+  const order = (a: number, b: number): number => a - b;
+  fc.assert(
+    fc.property(fc.array(fc.nat(30), { size: 'medium' }), fc.nat(12), (items, count) => {
+      const best = new Best(count, order);
+      const dropped = items.flatMap((item) => best.add(item) ?? []);
+      items.sort(order);
+      expect([best.sorted(), dropped.sort(order)]).toEqual([items.slice(0, count), items.slice(count)]);
+    }),
+  );
+});
+
+test('a reply that RETURN makes too large is refused before any of it is written', () => {
+  const reply = new ReplyWriter();
+  const request = hashes.request('*', 'RETURN 6 t AS x t AS y');
+  expect(() => writeSearchReply(reply, request, 3, hashes.hits('*'), 300)).toThrow('more than 300 bytes');
+  expect(reply.empty).toBe(true);
+});
