@@ -28,6 +28,7 @@ export const BENCHMARKS: Programs = {
   requests: ['bench/paged/requests.ts', 'the memory of nodes whose clients all send the largest requests'],
   ring: ['bench/ring.ts', 'slot placement with up to 1,000 nodes'],
   scale: ['bench/scale/run.ts', 'a crash, joins, SCAN and disk space with much data, beside Kvrocks'],
+  search: ['bench/search.ts', 'JSON, indexed writes, selective queries and the nearest vectors'],
   serial: ['bench/serial/run.ts', 'linearizability while nodes are killed, stopped and cut off'],
   soak: ['bench/soak.ts', 'the mixed workload on a machine that other processes keep busy'],
   steady: [

@@ -477,6 +477,7 @@ export class Assembly {
   stop(): void {
     this.node.stop();
     this.sweeper.stop();
+    this.records.derivedUpkeep.stop();
   }
 
   /**

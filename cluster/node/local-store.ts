@@ -1,4 +1,5 @@
 import {
+  DerivedUpkeep,
   ForkRows,
   LiveCounts,
   Quarantine,
@@ -62,6 +63,7 @@ export class LocalStore {
   private readonly journal: SummaryJournal;
   readonly scrub: Scrub;
   private readonly forkRows: ForkRows;
+  readonly derivedUpkeep: DerivedUpkeep;
   readonly grace: Grace;
   readonly folderMarks: FolderMarks;
 
@@ -117,6 +119,8 @@ export class LocalStore {
     this.recounter.start(saved.summaries, saved.flushing.length === 0);
     this.scrub = new Scrub(this.store, saved.isScrubDue);
     this.forkRows = new ForkRows(this.store);
+    this.store.derived.restore(saved.isScrubDue);
+    this.derivedUpkeep = new DerivedUpkeep(this.store);
     turn.addStage('disk', () => this.store.flush());
   }
 
@@ -136,6 +140,7 @@ export class LocalStore {
     this.scrub.tick(isMended);
     this.store.bodies.reclaimer.tick();
     this.forkRows.tick();
+    this.derivedUpkeep.tick();
   }
 
   /**

@@ -25,8 +25,11 @@ export function compactorOf({ records, store }: Assembly, engine: DiskEngine): C
     tableBytes: () => engine.tableBytes,
     hasRoom: () => engine.mayCompact,
     compact: () => engine.compact(bordersFor(engine.tableBytes)),
-    live: () => (recounter.known && counts.isMeasured ? { keys: keys(), bytes: counts.bytes } : undefined),
+    live: () =>
+      recounter.known && counts.isMeasured
+        ? { keys: keys(), bytes: counts.bytes + store.derived.bytes }
+        : undefined,
     marks: store.bodies.reclaimer.marks,
-    removed: () => store.counters.removedRecords,
+    removed: () => store.counters.removedRecords + records.derivedUpkeep.removedRows,
   });
 }

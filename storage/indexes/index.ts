@@ -1,6 +1,7 @@
 // Structures that are kept beside the records to avoid reading them all: hints, key counts, Merkle trees and
 // copies of damaged records. Also the scans over data rows.
 
+export { DerivedUpkeep } from './derived-upkeep.js';
 export { type Dropped, dropRows } from './drop-rows.js';
 export { ForkRows } from './fork-rows.js';
 export { type Hint, type HintFigures, HintStore } from './hint-store.js';

@@ -1,5 +1,6 @@
 import type { Done, WriteBatch } from '../engine/index.js';
 import type { BodyFormat } from './bodies.js';
+import type { DerivedRows } from './derived-rows.js';
 import type { RecordEntry } from './record-cache.js';
 import type { StoreListener } from './store-listener.js';
 
@@ -54,6 +55,7 @@ export interface CommitHost {
   /** Asks for `flush` to be called at the end of this event-loop turn. */
   plan(): void;
   readonly listener: StoreListener;
+  readonly derived: DerivedRows;
   /**
    * Called when the entry's row has been deleted from disk without leaving a tombstone (see `forgetsAtOnce`),
    * unless the key has been written again since. `committed` follows.

@@ -100,7 +100,7 @@ export class GroupCommit {
    */
   quiet = false;
   /** Once this is set, the folder's format is raised before the next batch is written. See `RowFormat`. */
-  usesModules = false;
+  private usesModules = false;
 
   gathering: RecordEntry[] = [];
   private gatheringRows: Row[] = [];
@@ -288,7 +288,7 @@ export class GroupCommit {
     const commit = this.filling ?? this.begin();
     this.rowsSeq = commit.seq;
     this.fill(commit, this.options.turnBytes());
-    if (commit.next === commit.entries.length) this.write(commit);
+    if (commit.next === commit.entries.length && this.host.derived.addTo(commit.batch)) this.write(commit);
     else this.host.plan();
     this.rowsSeq = this.currentSeq;
   }
@@ -335,6 +335,12 @@ export class GroupCommit {
     if (this.idle) this.putRow(PROBE_ROW, EMPTY);
   }
 
+  /** Starts the gathering commit, even if it is empty. */
+  start(): void {
+    this.gatheringBatch ??= this.engine.batch();
+    this.hurry();
+  }
+
   private begin(): Commit {
     const commit: Commit = {
       seq: this.currentSeq++,
@@ -355,6 +361,7 @@ export class GroupCommit {
     this.hurried = false;
     this.gatheringBatch = null;
     this.options.journal?.commitBegins();
+    this.host.derived.commitBegins();
     this.host.listener.commitBegins(commit.seq);
     return commit;
   }
@@ -478,6 +485,7 @@ export class GroupCommit {
       this.end(seq, entries, error);
     };
     const { markRows } = this.options;
+    this.usesModules ||= this.host.derived.sets.size > 0;
     const wrote = this.usesModules ? 'modules' : this.bodies.wrote;
     if (wrote === this.marked || markRows === undefined) return batch.write(sync, written);
     markRows(wrote!, (error) => {

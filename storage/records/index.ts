@@ -13,10 +13,21 @@ export {
 } from './checked-row.js';
 export type { CommitJournal, RowFormat, SyncMode } from './commit-host.js';
 export {
+  behindAll,
+  type Derivation,
+  type DerivedSet,
+  MANIFEST,
+  type RowWatcher,
+  SUMS,
+  UNSURE,
+} from './derived-set.js';
+export {
+  allDerived,
   allElements,
   bodyKey,
   DATABASES,
   type DataKey,
+  DERIVED_PREFIX_BYTES,
   dataKey,
   dataKeyFrom,
   elementRange,

@@ -27,6 +27,8 @@ import { type Origin, Slices } from '../values/index.js';
  *         The body is to be deleted. The value lists its row numbers, or is empty.
  *     'g' <body prefix> row:u48
  *         Lists the rows freed by the checkpoint that ended the journal beginning at this row.
+ *     'i' set:u48 name key
+ *         A row that is derived from the key's record. See `derived-set.ts`.
  */
 const DATA = 0x64;
 const EXPIRY = 0x78;
@@ -36,6 +38,7 @@ const HINT = 0x68;
 const QUARANTINE = 0x71;
 const ELEMENT = 0x65;
 const DROPPED = 0x67;
+const DERIVED = 0x69;
 
 export { SLOTS } from '../values/index.js';
 /**
@@ -318,4 +321,17 @@ export function parseDroppedKey(bytes: Buffer): { prefix: Buffer; body: number }
 
 export function droppedRange(): KeyRange {
   return { from: Buffer.from([DROPPED]), to: Buffer.from([DROPPED + 1]) };
+}
+
+export const DERIVED_PREFIX_BYTES = 7;
+
+/** Returns the bytes with which all rows of a derived set begin. */
+export function derivedPrefix(set: number): string {
+  const out = Buffer.alloc(DERIVED_PREFIX_BYTES, DERIVED);
+  out.writeUIntBE(set, 1, 6);
+  return out.latin1Slice();
+}
+
+export function allDerived(): KeyRange {
+  return { from: Buffer.from([DERIVED]), to: Buffer.from([DERIVED + 1]) };
 }

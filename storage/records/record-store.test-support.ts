@@ -39,7 +39,7 @@ export class StoreBench {
   readFailure: Error | ((keys: readonly Buffer[]) => Error | null) | null = null;
   /** A write that fails reaches the disk all the same. */
   failsLate = false;
-  private bodies = 0;
+  protected bodies = 0;
   private readonly memory: MemoryEngine;
   private readonly turnEnd: (() => void)[] = [];
   private readonly disk: (() => void)[] = [];

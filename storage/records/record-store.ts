@@ -12,6 +12,7 @@ import {
 import { Bodies } from './bodies.js';
 import { BodyUpkeep } from './body-upkeep.js';
 import type { CommitHost } from './commit-host.js';
+import { DerivedRows } from './derived-rows.js';
 import { ForgottenDots } from './forgotten-dots.js';
 import { GroupCommit } from './group-commit.js';
 import { type DataKey, INTERNAL_DB } from './key-layout.js';
@@ -63,6 +64,7 @@ export class RecordStore implements CommitHost {
   private readonly commits: GroupCommit;
   readonly bodies: Bodies;
   readonly upkeep: BodyUpkeep;
+  readonly derived: DerivedRows;
   private readonly loads: RecordLoads;
   private flushPlanned = false;
   /**
@@ -101,6 +103,7 @@ export class RecordStore implements CommitHost {
       corrupt: (entry) => this.corrupt(entry, null),
       unpin: (entry) => this.unpin(entry),
     });
+    this.derived = new DerivedRows(this, options.newBody);
     this.commits = new GroupCommit(engine, this.bodies, writers, this, options, this.counters);
   }
 
@@ -275,6 +278,7 @@ export class RecordStore implements CommitHost {
     const before = entry.corrupt ? UNKNOWN : (entry.record ?? null);
     countWork();
     this.commits.beforePut(entry);
+    if (this.derived.sets.size > 0) this.derived.beforePut(entry, record);
     this.observer.changed(entry.db, entry.slot, entry.hash, before, record, entry.key);
     this.cache.replace(entry, record);
     this.listener.changed?.(entry, before, record);
@@ -334,6 +338,11 @@ export class RecordStore implements CommitHost {
   /** Starts the gathering commit at the end of this turn, even if all its puts were made within `quietly`. */
   hurry(): void {
     if (!this.sealed) this.commits.hurry();
+  }
+
+  /** Like `hurry`, but also if nothing was put. */
+  commit(): void {
+    if (!this.sealed) this.commits.start();
   }
 
   /**
@@ -425,6 +434,7 @@ export class RecordStore implements CommitHost {
       // count them again here.
       if (left !== null) this.observer.changed(db, entry.slot, entry.hash, null, left, entry.key);
     });
+    this.derived.flushed(db);
     this.listener.flushed(db);
   }
 
@@ -522,6 +532,7 @@ export class RecordStore implements CommitHost {
 
   /** Called by `GroupCommit` when a commit is in the log or has failed. */
   committed(seq: number, entries: readonly RecordEntry[], error: Error | null): void {
+    this.derived.commitEnds(error);
     for (const entry of entries) {
       // A record whose write failed must not be served, so reload it from disk.
       if (error && entry.dirtySeq === seq) this.forget(entry, seq);

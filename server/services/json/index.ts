@@ -9,7 +9,7 @@ export { countShallowCopy, merged } from './members.js';
 export { type JsonPath, onlyKeyOf, parsePath } from './path.js';
 export { type Layout, printJson } from './print.js';
 export { clampedIndex, type Match, selectMatches, selectValues } from './select.js';
-export { parseStored } from './stored-text.js';
+export { parseStored, treeBytesOf } from './stored-text.js';
 export {
   isContainer,
   isJsonInteger,

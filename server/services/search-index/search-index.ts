@@ -1,4 +1,3 @@
-import type { CommandError } from '../../protocol/resp/index.js';
 import type { Hit, IndexDefinition, SearchRequest, Selection, TagField } from '../search/index.js';
 
 /** An index that the node should have. FT.ALTER keeps the `id`. `db` is the stored number of a database. */
@@ -9,7 +8,7 @@ export interface DefinedIndex {
 }
 
 /** Is called once, and never synchronously. After an error the result is empty. */
-export type Answer<Result> = (error: CommandError | null, result: Result) => void;
+export type Answer<Result> = (error: Error | null, result: Result) => void;
 
 export interface Found {
   readonly total: number;
@@ -36,7 +35,7 @@ export interface IndexStatistics {
 export interface SearchIndex {
   readonly definition: IndexDefinition;
   search(request: SearchRequest, mostBytes: number, done: Answer<Found>): void;
-  /** Visits each hit once, in any order, until `visit` returns false or throws a `CommandError`. */
+  /** Visits each hit once, in any order, until `visit` returns false or throws. */
   each(selection: Selection, mostBytes: number, visit: (hit: Hit) => boolean, done: Answer<void>): void;
   tagValues(field: TagField, mostBytes: number, done: Answer<readonly string[]>): void;
   statistics(done: (statistics: IndexStatistics) => void): void;

@@ -26,6 +26,7 @@ export {
   requestBytes,
   rowCacheBytes,
   SMALL_STEP_KEYS,
+  searchBytes,
   unmeasuredKeys,
 } from './memory-budget.js';
 export type { OutputLimit, OutputLimits } from './output-limits.js';

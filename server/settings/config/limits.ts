@@ -6,6 +6,7 @@ import {
   luaBytes,
   requestBytes,
   rowCacheBytes,
+  searchBytes,
 } from './memory-budget.js';
 import type { SettingValues } from './table.js';
 
@@ -31,6 +32,7 @@ export const LIMITS = {
     ],
     ['`cache-size`', ({ cacheSize }) => cacheSize, 'unused records go'],
     ['`row-cache-size`', rowCacheBytes, 'the oldest rows go'],
+    ['the vectors of search indexes', searchBytes, 'further vectors are read from disk'],
     [
       'all requests: `ledger_bytes`',
       share('capacity'),

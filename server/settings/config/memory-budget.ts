@@ -107,6 +107,11 @@ export function requestBytes(values: Limit): number {
   return Math.floor(((Math.max(LEAST_MEMORY_BYTES, memoryLimitOf(values)) - BASE_BYTES) * 2) / 3);
 }
 
+/** Returns the size limit of the cache for the vectors of search indexes. */
+export function searchBytes(values: Limit): number {
+  return Math.floor(requestBytes(values) / 16);
+}
+
 /** Returns the memory of all requests together, and the fixed shares of the ledger's accounts. */
 export function ledgerShares(
   values: Limit,
@@ -116,7 +121,7 @@ export function ledgerShares(
   const limit = Math.max(LEAST_MEMORY_BYTES, memoryLimitOf(values));
   const caches = defaultCacheBytes(limit) + rowCacheBytes({ memoryLimit: limit, rowCacheSize: 'auto' });
   return {
-    capacity: Math.floor(limit - BASE_BYTES - caches),
+    capacity: Math.floor(limit - BASE_BYTES - caches - searchBytes(values)),
     large,
     reads: quarter,
     replies: Math.floor(quarter / 2),

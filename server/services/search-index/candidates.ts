@@ -1,0 +1,168 @@
+import { Cursor, KEY_OVERHEAD, READING, type Reading, type Row } from './reading.js';
+import type { Span } from './row-names.js';
+import type { Task } from './task.js';
+
+/** Checking a document costs about as much as reading so many rows. */
+const ROWS_PER_DOCUMENT = 8;
+/** The part of a request's memory that the keys of its conjunctions may take. */
+const RACED_SHARE = 1 / 4;
+
+/** A stream of keys among which are those of all documents that match. A key may come several times. */
+export interface Candidates {
+  readonly isDone: boolean;
+  /** Does the work of reading about `count` rows. The result may be empty before the end. */
+  next(count: number): Task<readonly string[]>;
+}
+
+export interface RowFilter {
+  readonly name?: (name: string) => boolean;
+  readonly value?: ((value: string) => boolean) | undefined;
+}
+
+/** The keys of a span's rows. */
+export class Scan implements Candidates {
+  private readonly cursor: Cursor;
+  private lastName: string | undefined;
+  private isWanted = true;
+
+  constructor(
+    private readonly reading: Reading,
+    span: Span,
+    private readonly filter: RowFilter = {},
+  ) {
+    this.cursor = new Cursor({ ...span, needsValues: filter.value !== undefined });
+  }
+
+  get isDone(): boolean {
+    return this.cursor.isDone;
+  }
+
+  *next(count: number): Task<readonly string[]> {
+    const rows = yield* this.reading.rows(this.cursor, count);
+    const keys = rows.filter((row) => this.accepts(row)).map(({ key }) => key);
+    if (!this.isWanted) this.cursor.skip(this.lastName!);
+    return keys;
+  }
+
+  private accepts({ name, value }: Row): boolean {
+    if (name !== this.lastName) this.isWanted = this.filter.name?.(name) ?? true;
+    this.lastName = name;
+    return this.isWanted && (this.filter.value?.(value) ?? true);
+  }
+}
+
+export class Listed implements Candidates {
+  private at = 0;
+
+  constructor(private readonly keys: readonly string[]) {}
+
+  get isDone(): boolean {
+    return this.at >= this.keys.length;
+  }
+
+  // biome-ignore lint/correctness/useYield: keys in memory need no wait.
+  *next(count: number): Task<readonly string[]> {
+    this.at += count;
+    return this.keys.slice(this.at - count, this.at);
+  }
+}
+
+export class Union implements Candidates {
+  private at = 0;
+
+  constructor(private readonly parts: readonly Candidates[]) {}
+
+  get isDone(): boolean {
+    return this.at === this.parts.length;
+  }
+
+  *next(count: number): Task<readonly string[]> {
+    const keys: string[] = [];
+    // Each read counts as some rows, so that many empty parts do not hold up a race.
+    for (let reads = 0; !this.isDone && keys.length + reads * ROWS_PER_DOCUMENT < count; reads++) {
+      const part = this.parts[this.at];
+      keys.push(...(yield* part.next(count)));
+      if (!part.isDone) break;
+      this.at++;
+    }
+    return keys;
+  }
+}
+
+/** Reads a stream ahead, to learn whether it is short. */
+export class Ahead {
+  readonly keys = new Set<string>();
+  rows = 0;
+  private bytes = 0;
+
+  constructor(
+    private readonly reading: Reading,
+    readonly stream: Candidates,
+  ) {}
+
+  get mayRead(): boolean {
+    const { bytes, mostBytes } = this.reading;
+    return !this.stream.isDone && this.rows < READING.racedRows && bytes < mostBytes * RACED_SHARE;
+  }
+
+  *read(count: number): Task<void> {
+    this.rows += count;
+    for (const key of yield* this.stream.next(count)) {
+      this.keys.add(key);
+      this.bytes += key.length + KEY_OVERHEAD;
+      this.reading.bytes += key.length + KEY_OVERHEAD;
+    }
+  }
+
+  release(): void {
+    this.keys.clear();
+    this.reading.bytes -= this.bytes;
+  }
+}
+
+/**
+ * The candidates of a conjunction. Its clauses are read in turns until one ends, so the cost depends on the
+ * most selective clause, and needs no statistics. The others narrow the result if they end soon after.
+ */
+export class Intersection implements Candidates {
+  private readonly clauses: readonly Ahead[];
+  private chosen: Candidates | undefined;
+  private rows = READING.firstRows;
+
+  constructor(reading: Reading, clauses: readonly Candidates[]) {
+    this.clauses = clauses.map((clause) => new Ahead(reading, clause));
+  }
+
+  get isDone(): boolean {
+    return this.chosen?.isDone === true;
+  }
+
+  *next(count: number): Task<readonly string[]> {
+    this.chosen ??= yield* this.round();
+    return this.chosen === undefined ? [] : yield* this.chosen.next(count);
+  }
+
+  private *round(): Task<Candidates | undefined> {
+    for (const clause of this.clauses) {
+      yield* clause.read(this.rows);
+      if (clause.stream.isDone) return yield* this.narrowed(clause);
+    }
+    this.rows = Math.min(READING.rows, 3 * this.rows);
+    if (this.clauses.every(({ mayRead }) => mayRead)) return undefined;
+    const [fewest, ...others] = this.clauses.toSorted((a, b) => a.keys.size - b.keys.size);
+    for (const other of others) other.release();
+    return new Union([new Listed([...fewest.keys]), fewest.stream]);
+  }
+
+  private *narrowed(shortest: Ahead): Task<Candidates> {
+    let keys = [...shortest.keys];
+    for (const other of this.clauses) {
+      if (other === shortest) continue;
+      while (other.mayRead && other.rows + READING.rows <= keys.length * ROWS_PER_DOCUMENT)
+        yield* other.read(READING.rows);
+      if (other.stream.isDone) keys = keys.filter((key) => other.keys.has(key));
+      other.release();
+    }
+    return new Listed(keys);
+  }
+}

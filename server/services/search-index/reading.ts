@@ -1,0 +1,210 @@
+import type { Clock } from '../../../cluster/environment.js';
+import type { LongWork } from '../../../cluster/long-work.js';
+import { slotOf } from '../../../cluster/ring/index.js';
+import { isClosed, isCorruption, type RowsRead } from '../../../storage/engine/index.js';
+import {
+  behindAll,
+  DERIVED_PREFIX_BYTES,
+  type DerivedSet,
+  type RecordEntry,
+  type RecordStore,
+  type RowWatcher,
+  visitRecords,
+} from '../../../storage/records/index.js';
+import { CommandError } from '../../protocol/resp/index.js';
+import {
+  type Document,
+  documentOf,
+  type Field,
+  type IndexDefinition,
+  IndexingFailure,
+} from '../search/index.js';
+import type { Span } from './row-names.js';
+import { sourceOf } from './stored-source.js';
+import { type Task, wait } from './task.js';
+
+/** Tests lower these limits. */
+export const READING = {
+  /** The most rows in one read. */
+  rows: 1024,
+  /** A search that has checked more keys stops remembering them, and goes through all documents. */
+  seenKeys: 400_000,
+  /** The rows that each clause of a conjunction reads first, and the most before one of them is chosen. */
+  firstRows: 32,
+  racedRows: 65_536,
+  /** A search for vectors checks the nearest documents so far when it has this many candidates. */
+  nearKeys: 8192,
+};
+/** A search lets other work run after it has checked documents for so long. */
+const SLICE_MS = 6;
+const LOADS_AT_ONCE = 256;
+const USUAL_ROW_BYTES = 24;
+/** The memory of a key in a set, beyond its bytes. */
+export const KEY_OVERHEAD = 100;
+
+const INTERRUPTED =
+  'TRYAGAIN the index was dropped or begun anew, or a write to the disk failed, during the search';
+
+export interface ReadContext {
+  readonly store: RecordStore;
+  readonly clock: Clock;
+  readonly work: LongWork;
+}
+
+export interface Row {
+  readonly name: string;
+  readonly key: string;
+  readonly value: string;
+}
+
+/** Returns false to stop, or a task after which the same key is visited again. */
+export type Visit = (key: string, document: Document) => boolean | Task<void>;
+
+/** One request's access to the rows and documents of an index. */
+export class Reading implements RowWatcher {
+  /** The memory of the keys, hits and terms that the request holds. */
+  bytes = 0;
+  /** Called for each row that is written during the request. */
+  onRow: (name: string, key: string) => void = () => {};
+  private isBroken = false;
+  /** The last commit that holds a record which the request has seen. */
+  private seenSeq = 0;
+
+  constructor(
+    private readonly context: ReadContext,
+    readonly set: DerivedSet,
+    readonly definition: IndexDefinition,
+    readonly mostBytes: number,
+  ) {}
+
+  changed(name: string, key: string, value: string | undefined): void {
+    if (value !== undefined) this.onRow(name, key);
+  }
+
+  broke(): void {
+    this.isBroken = true;
+  }
+
+  /** False for a field that FT.ALTER has added, until the fill ends. */
+  hasRows({ id }: Field): boolean {
+    return id + 1 < this.set.filledParts;
+  }
+
+  /** Waits until the rows of all earlier puts can be read. */
+  *begin(): Task<void> {
+    yield* whenCommitted(this.context.store, this.set.changedSeq);
+  }
+
+  /** Waits until the records that the request has seen are in the log. */
+  *end(): Task<void> {
+    yield* whenCommitted(this.context.store, this.seenSeq);
+    this.expectIntact();
+  }
+
+  /** Lets other work run. */
+  *pause(): Task<void> {
+    yield* wait((resume) => this.context.work.soon(resume));
+    this.expectIntact();
+  }
+
+  private expectIntact(): void {
+    if (this.isBroken || this.set.isDropped) throw new CommandError(INTERRUPTED);
+  }
+
+  /** Reads up to `count` rows at the cursor, and moves it behind them. No snapshot spans two reads. */
+  *rows(cursor: Cursor, count: number, rowBytes = USUAL_ROW_BYTES): Task<Row[]> {
+    if (cursor.isDone) return [];
+    const { store } = this.context;
+    const { to, nameBytes, needsValues = false } = cursor.span;
+    const most = Math.min(count, READING.rows);
+    const range = { ...this.set.range(cursor.at, to), keysOnly: !needsValues, aheadBytes: most * rowBytes };
+    const read = (resume: (result: Parameters<RowsRead>) => void): void => {
+      const iterator = store.iterate(range);
+      iterator.next(most, (...result) => {
+        iterator.close(() => {});
+        resume(result);
+      });
+    };
+    let [error, entries, finished] = yield* wait(read);
+    // The database ends its iterators when it reopens.
+    if (error !== null && isClosed(error)) [error, entries, finished] = yield* wait(read);
+    if (error !== null && isCorruption(error)) store.derived.damaged(this.set);
+    yield* this.pause();
+    if (error !== null) throw readFailed(error);
+    cursor.at = finished ? to : `${entries.at(-1)!.key.latin1Slice(DERIVED_PREFIX_BYTES)}\x00`;
+    return entries.map(({ key, value }) => {
+      const row = key.latin1Slice(DERIVED_PREFIX_BYTES);
+      const end = nameBytes(row);
+      return { name: row.slice(0, end), key: row.slice(end), value: needsValues ? value.latin1Slice() : '' };
+    });
+  }
+
+  /** Visits the present documents of those keys that have one. Returns false if `visit` has stopped. */
+  *documents(keys: readonly string[], visit: Visit): Task<boolean> {
+    const { store, clock } = this.context;
+    const { db } = this.set.definition;
+    let left = keys.map((key) => ({ db, slot: slotOf(key), key }));
+    while (left.length > 0) {
+      const slice = { outcome: true as ReturnType<Visit>, error: undefined as unknown, ms: 0 };
+      const visitEntry = (entry: RecordEntry): boolean => {
+        const start = clock.elapsed();
+        try {
+          const document = this.documentIn(entry);
+          if (document !== undefined) slice.outcome = visit(entry.key, document);
+        } catch (error) {
+          slice.error = error;
+          return false;
+        }
+        slice.ms += clock.elapsed() - start;
+        return slice.outcome === true && slice.ms < SLICE_MS;
+      };
+      const visited = yield* wait<number>((resume) =>
+        visitRecords(store, left, visitEntry, resume, true, LOADS_AT_ONCE),
+      );
+      if (slice.error !== undefined) throw slice.error;
+      if (slice.outcome === false) return false;
+      left = left.slice(slice.outcome === true ? visited : visited - 1);
+      yield* slice.outcome === true ? this.pause() : slice.outcome;
+    }
+    return true;
+  }
+
+  private documentIn(entry: RecordEntry): Document | undefined {
+    const { store, clock } = this.context;
+    // A value that no replica has matches nothing. An error would make the whole index useless.
+    if (entry.lost) return undefined;
+    if (entry.record === undefined)
+      throw new CommandError(entry.loadFailure ?? 'ERR read failed: a document could not be loaded');
+    this.seenSeq = Math.max(this.seenSeq, entry.dirtySeq);
+    const source = sourceOf(this.definition, entry.record, clock.now(), store.writers, this.mostBytes);
+    const document = source && documentOf(this.definition, source);
+    return document instanceof IndexingFailure ? undefined : document;
+  }
+}
+
+/** A position in a span of rows. */
+export class Cursor {
+  constructor(
+    readonly span: Span,
+    public at = span.from,
+  ) {}
+
+  get isDone(): boolean {
+    return this.at >= this.span.to;
+  }
+
+  /** Skips the further rows with the name of the last row. */
+  skip(name: string): void {
+    if (!this.isDone) this.at = behindAll(name);
+  }
+}
+
+export function readFailed({ message }: Error): CommandError {
+  return new CommandError(`ERR read failed: ${message}`);
+}
+
+export function* whenCommitted(store: RecordStore, seq: number): Task<void> {
+  if (seq <= store.committedSeq) return;
+  if (seq === store.currentSeq) store.commit();
+  yield* wait<unknown>((resume) => store.whenOver(seq, resume));
+}

@@ -1,0 +1,158 @@
+import { createHash } from 'node:crypto';
+import type { Log } from '../../../cluster/environment.js';
+import { type DerivedSet, parseDataKey, SUMS } from '../../../storage/records/index.js';
+import { SLOTS, UnreadablePage } from '../../../storage/values/index.js';
+import { CommandError } from '../../protocol/resp/index.js';
+import type { Hit, IndexDefinition, SearchRequest, Selection, TagField } from '../search/index.js';
+import { COUNTS, rowsOfRecord } from './document-rows.js';
+import { Hits } from './hits.js';
+import { type ReadContext, Reading, readFailed, whenCommitted } from './reading.js';
+import { ROW_LAYOUT } from './row-names.js';
+import type { Answer, DefinedIndex, Found, IndexStatistics, SearchIndex } from './search-index.js';
+import { tagValues } from './tag-values.js';
+import { runTask, type Task, wait } from './task.js';
+import { VectorCache } from './vector-cache.js';
+
+/** A request that waits for a fill looks at it at doubling intervals, up to this one. */
+const LONGEST_LOOK_MS = 100;
+/** Statistics wait so long for a fill, so that those of a small index are always complete. */
+const STATISTICS_WAIT_MS = 1000;
+
+interface SearchContext extends ReadContext {
+  readonly log: Log;
+  /** The size of the cache for vectors. */
+  readonly memoryBytes: () => number;
+}
+
+/** The search indexes of this node. Each is a set of the store's derived rows. */
+export class SearchIndexes {
+  readonly vectors: VectorCache;
+  private byId = new Map<string, OpenIndex>();
+
+  constructor(readonly context: SearchContext) {
+    const { store, clock, log, memoryBytes } = context;
+    this.vectors = new VectorCache(memoryBytes, clock);
+    store.derived.onDamage = (id) =>
+      log.warn(
+        { index: this.get(id)?.definition.name },
+        'a search index is damaged on this disk, and is being built anew from its documents: check the disk if this repeats',
+      );
+  }
+
+  /** Makes these the only indexes. New ones are filled in the background. */
+  define(all: readonly DefinedIndex[]): void {
+    const { derived, writers } = this.context.store;
+    const open = ({ id, definition }: DefinedIndex): OpenIndex => {
+      const old = this.byId.get(id);
+      return old?.definition === definition ? old : new OpenIndex(this, id, definition);
+    };
+    this.byId = new Map(all.map((index) => [index.id, open(index)]));
+    derived.define(
+      all.map(({ id, db, definition }) => [
+        { name: id, db, prefixes: definition.prefixes, parts: this.byId.get(id)!.parts },
+        (record) => rowsOfRecord(definition, record, writers),
+      ]),
+    );
+  }
+
+  get(id: string): SearchIndex | undefined {
+    return this.byId.get(id);
+  }
+}
+
+class OpenIndex implements SearchIndex {
+  /** The digests of the index's options, and of each field. */
+  readonly parts: readonly string[];
+
+  constructor(
+    private readonly all: SearchIndexes,
+    private readonly id: string,
+    readonly definition: IndexDefinition,
+  ) {
+    const { fields, ...options } = definition;
+    this.parts = [[ROW_LAYOUT, options], ...fields].map((part) =>
+      createHash('sha256').update(JSON.stringify(part)).digest('base64').slice(0, 12),
+    );
+  }
+
+  /** A flush or damage replaces the set. It is undefined once the index is dropped. */
+  private get set(): DerivedSet | undefined {
+    return this.all.context.store.derived.sets.get(this.id);
+  }
+
+  search(request: SearchRequest, mostBytes: number, done: Answer<Found>): void {
+    const read = (reading: Reading): Task<Found> => new Hits(reading, this.all.vectors).search(request);
+    runTask(this.answer(read, mostBytes, { total: 0, page: [] }, done));
+  }
+
+  each(selection: Selection, mostBytes: number, visit: (hit: Hit) => boolean, done: Answer<void>): void {
+    const read = (reading: Reading): Task<void> => new Hits(reading, this.all.vectors).each(selection, visit);
+    runTask(this.answer(read, mostBytes, undefined, done));
+  }
+
+  tagValues(field: TagField, mostBytes: number, done: Answer<readonly string[]>): void {
+    runTask(this.answer((reading) => tagValues(reading, field), mostBytes, [], done));
+  }
+
+  statistics(done: (statistics: IndexStatistics) => void): void {
+    runTask(this.count(done));
+  }
+
+  private *count(done: (statistics: IndexStatistics) => void): Task<void> {
+    const { store, clock } = this.all.context;
+    const end = clock.elapsed() + STATISTICS_WAIT_MS;
+    yield* this.until(({ isComplete }) => isComplete || clock.elapsed() >= end);
+    yield* whenCommitted(store, this.set?.changedSeq ?? 0);
+    const { set } = this;
+    const sum = (place: number): number => set?.sum(place) ?? 0;
+    const from = set?.fillFrom ?? null;
+    done({
+      documents: sum(COUNTS.documents),
+      failures: sum(COUNTS.failures),
+      rows: sum(SUMS.rows),
+      bytes: sum(SUMS.bytes),
+      isFilling: from !== null,
+      filledShare: from ? parseDataKey(Buffer.from(from, 'latin1')).slot / SLOTS : Number(from === null),
+    });
+  }
+
+  /** Waits for a later turn, and then until the set is ready or dropped. */
+  private *until(isReady: (set: DerivedSet) => boolean): Task<void> {
+    const { clock, work } = this.all.context;
+    yield* wait((resume) => work.soon(resume));
+    for (let ms = 1; this.set !== undefined && !isReady(this.set); ms = Math.min(LONGEST_LOOK_MS, 2 * ms))
+      yield* wait((resume) => clock.setTimer(ms, resume));
+  }
+
+  /** Waits for the first fill. Going through the records instead would repeat its work for each search. */
+  private *filled(): Task<DerivedSet> {
+    const { store } = this.all.context;
+    const obstacle = (set: DerivedSet): Error | null => store.writeError ?? set.fillError;
+    yield* this.until((set) => set.filledParts > 0 || obstacle(set) !== null);
+    const { set } = this;
+    if (set === undefined) throw new CommandError(`${this.definition.name}: no such index`);
+    if (set.filledParts > 0) return set;
+    throw new CommandError(`ERR the index cannot be filled at present: ${obstacle(set)!.message}`);
+  }
+
+  private *answer<Result>(
+    read: (reading: Reading) => Task<Result>,
+    mostBytes: number,
+    empty: Result,
+    done: Answer<Result>,
+  ): Task<void> {
+    let reading: Reading | undefined;
+    let result: Result;
+    try {
+      reading = new Reading(this.all.context, yield* this.filled(), this.definition, mostBytes);
+      reading.set.watchers.add(reading);
+      result = yield* read(reading);
+      yield* reading.end();
+    } catch (error) {
+      return done(error instanceof UnreadablePage ? readFailed(error) : (error as Error), empty);
+    } finally {
+      reading?.set.watchers.delete(reading);
+    }
+    done(null, result);
+  }
+}

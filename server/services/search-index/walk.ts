@@ -1,0 +1,81 @@
+import { MANIFEST, SUMS, UNSURE } from '../../../storage/records/index.js';
+import { type Candidates, Listed, Scan } from './candidates.js';
+import { KEY_OVERHEAD, READING, type Reading, type Visit } from './reading.js';
+import { type Span, spanOf } from './row-names.js';
+import type { Task } from './task.js';
+
+/** With more spans than this, every written row counts as one of theirs. */
+const COMPARED_SPANS = 32;
+/** The part of a request's memory that remembered keys may take. */
+const KEYS_SHARE = 1 / 4;
+
+/**
+ * Visits the documents of a query's candidates, each at most once. A write may move a document from rows that
+ * are still to be read to rows that were read already. So keys that get a row in the query's spans during the
+ * walk are candidates too.
+ *
+ * If there are too many keys to remember, the walk goes through the manifests. Each document has one, and it
+ * never moves.
+ */
+export class Walk {
+  private readonly seen = new Set<string>();
+  private readonly moved = new Set<string>();
+  private bytes = 0;
+  private isStopped = false;
+
+  constructor(
+    private readonly reading: Reading,
+    private readonly visit: Visit,
+  ) {}
+
+  private get isFull(): boolean {
+    const keys = this.seen.size + this.moved.size;
+    return keys > READING.seenKeys || this.bytes > this.reading.mostBytes * KEYS_SHARE;
+  }
+
+  /** Undefined `candidates` stand for all documents. */
+  *run(candidates: Candidates | undefined, spans: readonly Span[]): Task<void> {
+    const { reading } = this;
+    if (candidates !== undefined) reading.onRow = (name, key) => this.notice(spans, name, key);
+    yield* reading.begin();
+    // Unsure keys come first, and are all remembered: a deferred one may have no manifest yet.
+    if (reading.set.deferred + reading.set.sum(SUMS.unsure) > 0)
+      yield* this.check(new Scan(reading, spanOf(UNSURE)), true, () => false);
+    if (candidates !== undefined) {
+      yield* this.check(candidates, true, () => this.isFull);
+      reading.onRow = () => {};
+    }
+    const isAll = candidates === undefined || this.isFull;
+    yield* this.check(
+      isAll ? new Scan(reading, spanOf(MANIFEST)) : new Listed([...this.moved]),
+      false,
+      () => false,
+    );
+  }
+
+  private notice(spans: readonly Span[], name: string, key: string): void {
+    const isRelevant =
+      name === UNSURE ||
+      spans.length > COMPARED_SPANS ||
+      spans.some(({ from, to }) => name >= from && name < to);
+    if (isRelevant && !this.isFull) this.remember(this.moved, key);
+  }
+
+  /** Returns false if the set has the key already. */
+  private remember(keys: Set<string>, key: string): boolean {
+    if (keys.has(key)) return false;
+    keys.add(key);
+    this.bytes += key.length + KEY_OVERHEAD;
+    this.reading.bytes += key.length + KEY_OVERHEAD;
+    return true;
+  }
+
+  private *check(candidates: Candidates, remembers: boolean, givesUp: () => boolean): Task<void> {
+    const isNew = (key: string): boolean => (remembers ? this.remember(this.seen, key) : !this.seen.has(key));
+    for (let count = READING.firstRows; !candidates.isDone && !this.isStopped && !givesUp(); ) {
+      count = Math.min(READING.rows, 4 * count);
+      const keys = yield* candidates.next(count);
+      this.isStopped = !(yield* this.reading.documents(keys.filter(isNew), this.visit));
+    }
+  }
+}

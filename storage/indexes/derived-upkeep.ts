@@ -1,0 +1,211 @@
+import { type Done, type Entry, isCorruption, type Range } from '../engine/index.js';
+import {
+  allDerived,
+  behindAll,
+  behindRow,
+  type DataKey,
+  DERIVED_PREFIX_BYTES,
+  type DerivedSet,
+  dataKeyFrom,
+  parseDataKey,
+  type RecordEntry,
+  type RecordStore,
+  UNSURE,
+  visitRecords,
+} from '../records/index.js';
+import { fnv1a, payloadBytes, SLOTS } from '../values/index.js';
+
+/** One step reads so many rows, and waits for a commit after so many bytes of records. Tests lower both. */
+export const UPKEEP_STEP = { rows: 500, bytes: 256 * 1024 };
+/** The pause after a failed step, in ticks of the node. */
+const RETRY_TICKS = 20;
+/** The pause after a pass over deferred keys of which some could not be read. */
+const UNREADABLE_TICKS = 200;
+
+type Key = Pick<DataKey, 'db' | 'slot' | 'key'>;
+
+/** One pass over rows. `cause` is the state that it began with; if that changes, another pass is needed. */
+interface Pass {
+  readonly cause: unknown;
+  readonly step: (pass: Pass, done: Done) => void;
+  from: Buffer;
+  isOver?: boolean;
+  hasUnreadable?: boolean;
+}
+
+/**
+ * The background work for derived rows: it fills new sets, derives the rows of deferred keys, and deletes the
+ * rows of dropped sets. One step runs at a time, and the passes take turns.
+ */
+export class DerivedUpkeep {
+  /** The number of rows of dropped sets that finished passes have deleted. */
+  removedRows = 0;
+  private removing = 0;
+  /** The passes by set, the next one first. The pass over garbage is filed under null. */
+  private readonly passes = new Map<DerivedSet | null, Pass>();
+  private readonly pausedTicks = new Map<DerivedSet | null, number>();
+  private isBusy = false;
+  private isStopped = false;
+
+  constructor(private readonly store: RecordStore) {
+    store.derived.onWork = () => this.next();
+  }
+
+  tick(): void {
+    for (const [set, ticks] of this.pausedTicks)
+      if (ticks > 1) this.pausedTicks.set(set, ticks - 1);
+      else this.pausedTicks.delete(set);
+    this.next();
+  }
+
+  stop(): void {
+    this.isStopped = true;
+  }
+
+  private next(): void {
+    const { store, passes } = this;
+    if (store.derived.sets.size + store.derived.garbage === 0) return;
+    if (this.isBusy || this.isStopped || store.writeError !== null || store.engine.beginsToLag) return;
+    const goOn = (): void => {
+      this.isBusy = false;
+      this.next();
+    };
+    this.isBusy = true;
+    // A pass must find the rows of all earlier puts on disk.
+    if (this.beginPasses()) return store.whenSettled(goOn);
+    for (const [set, pass] of passes) {
+      if (this.pausedTicks.has(set)) continue;
+      passes.delete(set);
+      return pass.step(pass, (error) => {
+        if (!pass.isOver) passes.set(set, pass);
+        if (set !== null) set.fillError = error;
+        if (error !== null) this.pausedTicks.set(set, RETRY_TICKS);
+        goOn();
+      });
+    }
+    this.isBusy = false;
+  }
+
+  /** Returns true if there is a new pass. */
+  private beginPasses(): boolean {
+    const { passes } = this;
+    const { sets, garbage } = this.store.derived;
+    for (const [set, { cause }] of passes)
+      if (set !== null && (set.isDropped || (set.fillFrom !== null && cause !== set.definition)))
+        passes.delete(set);
+    const { size } = passes;
+    for (const set of sets.values())
+      if (!set.isComplete && set.derive !== undefined && !passes.has(set)) passes.set(set, this.passOf(set));
+    if (garbage > 0 && !passes.has(null))
+      passes.set(null, { cause: garbage, from: allDerived().from, step: this.collect.bind(this) });
+    return passes.size > size;
+  }
+
+  private passOf(set: DerivedSet): Pass {
+    if (set.fillFrom === null)
+      return { cause: set.deferred, from: set.rowKey(UNSURE), step: this.catchUp.bind(this, set) };
+    const from = set.fillFrom === '' ? dataKeyFrom(0) : Buffer.from(set.fillFrom, 'latin1');
+    return { cause: set.definition, from, step: this.fill.bind(this, set) };
+  }
+
+  private fill(set: DerivedSet, pass: Pass, done: Done): void {
+    this.read({ from: pass.from, to: dataKeyFrom(SLOTS), keysOnly: true }, done, (rows, next) => {
+      const keys = rows
+        .map(({ key }) => parseDataKey(key))
+        .filter(({ db, key, hash }) => set.covers(db, key) && fnv1a(key) === hash);
+      this.refresh(set, keys, pass, (error) => {
+        if (error !== null || pass.cause !== set.definition) return done(error);
+        advance(pass, next);
+        set.fillFrom = next?.latin1Slice() ?? null;
+        if (pass.isOver) set.filledParts = set.definition.parts.length;
+        if (pass.isOver || keys.length === 0) this.store.derived.saveState(set);
+        done(null);
+      });
+    });
+  }
+
+  private catchUp(set: DerivedSet, pass: Pass, done: Done): void {
+    const { derived } = this.store;
+    const failed: Done = (error) => {
+      if (isCorruption(error!)) derived.damaged(set);
+      done(error);
+    };
+    this.read({ from: pass.from, to: set.rowKey(behindAll(UNSURE)) }, failed, (rows, next) => {
+      const keys = rows.map(({ key, value }) => ({
+        db: set.definition.db,
+        slot: Number(value.latin1Slice()),
+        key: key.latin1Slice(DERIVED_PREFIX_BYTES + UNSURE.length),
+      }));
+      this.refresh(set, keys, pass, (error) => {
+        if (error === null) advance(pass, next);
+        if (pass.isOver && pass.cause === set.deferred) {
+          set.deferred = 0;
+          derived.saveState(set);
+        } else if (pass.isOver) this.pausedTicks.set(set, pass.hasUnreadable ? UNREADABLE_TICKS : 1);
+        done(error);
+      });
+    });
+  }
+
+  /** Brings the rows of these keys up to date, and waits until they are in the log. */
+  private refresh(set: DerivedSet, keys: readonly Key[], pass: Pass, done: Done): void {
+    if (keys.length === 0 || set.isDropped) return done(null);
+    const { store } = this;
+    const { failedSeq } = store;
+    const areCached = keys.map(({ db, key }) => store.cache.get(db, key) !== undefined);
+    let bytes = 0;
+    const visit = (entry: RecordEntry, i: number): boolean => {
+      store.derived.refresh(set, entry);
+      if (entry.record === undefined) pass.hasUnreadable = true;
+      else if (!areCached[i]) entry.passing = true;
+      bytes += entry.record == null ? 0 : payloadBytes(entry.record);
+      return bytes < UPKEEP_STEP.bytes;
+    };
+    visitRecords(store, keys, visit, (visited) => {
+      store.commit();
+      store.whenSettled((error) => {
+        if (store.failedSeq === failedSeq) this.refresh(set, keys.slice(visited), pass, done);
+        else done(error ?? new Error('a write to the disk failed'));
+      });
+    });
+  }
+
+  private collect(pass: Pass, done: Done): void {
+    const { store } = this;
+    this.read({ from: pass.from, to: allDerived().to, keysOnly: true }, done, (rows, next) => {
+      const live = new Set([...store.derived.sets.values()].map(({ prefix }) => prefix));
+      let prefix = '';
+      for (const { key } of rows) {
+        prefix = key.latin1Slice(0, DERIVED_PREFIX_BYTES);
+        if (live.has(prefix)) continue;
+        store.putFirst(key, null);
+        this.removing++;
+      }
+      store.whenSettled((error) => {
+        if (error !== null) return done(error);
+        advance(pass, next && live.has(prefix) ? Buffer.from(behindAll(prefix), 'latin1') : next);
+        if (pass.isOver && pass.cause === store.derived.garbage) {
+          this.removedRows = this.removing;
+          store.derived.garbage = 0;
+          store.derived.saveCatalog();
+        }
+        done(null);
+      });
+    });
+  }
+
+  /** Reads one step's rows. `next` is where the range goes on, or undefined at its end. */
+  private read(range: Range, failed: Done, use: (rows: Entry[], next: Buffer | undefined) => void): void {
+    const iterator = this.store.iterate({ ...range, aheadBytes: 4096 });
+    iterator.next(UPKEEP_STEP.rows, (error, rows, finished) => {
+      iterator.close(() => {});
+      if (error !== null) failed(error);
+      else use(rows, finished ? undefined : behindRow(rows.at(-1)!.key));
+    });
+  }
+}
+
+function advance(pass: Pass, next: Buffer | undefined): void {
+  if (next === undefined) pass.isOver = true;
+  else pass.from = next;
+}

@@ -1,0 +1,168 @@
+import { isCorruption, type StorageEngine, type WriteBatch } from '../engine/index.js';
+import { countWork, type KeyRecord, payloadBytes, UNKNOWN, UnreadablePage } from '../values/index.js';
+import {
+  type Derivation,
+  type DerivedSet,
+  type Deriver,
+  MANIFEST,
+  NO_ROWS,
+  parseManifest,
+  SUMS,
+  UNSURE,
+} from './derived-set.js';
+import { largeSiblings } from './large-records.js';
+import type { RecordEntry } from './record-cache.js';
+
+/** Tests lower these limits. */
+export const DERIVING = {
+  /** A commit takes about this much memory for derived rows. Further keys are deferred. */
+  commitBytes: 12 << 20,
+  /** A key whose rows would take more memory gets only the row `UNSURE`. */
+  keyBytes: 24 << 20,
+  /** After this many bytes of records and rows, the commit goes on in the next turn. */
+  turnBytes: 384 * 1024,
+};
+/** The memory of a row in a batch, beyond its bytes. */
+const ROW_OVERHEAD = 120;
+/** Reading the manifest of a longer record is cheaper than deriving its old rows. */
+const REDERIVED_BYTES = 8192;
+const MANIFESTS_AT_ONCE = 64;
+
+/** A key's record on disk and after the commit. Either may be UNKNOWN. */
+export interface Change {
+  readonly entry: RecordEntry;
+  before: KeyRecord | null;
+  after: KeyRecord | null;
+}
+
+/**
+ * The derived rows of one group commit. They are worked out after all earlier commits have ended, so the
+ * manifests on disk are current.
+ */
+export class DerivedCommit {
+  readonly changes = new Map<DerivedSet, Map<RecordEntry, Change>>();
+  /** The counts that the sets have if the commit succeeds. */
+  readonly sums = new Map<DerivedSet, number[]>();
+  private bytes = 0;
+  private turnBytes = 0;
+
+  constructor(
+    private readonly engine: StorageEngine,
+    private readonly onDamage: (set: DerivedSet) => void,
+  ) {}
+
+  /** Returns the set's changes. The commit also writes the state of each set for which this was called. */
+  changesOf(set: DerivedSet): Map<RecordEntry, Change> {
+    if (!this.changes.has(set)) this.changes.set(set, new Map());
+    return this.changes.get(set)!;
+  }
+
+  /** Adds the rows to the batch. Yields at the end of each turn's work. */
+  *addTo(batch: WriteBatch): Generator<void, void> {
+    for (const [set, byEntry] of this.changes) {
+      const changes = [...byEntry.values()];
+      this.sums.set(set, [...set.counts]);
+      // Both may change between two turns, but the rows on disk are still those of this moment.
+      const { derive, isComplete } = set;
+      const hasDeferred = set.deferred > 0;
+      const needsManifest = ({ before }: Change): boolean =>
+        before === null ? hasDeferred : !isComplete || derive === undefined || !isCheap(before);
+      for (let at = 0; at < changes.length && !set.isDropped; at += MANIFESTS_AT_ONCE) {
+        const some = changes.slice(at, at + MANIFESTS_AT_ONCE);
+        const manifests = this.readManifests(set, some.filter(needsManifest));
+        for (const change of some) {
+          if (set.isDropped) break;
+          if (!needsManifest(change))
+            this.add(batch, set, derive, change, this.rowsOf(derive, change.entry, change.before));
+          else if (manifests === undefined) this.deferUnlisted(batch, set, change.entry);
+          else this.add(batch, set, derive, change, parseManifest(manifests.shift()));
+          if (this.turnBytes < DERIVING.turnBytes) continue;
+          this.turnBytes = 0;
+          yield;
+        }
+      }
+    }
+  }
+
+  private readManifests(set: DerivedSet, changes: readonly Change[]): (Buffer | undefined)[] | undefined {
+    if (changes.length === 0) return [];
+    try {
+      return this.engine.getManyNow(changes.map(({ entry }) => set.rowKey(MANIFEST + entry.key)));
+    } catch (error) {
+      if (isCorruption(error as Error)) this.onDamage(set);
+      return undefined;
+    }
+  }
+
+  /** Defers a key whose manifest cannot be read at present, and so cannot list the row `UNSURE`. */
+  private deferUnlisted(batch: WriteBatch, set: DerivedSet, { key, slot }: RecordEntry): void {
+    set.deferred++;
+    set.writeRow(batch, UNSURE, key, String(slot));
+  }
+
+  private add(
+    batch: WriteBatch,
+    set: DerivedSet,
+    derive: Deriver | undefined,
+    { entry, before, after }: Change,
+    old: Derivation | undefined,
+  ): void {
+    if (old === undefined) return this.onDamage(set);
+    countWork();
+    const { key, slot } = entry;
+    const wanted = this.rowsOf(derive, entry, after);
+    // The row may be there all the same: see `deferUnlisted`.
+    if (before === UNKNOWN && set.deferred > 0 && !old.rows.has(UNSURE))
+      set.writeRow(batch, UNSURE, key, undefined);
+    if (old === NO_ROWS && wanted === NO_ROWS) return;
+    const bytes = memoryOf(old) + memoryOf(wanted ?? NO_ROWS);
+    let next = wanted;
+    if (next === undefined || this.bytes > DERIVING.commitBytes) {
+      set.deferred++;
+      const [rows = 0, rowBytes = 0] = old.counts;
+      const counts = [rows, rowBytes, 1, ...(wanted ?? old).counts.slice(SUMS.deriver)];
+      next = { rows: new Map(old.rows).set(UNSURE, String(slot)), counts };
+    }
+    const { length } = batch;
+    set.write(batch, key, old, next, this.sums.get(set)!);
+    if (batch.length > length) this.bytes += bytes;
+    this.turnBytes += bytes;
+  }
+
+  /**
+   * Derives a record's rows, with the store's own counts in front. Returns undefined if that cannot be done.
+   */
+  private rowsOf(
+    derive: Deriver | undefined,
+    entry: RecordEntry,
+    record: KeyRecord | null,
+  ): Derivation | undefined {
+    if (record === null) return NO_ROWS;
+    if (derive === undefined || record === UNKNOWN) return undefined;
+    this.turnBytes += payloadBytes(record);
+    try {
+      const derived = derive(record);
+      return derived === undefined ? NO_ROWS : measured(derived, entry);
+    } catch (error) {
+      if (error instanceof UnreadablePage) return undefined;
+      throw error;
+    }
+  }
+}
+
+function isCheap(record: KeyRecord): boolean {
+  return record !== UNKNOWN && largeSiblings(record) === undefined && payloadBytes(record) <= REDERIVED_BYTES;
+}
+
+function measured({ rows, counts }: Derivation, { key, slot }: RecordEntry): Derivation {
+  let bytes = key.length;
+  // Each name is also in the manifest.
+  for (const [name, value] of rows) bytes += 2 * name.length + key.length + value.length;
+  if (!rows.has(UNSURE) && bytes + rows.size * ROW_OVERHEAD <= DERIVING.keyBytes)
+    return { rows, counts: [rows.size, bytes, 0, ...counts] };
+  return { rows: new Map([[UNSURE, String(slot)]]), counts: [1, 2 * key.length, 1, ...counts] };
+}
+
+function memoryOf({ rows, counts }: Derivation): number {
+  return (counts[SUMS.bytes] ?? 0) + (rows.size + 1) * ROW_OVERHEAD;
+}

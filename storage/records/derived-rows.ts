@@ -1,0 +1,239 @@
+import type { StorageEngine, WriteBatch } from '../engine/index.js';
+import { type KeyRecord, UNKNOWN } from '../values/index.js';
+import { jsonRow, parseJsonRow } from './checked-row.js';
+import { DerivedCommit } from './derived-commit.js';
+import { DerivedSet, type Deriver, type SetDefinition, SUMS } from './derived-set.js';
+import { metaKey } from './key-layout.js';
+import type { RecordEntry } from './record-cache.js';
+
+const CATALOG_ROW = metaKey('derived');
+
+interface Catalog {
+  readonly sets: readonly Pick<DerivedSet, 'id' | 'definition' | 'mark'>[];
+  readonly hasGarbage: boolean;
+}
+
+/** The part of the record store that `DerivedRows` needs. */
+interface DerivedHost {
+  readonly engine: StorageEngine;
+  readonly currentSeq: number;
+  flushedUpTo(db: number): number;
+  unpin(entry: RecordEntry): void;
+  /** Starts the gathering commit, even if it is empty. */
+  commit(): void;
+}
+
+/**
+ * Keeps sets of rows that are derived from records, and writes them in the batches of those records. So after
+ * any crash each key of a filled set has the rows of its record, or else the row `UNSURE`.
+ */
+export class DerivedRows {
+  readonly sets = new Map<string, DerivedSet>();
+  /** Rises whenever rows may have lost their set. It is 0 once such rows are deleted. */
+  garbage = 0;
+  /** Called when there is a set to fill, or garbage to delete. */
+  onWork: () => void = () => {};
+  /** Called when a set is built anew because its rows cannot be read. */
+  onDamage: (name: string) => void = () => {};
+  private gathering: DerivedCommit | null = null;
+  private running: DerivedCommit | null = null;
+  private adding: Generator<void, void> | null = null;
+  private catalog: 'saved' | 'changed' | 'in batch' = 'saved';
+  /** The sets whose last commit failed. It may have reached the disk all the same. */
+  private readonly inDoubt = new Set<DerivedSet>();
+
+  constructor(
+    private readonly host: DerivedHost,
+    private readonly newId: () => number,
+  ) {}
+
+  get bytes(): number {
+    return [...this.sets.values()].reduce((sum, set) => sum + set.sum(SUMS.bytes), 0);
+  }
+
+  /** Reads the sets from disk, before the first put. If the disk `mayLackRows`, they are built anew. */
+  restore(mayLackRows: boolean): void {
+    const row = this.read(CATALOG_ROW);
+    if (row === undefined) return;
+    const catalog = parseJsonRow(row) as Catalog | undefined;
+    // Sets that are not kept up to date must not come back at a later start.
+    if (catalog?.sets === undefined) return this.saveCatalog();
+    this.garbage = Number(catalog.hasGarbage);
+    for (const { id, definition, mark } of catalog.sets) {
+      const set = new DerivedSet(id, definition, mark);
+      this.sets.set(definition.name, set);
+      const isFlushed = mark !== this.host.flushedUpTo(definition.db);
+      if (mayLackRows || isFlushed || !set.restore(this.read(set.stateKey))) this.renew(set);
+    }
+  }
+
+  /** A row that cannot be read is returned empty, like a damaged one. */
+  private read(key: Buffer): Buffer | undefined {
+    try {
+      return this.host.engine.getManyNow([key])[0];
+    } catch {
+      return Buffer.alloc(0);
+    }
+  }
+
+  /** Makes these the only sets. */
+  define(wanted: readonly (readonly [SetDefinition, Deriver])[]): void {
+    const names = new Set(wanted.map(([{ name }]) => name));
+    for (const [name, set] of this.sets) if (!names.has(name)) this.drop(set);
+    for (const [definition, derive] of wanted) {
+      let set = this.sets.get(definition.name);
+      if (set !== undefined && !isExtensionOf(set.definition, definition)) this.drop(set);
+      if (set === undefined || set.isDropped) set = this.create(definition);
+      else if (definition.parts.length > set.definition.parts.length) {
+        set.definition = definition;
+        set.fillFrom = '';
+        this.saveCatalog();
+      }
+      set.derive = derive;
+    }
+    this.onWork();
+  }
+
+  flushed(db: number): void {
+    for (const set of [...this.sets.values()]) if (set.definition.db === db) this.renew(set);
+  }
+
+  readonly damaged = (set: DerivedSet): void => {
+    if (set.isDropped) return;
+    this.renew(set);
+    this.onDamage(set.definition.name);
+  };
+
+  private renew(set: DerivedSet): void {
+    this.drop(set);
+    this.create(set.definition).derive = set.derive;
+  }
+
+  private create(definition: SetDefinition): DerivedSet {
+    const set = new DerivedSet(this.newId(), definition, this.host.flushedUpTo(definition.db));
+    this.sets.set(definition.name, set);
+    // A lost catalog may have left the rows of an earlier set.
+    this.garbage++;
+    this.saveCatalog();
+    return set;
+  }
+
+  private drop(set: DerivedSet): void {
+    set.isDropped = true;
+    this.sets.delete(set.definition.name);
+    this.garbage++;
+    this.saveCatalog();
+    for (const watcher of set.watchers) watcher.broke();
+  }
+
+  /** Writes the list of sets, and the state of each, with the next batch. */
+  saveCatalog(): void {
+    this.catalog = 'changed';
+    this.host.commit();
+  }
+
+  /** Writes the set's state with the gathering commit, and starts that. */
+  saveState(set: DerivedSet): void {
+    this.gathered.changesOf(set);
+    this.host.commit();
+  }
+
+  private get gathered(): DerivedCommit {
+    this.gathering ??= new DerivedCommit(this.host.engine, this.damaged);
+    return this.gathering;
+  }
+
+  /** Must be called for each put, while the entry still has its old record. */
+  beforePut(entry: RecordEntry, record: KeyRecord | null): void {
+    for (const set of this.sets.values())
+      if (set.covers(entry.db, entry.key)) this.note(set, entry, recordOf(entry), record);
+  }
+
+  /** Has the gathering commit bring the key's rows up to date. A key that failed to load is deferred. */
+  refresh(set: DerivedSet, entry: RecordEntry): void {
+    this.note(set, entry, UNKNOWN, recordOf(entry));
+  }
+
+  private note(set: DerivedSet, entry: RecordEntry, before: KeyRecord | null, after: KeyRecord | null): void {
+    const changes = this.gathered.changesOf(set);
+    const change = changes.get(entry);
+    if (change !== undefined) {
+      change.after = after;
+      if (before === UNKNOWN) change.before = UNKNOWN;
+    } else {
+      entry.pins++;
+      changes.set(entry, { entry, before, after });
+    }
+    set.changedSeq = this.host.currentSeq;
+  }
+
+  commitBegins(): void {
+    this.running = this.gathering;
+    this.gathering = null;
+  }
+
+  /** Adds one turn's share of the commit's rows to its batch. Returns true once all are in. */
+  addTo(batch: WriteBatch): boolean {
+    const { running } = this;
+    if (this.inDoubt.size > 0) this.rereadCounts();
+    if (running !== null) {
+      this.adding ??= running.addTo(batch);
+      if (!this.adding.next().done) return false;
+      this.adding = null;
+    }
+    if (this.catalog === 'changed') this.addCatalog(batch);
+    if (running !== null)
+      for (const [set, sums] of running.sums) if (!set.isDropped) batch.put(set.stateKey, set.stateRow(sums));
+    return true;
+  }
+
+  private addCatalog(batch: WriteBatch): void {
+    this.catalog = 'in batch';
+    const all = [...this.sets.values()];
+    if (all.length + this.garbage === 0) return batch.del(CATALOG_ROW);
+    const sets = all.map(({ id, definition, mark }) => ({ id, definition, mark }));
+    batch.put(CATALOG_ROW, jsonRow({ sets, hasGarbage: this.garbage > 0 } satisfies Catalog));
+    for (const set of all) batch.put(set.stateKey, set.stateRow([...set.counts]));
+  }
+
+  private rereadCounts(): void {
+    for (const set of this.inDoubt) {
+      const saved = new DerivedSet(set.id, set.definition, set.mark);
+      if (saved.restore(this.read(set.stateKey))) set.counts = saved.counts;
+    }
+    this.inDoubt.clear();
+  }
+
+  commitEnds(error: Error | null): void {
+    if (this.catalog === 'in batch') this.catalog = error === null ? 'saved' : 'changed';
+    if (error !== null) this.doubtGathered();
+    const { running } = this;
+    if (running === null) return;
+    this.running = null;
+    for (const [set, changes] of running.changes) {
+      for (const entry of changes.keys()) this.host.unpin(entry);
+      if (error === null) set.counts = running.sums.get(set)!;
+      else if (changes.size > 0) {
+        this.inDoubt.add(set);
+        for (const watcher of set.watchers) watcher.broke();
+      }
+    }
+  }
+
+  /** The gathered changes may start from records that the failed commit did not write. */
+  private doubtGathered(): void {
+    for (const changes of this.gathering?.changes.values() ?? [])
+      for (const change of changes.values()) {
+        change.before = UNKNOWN;
+        if (change.entry.dirtySeq !== this.host.currentSeq) change.after = UNKNOWN;
+      }
+  }
+}
+
+function recordOf({ record, corrupt }: RecordEntry): KeyRecord | null {
+  return record === undefined || corrupt ? UNKNOWN : record;
+}
+
+function isExtensionOf(old: SetDefinition, { db, parts }: SetDefinition): boolean {
+  return db === old.db && old.parts.every((part, i) => part === parts[i]);
+}

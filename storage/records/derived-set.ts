@@ -1,0 +1,179 @@
+import type { Range, WriteBatch } from '../engine/index.js';
+import { type KeyRecord, packStrings, Slices, unpackStrings } from '../values/index.js';
+import { checked, jsonRow, parseJsonRow, verifiedContent } from './checked-row.js';
+import { derivedPrefix } from './key-layout.js';
+
+/** The name of the row that lists a key's other rows and its counts. */
+export const MANIFEST = '\x00';
+/**
+ * The name of the row which says that a key's other rows cannot be relied on. Its value is the key's slot.
+ */
+export const UNSURE = '\x01';
+const STATE = '\x02';
+/** A manifest leaves out longer values, so their rows are written again whenever it is used. */
+const LISTED_VALUE_BYTES = 8;
+
+/** The rows that one record gets in one set. */
+export interface Derivation {
+  /** The values by name. Names begin with a letter, and none is the beginning of another. */
+  readonly rows: Map<string, string>;
+  /** Numbers that the set adds up over its keys. */
+  readonly counts: readonly number[];
+}
+
+/**
+ * Returns undefined for a record that is not part of the set. The result depends on the record alone, not on
+ * the time. A deriver may give a row named `UNSURE`, and may throw `UnreadablePage`.
+ */
+export type Deriver = (record: KeyRecord) => Derivation | undefined;
+
+export interface SetDefinition {
+  readonly name: string;
+  readonly db: number;
+  readonly prefixes: readonly string[];
+  /** Identifies what the deriver does. If parts are only appended, the rows of the old parts stay in use. */
+  readonly parts: readonly string[];
+}
+
+export interface RowWatcher {
+  /** Called when a row, or its deletion, is added to a batch. */
+  changed(name: string, key: string, value: string | undefined): void;
+  /** Called when reported changes were not written, or the set is dropped. */
+  broke(): void;
+}
+
+/** The places of the store's own sums among a key's counts. The deriver's counts follow. */
+export const SUMS = { rows: 0, bytes: 1, unsure: 2, deriver: 3 } as const;
+
+type State = [counts: number[], filledParts: number, fillFrom: string | null, hasDeferred: boolean];
+
+const [keys, values] = [new Slices(), new Slices()];
+
+/** The rows that one deriver makes of the records under some key prefixes. */
+export class DerivedSet {
+  readonly prefix: string;
+  /** Undefined from a start until the set is defined again. */
+  derive: Deriver | undefined;
+  /** The sums over all keys, as of the last commit. */
+  counts: readonly number[] = [];
+  /** The number of `parts` for which every record has its rows. */
+  filledParts = 0;
+  /** The data key at which the fill goes on. Null if the set is filled. */
+  fillFrom: string | null = '';
+  /** Why the fill's last step failed, or null. */
+  fillError: Error | null = null;
+  /** Rises whenever a key is marked `UNSURE` to get its rows later. It is 0 if no key waits for that. */
+  deferred = 0;
+  /** The last commit that changes a record of the set. */
+  changedSeq = 0;
+  isDropped = false;
+  readonly watchers = new Set<RowWatcher>();
+
+  constructor(
+    readonly id: number,
+    public definition: SetDefinition,
+    /** The flush mark of the database. A flush changes records without a put, so it needs a new set. */
+    readonly mark: number,
+  ) {
+    this.prefix = derivedPrefix(id);
+  }
+
+  /** Whether each record on disk has exactly the rows that the deriver gives. */
+  get isComplete(): boolean {
+    return this.fillFrom === null && this.deferred === 0;
+  }
+
+  sum(place: number): number {
+    return this.counts[place] ?? 0;
+  }
+
+  covers(db: number, key: string): boolean {
+    if (db !== this.definition.db) return false;
+    for (const prefix of this.definition.prefixes) if (key.startsWith(prefix)) return true;
+    return false;
+  }
+
+  /** Returns the key on disk of a row, which is given as its name followed by its record's key. */
+  rowKey(row: string): Buffer {
+    return Buffer.from(this.prefix + row, 'latin1');
+  }
+
+  range(from: string, to: string): Range {
+    return { from: this.rowKey(from), to: this.rowKey(to) };
+  }
+
+  get stateKey(): Buffer {
+    return this.rowKey(STATE);
+  }
+
+  stateRow(counts: number[]): Buffer {
+    return jsonRow([counts, this.filledParts, this.fillFrom, this.deferred > 0] satisfies State);
+  }
+
+  /** Returns false if the row is missing or damaged. */
+  restore(row: Buffer | undefined): boolean {
+    const state = row && (parseJsonRow(row) as State | undefined);
+    if (!Array.isArray(state)) return false;
+    [this.counts, this.filledParts, this.fillFrom] = state;
+    this.deferred = Number(state[3]);
+    return true;
+  }
+
+  /** Adds the difference between a key's old and new rows to the batch, and that of its counts to `sums`. */
+  write(batch: WriteBatch, key: string, old: Derivation, next: Derivation, sums: number[]): void {
+    const { length } = batch;
+    for (const name of old.rows.keys()) if (!next.rows.has(name)) this.writeRow(batch, name, key, undefined);
+    for (const [name, value] of next.rows)
+      if (old.rows.get(name) !== value) this.writeRow(batch, name, key, value);
+    let isSame = batch.length === length && old.counts.length === next.counts.length;
+    for (let i = 0; i < Math.max(old.counts.length, next.counts.length); i++) {
+      const difference = (next.counts[i] ?? 0) - (old.counts[i] ?? 0);
+      sums[i] = (sums[i] ?? 0) + difference;
+      isSame &&= difference === 0;
+    }
+    if (isSame) return;
+    const manifest = lend(keys, this.prefix + MANIFEST + key);
+    if (next === NO_ROWS) batch.del(manifest);
+    else batch.put(manifest, manifestOf(next));
+  }
+
+  writeRow(batch: WriteBatch, name: string, key: string, value: string | undefined): void {
+    const row = lend(keys, this.prefix + name + key);
+    if (value === undefined) batch.del(row);
+    else batch.put(row, lend(values, value));
+    if (this.watchers.size > 0) for (const watcher of this.watchers) watcher.changed(name, key, value);
+  }
+}
+
+/** Stands for a key that is not part of a set. */
+export const NO_ROWS: Derivation = { rows: new Map(), counts: [] };
+
+function lend(slices: Slices, bytes: string): Buffer {
+  const buffer = slices.blank(bytes.length);
+  if (bytes !== '') buffer.latin1Write(bytes, 0);
+  return buffer;
+}
+
+function manifestOf({ rows, counts }: Derivation): Buffer {
+  const strings = [counts.join()];
+  for (const [name, value] of rows) strings.push(name, value.length > LISTED_VALUE_BYTES ? '?' : value);
+  return checked(lend(values, packStrings(strings)!));
+}
+
+/** Returns undefined if the row is damaged. */
+export function parseManifest(row: Buffer | undefined): Derivation | undefined {
+  if (row === undefined) return NO_ROWS;
+  const content = verifiedContent(row);
+  const strings = content && unpackStrings(content.latin1Slice());
+  if (strings === undefined) return undefined;
+  const rows = new Map<string, string>();
+  for (let i = 1; i < strings.length; i += 2) rows.set(strings[i], strings[i + 1]);
+  return { rows, counts: strings[0].split(',').map(Number) };
+}
+
+/** Returns the lowest string above all that begin with `prefix`, which must have a byte below 255. */
+export function behindAll(prefix: string): string {
+  let end = prefix.length - 1;
+  while (prefix[end] === '\xff') end--;
+  return prefix.slice(0, end) + String.fromCharCode(prefix.charCodeAt(end) + 1);
+}
