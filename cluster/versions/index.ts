@@ -17,7 +17,7 @@ export { keptUntil, outliving, renewed } from './expiry-edit.js';
 export { FlushMarks } from './flush-marks.js';
 export { HybridClock, hlcFromMs, hlcToMs } from './hlc.js';
 export { type Addition, type Content, incremented, rewritten } from './increment.js';
-export { type Changes, KEEP_EXPIRY, type NewDot } from './new-stamps.js';
+export { KEEP_EXPIRY, type NewDot } from './new-stamps.js';
 export { OwnClock } from './own-clock.js';
 export { OwnWriters } from './own-writers.js';
 export { hasAllOf, NO_DOTS, type RecordDots, readDots, writeDots } from './record-dots.js';
