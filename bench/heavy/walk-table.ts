@@ -61,6 +61,13 @@ export const WALK: readonly string[] = `
   XCLAIM @tasks team bob 0 <#-0> | XAUTOCLAIM @tasks team ann 0 0 COUNT $N | XNACK @tasks team FAIL IDS $N <#-0>
   XACK !tasks team <#-0>; XTRIM !tasks MAXLEN 1 | XACKDEL !tasks team IDS $N <#-0>
 
+  JSON.SET =doc $ []; JSON.ARRAPPEND =doc $ <#> | JSON.GET @doc $[*] | JSON.MGET @doc @doc $ | JSON.RESP @doc
+  JSON.TYPE @doc $[*] | JSON.ARRLEN @doc $[*] | JSON.STRLEN @doc $[*] | JSON.OBJLEN @doc $[*] | JSON.OBJKEYS @doc $[*]
+  JSON.ARRINDEX @doc $ 0 | JSON.DEBUG MEMORY @doc | JSON.NUMINCRBY @doc $[*] 1 | JSON.NUMMULTBY @doc $[*] 2
+  JSON.NUMPOWBY @doc $[*] 1 | JSON.CLEAR @doc $[*] | JSON.MSET @doc $[*] true; JSON.TOGGLE @doc $[*]
+  JSON.MERGE @doc $[*] "a"; JSON.STRAPPEND @doc $[*] "b" | JSON.ARRINSERT @doc $ 0 1 | JSON.ARRPOP @doc $ 0
+  JSON.ARRTRIM @doc $ 1 -1 | JSON.DEL !doc $[::2]; JSON.FORGET !doc
+
   PFADD ~out <e#> | PFCOUNT <{w}none#> | PFMERGE ~out <{w}none#> | PFSELFTEST
   BF.MADD ~out <e#>; BF.SCANDUMP ~out 1 | BF.INSERT ~out CAPACITY $N ITEMS <e#>; BF.MEXISTS ~out <e#>
   BZPOPMIN <{w}none#> 0.01 | BZPOPMAX <{w}none#> 0.01
@@ -92,6 +99,7 @@ export const FIXTURES: Readonly<Record<string, string>> = {
   near: 'GEOADD =near <13.# 52.# e#>',
   log: '<XADD =log #-0 f v;>',
   tasks: '<XADD =tasks #-0 f v;> XGROUP CREATE =tasks team 0; XREADGROUP GROUP team ann STREAMS =tasks >',
+  doc: 'JSON.SET =doc $ []; JSON.ARRAPPEND =doc $ <#>',
   key: 'MSET <=key# v>',
 };
 

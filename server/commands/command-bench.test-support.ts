@@ -86,6 +86,7 @@ export class TestBench {
       },
       keepUntil: (key, expireAt, db = current) => void dbs[db].set(key, { ...read(key, db)!, expireAt }),
       replyInSlices: noCollections,
+      countWritten: () => {},
       restoreUse: () => {},
       exists: (key, db = current) => read(key, db) !== undefined,
       remove: (key, db = current) => {

@@ -14,7 +14,7 @@ import {
   selectValues,
 } from '../../services/json/index.js';
 import { KEEP_EXPIRY, type Value } from '../../services/table/index.js';
-import { cacheBytes } from '../../settings/config/index.js';
+import { COPIES, cacheBytes } from '../../settings/config/index.js';
 import { fail, JsonErrors } from './errors.js';
 
 /** Parsed documents may take this share of `cache-size`, in addition to it. */
@@ -76,6 +76,7 @@ export class JsonKey {
     this.parsed = hotDocuments.edit(this.document(), draft.root, this.argumentBytes, this.budget);
     this.newText = this.parsed.text;
     this.argumentBytes = 0;
+    this.call.countWritten(this.name, this.newText.length * COPIES.value);
   }
 
   replace(canonicalText: string): void {
@@ -83,17 +84,31 @@ export class JsonKey {
     this.parsed = undefined;
   }
 
-  /** Writes the document if it was changed. As in Redis, even a new root keeps the key's expiry. */
-  save(): void {
+  /**
+   * Writes the document if it was changed. As in Redis, even a new root keeps the key's expiry. KEEP_EXPIRY
+   * reads a long document's old chunks to share them. That can fail, so only a first write may use it.
+   */
+  save(isFirstWrite = true): void {
     if (this.newText === undefined) return;
-    this.call.writeKind(this.name, JSON_DOCUMENT, this.newText, this.stored === undefined ? 0 : KEEP_EXPIRY);
+    const { stored } = this;
+    const keeps = stored !== undefined && (isFirstWrite || stored.chunks === undefined);
+    this.call.writeKind(
+      this.name,
+      JSON_DOCUMENT,
+      this.newText,
+      keeps ? KEEP_EXPIRY : (stored?.expireAt ?? 0),
+    );
   }
 
   private document(): JsonDocument {
     if (this.parsed !== undefined) return this.parsed;
-    const text = this.newText ?? this.stored?.payload ?? fail(JsonErrors.noKey);
+    if (!this.exists) fail(JsonErrors.noKey);
+    const text = this.newText ?? this.stored!.chunks ?? this.stored!.payload;
     hotDocuments.maxBytes = cacheBytes(this.call.server.settings.values) * CACHE_SHARE;
-    this.parsed = hotDocuments.open(text, this.budget);
+    this.parsed =
+      typeof text === 'string'
+        ? hotDocuments.open(text, this.budget)
+        : hotDocuments.openLong(text, this.budget);
     this.budget.spendOnText(this.parsed.treeBytes);
     return this.parsed;
   }

@@ -80,7 +80,7 @@ function mset(call: ServerCall): void {
     if (!original.exists || original.matches(path).length === 0) return reply.error(outcome);
   }
   reply.ok();
-  for (const key of keys.values()) key.save();
+  for (const key of keys.values()) key.save(key.name === argv[1]);
 }
 
 export const setCommands: readonly ServerCommandSpec[] = [

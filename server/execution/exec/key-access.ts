@@ -209,6 +209,10 @@ export abstract class KeyAccess extends Routable implements Whole {
     return this.whole.workingSet.meterOf(key);
   }
 
+  countWritten(key: string, bytes: number): void {
+    this.whole.workingSet.wrote(this.db, key, bytes);
+  }
+
   readAny(key: string, db = this.db): Value | undefined {
     const { expiredUpTo: now, server } = this;
     const index = this.placeOf(key, db);

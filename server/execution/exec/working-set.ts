@@ -327,7 +327,7 @@ export class WorkingSet {
   /**
    * Sets the total memory of everything written to this key. Throws a `Refusal` if that exceeds the limit.
    */
-  private wrote(db: number, key: string, bytes: number): void {
+  wrote(db: number, key: string, bytes: number): void {
     this.writtenByKey ??= [];
     this.writtenByKey[db] ??= new Map();
     const more = bytes - (this.writtenByKey[db].get(key) ?? 0);

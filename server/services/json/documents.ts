@@ -1,6 +1,8 @@
 // Parsed documents. The cache maps a text to its tree, and neither ever changes. So no failed command,
 // dropped transaction or write from another node can make an entry wrong, and nothing is ever invalidated.
 
+import type { ChunkedString } from '../../../storage/values/index.js';
+import { COPIES } from '../../settings/config/index.js';
 import { canonicalJson } from './canonical.js';
 import { type Budget, expectDocumentBytes } from './limits.js';
 import { spliceOf } from './splice.js';
@@ -14,6 +16,11 @@ export interface JsonDocument {
   readonly treeBytes: number;
   /** The length of all texts that the tree's strings were cut from. V8 keeps those texts whole. */
   readonly sourceBytes: number;
+}
+
+/** An entry is emptied when it leaves the cache, because the chunks that lead to it may live on. */
+interface Entry {
+  document: JsonDocument | undefined;
 }
 
 /** The size of the cache until a JSON command sets it from the node's settings. */
@@ -43,7 +50,8 @@ function weightOf({ text, treeBytes, sourceBytes }: JsonDocument): number {
 }
 
 export class DocumentCache {
-  private readonly byText = new Map<string, JsonDocument>();
+  private readonly byText = new Map<string, Entry>();
+  private readonly byChunks = new WeakMap<object, Entry>();
   private bytes = 0;
 
   /** Beyond `maxBytes`, the least recently used documents go. */
@@ -51,9 +59,19 @@ export class DocumentCache {
 
   /** Returns the document of a stored text. The budget counts the tree before it is built. */
   open(text: string, budget?: Budget): JsonDocument {
-    const cached = this.byText.get(text);
+    const cached = this.byText.get(text)?.document;
     if (cached !== undefined) budget?.hold(cached.treeBytes);
     return this.keep(cached ?? parsed(text, budget));
+  }
+
+  /** Like `open`, for a long text. Its chunks never change, so a hot document needs no read of them. */
+  openLong(chunks: ChunkedString, budget: Budget): JsonDocument {
+    budget.hold(chunks.length * COPIES.value);
+    const text = this.byChunks.get(chunks.elements)?.document?.text ?? chunks.slice(0, chunks.length);
+    const document = this.open(text, budget);
+    const entry = this.byText.get(document.text);
+    if (entry !== undefined) this.byChunks.set(chunks.elements, entry);
+    return document;
   }
 
   /** Returns the document of an edited tree, whose new values come from `argumentBytes` of arguments. */
@@ -70,19 +88,22 @@ export class DocumentCache {
 
   private keep(document: JsonDocument): JsonDocument {
     if (weightOf(document) > this.maxBytes) return document;
-    this.drop(document.text);
-    this.byText.set(document.text, document);
+    const entry = this.drop(document.text) ?? { document };
+    entry.document = document;
+    this.byText.set(document.text, entry);
     this.bytes += weightOf(document);
     while (this.bytes > this.maxBytes || this.byText.size > MAX_CACHED_DOCUMENTS)
       this.drop(this.byText.keys().next().value!);
     return document;
   }
 
-  private drop(text: string): void {
-    const document = this.byText.get(text);
-    if (document === undefined) return;
-    this.byText.delete(document.text);
-    this.bytes -= weightOf(document);
+  private drop(text: string): Entry | undefined {
+    const entry = this.byText.get(text);
+    if (entry?.document === undefined) return undefined;
+    this.byText.delete(entry.document.text);
+    this.bytes -= weightOf(entry.document);
+    entry.document = undefined;
+    return entry;
   }
 }
 

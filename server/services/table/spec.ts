@@ -149,6 +149,11 @@ export interface Call {
   /** Counts memory that the handler needs for the key's value against `max-command-memory`. */
   meterOf(key: string): Meter;
   /**
+   * Counts the memory of the key's next value, if the arguments do not show its size. It stays counted until
+   * the script or transaction ends. Throws a `Refusal` beyond `max-command-memory`.
+   */
+  countWritten(key: string, bytes: number): void;
+  /**
    * Adds to the key's number, taking a missing key as 0. Concurrent increments on other nodes all count. The
    * expiry is kept.
    */
