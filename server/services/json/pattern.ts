@@ -7,11 +7,16 @@ import type { Budget } from './limits.js';
 
 /** A longer expression is refused. */
 const MAX_PATTERN_BYTES = 1024;
+/** So is one whose repetitions may stand for more instructions than this. */
+const MAX_PROGRAM_SIZE = 100_000;
 /** The steps for compiling, for each byte of an expression and each instruction of its program. */
 const COMPILE_STEPS = 50;
+/** A class or range of Unicode may take milliseconds to compile. */
+const WIDE_CLASS = /\\p|-\\x\{|-[\x80-\xff]/gi;
+const WIDE_CLASS_STEPS = 100_000;
 /** At worst every instruction looks at every byte. This many such looks count as a step. */
 const LOOKS_PER_STEP = 4;
-/** One selection keeps this many programs. The next one replaces them all. */
+/** One command keeps this many programs. The next one replaces them all. */
 const KEPT_PROGRAMS = 8;
 
 /** The library is loaded by the first filter that needs it. */
@@ -21,7 +26,24 @@ function decoded(bytes: string): string {
   return /[\x80-\xff]/.test(bytes) ? Buffer.from(bytes, 'latin1').toString() : bytes;
 }
 
-export class Patterns {
+/** Overestimates the size of an expression's program, without compiling it. */
+function programSizeOf(pattern: string): number {
+  let [size, factor] = [pattern.length, 1];
+  for (const [, group, count] of pattern.matchAll(/(\)|\\E)?\{(?:\d+,)?(\d+),?\}/g))
+    if (group === undefined) size += Number(count);
+    else factor *= Math.max(1, Number(count));
+  return size * factor;
+}
+
+const OF_COMMAND = new WeakMap<Budget, Patterns>();
+
+/** Returns the compiled expressions of the command that has this budget. */
+export function patternsOf(budget: Budget): Patterns {
+  if (!OF_COMMAND.has(budget)) OF_COMMAND.set(budget, new Patterns(budget));
+  return OF_COMMAND.get(budget)!;
+}
+
+class Patterns {
   private readonly programs = new Map<string, RE2JS | null>();
 
   constructor(private readonly budget: Budget) {}
@@ -43,8 +65,12 @@ export class Patterns {
       throw new Refusal(
         `ERR a regular expression in a JSON path may have at most ${MAX_PATTERN_BYTES} bytes`,
       );
+    if (programSizeOf(pattern) > MAX_PROGRAM_SIZE)
+      throw new Refusal('ERR a regular expression in a JSON path has too many repetitions');
     engine ??= createRequire(import.meta.url)('re2js') as typeof import('re2js');
-    this.budget.spend(pattern.length * COMPILE_STEPS);
+    this.budget.spend(
+      pattern.length * COMPILE_STEPS + (pattern.match(WIDE_CLASS)?.length ?? 0) * WIDE_CLASS_STEPS,
+    );
     try {
       const program = engine.RE2JS.compile(decoded(pattern));
       this.budget.spend(program.programSize() * COMPILE_STEPS);

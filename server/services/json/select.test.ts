@@ -62,6 +62,7 @@ it.each([
   ['filters that multiply', `$${'..[?($'.repeat(16)}${')]'.repeat(16)}`, DEEP],
   ['deep parentheses', `$[?${'('.repeat(10_000)}`, DEEP],
   ['a huge regular expression', `$[?(@ =~ "${'a{999}'.repeat(5)}")]`, `["${'a'.repeat(100_000)}"]`],
+  ['many repetitions', '$[?("" =~ @)]', `["(${'a?'.repeat(60)}){999}"]`],
   ['too many bytes', '.a'.repeat(40_000), DEEP],
 ])('refuses a path with %s', (_, path, text) => {
   expect(() => select(path, text)).toThrow(Refusal);

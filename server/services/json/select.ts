@@ -1,7 +1,7 @@
 import { orderOf } from './compare.js';
 import { Budget } from './limits.js';
 import type { ChildKey, Filter, JsonPath, Operator, Segment, Selector, Term } from './path.js';
-import { Patterns } from './pattern.js';
+import { patternsOf } from './pattern.js';
 import { isContainer, type JsonValue, sizeOf } from './value.js';
 
 /** A value, and its place in the document. */
@@ -35,8 +35,6 @@ export function clampedIndex(index: number, length: number): number {
 }
 
 class Selection {
-  private patterns: Patterns | undefined;
-
   constructor(
     private readonly root: JsonValue,
     private readonly budget: Budget,
@@ -130,8 +128,7 @@ class Selection {
   private compare(a: JsonValue, operator: Operator, b: JsonValue): boolean {
     if (operator === '=~') {
       this.budget.spend(1);
-      this.patterns ??= new Patterns(this.budget);
-      return typeof a === 'string' && typeof b === 'string' && this.patterns.finds(b, a);
+      return typeof a === 'string' && typeof b === 'string' && patternsOf(this.budget).finds(b, a);
     }
     const order = orderOf(a, b, this.budget);
     if (operator === '!=') return order !== 0;
