@@ -86,8 +86,12 @@ function get(call: ServerCall): void {
 }
 
 function textAt(key: JsonKey, path: JsonPath): string | undefined {
-  if (path.isRoot) return path.isLegacy ? key.stored!.payload : `[${key.stored!.payload}]`;
   const { budget } = key;
+  if (path.isRoot) {
+    const whole = rootText(textIn(key.stored), path);
+    budget.hold(whole.length * COPIES.value);
+    return whole.slice(0, whole.length);
+  }
   const { held } = budget;
   const values = key.values(path);
   const answer = path.isLegacy ? values.at(0) : values;

@@ -34,10 +34,6 @@ export type Filter =
   | { readonly kind: 'compare'; readonly left: Term; readonly operator: Operator; readonly right: Term };
 
 export interface JsonPath {
-  /** The path as the client wrote it. */
-  readonly given: string;
-  /** The path with a leading `$`. */
-  readonly text: string;
   /** A legacy path has no leading `$`. Commands answer it with one value instead of a list. */
   readonly isLegacy: boolean;
   readonly isRoot: boolean;
@@ -59,8 +55,8 @@ const STRING = /"(?:[^"\\]|\\["\\])*"|'(?:[^'\\]|\\['\\])*'/y;
 const WORD = /true|false|null/y;
 const OPERATOR = /[=!<>]=|=~|[<>]/y;
 
-const ROOT: JsonPath = { given: '$', text: '$', isLegacy: false, isRoot: true, isStatic: true, segments: [] };
-const LEGACY_ROOT: JsonPath = { ...ROOT, given: '.', isLegacy: true };
+const ROOT: JsonPath = { isLegacy: false, isRoot: true, isStatic: true, segments: [] };
+const LEGACY_ROOT: JsonPath = { ...ROOT, isLegacy: true };
 
 /** Throws a `CommandError` if the path is not valid. */
 export function parsePath(given: string): JsonPath {
@@ -73,7 +69,7 @@ export function parsePath(given: string): JsonPath {
   const text = isLegacy ? (given.startsWith('.') ? '$' : '$.') + given : given;
   const segments = new PathParser(text).path();
   const isStatic = segments.every((segment) => onlyKeyOf(segment) !== undefined);
-  return { given, text, isLegacy, isRoot: false, isStatic, segments };
+  return { isLegacy, isRoot: false, isStatic, segments };
 }
 
 /** Returns the one child that the segment names, or undefined if it may select several. */
