@@ -8,6 +8,7 @@ import {
   NO_ROWS,
   parseManifest,
   SUMS,
+  UNLISTED,
   UNSURE,
 } from './derived-set.js';
 import { largeSiblings } from './large-records.js';
@@ -43,7 +44,8 @@ export class DerivedCommit {
   readonly changes = new Map<DerivedSet, Map<RecordEntry, Change>>();
   /** The counts that the sets have if the commit succeeds. */
   readonly sums = new Map<DerivedSet, number[]>();
-  private bytes = 0;
+  /** The background work has its own share, so that a flood of writes cannot defer it for ever. */
+  private readonly bytes = { puts: 0, refreshes: 0 };
   private turnBytes = 0;
 
   constructor(
@@ -97,7 +99,7 @@ export class DerivedCommit {
   /** Defers a key whose manifest cannot be read at present, and so cannot list the row `UNSURE`. */
   private deferUnlisted(batch: WriteBatch, set: DerivedSet, { key, slot }: RecordEntry): void {
     set.deferred++;
-    set.writeRow(batch, UNSURE, key, String(slot));
+    set.writeRow(batch, UNSURE, key, UNLISTED + slot);
   }
 
   private add(
@@ -116,8 +118,9 @@ export class DerivedCommit {
       set.writeRow(batch, UNSURE, key, undefined);
     if (old === NO_ROWS && wanted === NO_ROWS) return;
     const bytes = memoryOf(old) + memoryOf(wanted ?? NO_ROWS);
+    const share = before === UNKNOWN ? 'refreshes' : 'puts';
     let next = wanted;
-    if (next === undefined || this.bytes > DERIVING.commitBytes) {
+    if (next === undefined || this.bytes[share] > DERIVING.commitBytes) {
       set.deferred++;
       const [rows = 0, rowBytes = 0] = old.counts;
       const counts = [rows, rowBytes, 1, ...(wanted ?? old).counts.slice(SUMS.deriver)];
@@ -125,7 +128,7 @@ export class DerivedCommit {
     }
     const { length } = batch;
     set.write(batch, key, old, next, this.sums.get(set)!);
-    if (batch.length > length) this.bytes += bytes;
+    if (batch.length > length) this.bytes[share] += bytes;
     this.turnBytes += bytes;
   }
 

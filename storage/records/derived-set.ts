@@ -9,6 +9,8 @@ export const MANIFEST = '\x00';
  * The name of the row which says that a key's other rows cannot be relied on. Its value is the key's slot.
  */
 export const UNSURE = '\x01';
+/** Precedes the slot in a row `UNSURE` whose key may have no manifest. */
+export const UNLISTED = '+';
 const STATE = '\x02';
 /** A manifest leaves out longer values, so their rows are written again whenever it is used. */
 const LISTED_VALUE_BYTES = 8;

@@ -19,6 +19,7 @@ export {
   MANIFEST,
   type RowWatcher,
   SUMS,
+  UNLISTED,
   UNSURE,
 } from './derived-set.js';
 export {

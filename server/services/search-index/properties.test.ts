@@ -152,7 +152,10 @@ class Play {
       bench.rest();
       bench.evict();
       bench.damage(key, undefined, slotOf(key));
+      // No other replica repairs the record, so its replacement must not get lost.
+      bench.syncMode = 'always';
       this.write(key);
+      bench.settle();
     } else if (kind === 8) {
       bench.readFailure = ([key]) => (key.latin1Slice(0, 1) === 'i' ? new Error('IO error') : null);
       this.work();

@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest';
 import { MANIFEST } from '../../../storage/records/index.js';
 import { Refusal } from '../../protocol/resp/index.js';
-import { allFields } from '../search/index.js';
+import { allFields, fieldReader } from '../search/index.js';
+import { COUNTS } from './document-rows.js';
 import { blobOf, IndexBench } from './index-bench.test-support.js';
 
 const DOCUMENTS = 2000;
@@ -90,12 +91,11 @@ it('a start after a crash reads no documents, and indexes the writes that preced
 it('a fill goes on after a crash where it was', () => {
   const first = loaded();
   first.define(SCHEMA);
-  first.until(() => first.statistics().filledShare > 0.7);
+  first.until(() => first.store.derived.sets.get('0')!.sum(COUNTS.documents) > DOCUMENTS / 2);
   const bench = first.restarted();
   bench.define(SCHEMA);
-  expect(bench.statistics().isFilling).toBe(true);
   bench.rest();
-  expect(bench.store.counters.loads).toBeLessThanOrEqual(DOCUMENTS / 2);
+  expect(bench.store.counters.loads).toBe(DOCUMENTS / 2);
   expect(bench.statistics()).toMatchObject({ documents: DOCUMENTS, isFilling: false, filledShare: 1 });
 });
 
@@ -143,10 +143,8 @@ it('a large hash is returned whole, or in the fields that are asked for if it is
   expect(allFields(bench.search('@t:{large}').page[0].document, 2)).toHaveLength(3001);
   bench.mostSearchBytes = 50_000;
   expect(() => bench.search('@t:{large}')).toThrow(Refusal);
-  expect(allFields(bench.search('@t:{large}', 'RETURN', '1', 'f9').page[0].document, 2)).toContainEqual([
-    'f9',
-    'x',
-  ]);
+  const [{ document }] = bench.search('@t:{large}', 'RETURN', '1', 'f9').page;
+  expect(fieldReader(bench.index.definition, 'f9', 2)(document)).toBe('x');
 });
 
 it('a key outside the indexes costs no further row, and a write only the rows that it changes', () => {

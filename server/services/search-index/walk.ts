@@ -1,4 +1,4 @@
-import { MANIFEST, SUMS, UNSURE } from '../../../storage/records/index.js';
+import { MANIFEST, SUMS, UNLISTED, UNSURE } from '../../../storage/records/index.js';
 import { type Candidates, Listed, Scan } from './candidates.js';
 import { KEY_OVERHEAD, READING, type Reading, type Visit } from './reading.js';
 import { type Span, spanOf } from './row-names.js';
@@ -38,9 +38,10 @@ export class Walk {
     const { reading } = this;
     if (candidates !== undefined) reading.onRow = (name, key) => this.notice(spans, name, key);
     yield* reading.begin();
-    // Unsure keys come first, and are all remembered: a deferred one may have no manifest yet.
+    // Unsure keys come first, because one that gets its rows meanwhile is then found through those.
+    const value = (slot: string): boolean => !this.isFull || slot.startsWith(UNLISTED);
     if (reading.set.deferred + reading.set.sum(SUMS.unsure) > 0)
-      yield* this.check(new Scan(reading, spanOf(UNSURE)), true, () => false);
+      yield* this.check(new Scan(reading, spanOf(UNSURE), { value }), true, () => false);
     if (candidates !== undefined) {
       yield* this.check(candidates, true, () => this.isFull);
       reading.onRow = () => {};
