@@ -1,5 +1,6 @@
 import type { Blocking } from '../cluster/blocking/index.js';
 import type { Clock, Log, Random } from '../cluster/environment.js';
+import { LongWork } from '../cluster/long-work.js';
 import type { Assembly } from '../cluster/node/index.js';
 import { RingMeter } from '../cluster/rebalance/index.js';
 import { ONLY_GROUP } from '../cluster/ring/index.js';
@@ -7,7 +8,7 @@ import type { Transport } from '../cluster/rpc/index.js';
 import type { RateLimitedLog } from '../cluster/transport/index.js';
 import type { Turn } from '../cluster/turn.js';
 import { jsonRow } from '../storage/records/index.js';
-import { commandTable, openTwins } from './commands/index.js';
+import { commandTable, openTwins, runIndexRead } from './commands/index.js';
 import { type BackPressure, Listener, type ListenerHost, logOut, Pause } from './connections/net/index.js';
 import { Backups } from './execution/backup/index.js';
 import { BlockingCommands, Executor, RemoteCommands } from './execution/exec/index.js';
@@ -36,9 +37,11 @@ import { askReports, Stats } from './services/observe/index.js';
 import type { ConflictPolicies } from './services/policies/index.js';
 import { Subscribers } from './services/pubsub/index.js';
 import { LIBRARIES, LibraryStore, Scripts, YES } from './services/scripts/index.js';
+import { ClusterSearch } from './services/search-catalog/index.js';
+import { SearchIndexes } from './services/search-index/index.js';
 import { CrossSlotWatch } from './services/sharding/index.js';
 import { Tracking } from './services/tracking/index.js';
-import { luaLimits } from './settings/config/index.js';
+import { luaLimits, searchBytes } from './settings/config/index.js';
 
 /** The delay before asking peers for a script again, after none of them answered. */
 const LATER_MS = 50;
@@ -155,6 +158,7 @@ export class Frontend {
       missing: () => (node.ready ? null : this.executor.formingText),
       save: (mapping, done) => {
         this.blocking.blocking.swapped();
+        this.server.search.define();
         store.putRow(DATABASES_ROW, jsonRow(mapping));
         store.whenSettled((error) => {
           done(
@@ -245,6 +249,25 @@ export class Frontend {
     );
   }
 
+  private makeSearch(): ClusterSearch {
+    const { cluster, settings, clock, random, log } = this.host;
+    const { store, searchIndexes, leaderReads } = cluster;
+    const { ledger } = cluster.node.coordinator;
+    const memoryBytes = (): number => searchBytes(settings.values);
+    leaderReads.jobs.run = (job) => runIndexRead(this.server, job);
+    cluster.snapshots.facts.push(searchIndexes);
+    return new ClusterSearch({
+      fact: searchIndexes,
+      indexes: new SearchIndexes({ store, clock, log, work: new LongWork(clock), memoryBytes }),
+      leader: leaderReads,
+      ledger,
+      clock,
+      random,
+      database: () => this.keyspace.physical[0],
+      requestTimeout: () => settings.values.requestTimeout,
+    });
+  }
+
   private makeFollowed(): FollowedImport {
     const { cluster, saved, clock, log } = this.host;
     const followed = new FollowedImport(saved.followed, cluster, clock.now);
@@ -301,6 +324,7 @@ export class Frontend {
       hotReads: this.hotReads,
       backups: this.backups,
       scripts: this.makeScripts(),
+      search: this.makeSearch(),
       origin: this.makeOrigin(),
       followed: this.makeFollowed(),
       sharedEvents: this.makeSharedEvents(),

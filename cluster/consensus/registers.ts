@@ -235,7 +235,7 @@ export class Registers implements SerialOperations {
    * wait times out. Key scans need this, because clients may already have the replies to those writes. In a
    * sharded cluster, calls `run` at once.
    */
-  whenCurrent(run: () => void): void {
+  whenCurrent(run: (isDecided: boolean) => void): void {
     const leader = this.leaders.get(ONLY_GROUP);
     // The caller is a script in the running batch, whose earlier steps are not proposed yet. Try again after
     // the batch.
@@ -244,7 +244,7 @@ export class Registers implements SerialOperations {
     const last = this.held
       .of(ONLY_GROUP)
       .findLast(({ open, entries }) => open && entries.some(({ db }) => db !== INTERNAL_DB));
-    if (last === undefined || !this.isUnsharded) run();
+    if (last === undefined || !this.isUnsharded) run(true);
     else this.held.readers.add(last.entries.at(-1)!, run);
   }
 

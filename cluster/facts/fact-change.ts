@@ -133,15 +133,8 @@ export class FactChange<Result> {
       });
   }
 
-  /**
-   * Checks for a quorum. The old members decide before the `sealed` phase of a ring change, and the new
-   * members after it. During that phase both sides need a quorum.
-   */
   private isQuorum(yes: readonly PeerId[]): boolean {
-    const votes = new Map(yes.map((member) => [member, this.wasCaughtUp.get(member)!]));
-    const { phase, current, other } = this.world.node.topology.ring;
-    const sides = phase === 'sealed' ? [current, other!] : [current];
-    return sides.every((side) => this.voter.isQuorum(side, votes));
+    return this.voter.isRingQuorum(new Map(yes.map((member) => [member, this.wasCaughtUp.get(member)!])));
   }
 
   private retry(): void {

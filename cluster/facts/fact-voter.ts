@@ -4,15 +4,13 @@ import { type Member, majority } from '../ring/index.js';
 import type { PeerId } from '../rpc/index.js';
 import { type FactWorld, SharedFact } from './shared-fact.js';
 import {
-  CAUGHT_UP_ROW,
   mergeVoted,
   type Note,
   noteText,
   parseNote,
   type SavedVoted,
-  USERS_QUERY,
-  USERS_ROW,
   type VotedState,
+  type VotedSubject,
 } from './voted-state.js';
 
 /**
@@ -39,17 +37,24 @@ export class FactVoter {
 
   constructor(
     private readonly world: FactWorld,
+    private readonly subject: VotedSubject,
     saved: SavedVoted,
   ) {
     this.isCaughtUp = saved.isCaughtUp;
     const kind = {
-      row: USERS_ROW,
+      row: subject.row,
       merge: mergeVoted,
       // Contact peers even if this node has no proposal, because their reply can contain one.
-      isWorthTelling: () => world.node.ready,
+      isWorthTelling: () => this.isInUse,
       tell: (peer: PeerId, _: VotedState, done: (isKept: boolean) => void) => this.exchange(peer, done),
     };
     this.fact = new SharedFact(world, kind, saved.state);
+  }
+
+  /** True once this node is a member of a cluster whose nodes all know the fact. */
+  get isInUse(): boolean {
+    const { node } = this.world;
+    return node.ready && node.topology.clusterLevel >= this.subject.level;
   }
 
   /**
@@ -57,7 +62,7 @@ export class FactVoter {
    * `done` gets undefined if no valid reply arrives.
    */
   ask(peer: PeerId, state: VotedState, withProposal: boolean, done: (answer?: Note) => void): void {
-    this.world.node.query(peer, USERS_QUERY, noteText(this.noteOf(state, withProposal)), (text) => {
+    this.world.node.query(peer, this.subject.query, noteText(this.noteOf(state, withProposal)), (text) => {
       const answer = parseNote(text);
       if (answer === undefined) return done();
       this.take(answer, () => {});
@@ -93,7 +98,7 @@ export class FactVoter {
     this.isCaughtUp = true;
     // Save the merged state first: the caught-up mark must not reach the disk without it.
     this.fact.take(this.fact.value, (failure) => {
-      if (failure === null) store.putSynced(CAUGHT_UP_ROW, jsonRow(true));
+      if (failure === null) store.putSynced(this.subject.caughtUpRow, jsonRow(true));
     });
   }
 
@@ -106,6 +111,16 @@ export class FactVoter {
     const { gone } = this.world.node.topology;
     if (members.every((member) => answers.has(member) || gone.has(member))) return true;
     return members.filter((member) => answers.get(member) === true).length >= majority(members.length);
+  }
+
+  /**
+   * Checks for a quorum of the ring. The old members decide before the `sealed` phase of a ring change, and
+   * the new members after it. During that phase both sides need a quorum.
+   */
+  isRingQuorum(answers: ReadonlyMap<PeerId, boolean>): boolean {
+    const { phase, current, other } = this.world.node.topology.ring;
+    const sides = phase === 'sealed' ? [current, other!] : [current];
+    return sides.every((side) => this.isQuorum(side, answers));
   }
 
   /**

@@ -4,4 +4,4 @@
 export { type FactWorld, SharedFact } from './shared-fact.js';
 export { Spreader } from './spreader.js';
 export { VotedFact } from './voted-fact.js';
-export { CAUGHT_UP_ROW, readVoted, type SavedVoted, USERS_QUERY, USERS_ROW } from './voted-state.js';
+export { readVoted, type SavedVoted, SEARCH_INDEXES, USERS } from './voted-state.js';

@@ -2,7 +2,7 @@ import type { NodePart } from '../node-part.js';
 import type { PeerId } from '../rpc/index.js';
 import { type ChangeWorld, type Edit, FactChange, type FactOutcome } from './fact-change.js';
 import { FactVoter } from './fact-voter.js';
-import type { SavedVoted } from './voted-state.js';
+import type { SavedVoted, VotedSubject } from './voted-state.js';
 
 /**
  * How long a starting node waits for connected peers to send their value, in ms. After that it serves with
@@ -34,12 +34,11 @@ export interface VotedWorld extends ChangeWorld {
 export interface FactListener {
   changed(): void;
   /** Called when the node stops waiting for its peers' values, that is, when `isAwaited` becomes false. */
-  arrived(): void;
+  arrived?(): void;
 }
 
 /**
- * A shared fact whose changes build on each other. It holds the ACL users, as a text that only the server
- * parses.
+ * A shared fact whose changes build on each other. It holds a text that only the server parses.
  *
  * A confirmed change builds on all changes confirmed before it, even across ring changes. Reads are local.
  * Ballots are counters, so correctness does not depend on clocks.
@@ -61,9 +60,10 @@ export class VotedFact implements NodePart {
 
   constructor(
     private readonly world: VotedWorld,
+    subject: VotedSubject,
     saved: SavedVoted,
   ) {
-    this.voter = new FactVoter(world, saved);
+    this.voter = new FactVoter(world, subject, saved);
     this.voter.onHeard = () => this.endWaitIfHeard();
   }
 
@@ -96,6 +96,32 @@ export class VotedFact implements NodePart {
   }
 
   /**
+   * Asks the peers for a newer value, without a vote. If `done` gets true, `text` has every change that was
+   * confirmed before this call. It may also have a change that is still being voted on.
+   */
+  refresh(done: (isFresh: boolean) => void): void {
+    const { voter } = this;
+    const { node } = this.world;
+    if (!voter.isInUse) return done(node.ready);
+    const { peers, self, epoch } = node.topology;
+    const answers = new Map([[self, voter.isCaughtUp]]);
+    const asked = peers.filter((peer) => node.isUp(peer));
+    let left = asked.length + 1;
+    const count = (): void => {
+      if (left === 0) return;
+      const isFresh = node.topology.epoch === epoch && voter.isRingQuorum(answers);
+      left = isFresh ? 0 : left - 1;
+      if (left === 0) done(isFresh);
+    };
+    for (const peer of asked)
+      voter.ask(peer, voter.fact.value, false, (answer) => {
+        if (answer?.epoch === epoch) answers.set(peer, answer.isCaughtUp);
+        count();
+      });
+    count();
+  }
+
+  /**
    * Applies an edit to the text, after this node's earlier changes. In a single-node cluster with no change
    * queued, the new text is visible before this method returns.
    */
@@ -125,7 +151,7 @@ export class VotedFact implements NodePart {
   isCarriedOver(): boolean {
     const { carried, world } = this;
     const { epoch } = world.node.topology;
-    if (this.listener === undefined || carried.epoch === epoch) return true;
+    if (this.listener === undefined || !this.voter.isInUse || carried.epoch === epoch) return true;
     if (world.clock.elapsed() < carried.nextMs) return false;
     carried.nextMs = Number.POSITIVE_INFINITY;
     this.change(
@@ -143,6 +169,7 @@ export class VotedFact implements NodePart {
    * not caught up and so has no reliable value to send.
    */
   tell(peer: PeerId, done: (isKept: boolean) => void): void {
+    if (!this.voter.isInUse) return done(true);
     this.voter.fact.spreader.tell(peer, (isKept) => done(isKept || !this.voter.isCaughtUp));
   }
 
@@ -174,7 +201,7 @@ export class VotedFact implements NodePart {
   private endWaitIfHeard(): void {
     if (!this.isAwaited || this.mayHearSoon()) return;
     this.isAwaited = false;
-    this.listener?.arrived();
+    this.listener?.arrived?.();
   }
 
   private mayHearSoon(): boolean {

@@ -1,11 +1,35 @@
 import { DamagedRow, metaKey, parseJsonRow } from '../../storage/records/index.js';
 import { type Ballot, higherBallot, higherProposal, NO_BALLOT } from '../paxos/index.js';
+import { ClusterLevel } from '../ring/index.js';
 
-export const USERS_ROW = metaKey('users');
-/** This row exists while the disk is known to hold all of the node's votes on the users. */
-export const CAUGHT_UP_ROW = metaKey('users caught up');
-/** The query number for the users in the wire protocol. It must never change. */
-export const USERS_QUERY = 30;
+/** Where a voted fact is stored and sent. Its rows and its number must never change. */
+export interface VotedSubject {
+  /** The fact's name in error messages. */
+  readonly name: string;
+  readonly row: Buffer;
+  /** This row exists while the disk is known to hold all of the node's votes on the fact. */
+  readonly caughtUpRow: Buffer;
+  readonly query: number;
+  /** Below this cluster level, nodes send nothing about the fact. */
+  readonly level: number;
+}
+
+export const USERS: VotedSubject = {
+  name: 'the users',
+  row: metaKey('users'),
+  caughtUpRow: metaKey('users caught up'),
+  query: 30,
+  level: 0,
+};
+
+/** The definitions of the search indexes. The text is empty while there is no index. */
+export const SEARCH_INDEXES: VotedSubject = {
+  name: 'the definitions of the search indexes',
+  row: metaKey('search definitions'),
+  caughtUpRow: metaKey('search definitions caught up'),
+  query: 31,
+  level: ClusterLevel.Modules,
+};
 
 /** A proposed value of a voted fact. It builds on every value that was chosen under a lower ballot. */
 export interface Proposal {
@@ -57,12 +81,16 @@ export function mergeVoted(own: VotedState, told: VotedState): VotedState {
 }
 
 /**
- * Parses the stored users and votes. Throws `DamagedRow` if the row is corrupt, because a node that started
+ * Parses a stored value and its votes. Throws `DamagedRow` if the row is corrupt, because a node that started
  * without its users might admit any client.
  */
-export function readVoted(row: Buffer | undefined, caughtUp: Buffer | undefined): SavedVoted {
+export function readVoted(
+  { name }: VotedSubject,
+  row: Buffer | undefined,
+  caughtUp: Buffer | undefined,
+): SavedVoted {
   const state = row === undefined ? UNVOTED : (parseJsonRow(row) as VotedState | undefined);
-  if (!isBallot(state?.promised) || !isProposal(state.proposal)) throw new DamagedRow('the users');
+  if (!isBallot(state?.promised) || !isProposal(state.proposal)) throw new DamagedRow(name);
   return { state, isCaughtUp: caughtUp !== undefined };
 }
 

@@ -18,7 +18,7 @@ const LONG_KEYS = 16 * 1024 * 1024;
 
 /**
  * The wire numbers of queries about the whole keyspace. They must never change. `member-loads.ts` uses 5, and
- * `facts/` uses 30.
+ * `facts/` uses 30 and 31.
  */
 export const Query = {
   Scan: 1,

@@ -2,9 +2,20 @@ import type { Done } from '../../storage/engine/index.js';
 import { HintStore } from '../../storage/indexes/index.js';
 import type { RecordStore } from '../../storage/records/index.js';
 import { ChangeFeed } from '../change-feed/index.js';
-import { LeasedReads, ReadLease, Registers, SerialNames, VoteRecovery } from '../consensus/index.js';
+import {
+  FOLLOWS_QUERY,
+  LEADER_READ_QUERY,
+  LeaderReads,
+  LeasedReads,
+  ReadBarrier,
+  ReadJobs,
+  ReadLease,
+  Registers,
+  SerialNames,
+  VoteRecovery,
+} from '../consensus/index.js';
 import { EVICT_QUERY, Eviction } from '../eviction/index.js';
-import { USERS_QUERY, type VotedFact } from '../facts/index.js';
+import { SEARCH_INDEXES, USERS, type VotedFact } from '../facts/index.js';
 import { FollowTraffic, HANDOVER_QUERY } from '../handover/index.js';
 import {
   AntiEntropy,
@@ -100,6 +111,8 @@ export class Assembly {
   readonly joining: RingJoining;
   readonly driver: RingDriver;
   readonly users: VotedFact;
+  readonly searchIndexes: VotedFact;
+  readonly leaderReads: LeaderReads;
   private readonly forgetting: ForgettingParts;
 
   constructor(private readonly inputs: NodeInputs) {
@@ -140,6 +153,7 @@ export class Assembly {
     this.joining = this.add(ring.joining);
     this.driver = this.add(ring.driver);
     this.users = this.add(ring.users);
+    this.searchIndexes = this.add(ring.searchIndexes);
     this.gossip = this.add(this.makeGossip());
     this.slowMembers = this.add(this.makeSlowMembers());
     this.add(this.handoff);
@@ -179,6 +193,7 @@ export class Assembly {
     this.changes = this.add(new ChangeFeed(this.context, planChanges));
     this.keyspace = this.add(this.makeKeyspace());
     this.leasedReads = this.add(this.makeLeasedReads());
+    this.leaderReads = this.add(this.makeLeaderReads());
     this.followTraffic = this.add(new FollowTraffic(this.context, this, settings));
     this.eviction = this.add(new Eviction(this.context, this.node, counts, settings));
     turn.addStage('disk', () => this.eviction.enforce());
@@ -346,6 +361,14 @@ export class Assembly {
     return reads;
   }
 
+  private makeLeaderReads(): LeaderReads {
+    const { nodeId, startNumber, settings } = this.inputs;
+    const world = { ...this.context, node: this.node, requestTimeout: settings.requestTimeout };
+    const proposer = proposerName(nodeId, startNumber);
+    const barrier = new ReadBarrier(this.node, this.registers, proposer, this.searchIndexes);
+    return new LeaderReads(world, new ReadJobs(world, barrier), `${nodeId}.${startNumber}`);
+  }
+
   private makeForgetting(): ForgettingParts {
     return new ForgettingParts(this.inputs, this.context, {
       ...{ node: this.node, records: this.records },
@@ -454,7 +477,10 @@ export class Assembly {
       query: (kind, payload, reply, from) => {
         if (answered(kind, payload, reply)) return;
         if (kind === LOAD_QUERY) this.loads.answer(reply);
-        else if (kind === USERS_QUERY) this.users.answer(payload, reply);
+        else if (kind === USERS.query) this.users.answer(payload, reply);
+        else if (kind === SEARCH_INDEXES.query) this.searchIndexes.answer(payload, reply);
+        else if (kind === FOLLOWS_QUERY) reply(this.leaderReads.jobs.barrier.answer(payload));
+        else if (kind === LEADER_READ_QUERY) this.leaderReads.jobs.answer(payload, reply);
         else if (kind === EVICT_QUERY) this.eviction.deletes.answer(payload, reply);
         else if (kind === TURN_QUERY) largeTurns.answer(from, payload, reply);
         else if (kind === HANDOVER_QUERY) this.followTraffic.answer(from, payload, reply);

@@ -1,4 +1,4 @@
-import { VotedFact } from '../facts/index.js';
+import { SEARCH_INDEXES, USERS, VotedFact } from '../facts/index.js';
 import { type FolderMarks, type GossipPart, Membership } from '../membership/index.js';
 import type { NodeContext } from '../node-part.js';
 import { proposerName } from '../paxos/index.js';
@@ -29,6 +29,7 @@ export function ownMembership(inputs: NodeInputs, marks: FolderMarks): Membershi
   // Keep the sharding mode while undecided proposals remain from a larger cluster. They must be settled in
   // the mode in which they were made.
   const mayChangeMode = saved.ring !== undefined && saved.registers.proposals.length === 0;
+  const isUnsharded = sharding !== undefined || saved.searchIndexes.state.proposal.text !== '';
   return new Membership(
     () => ({
       ...{
@@ -48,7 +49,7 @@ export function ownMembership(inputs: NodeInputs, marks: FolderMarks): Membershi
     }),
     inputs.busAddress,
     inputs.seeds,
-    mayChangeMode ? inModeAlone(saved.ring, sharding !== undefined) : saved.ring,
+    mayChangeMode ? inModeAlone(saved.ring, isUnsharded) : saved.ring,
     { replicas, vnodes, databases, slotPrefixes },
     inputs.isNamed,
     settings.supportedLevel,
@@ -63,8 +64,9 @@ export class RingParts {
   readonly autoSharding: AutoSharding;
   readonly joining: RingJoining;
   readonly driver: RingDriver;
-  /** The ACL users. They are built here because the ring's members vote on them. */
+  /** The voted facts. They are built here because the ring's members vote on them. */
   readonly users: VotedFact;
+  readonly searchIndexes: VotedFact;
 
   constructor(
     { nodeId, startNumber, firstRequest, saved, settings, replaces }: NodeInputs,
@@ -87,6 +89,7 @@ export class RingParts {
     this.control = new RingControl({
       register: this.register,
       shape: { replicas, vnodes },
+      hasIndexes: () => this.searchIndexes.text !== '',
       ring: () => members.ring,
       topology: context.topology,
       members: () => membership.members,
@@ -127,10 +130,12 @@ export class RingParts {
     const proposer = `${nodeId}.${startNumber}.${firstRequest}`;
     const isConnected = (peer: number): boolean => context.transport.isUp(peer);
     const isJoining = (): boolean => members.hosts.length > 0;
-    this.users = new VotedFact({ ...context, node, proposer, isConnected, isJoining }, saved.users);
+    const voting = { ...context, node, proposer, isConnected, isJoining };
+    this.users = new VotedFact(voting, USERS, saved.users);
+    this.searchIndexes = new VotedFact(voting, SEARCH_INDEXES, saved.searchIndexes);
     this.driver = new RingDriver({
       ...context,
-      hasCarriedUsers: () => this.users.isCarriedOver(),
+      hasCarriedFacts: () => [this.users.isCarriedOver(), this.searchIndexes.isCarriedOver()].every(Boolean),
       views: () => gossip().views(),
       change: (change, done) => this.register.change(change, done),
       writeQuorum,

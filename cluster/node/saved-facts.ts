@@ -14,7 +14,7 @@ import {
   verifiedContent,
 } from '../../storage/records/index.js';
 import { proposalRow, readRegisters, type SavedRegisters } from '../consensus/index.js';
-import { CAUGHT_UP_ROW, readVoted, type SavedVoted, USERS_ROW } from '../facts/index.js';
+import { readVoted, type SavedVoted, SEARCH_INDEXES, USERS } from '../facts/index.js';
 import { FLUSHING_ROW } from '../healing/index.js';
 import { FLUSH_ROW } from '../keyspace/index.js';
 import {
@@ -85,6 +85,7 @@ export interface SavedFacts {
    */
   readonly crossSlot: readonly CrossSlotUse[];
   readonly users: SavedVoted;
+  readonly searchIndexes: SavedVoted;
   /** True if the disk may have lost rows, so large values must be checked for missing pages. See `Scrub`. */
   readonly isScrubDue: boolean;
   /** The saved key counts and Merkle trees. Without them the records must be counted. */
@@ -103,8 +104,7 @@ export function readFacts(
 ): void {
   const rows = [
     MARKS_ROW,
-    USERS_ROW,
-    CAUGHT_UP_ROW,
+    ...[USERS, SEARCH_INDEXES].flatMap(({ row, caughtUpRow }) => [row, caughtUpRow]),
     SCRUB_ROW,
     NEWEST_ROW,
     CLOCK_ROW,
@@ -121,7 +121,7 @@ export function readFacts(
   ];
   engine.getMany(rows, (error, values) => {
     if (error) return done(error, undefined);
-    const [marksRow, users, caughtUp, scrub, newest, ...own] = values;
+    const [marksRow, users, usersCaughtUp, indexes, indexesCaughtUp, scrub, newest, ...own] = values;
     const [clock, marks, members, votes, starts, counts, trees, flushing, abandoned, keys, uses] = own;
     const folderMarks = marksRow && (parseJsonRow(marksRow) as SavedMarks | undefined);
     readRegisters(engine, (failed, registers) => {
@@ -161,7 +161,8 @@ export function readFacts(
           starts: starts && (parseJsonRow(starts) as SavedStarts | undefined),
           folderMarks,
           registers: isOld ? { ...registers, proposals: [] } : registers,
-          users: readVoted(users, caughtUp),
+          users: readVoted(USERS, users, usersCaughtUp),
+          searchIndexes: readVoted(SEARCH_INDEXES, indexes, indexesCaughtUp),
           crossSlot: (uses && (parseJsonRow(uses) as CrossSlotUse[] | undefined)) ?? [],
           isScrubDue: scrub !== undefined,
           summaries,

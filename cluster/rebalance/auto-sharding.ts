@@ -21,7 +21,7 @@ export interface AutoShardingWorld {
   readonly topology: () => Topology;
   readonly clock: Clock;
   readonly log: Log;
-  readonly control: Pick<RingControl, 'regroup'>;
+  readonly control: Pick<RingControl, 'regroup' | 'shardingObjection'>;
   readonly uses: Pick<CrossSlotUses, 'all' | 'tick'>;
   /**
    * Returns the names of the members and joining nodes whose `sharding` setting has this value. It finds none
@@ -52,8 +52,9 @@ export class AutoSharding {
    */
   get objection(): string | null {
     if (!this.isFull) return null;
-    const { uses, whoWants } = this.world;
+    const { uses, whoWants, control } = this.world;
     const rule = `a cluster of more than ${this.replicas} members is sharded`;
+    if (control.shardingObjection !== null) return `${rule}, but ${control.shardingObjection}`;
     if (uses.all.length > 0) {
       const named = uses.all.slice(0, NAMED_USES).map(({ command, keys }) => `${command} on ${keys}`);
       const more = uses.all.length > NAMED_USES ? '; and more' : '';
@@ -65,10 +66,11 @@ export class AutoSharding {
   }
 
   /**
-   * True if the automatic sharding in progress must be rolled back, because a client has used keys of several
-   * slots together.
+   * True if the sharding in progress must be rolled back. A new search index stops any sharding, and a use of
+   * keys of several slots together stops an automatic one.
    */
   get vetoes(): boolean {
+    if (this.world.control.shardingObjection !== null) return true;
     if (!this.isOwnChange) return false;
     this.world.uses.tick();
     return this.world.uses.all.length > 0;

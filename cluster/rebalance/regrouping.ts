@@ -48,10 +48,7 @@ export interface RegroupingWorld {
   readonly isSettled: () => boolean;
   /** Returns the ring epoch that the peer last reported in its gossip, or 0 if it has reported none. */
   readonly epochOf: (peer: number) => number;
-  /**
-   * Returns true if this node began the sharding automatically, and must roll it back because a client has
-   * used keys of several slots together.
-   */
+  /** Returns true if this node must roll the sharding back (`AutoSharding.vetoes`). */
   readonly isVetoed: () => boolean;
   readonly takeBack: () => void;
   /** Sends this node's progress to all members immediately. */

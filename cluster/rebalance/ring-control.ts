@@ -29,6 +29,9 @@ export const QUORUMS_UNTOLD = 'a member did not report its quorum settings in ti
 const BY_SETTING =
   'a single node cannot change its sharding while it runs: change the setting sharding, and restart the node';
 
+const HAS_INDEXES =
+  'the cluster has search indexes, and a sharded cluster cannot search: see FT._LIST and FT.DROPINDEX';
+
 export interface RingControlWorld {
   readonly register: RingRegister;
   readonly ring: () => RingState | undefined;
@@ -43,6 +46,7 @@ export interface RingControlWorld {
   readonly factsOf: (name: string) => MemberFacts | undefined;
   /** The ring parameters from the settings. The ring itself can override the number of replicas. */
   readonly shape: RingShape;
+  readonly hasIndexes?: () => boolean;
 }
 
 /**
@@ -55,6 +59,11 @@ export class RingControl {
 
   ring(): RingState | undefined {
     return this.world.ring();
+  }
+
+  /** The reason why not even an operator may shard the cluster, or null. */
+  get shardingObjection(): string | null {
+    return this.world.hasIndexes?.() === true && this.world.ring()?.unsharded === true ? HAS_INDEXES : null;
   }
 
   /**
@@ -120,7 +129,7 @@ export class RingControl {
         const next = nextRingForMode(ring, unsharded, shape, serialWrites);
         return next === null || typeof next === 'string'
           ? next
-          : (this.absentMemberError('changing the sharding') ?? next);
+          : (this.shardingObjection ?? this.absentMemberError('changing the sharding') ?? next);
       },
       (failure) => done(failure, failure === null && topology().alone ? BY_SETTING : null),
     );

@@ -33,7 +33,7 @@ class Bench {
       views: () => MEMBERS.map((_, member) => this.view(member)),
       change: (change, done) => void this.proposed.push({ change, done }),
       progress: { isBusy: () => false },
-      hasCarriedUsers: () => true,
+      hasCarriedFacts: () => true,
       writeQuorum: () => QUORUM,
       requestTimeout: () => 2000,
       log: QUIET,

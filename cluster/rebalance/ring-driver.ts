@@ -39,10 +39,10 @@ export interface RingDriverWorld {
   readonly views: () => readonly (MemberView | undefined)[];
   readonly change: (change: RingChange, done: RingChanged) => void;
   /**
-   * Returns true if a majority of the new members has the ACL users. If not, it starts copying them, unless a
-   * copy is running or has just failed.
+   * Returns true if a majority of the new members has the voted facts. If not, it starts copying them, unless
+   * a copy is running or has just failed.
    */
-  readonly hasCarriedUsers: () => boolean;
+  readonly hasCarriedFacts: () => boolean;
   readonly writeQuorum: () => Level;
   /** Returns the request timeout in ms. */
   readonly requestTimeout: () => number;
@@ -155,7 +155,7 @@ export class RingDriver {
     // A leader that is cut off may read under grants of the old replicas, which the new ones know nothing of.
     const leaseMs = phase === 'sealed' && topology.unsharded && !regrouping ? READ_LEASE_MS : 0;
     if (elapsedMs - this.freeMs < leaseMs + rank * STAGGER_MS) return;
-    if (phase === 'sealed' && !regrouping && !this.world.hasCarriedUsers()) return;
+    if (phase === 'sealed' && !regrouping && !this.world.hasCarriedFacts()) return;
     this.propose(topology.epoch, advanced);
   }
 

@@ -26,6 +26,7 @@ const KINDS = [
   'commands',
   'steps',
   'service',
+  'search',
 ] as const;
 
 interface Options {
@@ -53,6 +54,7 @@ interface Options {
   readonly commands?: true;
   readonly steps?: true;
   readonly service?: true;
+  readonly search?: true;
   readonly leases?: true;
   readonly growth?: true;
   readonly plain?: true;
@@ -96,6 +98,7 @@ const options = new Command('simulate')
   .option('--commands', "clients that send pipelines, and commands of every family, to the server's own code")
   .option('--steps', 'only steps over slots and databases, while the ring or the mode changes: cheap seeds')
   .option('--service', 'busy nodes, heavy commands and a failing minority, and no error allowed: cheap seeds')
+  .option('--search', 'only clients that write documents, search them and change indexes: cheap seeds')
   .option('--leases', 'only readers on three nodes with wrong clocks, while the lead is taken: cheap seeds')
   .option('--growth', 'only a queue and a counter, while three nodes grow to up to six and coordinators fail')
   .option('--plain', 'none of these kinds (without any of these flags each seed has its own mix of them)')

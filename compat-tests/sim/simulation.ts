@@ -14,6 +14,7 @@ import { PipelineClient, type PipelineHabits } from './commands/pipeline-client.
 import { type UserHabits, UserWorkload } from './commands/user-clients.js';
 import { type CachePlan, CacheWorkload } from './eviction/cache-workload.js';
 import { type SerialPlan, SerialWorkload } from './linearizability/serial-workload.js';
+import { type SearchPlan, SearchWorkload } from './search/search-workload.js';
 import { type PopPlan, PopWorkload } from './service/pop-workload.js';
 import { type ServicePlan, ServiceWorkload } from './service/service-workload.js';
 import { type BackupPlan, BackupWorkload } from './snapshots/backup-workload.js';
@@ -68,6 +69,8 @@ export interface Plan {
   readonly service?: ServicePlan;
   /** Adds clients that change ACL users. */
   readonly users?: UserHabits;
+  /** Adds clients that search. The cluster must stay unsharded, and have no plain clients. */
+  readonly search?: SearchPlan;
   /** Adds clients that write more than `maxmemory`. Such a plan must have no other clients. */
   readonly cache?: CachePlan;
   /** Adds clients that transfer money and take snapshots. No other client may flush. */
@@ -105,7 +108,9 @@ export interface Report {
   readonly violations: readonly string[];
   readonly acknowledged: number;
   readonly reads: number;
-  /** Number of operations checked for linearizability, plus snapshots checked for consistency. */
+  /**
+   * Number of operations checked for linearizability, plus snapshots and searches checked for consistency.
+   */
   readonly steps: number;
   /** Number of keys that completed scans had to find. */
   readonly walked: number;
@@ -182,6 +187,7 @@ function play(world: SimWorld, plan: Plan): Report {
   const tourist = plan.tourEveryMs === undefined ? undefined : new TourClient(world, plan.tourEveryMs);
   const spanning = plan.steps && new StepWorkload(world, plan.steps);
   const users = plan.users && new UserWorkload(world, plan.users);
+  const search = plan.search && new SearchWorkload(world, plan.search);
   const cache = plan.cache && new CacheWorkload(world, plan.cache);
   const backups = plan.backups && new BackupWorkload(world, plan.backups);
   const pops = plan.pops && new PopWorkload(world, plan.pops);
@@ -197,6 +203,7 @@ function play(world: SimWorld, plan: Plan): Report {
     ...(spanning?.clients ?? []),
     ...(tourist === undefined ? [] : [tourist]),
     ...(users?.clients ?? []),
+    ...(search?.clients ?? []),
     ...(backups?.clients ?? []),
     ...(pops?.clients ?? []),
     ...(service?.clients ?? []),
@@ -222,6 +229,7 @@ function play(world: SimWorld, plan: Plan): Report {
     if (world.whole) tourist?.checkAll();
     if (world.whole) cache?.check();
     if (world.whole) users?.check();
+    if (world.whole) search?.check();
     if (world.whole) backups?.check();
     if (world.checker.found.length > 0) break;
   }
@@ -232,7 +240,8 @@ function play(world: SimWorld, plan: Plan): Report {
   if (world.whole) service?.finality.check();
   serial?.judge();
   spanning?.judge();
-  const steps = (serial?.steps ?? 0) + (spanning?.steps ?? 0) + (backups?.judged ?? 0);
+  const steps =
+    (serial?.steps ?? 0) + (spanning?.steps ?? 0) + (backups?.judged ?? 0) + (search?.judged ?? 0);
   const walked = walkers.reduce((sum, { looked }) => sum + looked, 0);
   const ordered = pipeliners.reduce((sum, { judged }) => sum + judged, 0);
   const finalReads = service?.finality.outcomes.size ?? 0;
@@ -258,12 +267,16 @@ function sendsCommands({
   cache,
   pipelines,
   pops,
+  search,
   service,
   steps,
   tourEveryMs,
   users,
 }: Plan): boolean {
-  return (backups ?? cache ?? pipelines ?? pops ?? service ?? steps ?? tourEveryMs ?? users) !== undefined;
+  return (
+    (backups ?? cache ?? pipelines ?? pops ?? search ?? service ?? steps ?? tourEveryMs ?? users) !==
+    undefined
+  );
 }
 
 function usesRegisters(plan: Plan): boolean {

@@ -37,6 +37,8 @@ export interface SwarmOptions {
    * Runs only steps that span slots and databases, while the ring or the sharding changes. See `stepsAlone`.
    */
   readonly steps?: boolean;
+  /** Runs only the clients of search. See `searchPlan`. */
+  readonly search?: boolean;
   /** Runs only cache clients, which cause eviction. If undefined and `mixed` is set, the seed decides. */
   readonly cache?: boolean | undefined;
   /** Runs only money transfers and snapshots. If undefined and `mixed` is set, the seed decides. */

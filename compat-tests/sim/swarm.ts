@@ -16,6 +16,7 @@ import {
   SICKNESS_FAULTS,
 } from './faults/all.js';
 import { withReplicaChanges } from './faults/replica-plan.js';
+import { searchPlan } from './search/search-plan.js';
 import { servicePlan, withBusyNodes } from './service/service-plan.js';
 import type { Plan } from './simulation.js';
 import { backupsAlone } from './snapshots/backup-plan.js';
@@ -60,6 +61,7 @@ export function swarmPlan(given: SwarmOptions): Plan {
 }
 
 function clientsPlan(given: SwarmOptions): Plan {
+  if (given.search === true) return searchPlan(given, clientsPlan);
   const isService = given.mixed === true && new SimRandom(`served ${given.seed}`).chance(SERVICE_CHANCE);
   if (given.service ?? isService) return servicePlan(given);
   if (given.pages === true) {

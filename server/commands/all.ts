@@ -28,6 +28,7 @@ import { siblingCommands } from './ringkv/siblings.js';
 import { stageCommand } from './ringkv/stage.js';
 import { standaloneCommand } from './ringkv/standalone.js';
 import { scriptCommands } from './scripts/scripts.js';
+import { searchCommands } from './search/search.js';
 import { serverCommands } from './server/server.js';
 import { setCommands } from './sets/sets.js';
 import { sortedSetCommands } from './sorted-sets/sorted-sets.js';
@@ -49,6 +50,7 @@ export function commandTable(renames: readonly Rename[] = []): CommandTable {
     ...hyperloglogCommands,
     ...jsonCommands,
     ...bloomCommands,
+    ...searchCommands,
     ...genericCommands,
     ...connectionCommands,
     ...pubsubCommands,

@@ -144,7 +144,8 @@ export class TestDesk {
 /** Adapts rows that need a server to a `TestBench`. The server has this keyspace and 16 databases. */
 export function withServer(rows: readonly ServerCommandSpec[], keyspace: Keyspace): CommandSpec[] {
   const { values } = Settings.load({ flags: { databases: '16' }, env: {} });
-  const server = { keyspace, settings: { values } };
+  const search = { afterFlush: (_: unknown, done: unknown) => done };
+  const server = { keyspace, search, settings: { values } };
   return rows.map((row) => ({
     ...row,
     subcommands: undefined,

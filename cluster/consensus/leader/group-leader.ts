@@ -193,7 +193,17 @@ export class GroupLeader extends Leader {
     const isFirst = this.confirming.length === 0;
     this.confirming = this.confirming.concat(tasks);
     if (isFirst) this.answerLeased();
-    if (this.confirming.length === 0 || this.leaseCheck.id !== undefined) return;
+    if (this.confirming.length > 0) this.checkLease();
+  }
+
+  /** Ends a `steadyLease` unless a majority confirms it. */
+  doubtLease(): void {
+    this.checkLease();
+    this.world.plan(this);
+  }
+
+  private checkLease(): void {
+    if (this.leaseCheck.id !== undefined) return;
     const { round, proposer } = this.ballot;
     this.beforeCheck = this.confirming.length;
     this.leaseCheck.start({ round: round - 1, proposer }, [], [], false, this.first);

@@ -1,4 +1,4 @@
-import { USERS_QUERY } from '../../../cluster/facts/index.js';
+import { USERS } from '../../../cluster/facts/index.js';
 import { LENGTH_BYTES } from '../../../cluster/rpc/frame-writer.js';
 import { Message } from '../../../cluster/rpc/messages.js';
 import { type Report, simulate } from '../simulation.js';
@@ -49,7 +49,7 @@ export class UserScene extends ThreeNodes {
   /** Makes the network drop all further queries about users. */
   dropQuestions(): void {
     const passes = (message: Buffer): boolean =>
-      message[LENGTH_BYTES] !== Message.Query || message[KIND_AT] !== USERS_QUERY;
+      message[LENGTH_BYTES] !== Message.Query || message[KIND_AT] !== USERS.query;
     this.world.network.meddle = (frame) => Buffer.concat([...messagesOf(frame)].filter(passes));
   }
 }

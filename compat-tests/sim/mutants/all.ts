@@ -2,6 +2,7 @@ import { longScriptMutants } from '../commands/long-script-mutants.js';
 import { growthMutants } from '../growth/mutants.js';
 import { valueMutants } from '../large-values/mutants.js';
 import { leaseMutants } from '../read-lease/mutants.js';
+import { searchMutants } from '../search/mutants.js';
 import { blockingMutants } from './blocking-mutants.js';
 import { collectionMutants } from './collection-mutants.js';
 import { commandMutants } from './command-mutants.js';
@@ -63,6 +64,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     growthMutants,
     evictionMutants,
     userMutants,
+    searchMutants,
     snapshotMutants,
   ]
     .flat()

@@ -4,6 +4,7 @@ import { longScriptMutants } from '../commands/long-script-mutants.js';
 import { growthMutants } from '../growth/mutants.js';
 import { valueMutants } from '../large-values/mutants.js';
 import { leaseMutants } from '../read-lease/mutants.js';
+import { searchMutants } from '../search/mutants.js';
 import { MUTANTS } from './all.js';
 import { commandMutants } from './command-mutants.js';
 import { groupMutants } from './group-mutants.js';
@@ -68,6 +69,7 @@ describe('a deliberate mistake in the protocol is found (all of them: npm run si
       ...growthMutants,
       ...longScriptMutants,
       ...replicasMutants,
+      ...searchMutants,
       ...userMutants,
       ...valueMutants,
     ].map(({ name }) => name),

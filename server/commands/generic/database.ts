@@ -106,7 +106,7 @@ export const databaseCommands: readonly ServerCommandSpec[] = [
 
 /**
  * Flushes one database, or all if `db` is undefined. ASYNC and SYNC behave alike: a flush stores a marker
- * that hides all older keys, and these are deleted in the background.
+ * that hides all older keys, and these are deleted in the background. The search indexes go with database 0.
  */
 function flush(call: ServerCall, db: number | undefined) {
   const { argv } = call;
@@ -114,9 +114,13 @@ function flush(call: ServerCall, db: number | undefined) {
   if (argv.length > 2 || (mode !== undefined && mode !== 'async' && mode !== 'sync'))
     return call.reply.error(Errors.syntax);
   const { reply, done } = call.later();
-  call.server.keyspace.flush(db, (error) => {
+  const answer = (error: string | null): void => {
     if (error !== null) reply.error(error);
     else reply.ok();
     done();
-  });
+  };
+  call.server.keyspace.flush(
+    db,
+    (db ?? 0) === 0 ? call.server.search.afterFlush(call.client, answer) : answer,
+  );
 }

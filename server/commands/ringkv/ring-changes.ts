@@ -148,10 +148,12 @@ function check({ reply, server }: ServerCall): void {
   const topology = server.topology();
   if (topology === null) return reply.error(server.formingText());
   const { all } = server.crossSlot.uses;
+  const objection = server.ring()?.shardingObjection;
   const fields = {
     mode: modeName(topology),
     'slot-prefixes': toWire(prefixesFor(all, server.settings.values.slotPrefixes)),
     complete: all.length < MOST_USES ? 1 : 0,
+    ...(objection && { objection }),
   };
   writeMap(reply, fields, 1);
   reply.bulk('refused');

@@ -326,6 +326,10 @@ export class CommandCall extends KeyAccess implements ServerCall {
     return this.reply.errorLine?.startsWith(`-${NEEDS_MEMORY} `) === true;
   }
 
+  get rights(): ServerCall['rights'] {
+    return (this.whole.input?.caller ?? this.client.user).rights;
+  }
+
   later(): LateReply {
     if (this.isInner && this.keys.count > 0) throw new Error('a command with keys must answer at once');
     this.isLate = true;

@@ -47,6 +47,7 @@ import {
   written,
 } from '../../../storage/values/index.js';
 import { wrongType } from '../../protocol/resp/index.js';
+import type { Rights } from '../../services/acl/index.js';
 import { allowed, MARKS_DB, type ServerContext } from '../../services/call/index.js';
 import { type ConflictPolicy, isLive } from '../../services/policies/index.js';
 import {
@@ -86,6 +87,7 @@ type ContentOf = (record: KeyRecord | null, dot: NewDot) => Content;
  * itself.
  */
 export interface Whole {
+  readonly input?: { readonly caller?: { readonly rights: Rights } | undefined };
   /**
    * True if a trial run has passed the size limits. They are not checked again, because other parts of the
    * transaction may already be applied.

@@ -14,7 +14,7 @@ export {
 export { type Denial, denialLine, denialText } from './denial.js';
 export { DenialLog, type Denied } from './denial-log.js';
 export { ALL_RIGHTS, type Rights, rightsFrom } from './rights.js';
-export { channelsText, keysText, type Selector } from './selector.js';
+export { channelsText, keysText, READ, type Selector, WRITE } from './selector.js';
 export { hasBlanks } from './selector-rules.js';
 export { hashOf, OPEN_DEFAULT, User } from './user.js';
 export { newUser, userFrom, withRules } from './user-rules.js';

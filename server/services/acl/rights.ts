@@ -4,6 +4,7 @@ import { accessOf, neededChannels, neededKeys, patternOption } from './needs.js'
 import {
   allowedCalls,
   allowsEverything,
+  allowsPrefix,
   EVERYTHING,
   type Matcher,
   matcherOf,
@@ -82,6 +83,17 @@ export class Rights {
    */
   allowsChannel(name: string, isPattern: boolean): boolean {
     return this.grants.some((grant) => allowsChannel(grant, name, isPattern));
+  }
+
+  /** Whether a selector that allows the command also grants this access to all keys with these prefixes. */
+  allowsPrefixes(row: CommandRow, prefixes: readonly string[], access: number): boolean {
+    if (this.isAll) return true;
+    const { calls } = this.plans.get(row.spec.name) ?? this.planFor(row);
+    return calls.some(
+      (allowed, i) =>
+        (allowed === true || allowed.length > 0) &&
+        prefixes.every((prefix) => allowsPrefix(this.selectors[i], prefix, access)),
+    );
   }
 
   private denialBy({ specs, calls }: Plan, row: CommandRow, argv: readonly string[]): Denial | null {

@@ -64,6 +64,21 @@ export function matcherOf(globs: readonly string[]): Matcher {
   };
 }
 
+/** Whether the selector grants this access to every key that begins with `prefix`. */
+export function allowsPrefix({ keys }: Selector, prefix: string, needed: number): boolean {
+  if (keys === 'all') return true;
+  return keys.some(
+    ({ glob, access }) =>
+      (access & needed) === needed && endsOpen(glob) && (glob === '*' || globMatch(glob, prefix)),
+  );
+}
+
+/** Whether the glob ends with a star that is neither escaped nor inside brackets. */
+function endsOpen(glob: string): boolean {
+  const plain = glob.replace(/\\./gs, '_').replaceAll('-]', '__');
+  return plain.endsWith('*') && plain.lastIndexOf('[') <= plain.lastIndexOf(']');
+}
+
 /** A faster `startsWith`: V8 inlines this loop, but not `startsWith` with a variable prefix. */
 function beginsWith(name: string, prefix: string): boolean {
   if (name.length < prefix.length) return false;

@@ -16,13 +16,14 @@ import type {
 } from '../../../storage/values/index.js';
 import type { ReplyBytes, ReplyWriter } from '../../protocol/resp/index.js';
 import type { Settings } from '../../settings/config/index.js';
-import type { DenialLog, Users } from '../acl/index.js';
+import type { DenialLog, Rights, Users } from '../acl/index.js';
 import type { Census, ClientState } from '../client/index.js';
 import type { HotKeys, HotReads } from '../hot-keys/index.js';
 import type { NodeReport, Stats } from '../observe/index.js';
 import type { ConflictPolicies } from '../policies/index.js';
 import type { Subscribers } from '../pubsub/index.js';
 import type { Scripts } from '../scripts/index.js';
+import type { ClusterSearch } from '../search-catalog/index.js';
 import type { CrossSlotWatch } from '../sharding/index.js';
 import type { Call, CommandRow, CommandSpec, CommandTable, Elements } from '../table/index.js';
 import type { Tracking } from '../tracking/index.js';
@@ -56,6 +57,8 @@ export interface ServerCall extends Call {
   readonly isFollower: boolean;
   /** The client's write level. In a forwarded command, `client` is a stand-in that lacks it. */
   readonly writeLevel: Level;
+  /** The user's rights. In a forwarded script, `client` lacks them too. */
+  readonly rights: Rights;
   readonly client: ClientState;
   readonly server: ServerContext;
   readonly row: CommandRow;
@@ -138,6 +141,7 @@ export interface ServerContext {
   readonly hotKeys: HotKeys;
   readonly hotReads: HotReads;
   readonly scripts: Scripts;
+  readonly search: ClusterSearch;
   readonly crossSlot: CrossSlotWatch;
   readonly backups: BackupCalls;
   readonly origin: Origin;

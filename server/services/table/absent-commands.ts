@@ -18,6 +18,10 @@ export const ABSENT_COMMANDS: readonly (readonly [names: string, why: string])[]
     'vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim',
     'vector sets: not yet',
   ],
+  [
+    'ft.config ft.dictadd ft.dictdel ft.dictdump ft.explain ft.explaincli ft.hybrid ft.profile ft.spellcheck ft.sugadd ft.sugdel ft.sugget ft.suglen ft.syndump ft.synupdate',
+    'these parts of search: not yet',
+  ],
 ];
 
 /** Whether `ABSENT_COMMANDS` lists this command. `name` must be in lower case. */

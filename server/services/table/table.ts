@@ -107,7 +107,7 @@ export class CommandRow {
     this.oneKey = isFirst && keysOf === undefined && counted === undefined && spec.reaches === undefined;
     this.fetchesKeys = this.hasKeys && spec.alone !== true;
     this.alone = !this.fetchesKeys && !INDEPENDENT.has(spec.name);
-    this.isFlush = this.isWrite && !this.hasKeys;
+    this.isFlush = this.isWrite && !this.hasKeys && spec.group !== 'search';
     this.mayBeRefused = this.reaches || WITH_LIMITS.has(spec.name) || GROUPS_WITH_LIMITS.has(spec.group);
     this.readsParts = !this.isWrite && (spec.hasShortReply === true || GROUPS_WITH_LIMITS.has(spec.group));
     this.noMulti = spec.flags.includes('no_multi');

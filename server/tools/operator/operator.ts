@@ -127,7 +127,7 @@ export function checkSharding(options: OperatorOptions): Promise<void> {
     link.close();
     say(options.json ? JSON.stringify(check) : shardCheckText(check));
     if (!options.json && check.mode !== 'sharded') say(SHARDING_WEAKENS);
-    if (check.refused.length > 0) process.exit(EXIT_WOULD_REFUSE);
+    if (check.refused.length > 0 || check.objection !== undefined) process.exit(EXIT_WOULD_REFUSE);
   });
 }
 

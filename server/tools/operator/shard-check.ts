@@ -19,6 +19,8 @@ export interface ShardCheck {
   /** False if the `refused` list reached its size limit, so that more commands may be affected. */
   readonly complete: boolean;
   readonly slotPrefixes: string;
+  /** The reason why `ringkv shard` would be refused, if there is one. */
+  readonly objection?: string;
 }
 
 export function shardCheck(reply: Reply): ShardCheck {
@@ -33,12 +35,14 @@ export function shardCheck(reply: Reply): ShardCheck {
     refused,
     complete: Number(fields.get('complete')) === 1,
     slotPrefixes: String(fields.get('slot-prefixes')),
+    ...(fields.has('objection') && { objection: String(fields.get('objection')) }),
   };
 }
 
 /** Formats the output of `ringkv shard --check`. */
-export function shardCheckText({ mode, refused, complete, slotPrefixes }: ShardCheck): string {
+export function shardCheckText({ mode, refused, complete, slotPrefixes, objection }: ShardCheck): string {
   if (mode === 'sharded') return 'the cluster is sharded already';
+  if (objection !== undefined) return objection;
   if (refused.length === 0) return 'no client has sent a command that a sharded cluster would refuse';
   const rows = refused.map(({ command, keys, prefix }) => [command, keys, prefix || 'none']);
   const lines = [

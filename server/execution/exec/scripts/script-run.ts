@@ -1,6 +1,6 @@
 import { NotAtHand } from '../../../../cluster/replication/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
-import { denialOf } from '../../../commands/index.js';
+import { checkSearchInScript, denialOf } from '../../../commands/index.js';
 import { globMatch, parseInt64 } from '../../../protocol/formats/index.js';
 import { CommandError, Errors, Refusal, type ReplyBytes, ReplyWriter } from '../../../protocol/resp/index.js';
 import { type Denial, denialLine } from '../../../services/acl/index.js';
@@ -37,6 +37,7 @@ const CATCHABLE = new RegExp(
  * the reply is too long.
  */
 const KEYSPACE_REFUSED = /^-(?!ERR )|^-ERR so many keys/;
+const SEARCH_REFUSED = /^-.*; nothing was \w+\r\n$/;
 const NOTICE = 2;
 
 /** Adds the setting to Lua's own `not enough memory`, if a higher limit would give Lua more. */
@@ -217,6 +218,7 @@ export class ScriptRun implements ScriptCalls {
     try {
       const command = { argv, row, db: this.db, isOfScript: true } as const;
       if (row.hasKeys) return asText(this.atomic.runCommand(command, this.resp));
+      if (row.spec.group === 'search') return this.search(argv, row);
       const { name } = row.spec;
       const reply = name === 'scan' ? this.scan(argv, row) : this.runWithoutKeys(argv, row);
       if (!LOOKS_AT_ALL.has(name)) return reply;
@@ -271,6 +273,21 @@ export class ScriptRun implements ScriptCalls {
     for (const listeners of this.server.subscribers.cluster.everywhere())
       clients += listeners.reached(kind, argv[1], globMatch);
     return `:${clients}\r\n`;
+  }
+
+  private search(argv: readonly string[], row: CommandRow): string {
+    const { needs, physical } = this.atomic;
+    const operation = this.atomic.operation!;
+    checkSearchInScript(this.server, row, argv, (fits) =>
+      operation.places.some(
+        ({ db, key, record }, i) => operation.record(i) !== record && db === physical[0] && fits(key),
+      ),
+    );
+    // A short script waits at the head of the register's queue, where it would hold up all other writes.
+    if (operation.mayWait && !needs.isLong) throw this.atomic.restartAsLong();
+    const reply = this.runWithoutKeys(argv, row);
+    if (SEARCH_REFUSED.test(reply)) throw refusalOf(reply);
+    return reply;
   }
 
   private scan(argv: readonly string[], row: CommandRow): string {

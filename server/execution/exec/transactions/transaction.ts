@@ -1,5 +1,5 @@
 import { Failure } from '../../../../cluster/rpc/index.js';
-import { logDenial } from '../../../commands/index.js';
+import { logDenial, searchRefusalInMulti } from '../../../commands/index.js';
 import { parseInt32 } from '../../../protocol/formats/index.js';
 import { type Denial, denialLine } from '../../../services/acl/index.js';
 import type {
@@ -97,6 +97,8 @@ export class Transaction implements ClientTransaction {
   queue(argv: readonly string[], row: CommandRow): string | null {
     if (!this.active || this.refusal !== null) return null;
     const { server } = this.executor;
+    const refusal = searchRefusalInMulti(server, row, argv);
+    if (refusal !== null) return this.refuse(refusal);
     const meter = new ArgumentMeter(server, this.client);
     this.memory = meter.sizeOf(row, argv);
     if (!meter.fits(this.memory)) return meter.refuse(this.memory);

@@ -1,0 +1,106 @@
+import type { NodePart } from '../../node-part.js';
+import { NOBODY, ONLY_GROUP, QUORUM, servesLevel } from '../../ring/index.js';
+import { lacksWriters, MAX_WAIT_MS, type PeerId } from '../../rpc/index.js';
+import { Asked, LEADER_READ_QUERY, type ReadJobs, type ReadsWorld, Told } from './read-jobs.js';
+
+const NO_MAJORITY =
+  'NOQUORUM the command needs a majority of the replicas: check for nodes that are down, are still refilling a new disk, or have a full disk; nothing was read';
+const NO_LEADER = 'NOQUORUM no node has caught up with a majority in time: try again; nothing was read';
+const NOT_SERVED = 'TRYAGAIN this node has left the cluster, or the cluster was sharded; nothing was read';
+const REPLY_LOST = 'NOQUORUM the reply of the leader was lost, and the command cannot be repeated';
+const TOO_LONG = 'ERR the request or its reply is longer than a message between nodes may be';
+
+interface LeaderRead {
+  readonly request: string;
+  /** False if a second run would give another result. */
+  readonly isRepeatable: boolean;
+  /** Returns false once the client has left. */
+  isWanted(): boolean;
+  done(failure: string | null, result: string): void;
+}
+
+interface Asking {
+  readonly read: LeaderRead;
+  readonly question: string;
+  readonly sinceMs: number;
+  /** When this node last had a majority during the read. */
+  majorityMs: number;
+  tries: number;
+}
+
+/**
+ * Runs reads that name no keys, such as searches, on the caught-up leader of an unsharded cluster.
+ *
+ * Promise: a read sees every write that a majority had acknowledged before it began. It may take any time,
+ * and goes to the next leader if its leader fails.
+ */
+export class LeaderReads implements NodePart {
+  /** The reads that ask again at the next tick. */
+  private readonly paused: Asking[] = [];
+
+  /** `process` is a name without spaces that is unique in the cluster. */
+  constructor(
+    private readonly world: ReadsWorld,
+    readonly jobs: ReadJobs,
+    private readonly process: string,
+  ) {}
+
+  start(read: LeaderRead): void {
+    const { clock, requests } = this.world;
+    const question = `${Asked.Directly}${this.process}.${requests.next()} ${read.request}`;
+    const sinceMs = clock.elapsed();
+    this.ask({ read, question, sinceMs, majorityMs: sinceMs, tries: 0 });
+  }
+
+  tick(_: number, elapsedMs: number): void {
+    this.jobs.tick(elapsedMs);
+    if (this.paused.length === 0) return;
+    for (const asking of this.paused.splice(0)) {
+      const failure = this.failureOf(asking, elapsedMs);
+      if (failure === null) this.ask(asking);
+      else asking.read.done(failure, '');
+    }
+  }
+
+  private ask(asking: Asking, member = this.memberFor(asking)): void {
+    const { node } = this.world;
+    const { read, question } = asking;
+    const take = (answer: string): void => this.take(asking, member, answer);
+    if (member === NOBODY) take(Told.NotBegun);
+    else if (member === node.topology.self) this.jobs.answer(question, take);
+    else
+      node.query(member, LEADER_READ_QUERY, question, (answer, failure) => {
+        if (failure === 'too-long' || answer?.[0] === '-') read.done(TOO_LONG, '');
+        else take(answer ?? (failure === 'not-sent' ? Told.NotBegun : Told.Lost));
+      });
+  }
+
+  private take(asking: Asking, member: PeerId, answer: string): void {
+    const { read } = asking;
+    const { slow, firstLive } = this.world.node.topology;
+    const isStuck = slow[member] === 1 && firstLive[ONLY_GROUP] !== member;
+    if (answer[0] === Told.Done) read.done(null, answer.slice(1));
+    else if (answer === Told.Lost && !read.isRepeatable) read.done(REPLY_LOST, '');
+    // A read that has passed its barrier may finish where it is, even if another node takes the lead.
+    else if (answer === Told.Running && read.isWanted() && !isStuck) this.ask(asking, member);
+    else this.paused.push(asking);
+  }
+
+  /** Every second try goes through a peer, which may reach a leader that this node takes for dead. */
+  private memberFor(asking: Asking): PeerId {
+    const { node } = this.world;
+    const leader = node.topology.firstLive[ONLY_GROUP];
+    if (asking.tries++ % 2 === 0) return leader;
+    const others = node.topology.peers.filter((peer) => peer !== leader && node.isUp(peer));
+    return others[(asking.tries / 2) % others.length] ?? leader;
+  }
+
+  private failureOf(asking: Asking, elapsedMs: number): string | null {
+    const { node, progress, requestTimeout } = this.world;
+    const { topology } = node;
+    if (!node.ready || !topology.unsharded) return NOT_SERVED;
+    if (elapsedMs - asking.sinceMs > MAX_WAIT_MS || !asking.read.isWanted()) return NO_LEADER;
+    if (servesLevel(topology, QUORUM) && !lacksWriters(topology)) asking.majorityMs = elapsedMs;
+    return asking.majorityMs + requestTimeout() <= progress.cutoff() ? NO_MAJORITY : null;
+  }
+}

@@ -1,0 +1,76 @@
+import { ONLY_GROUP } from '../../ring/index.js';
+import type { Peers } from '../../rpc/index.js';
+import { isMajority, otherReplicas } from '../leader/round-time.js';
+import type { Registers } from '../registers.js';
+
+/** The query that asks a voter whether its promise is still the sender's. The number must never change. */
+export const FOLLOWS_QUERY = 32;
+const YES = '1';
+
+type Checked = (isTrue: boolean) => void;
+
+/**
+ * Finds out whether this node may read all keys of an unsharded cluster from its own records, like Raft's
+ * read index. It uses no clock.
+ *
+ * Promise: after a `check` has succeeded, this node has every write that a majority had acknowledged when the
+ * check began, and every confirmed change of `fact`.
+ */
+export class ReadBarrier {
+  constructor(
+    private readonly node: Peers,
+    private readonly registers: Pick<Registers, 'acceptor' | 'groupLeader' | 'whenCurrent'>,
+    private readonly proposer: string,
+    private readonly fact: { refresh(done: Checked): void },
+  ) {}
+
+  /** If the check fails on the first node in line, that node sets out to lead and to catch up. */
+  check(done: Checked): void {
+    const { alone, hasSteps, firstLive, self } = this.node.topology;
+    if (alone) return this.registers.whenCurrent(done);
+    const lease = this.steadyLease();
+    if (lease === 0) {
+      if (hasSteps && firstLive[ONLY_GROUP] === self) this.registers.groupLeader.becomeSteady();
+      return done(false);
+    }
+    const results: boolean[] = [];
+    const count: Checked = (isTrue) => {
+      if (results.push(isTrue) === 3) done(results.every(Boolean) && this.steadyLease() === lease);
+    };
+    this.confirmLead(lease, count);
+    this.fact.refresh(count);
+    this.registers.whenCurrent(count);
+  }
+
+  answer(question: string): string {
+    const proposer = question.slice(question.indexOf(' ') + 1);
+    const isSameRing = Number.parseInt(question, 10) === this.node.topology.epoch;
+    return isSameRing && this.registers.acceptor.follows(ONLY_GROUP, proposer) ? YES : '';
+  }
+
+  private steadyLease(): number {
+    return this.node.topology.hasSteps ? this.registers.groupLeader.steadyLease : 0;
+  }
+
+  private confirmLead(lease: number, done: Checked): void {
+    const { topology } = this.node;
+    const asked = otherReplicas(topology, ONLY_GROUP);
+    const voters = new Set([topology.self]);
+    let left = asked.length + 1;
+    const count = (): void => {
+      if (left === 0) return;
+      const isConfirmed = isMajority(topology, ONLY_GROUP, voters);
+      left = isConfirmed ? 0 : left - 1;
+      if (left > 0) return;
+      // A leader without writes learns in no other way that it was deposed.
+      if (!isConfirmed && this.steadyLease() === lease) this.registers.groupLeader.doubtLease();
+      done(isConfirmed);
+    };
+    for (const peer of asked)
+      this.node.query(peer, FOLLOWS_QUERY, `${topology.epoch} ${this.proposer}`, (answer) => {
+        if (answer === YES) voters.add(peer);
+        count();
+      });
+    count();
+  }
+}

@@ -1,0 +1,149 @@
+import type { NodeContext } from '../../node-part.js';
+import { NOBODY, ONLY_GROUP } from '../../ring/index.js';
+import type { Peers } from '../../rpc/index.js';
+import type { ReadBarrier } from './read-barrier.js';
+
+/** The query that starts a read on the leader, or asks for its result. The number must never change. */
+export const LEADER_READ_QUERY = 33;
+
+/** The first character of a question. The read's name, a space and the request follow. */
+export const Asked = { Directly: 'd', ThroughPeer: 'p' } as const;
+/** The first character of an answer. The result follows `Done`. `Lost` means that the read may have run. */
+export const Told = { Done: 'D', Running: 'R', NotBegun: 'N', Lost: 'L' } as const;
+
+/** A question without a result is answered after this many ms, so that its sender does not time out. */
+const HOLD_MS = 250;
+/** A read is abandoned if its sender has not asked for this many ms. */
+const ABANDON_MS = 10_000;
+
+export interface ReadsWorld extends Pick<NodeContext, 'clock' | 'progress' | 'requests'> {
+  readonly node: Peers;
+  readonly requestTimeout: () => number;
+}
+
+/** A read that may use all of this node's records. */
+export interface ReadJob {
+  readonly request: string;
+  /** True once no node waits for the result. */
+  readonly isAbandoned: boolean;
+  done(result: string): void;
+}
+
+interface Job extends ReadJob {
+  readonly name: string;
+  isAbandoned: boolean;
+  /** The answer that the sender would get at present. */
+  state: string;
+  askedMs: number;
+  /** Answers the question that is being held. */
+  reply: ((answer: string) => void) | undefined;
+}
+
+/**
+ * The leader's side of `LeaderReads`. It runs each read after a barrier that began after the read arrived.
+ * Reads that arrive during one barrier share the next.
+ */
+export class ReadJobs {
+  /** The server sets this callback. */
+  run: (job: ReadJob) => void = (job) => job.done('');
+  private readonly jobs = new Map<string, Job>();
+  private readonly waiting = new Set<Job>();
+  /** The time at which the barrier in progress is presumed to have lost a message. */
+  private checkingUntilMs = 0;
+
+  constructor(
+    private readonly world: ReadsWorld,
+    readonly barrier: ReadBarrier,
+  ) {}
+
+  answer(question: string, reply: (answer: string) => void): void {
+    const name = question.slice(1, question.indexOf(' '));
+    const known = this.jobs.get(name);
+    const { firstLive, self } = this.world.node.topology;
+    const hasBegun = known !== undefined && !this.waiting.has(known);
+    if (!hasBegun && firstLive[ONLY_GROUP] !== self) return this.passOn(question, reply);
+    const job = known ?? this.add(name, question.slice(name.length + 2));
+    job.reply?.(Told.NotBegun);
+    job.reply = reply;
+    job.askedMs = this.world.clock.elapsed();
+    if (!hasBegun) this.check();
+    else if (job.state !== Told.Running) this.deliver(job);
+  }
+
+  tick(elapsedMs: number): void {
+    const holdMs = Math.min(HOLD_MS, this.world.requestTimeout() / 2);
+    for (const job of this.jobs.values()) {
+      if (elapsedMs - job.askedMs < holdMs) continue;
+      if (job.reply !== undefined) {
+        job.askedMs = elapsedMs;
+        this.tell(job);
+      } else if (elapsedMs - job.askedMs >= ABANDON_MS) this.forget(job);
+    }
+    this.check();
+  }
+
+  /** Sends the question on to the leader, which its sender may be unable to reach. */
+  private passOn(question: string, reply: (answer: string) => void): void {
+    const { node } = this.world;
+    const leader = node.topology.firstLive[ONLY_GROUP];
+    if (question[0] !== Asked.Directly || leader === NOBODY) return reply(Told.NotBegun);
+    node.query(leader, LEADER_READ_QUERY, Asked.ThroughPeer + question.slice(1), (answer) =>
+      reply(answer ?? Told.Lost),
+    );
+  }
+
+  private add(name: string, request: string): Job {
+    const job: Job = {
+      name,
+      request,
+      isAbandoned: false,
+      state: Told.NotBegun,
+      askedMs: 0,
+      reply: undefined,
+      done: (result) => {
+        // A node that has stopped being a replica may have dropped rows during the read.
+        const isWhole = this.world.node.topology.isReplica[ONLY_GROUP] === 1;
+        job.state = isWhole ? Told.Done + result : Told.Lost;
+        if (job.reply !== undefined) this.deliver(job);
+      },
+    };
+    this.jobs.set(name, job);
+    this.waiting.add(job);
+    return job;
+  }
+
+  private check(): void {
+    if (this.waiting.size === 0) return;
+    const elapsedMs = this.world.clock.elapsed();
+    if (elapsedMs < this.checkingUntilMs) return;
+    this.checkingUntilMs = elapsedMs + HOLD_MS;
+    const covered = [...this.waiting];
+    this.barrier.check((isPassed) => {
+      this.checkingUntilMs = 0;
+      if (!isPassed) return;
+      for (const job of covered) {
+        if (!this.waiting.delete(job)) continue;
+        job.state = Told.Running;
+        this.run(job);
+      }
+      this.check();
+    });
+  }
+
+  private deliver(job: Job): void {
+    this.forget(job);
+    this.tell(job);
+  }
+
+  private tell(job: Job): void {
+    const { reply } = job;
+    job.reply = undefined;
+    reply?.(job.state);
+  }
+
+  private forget(job: Job): void {
+    job.isAbandoned = true;
+    this.jobs.delete(job.name);
+    this.waiting.delete(job);
+  }
+}

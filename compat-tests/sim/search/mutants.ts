@@ -1,0 +1,26 @@
+import { CatchUp } from '../../../cluster/consensus/leader/catch-up.js';
+import { ReadBarrier } from '../../../cluster/consensus/leader-reads/read-barrier.js';
+import { FactVoter } from '../../../cluster/facts/fact-voter.js';
+import { VotedFact } from '../../../cluster/facts/voted-fact.js';
+import { AutoSharding } from '../../../cluster/rebalance/auto-sharding.js';
+import { inScene, type Mutant, replace, replaceGetter } from '../mutants/mutant.js';
+import { deposedLeader, leaderBehind, missedDefinition, olderPeers, shardingRace } from './scenes.js';
+
+/** Deliberate bugs in the way of a search through the cluster. */
+export const searchMutants: readonly Mutant[] = [
+  inScene('search: no catch-up', 'a new leader searches before it has every write', leaderBehind, () =>
+    replace(CatchUp.prototype, 'isDone', () => () => true),
+  ),
+  inScene('search: lead not confirmed', 'a voter confirms a deposed leader', deposedLeader, () =>
+    replace(ReadBarrier.prototype, 'answer', () => () => '1'),
+  ),
+  inScene('search: old definitions', 'the leader trusts its own list of indexes', missedDefinition, () =>
+    replace(VotedFact.prototype, 'refresh', () => (done: (isFresh: boolean) => void) => done(true)),
+  ),
+  inScene('search: sharded anyway', 'an index does not stop sharding that has begun', shardingRace, () =>
+    replaceGetter(AutoSharding.prototype, 'vetoes', () => false),
+  ),
+  inScene('search: older peers asked', 'a voted fact ignores the cluster level', olderPeers, () =>
+    replaceGetter(FactVoter.prototype, 'isInUse', () => true),
+  ),
+];

@@ -1,0 +1,111 @@
+import { SEARCH_INDEXES } from '../../../cluster/facts/index.js';
+import { LENGTH_BYTES } from '../../../cluster/rpc/frame-writer.js';
+import { Message } from '../../../cluster/rpc/messages.js';
+import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
+import { messagesOf } from '../world/rough-frames.js';
+import type { SimNode } from '../world/sim-node.js';
+
+export const CREATE = 'FT.CREATE idx PREFIX 1 doc: SCHEMA color TAG';
+export const COUNT = 'FT.SEARCH idx @color:{red} LIMIT 0 0';
+
+/** Three nodes whose clients use database 0. */
+export class SearchScene extends ThreeNodes {
+  override send(node: SimNode, ...lines: string[]): () => string {
+    const replies = super.send(node, 'SELECT 0', ...lines);
+    return () => replies().replace(/^OK /, '');
+  }
+
+  /** Creates the index with one red document. */
+  indexed(): this {
+    this.expect('the first search', this.ask(this.first, CREATE, 'HSET doc:1 color red', COUNT), 'OK 1 [1]');
+    return this;
+  }
+
+  /** Shows `passes` the kind of each further query between nodes, and drops those that it refuses. */
+  filterQueries(passes: (kind: number) => boolean): void {
+    const isKept = (message: Buffer): boolean =>
+      message[LENGTH_BYTES] !== Message.Query || passes(message[LENGTH_BYTES + 5]);
+    this.world.network.meddle = (frame) => Buffer.concat([...messagesOf(frame)].filter(isKept));
+  }
+}
+
+/** A node misses a write, and then takes the lead from a dead leader. */
+export function leaderBehind(seed: number): readonly string[] {
+  const scene = new SearchScene(seed, { maxHintsBytes: 0 }).indexed();
+  const { world, first, second, third } = scene;
+  second.crash();
+  world.runFor(NOTICED_MS);
+  scene.ask(first, 'HSET doc:2 color red');
+  world.runFor(NOTICED_MS);
+  first.crash();
+  second.start();
+  world.runFor(NOTICED_MS);
+  scene.putFirst(second);
+  scene.expect('the search', scene.ask(second, 'SET other 1', COUNT), 'OK [2]');
+  scene.expect('the search of a follower', scene.ask(third, COUNT), '[2]');
+  return scene.violations;
+}
+
+/** A rival writes through the third node, while the old leader still reaches that node. */
+export function deposedLeader(seed: number): readonly string[] {
+  const scene = new SearchScene(seed).indexed();
+  const { world, first, second } = scene;
+  world.network.cutBoth(first.address, second.address);
+  const { node } = second.instance!;
+  Object.assign(node.forwarder, { ownerOf: () => node.topology.self });
+  scene.expect("the rival's write", scene.ask(second, 'HSET doc:2 color red'), '1');
+  scene.expect('the search', scene.ask(first, COUNT), '[2]');
+  return scene.violations;
+}
+
+/** The leader hears nothing of an index until it asks. */
+export function missedDefinition(seed: number): readonly string[] {
+  const scene = new SearchScene(seed);
+  const { first, second } = scene;
+  first.instance!.assembly.searchIndexes.answer = (_, reply) => reply('');
+  scene.expect('the search', scene.ask(second, CREATE, 'HSET doc:1 color red', COUNT), 'OK 1 [1]');
+  return scene.violations;
+}
+
+/** FT.CREATE races with `ringkv shard`, or with a fourth node. Exactly one of them wins. */
+export function shardingRace(seed: number): readonly string[] {
+  const scene = new SearchScene(seed);
+  const { world, first, second } = scene;
+  world.network.delay = () => world.random.between(0.5, 3);
+  let created: (() => string) | undefined;
+  const { control } = first.instance!.assembly;
+  const { regroup } = control;
+  control.regroup = (...all) => {
+    world.queue.after(world.random.between(0, 20), () => {
+      created ??= scene.send(second, CREATE);
+    });
+    regroup.apply(control, all);
+  };
+  if (seed % 2 === 0) scene.send(first, 'KV.SHARD');
+  else world.addNode({ seeds: [first.address] }).start();
+  world.runFor(NOTICED_MS);
+  const { unsharded } = first.instance!.node.topology;
+  scene.expect('the index', String(created?.() === 'OK'), String(unsharded));
+  scene.expect('the search', scene.ask(first, COUNT), unsharded ? '[0]' : 'idx: no such index');
+  return scene.violations;
+}
+
+/** The cluster is at a level at which an older node would not understand queries about indexes. */
+export function olderPeers(seed: number): readonly string[] {
+  const scene = new SearchScene(seed, {}, SEARCH_INDEXES.level - 1);
+  const { world, first, second } = scene;
+  scene.filterQueries((kind) => {
+    if (kind >= SEARCH_INDEXES.query && kind <= SEARCH_INDEXES.query + 2)
+      world.checker.violation(`query ${kind} was sent`);
+    return true;
+  });
+  first.crash();
+  first.start();
+  world.runFor(NOTICED_MS);
+  scene.expect(
+    'the replies',
+    scene.ask(second, CREATE, COUNT, 'FT._LIST', 'FLUSHALL'),
+    'ERR a member runs a version of RingKV without search: upgrade all nodes; nothing was applied idx: no such index [] OK',
+  );
+  return scene.violations;
+}

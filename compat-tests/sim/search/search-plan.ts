@@ -1,0 +1,28 @@
+import { servicePlan } from '../service/service-plan.js';
+import type { Plan } from '../simulation.js';
+import type { SwarmOptions } from '../swarm-options.js';
+import { SimRandom } from '../world/sim-random.js';
+
+const SERVICE_CHANCE = 0.3;
+
+/**
+ * Returns an unsharded plan with only the clients of search. Its faults are those of a plan that judges
+ * service, or those that `usualPlan` chooses, made frequent and short.
+ */
+export function searchPlan(given: SwarmOptions, usualPlan: (options: SwarmOptions) => Plan): Plan {
+  const random = new SimRandom(`search ${given.seed}`);
+  const kinds = { elastic: random.chance(0.4), handovers: random.chance(0.4) };
+  const options = { ...kinds, ...given, search: false, unsharded: true };
+  const search = { thinkMs: random.pick([60, 150, 400]) };
+  const alone = { clients: 0, collections: undefined, steps: undefined, pops: undefined, rounds: 1, search };
+  if (given.service ?? random.chance(SERVICE_CHANCE))
+    return { ...servicePlan(options), ...alone, tourEveryMs: undefined };
+  const plan = usualPlan(options);
+  const faults = plan.troubles!.faults.filter((name) => name !== 'mode changed');
+  return {
+    ...plan,
+    ...alone,
+    settings: { ...plan.settings, sharding: 'auto', tearsAtPages: true },
+    troubles: { ...plan.troubles, faults, everyMs: random.pick([500, 1200]), length: 0.3 },
+  };
+}

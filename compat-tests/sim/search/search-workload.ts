@@ -1,0 +1,170 @@
+import { BusyClient, count } from '../clients/client-habits.js';
+import { ClientLink, type Command, errorIn, type Reply } from '../commands/client-link.js';
+import type { SimWorld } from '../world/sim-world.js';
+
+const GROUPS = 3;
+const SCHEMA = 'PREFIX 1 doc: SCHEMA color TAG n NUMERIC words TEXT'.split(' ');
+/** One step makes the next of a group's three documents red, another one blue, and deletes the third. */
+const ROTATE = `
+  local n = redis.call('incr', KEYS[1])
+  local function doc(i) return 'doc:' .. KEYS[1] .. ':' .. (n + i) % 3 end
+  redis.call('hset', doc(0), 'color', 'red', 'n', n, 'words', 'burning coals')
+  redis.call('hset', doc(1), 'color', 'blue', 'n', -n, 'words', 'cold coals')
+  redis.call('del', doc(2))
+  return n`;
+/** Each of these matches exactly the red documents. */
+const QUERIES = ['@color:{red}', '@n:[1 +inf]', 'burns', 'coal -cold', '-@color:{blue}'];
+const SEARCH_SCRIPT = 'return redis.call(unpack(ARGV))';
+/** The errors that a fault may cause. */
+const EXCUSED = /^(NOQUORUM|CLUSTERDOWN|TRYAGAIN|MISCONF|IOERR|connection)/;
+
+export interface SearchPlan {
+  readonly thinkMs: number;
+}
+
+/** A client's next request, and the check of its last reply. */
+type Request = readonly [commands: readonly Command[], judge: (reply: Reply) => void];
+
+/**
+ * Clients that write documents, search them, and create and drop indexes. A search must find exactly one red
+ * document of each group, which is no older than any client had seen when the search began.
+ */
+export class SearchWorkload {
+  readonly clients: readonly BusyClient[];
+  judged = 0;
+  /** The highest number of each group that a client has seen. */
+  private readonly seen = new Map<string, number>();
+  /** The indexes that surely exist. The first one is never dropped. */
+  private readonly living: string[] = [];
+  private readonly dropped: string[] = [];
+  private made = 0;
+
+  constructor(
+    private readonly world: SimWorld,
+    { thinkMs }: SearchPlan,
+  ) {
+    const [write, search] = [() => this.write(), () => this.search()];
+    this.clients = [
+      ...[write, write, search, search].map((next, i) => new SearchClient(world, `f${i}`, thinkMs, next)),
+      ...['d0', 'd1'].map((name) => new SearchClient(world, name, 6 * thinkMs, () => this.define())),
+    ];
+  }
+
+  /** Checks after the heal that every node has every index, and that its own rows are right. */
+  check(): void {
+    const { world } = this;
+    for (const { address, instance } of world.nodes) {
+      const { search } = instance!.server!.frontend.server;
+      for (const name of this.dropped)
+        if (search.catalog.named(name)) world.checker.violation(`${address} still has ${name}`);
+      for (const name of this.living) {
+        const index = search.catalog.named(name);
+        let documents = -1;
+        if (index !== undefined)
+          search.open(index).statistics((figures) => {
+            documents = figures.documents;
+          });
+        world.runUntil(() => documents >= 0);
+        if (documents < 2 * this.seen.size || documents > 2 * GROUPS)
+          world.checker.violation(`${name} on ${address} counts ${documents} documents`);
+      }
+    }
+  }
+
+  private write(): Request {
+    const group = `g${this.world.random.below(GROUPS)}`;
+    return [[['EVAL', ROTATE, '1', group]], (n) => typeof n === 'number' && this.see(group, n)];
+  }
+
+  private define(): Request {
+    const { living, dropped, world } = this;
+    const isDrop = living.length > 1 + world.random.below(2);
+    const name = isDrop ? living.splice(1, 1)[0] : `index${this.made++}`;
+    const judge = (reply: Reply): void => {
+      if (reply === 'OK') (isDrop ? dropped : living).push(name);
+      else this.excuse(`the change of ${name}`, reply);
+    };
+    return [[isDrop ? ['FT.DROPINDEX', name] : ['FT.CREATE', name, ...SCHEMA]], judge];
+  }
+
+  private search(): Request {
+    const { living, dropped, world } = this;
+    const { random, checker, service } = world;
+    if (living.length === 0) return [[['PING']], () => {}];
+    // A run that judges service takes every error for a failure.
+    const isGone = !service.isOn && dropped.length > 0 && random.chance(0.1);
+    const name = isGone ? dropped.at(-1)! : service.isOn ? living[0] : random.pick(living);
+    const command = ['FT.SEARCH', name, random.pick(QUERIES), 'RETURN', '1', 'n'];
+    const inMulti = [['MULTI'], command, ['EXEC']];
+    const commands = random.pick([
+      [command],
+      [command],
+      inMulti,
+      [['EVAL', SEARCH_SCRIPT, '1', 'k', ...command]],
+    ]);
+    const least = new Map(this.seen);
+    const what = `${commands[0][0]} ${command.join(' ')}`;
+    const judge = (reply: Reply): void => {
+      const error = errorIn(reply);
+      if (error?.includes('no such index') && !living.includes(name)) return;
+      if (error !== undefined) return this.excuse(what, reply);
+      if (isGone) return checker.violation(`${what} finds an index that was dropped`);
+      this.judge(what, (commands === inMulti ? (reply as Reply[])[0] : reply) as Reply[], least);
+    };
+    return [commands, judge];
+  }
+
+  private judge(what: string, [total, ...hits]: readonly Reply[], least: ReadonlyMap<string, number>): void {
+    const wrong = (why: string): void => this.world.checker.violation(`${what} ${why}: ${total} ${hits}`);
+    const found = new Map<string, number>();
+    for (let i = 0; i < hits.length; i += 2) {
+      const [, group, place] = String(hits[i]).split(':');
+      const n = Number((hits[i + 1] as Reply[])[1]);
+      if (!(n > 0) || n % 3 !== Number(place)) wrong('returns a document that does not match');
+      if (found.has(group)) wrong('shows half of a step');
+      found.set(group, n);
+      this.see(group, n);
+    }
+    if (total !== hits.length / 2) wrong('counts wrongly');
+    for (const [group, n] of least) if ((found.get(group) ?? 0) < n) wrong(`misses step ${n} of ${group}`);
+    this.judged++;
+  }
+
+  private see(group: string, n: number): void {
+    this.seen.set(group, Math.max(n, this.seen.get(group) ?? 0));
+  }
+
+  private excuse(what: string, reply: Reply): void {
+    if (!EXCUSED.test(errorIn(reply) ?? '')) this.world.checker.violation(`${what} fails: ${reply}`);
+  }
+}
+
+class SearchClient extends BusyClient {
+  constructor(
+    world: SimWorld,
+    name: string,
+    private readonly thinkMs: number,
+    private readonly nextRequest: () => Request,
+  ) {
+    super(world, name);
+  }
+
+  protected ask(): void {
+    const { random, nodes, queue } = this.world;
+    const [commands, judge] = this.nextRequest();
+    const link = new ClientLink(random.pick(nodes));
+    const what = (): string => commands.flat().join(' ').replace(ROTATE, 'ROTATE');
+    this.open = { what, node: link.node.address, at: queue.now };
+    link.send([['SELECT', '0'], ...commands], (replies) => {
+      const reply = replies.at(-1)!;
+      this.world.tell(`${this.name} at ${link.node.address}: ${what()}: ${reply}`);
+      if (reply instanceof Error)
+        count(this.failures, `${reply.message.split(/[ \d]/)[0]} of ${commands[0][0]}`);
+      judge(reply);
+      queue.defer(() => {
+        link.close();
+        this.next(this.thinkMs);
+      });
+    });
+  }
+}

@@ -1,0 +1,100 @@
+import { expect, it } from 'vitest';
+import { simulate } from '../simulation.js';
+import { swarmPlan } from '../swarm.js';
+import { NOTICED_MS } from '../unsharded/three-nodes.js';
+import { COUNT, CREATE, SearchScene, shardingRace } from './scenes.js';
+
+const SCRIPT = "EVAL return(redis.call('ft.search','idx','*','nocontent')) 1 k";
+
+it.each([1, 2, 3, 4])('searches under faults are exact and fresh: seed %i', (seed) => {
+  const { violations, steps } = simulate(swarmPlan({ seed, nodes: 3, minutes: 0.1, search: true }));
+  expect(violations).toEqual([]);
+  expect(steps).toBeGreaterThan(0);
+});
+
+it('concurrent FT.CREATEs of one name have one winner, whose schema every node uses', () => {
+  const scene = new SearchScene(1);
+  const { nodes, network, random } = scene.world;
+  network.delay = () => random.between(0.2, 4);
+  for (let round = 0; round < 10; round++) {
+    const sent = nodes.map((node, i) => scene.send(node, `FT.CREATE i${round} SCHEMA field${i} TAG`));
+    const replies = sent.map((reply) => reply());
+    expect(replies.toSorted()).toEqual(['Index already exists', 'Index already exists', 'OK']);
+    for (const node of nodes)
+      expect(scene.ask(node, `FT.INFO i${round}`)).toContain(`field${replies.indexOf('OK')}`);
+  }
+});
+
+it.each([1, 2, 3, 4])('no cluster ends up sharded with an index: seed %i', (seed) => {
+  expect(shardingRace(seed)).toEqual([]);
+});
+
+it('an index keeps a fourth node waiting, which can join as a fourth replica', () => {
+  const scene = new SearchScene(1).indexed();
+  const { world, first, second } = scene;
+  const fourth = world.addNode({ seeds: [first.address] });
+  fourth.start();
+  world.runFor(NOTICED_MS);
+  expect(scene.ask(fourth, COUNT)).toMatch(/^CLUSTERDOWN .* has search indexes/);
+  expect(scene.ask(second, 'KV.SHARD')).toMatch(/^ERR the cluster has search indexes/);
+  expect(scene.ask(second, 'KV.SHARD CHECK')).toContain('objection the cluster has search indexes');
+  expect(scene.ask(second, COUNT, 'KV.REPLICAS 4')).toMatch(/^\[1\] OK/);
+  expect(world.runUntil(() => world.settled, 60_000)).toBe(true);
+  scene.putFirst(fourth);
+  for (const node of world.nodes) expect(scene.ask(node, COUNT)).toBe('[1]');
+});
+
+it('a cluster can be sharded once its last index is dropped, and then refuses a new one', () => {
+  const scene = new SearchScene(1).indexed();
+  expect(scene.ask(scene.second, 'FT.DROPINDEX idx', 'KV.SHARD')).toBe('OK OK');
+  scene.world.runFor(NOTICED_MS);
+  expect(scene.ask(scene.third, CREATE)).toMatch(/^ERR a sharded cluster cannot have search indexes/);
+  expect(scene.ask(scene.third, 'MULTI', 'SET k 1', CREATE, 'EXEC', 'GET k')).toMatch(/EXECABORT .* nil$/);
+});
+
+it('a search may take much longer than request-timeout, and runs once', () => {
+  const scene = new SearchScene(1).indexed();
+  const { jobs } = scene.first.instance!.assembly.leaderReads;
+  const { run } = jobs;
+  let runs = 0;
+  jobs.run = (job) => scene.first.clock!.setTimer(15_000 * ++runs, () => run(job));
+  const reply = scene.send(scene.second, COUNT);
+  scene.world.runFor(15_000);
+  expect([reply(), runs]).toEqual(['[1]', 1]);
+});
+
+it('a script that waits for its search holds up no other write', () => {
+  const scene = new SearchScene(1).indexed();
+  scene.first.instance!.assembly.leaderReads.jobs.run = () => {};
+  scene.send(scene.second, SCRIPT);
+  scene.world.runFor(100);
+  expect(scene.ask(scene.third, 'INCR other')).toBe('1');
+});
+
+it.each([
+  [COUNT, '[1]'],
+  [SCRIPT, '[1 doc:1]'],
+])('%s goes to the next leader if its leader dies', (command, due) => {
+  const scene = new SearchScene(1).indexed();
+  scene.first.instance!.assembly.leaderReads.jobs.run = () => {};
+  const reply = scene.send(scene.third, command);
+  scene.world.runFor(100);
+  scene.first.crash();
+  expect(reply()).toBe(due);
+});
+
+it.each(['second', 'third'] as const)('the %s node searches without a link to the leader', (which) => {
+  const scene = new SearchScene(1).indexed();
+  scene.world.network.cutBoth(scene.first.address, scene[which].address);
+  for (let n = 2; n < 6; n++) {
+    expect(scene.ask(scene.first, `HSET doc:${n} color red`)).toBe('1');
+    expect(scene.ask(scene[which], COUNT)).toBe(`[${n}]`);
+  }
+});
+
+it('a node without a majority refuses to search and to create an index', () => {
+  const scene = new SearchScene(1).indexed();
+  scene.isolate(scene.first);
+  expect(scene.ask(scene.first, COUNT)).toMatch(/^NOQUORUM .*nothing was read$/);
+  expect(scene.ask(scene.first, 'FT.CREATE other SCHEMA a TAG')).toMatch(/^NOQUORUM .*nothing was changed$/);
+});

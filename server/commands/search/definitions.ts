@@ -1,0 +1,147 @@
+import { ClusterLevel } from '../../../cluster/ring/index.js';
+import { CommandError, Refusal } from '../../protocol/resp/index.js';
+import type { ServerCall, ServerCommandSpec, ServerContext } from '../../services/call/index.js';
+import { parseAlter, parseCreate } from '../../services/search/index.js';
+import type { Catalog } from '../../services/search-catalog/index.js';
+import { checkRights, replyInOrder, SEARCH_ROW, statusReply, UNKNOWN_INDEX } from './search-row.js';
+
+const EXISTS = 'Index already exists';
+const NO_ALIAS = 'Alias does not exist';
+const ALIAS_EXISTS = 'Alias already exists';
+
+export const CHANGE_ROW = {
+  ...SEARCH_ROW,
+  flags: ['write', 'module'],
+  complexity: 'O(N) for N indexes',
+} as const;
+
+interface Change extends Pick<ServerCommandSpec, 'name' | 'arity' | 'summary' | 'syntax' | 'note'> {
+  readonly flags?: ServerCommandSpec['flags'];
+  edit(catalog: Catalog, call: ServerCall): Catalog;
+}
+
+function changing({ edit, ...row }: Change, excused?: string): ServerCommandSpec {
+  const run = (call: ServerCall): void =>
+    replyInOrder(call, (done) =>
+      call.server.search.change(
+        (catalog) => edit(catalog, call),
+        (failure) => done(statusReply(excused && failure?.startsWith(excused) ? null : failure)),
+      ),
+    );
+  return { ...CHANGE_ROW, ...row, run };
+}
+
+/** Describes the form in which Redis sends a command to its replicas and writes it to its log. */
+export function replicated<Row extends Pick<Change, 'name' | 'syntax'>>(row: Row, name: string): Row {
+  const plain = row.name.toUpperCase();
+  return {
+    ...row,
+    name,
+    summary: `Like ${plain}, but succeeds if there is nothing to do`,
+    syntax: row.syntax.replace(plain, name.toUpperCase()),
+    note: undefined,
+  };
+}
+
+/**
+ * Returns why the cluster cannot have an index, or null. Each member looks for an index in the `sealed` phase
+ * of sharding, so one that this node proposes before that phase makes it roll the sharding back.
+ */
+export function creationObjection(server: ServerContext): string | null {
+  const topology = server.topology();
+  if (topology === null) return server.formingText();
+  if (topology.clusterLevel < ClusterLevel.Modules)
+    return 'ERR a member runs a version of RingKV without search: upgrade all nodes';
+  if (topology.ring.regrouping && topology.ring.phase === 'sealed')
+    return 'TRYAGAIN the cluster is switching between sharded and unsharded mode';
+  if (topology.unsharded) return null;
+  const advice = topology.alone ? 'start the node without sharding yes' : 'see ringkv unshard';
+  return `ERR a sharded cluster cannot have search indexes: ${advice}`;
+}
+
+const create: Change = {
+  name: 'ft.create',
+  arity: -5,
+  flags: ['write', 'denyoom', 'module'],
+  summary: 'Creates a search index over the hashes or JSON documents with certain key prefixes',
+  note: 'A sharded cluster refuses it. Searches wait until the existing keys are indexed',
+  syntax: 'FT.CREATE index [option ...] SCHEMA field [AS name] type [argument ...]',
+  edit(catalog, { argv, db, server }) {
+    if (db !== 0) throw new CommandError('Cannot create index on db != 0');
+    const objection = creationObjection(server);
+    if (objection !== null) throw new Refusal(objection);
+    if (catalog.find(argv[1]) !== undefined) throw new CommandError(EXISTS);
+    return catalog.with({ id: server.search.newId(), definition: parseCreate(argv), aliases: [] });
+  },
+};
+
+const alter: Change = {
+  name: 'ft.alter',
+  arity: -5,
+  flags: ['write', 'denyoom', 'module'],
+  summary: 'Adds fields to a search index',
+  syntax: 'FT.ALTER index SCHEMA ADD field [AS name] type [argument ...]',
+  edit(catalog, call) {
+    const index = catalog.find(call.argv[1]);
+    if (index === undefined) throw new CommandError(UNKNOWN_INDEX);
+    checkRights(call, index);
+    return catalog.with({ ...index, definition: parseAlter(index.definition, call.argv) });
+  },
+};
+
+const aliasAdd: Change = {
+  name: 'ft.aliasadd',
+  arity: 3,
+  summary: 'Gives a search index a further name',
+  syntax: 'FT.ALIASADD alias index',
+  edit(catalog, call) {
+    const [, alias, name] = call.argv;
+    const index = catalog.named(name);
+    if (index === undefined) throw new CommandError('Unknown index name (or name is an alias itself)');
+    checkRights(call, index);
+    if (catalog.named(alias)) throw new CommandError('Alias conflicts with an existing index name');
+    if (catalog.aliased(alias)) throw new CommandError(ALIAS_EXISTS);
+    return catalog.with({ ...index, aliases: [...index.aliases, alias] });
+  },
+};
+
+const aliasAddIfNew: Change = {
+  ...replicated(aliasAdd, 'ft._aliasaddifnx'),
+  edit: (catalog, call) =>
+    catalog.named(call.argv[2])?.aliases.includes(call.argv[1]) ? catalog : aliasAdd.edit(catalog, call),
+};
+
+const aliasDelete: Change = {
+  name: 'ft.aliasdel',
+  arity: 2,
+  summary: 'Removes an alias of a search index',
+  syntax: 'FT.ALIASDEL alias',
+  edit(catalog, call) {
+    const [, alias] = call.argv;
+    if (catalog.named(alias)) throw new CommandError('Alias does not belong to provided spec');
+    const index = catalog.aliased(alias);
+    if (index === undefined) throw new CommandError(NO_ALIAS);
+    checkRights(call, index);
+    return catalog.withoutAlias(alias);
+  },
+};
+
+const aliasUpdate: Change = {
+  name: 'ft.aliasupdate',
+  arity: 3,
+  summary: 'Adds an alias, or moves it to another search index in one step',
+  syntax: 'FT.ALIASUPDATE alias index',
+  edit: (catalog, call) =>
+    aliasAdd.edit(catalog.find(call.argv[1]) ? aliasDelete.edit(catalog, call) : catalog, call),
+};
+
+export const creatingCommands: readonly ServerCommandSpec[] = [
+  changing(create),
+  changing(replicated(create, 'ft._createifnx'), EXISTS),
+];
+
+export const alteringCommands: readonly ServerCommandSpec[] = [
+  ...[alter, aliasAdd, aliasAddIfNew, aliasDelete, aliasUpdate].map((change) => changing(change)),
+  changing(replicated(alter, 'ft._alterifnx'), 'Duplicate field in schema'),
+  changing(replicated(aliasDelete, 'ft._aliasdelifx'), NO_ALIAS),
+];

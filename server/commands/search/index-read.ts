@@ -1,0 +1,173 @@
+// The way of a command that reads an index: from the client's node to the leader, and back.
+
+import type { ReadJob } from '../../../cluster/consensus/index.js';
+import { ClusterLevel } from '../../../cluster/ring/index.js';
+import { packStrings, unpackStrings } from '../../../storage/values/index.js';
+import { CommandError, Refusal, ReplyWriter } from '../../protocol/resp/index.js';
+import { rightsFrom } from '../../services/acl/index.js';
+import type { ServerCall, ServerCommandSpec, ServerContext } from '../../services/call/index.js';
+import { READS_AT_ONCE } from '../../services/search-catalog/index.js';
+import type { SearchIndex } from '../../services/search-index/index.js';
+import { commandBytes } from '../../settings/config/index.js';
+import { checkRights, joined, replyInOrder, SEARCH_ROW, statusReply } from './search-row.js';
+
+/** A read with more bytes of arguments is refused, because it may be sent several times a second. */
+const MOST_REQUEST_BYTES = 16 << 20;
+/** A longer reply is refused, whatever `max-command-memory` allows. It must fit into one message. */
+const MOST_REPLY_BYTES = 256 << 20;
+/** The leader's result for a read that must come again as a large request. No reply is empty. */
+const OUTGROWN = '';
+
+/** One run of a command on the leader. It ends with one call of `done` or `fail`. */
+export interface IndexRead {
+  readonly argv: readonly string[];
+  readonly reply: ReplyWriter;
+  readonly index: SearchIndex;
+  readonly server: ServerContext;
+  /** A read that needs more memory throws a `Refusal`. It may then run again with a higher limit. */
+  readonly mostBytes: number;
+  done(): void;
+  fail(error: Error): void;
+  /** Returns a callback for the index, which has `write` write the reply and then ends the read. */
+  after<Result>(write: (result: Result) => void): (error: Error | null, result?: Result) => void;
+}
+
+export interface Reading {
+  /** The place of the index's name among the arguments. The default is 1. */
+  readonly indexAt?: number;
+  /** The error for a missing index, unless it is the usual one. */
+  readonly unknown?: string;
+  /** False if a second run would give another reply. */
+  readonly isRepeatable?: false;
+  answer(read: IndexRead): void;
+}
+
+export type ReadingSpec = ServerCommandSpec & Reading;
+
+export function indexRead(
+  row: Omit<ServerCommandSpec, keyof typeof SEARCH_ROW | 'flags' | 'run'> & Reading,
+): ReadingSpec {
+  return {
+    ...SEARCH_ROW,
+    flags: ['readonly', 'module'],
+    ...row,
+    run: (call) => replyInOrder(call, (done) => askLeader(call, call.argv, done)),
+  };
+}
+
+/** Has the leader run the `answer` of the call's row with these arguments. */
+export function askLeader(call: ServerCall, argv: readonly string[], done: (reply: string) => void): void {
+  const { server, client, rights, isInner } = call;
+  const spec = call.row.spec as ReadingSpec;
+  const isRepeatable = spec.isRepeatable !== false;
+  const topology = server.topology();
+  if (topology !== null && (!topology.unsharded || topology.clusterLevel < ClusterLevel.Modules))
+    return done(statusReply(unknownIndex(spec, argv)));
+  const ask = (size: 'small' | 'large', told: (reply: string) => void): void => {
+    const request = packStrings([spec.name, String(call.reply.resp), size, rights.text, ...argv]);
+    if (request === undefined || request.length > MOST_REQUEST_BYTES)
+      return told(statusReply(`ERR the arguments of a search are longer than ${MOST_REQUEST_BYTES} bytes`));
+    server.search.leader.start({
+      request,
+      isRepeatable,
+      // A client that has only closed its sending side still reads its replies.
+      isWanted: () => !client.hasLeft || server.clients.has(client.id),
+      done: (failure, reply) => told(failure === null ? reply : statusReply(failure)),
+    });
+  };
+  ask(isRepeatable ? 'small' : 'large', (reply) => {
+    if (reply !== OUTGROWN) return done(reply);
+    // A script or transaction may hold the memory or the keys that other large requests are waiting for.
+    if (isInner) return ask('large', done);
+    server.search.ledger.reserveAll((release) =>
+      ask('large', (longReply) => {
+        release();
+        done(longReply);
+      }),
+    );
+  });
+}
+
+/** Runs a request of `askLeader` on this node, which has caught up. */
+export function runIndexRead(server: ServerContext, job: ReadJob): void {
+  const [name = '', resp, size, rights, ...argv] = unpackStrings(job.request) ?? [];
+  const row = server.table.named(name);
+  if (row === undefined || !('answer' in row.spec))
+    return job.done(statusReply(`ERR the leader runs a version of RingKV without ${name}`));
+  const spec = row.spec as ReadingSpec;
+  const { search } = server;
+  const isLarge = size === 'large';
+  const indexName = argv[spec.indexAt ?? 1];
+  search.turns.take(indexName, isLarge, (leave) => {
+    if (job.isAbandoned) return leave();
+    const read = new RunningRead(server, argv, isLarge, (result) => {
+      job.done(result);
+      leave();
+    });
+    read.reply.resp = resp === '3' ? 3 : 2;
+    read.guard(() => {
+      const listed = search.catalog.find(indexName);
+      if (listed === undefined) throw new CommandError(unknownIndex(spec, argv));
+      checkRights({ rights: rightsFrom(rights), row }, listed);
+      read.index = search.open(listed);
+      spec.answer(read);
+    });
+  });
+}
+
+function unknownIndex({ unknown, indexAt = 1 }: Reading, argv: readonly string[]): string {
+  return unknown ?? `${argv[indexAt].slice(0, 1024)}: no such index`;
+}
+
+class RunningRead implements IndexRead {
+  readonly reply = new ReplyWriter();
+  readonly mostBytes: number;
+  index!: SearchIndex;
+  private hasEnded = false;
+
+  constructor(
+    readonly server: ServerContext,
+    readonly argv: readonly string[],
+    private readonly isLarge: boolean,
+    private readonly ended: (result: string) => void,
+  ) {
+    this.mostBytes = Math.floor(commandBytes(server.settings.values) / (isLarge ? 1 : READS_AT_ONCE));
+  }
+
+  readonly done = (): void => {
+    const most = Math.min(this.mostBytes, MOST_REPLY_BYTES);
+    if (this.reply.length <= most) return this.end(joined(this.reply.take()));
+    this.fail(
+      new Refusal(`ERR the reply is longer than ${most} bytes: ask for less, or see max-command-memory`),
+    );
+  };
+
+  readonly fail = (error: Error): void => {
+    if (error instanceof Refusal && !this.isLarge) return this.end(OUTGROWN);
+    if (error instanceof CommandError) return this.end(statusReply(error.message));
+    const name = this.argv[0].toLowerCase();
+    this.server.failed(name, error);
+    this.end(statusReply(`ERR ${name} failed: ${error.message}`));
+  };
+
+  readonly after: IndexRead['after'] = (write) => (error, result) =>
+    this.guard(() => {
+      if (error !== null) throw error;
+      write(result!);
+      this.done();
+    });
+
+  guard(run: () => void): void {
+    try {
+      run();
+    } catch (thrown) {
+      if (this.hasEnded) throw thrown;
+      this.fail(thrown as Error);
+    }
+  }
+
+  private end(result: string): void {
+    this.hasEnded = true;
+    this.ended(result);
+  }
+}

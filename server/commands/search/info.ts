@@ -1,0 +1,128 @@
+import type { ReplyWriter } from '../../protocol/resp/index.js';
+import type { Field, IndexDefinition } from '../../services/search/index.js';
+import type { IndexStatistics } from '../../services/search-index/index.js';
+import { indexRead, type ReadingSpec } from './index-read.js';
+import { UNKNOWN_INDEX } from './search-row.js';
+
+/** A part of the reply. A `bigint` is sent as an integer, and a `number` as a double. */
+type Item = string | number | bigint | readonly Item[] | Items;
+interface Items {
+  readonly [name: string]: Item;
+}
+
+/** Redis's values for the options of HNSW that were not given. */
+const HNSW_DEFAULTS = { M: 16, EF_CONSTRUCTION: 200, EF_RUNTIME: 10 };
+
+export const infoCommand: ReadingSpec = indexRead({
+  name: 'ft.info',
+  arity: 2,
+  summary: 'Describes a search index, and counts its documents',
+  note: "Figures about Redis's own data structures are 0",
+  complexity: 'O(N) for N fields',
+  syntax: 'FT.INFO index',
+  unknown: UNKNOWN_INDEX,
+  answer({ index, reply, after }) {
+    const tell = after((figures: IndexStatistics) =>
+      write(reply, infoOf(index.definition, figures, reply.resp)),
+    );
+    index.statistics((figures) => tell(null, figures));
+  },
+});
+
+/** node-redis 4 reads the fields by their positions, up to `stopwords_list`. */
+function infoOf(definition: IndexDefinition, figures: IndexStatistics, resp: number): Items {
+  const { name, flags, on, prefixes, score, scoreField, stopWords, fields } = definition;
+  const { documents, rows, bytes, failures, isFilling, filledShare } = figures;
+  return {
+    index_name: name,
+    index_options: flags.filter((flag) => flag !== 'SKIPINITIALSCAN'),
+    index_definition: {
+      key_type: on,
+      prefixes,
+      default_score: score,
+      ...(scoreField !== undefined && { score_field: scoreField }),
+    },
+    attributes: fields.map((field) => attributeOf(field, resp)),
+    num_docs: BigInt(documents),
+    max_doc_id: BigInt(documents),
+    num_terms: 0n,
+    num_records: BigInt(rows),
+    inverted_sz_mb: bytes / 2 ** 20,
+    vector_index_sz_mb: 0,
+    total_inverted_index_blocks: 0n,
+    ...all(0, 'offset_vectors_sz_mb doc_table_size_mb sortable_values_size_mb key_table_size_mb'),
+    records_per_doc_avg: documents && rows / documents,
+    bytes_per_record_avg: rows && bytes / rows,
+    ...all(0, 'offsets_per_term_avg offset_bits_per_record_avg'),
+    hash_indexing_failures: BigInt(failures),
+    indexing: BigInt(isFilling),
+    percent_indexed: filledShare,
+    gc_stats: {
+      ...all(0, 'bytes_collected total_ms_run total_cycles average_cycle_time_ms last_run_time_ms'),
+      ...all(0, 'gc_numeric_trees_missed gc_blocks_denied'),
+    },
+    cursor_stats: all(0n, 'global_idle global_total index_capacity index_total'),
+    ...(stopWords !== undefined && { stopwords_list: stopWords }),
+    total_indexing_time: 0,
+    number_of_uses: 0n,
+    cleaning: 0n,
+    'Index Errors': { 'indexing failures': BigInt(failures) },
+  };
+}
+
+function all(value: Item, names: string): Items {
+  return Object.fromEntries(names.split(' ').map((name) => [name, value]));
+}
+
+function attributeOf(field: Field, resp: number): Item {
+  const pairs = {
+    identifier: field.identifier,
+    attribute: field.name,
+    type: field.type,
+    ...optionsOf(field),
+  };
+  const isString = field.type === 'TEXT' || field.type === 'TAG';
+  const flags = Object.entries({
+    CASESENSITIVE: field.type === 'TAG' && field.isCaseSensitive,
+    SORTABLE: field.isSortable,
+    UNF: field.isUnnormalized,
+    NOSTEM: field.type === 'TEXT' && !field.isStemmed,
+    NOINDEX: !field.isIndexed,
+    WITHSUFFIXTRIE: isString && field.hasSuffixTrie,
+    INDEXEMPTY: isString && field.indexesEmpty,
+    INDEXMISSING: field.indexesMissing,
+  }).flatMap(([flag, isSet]) => (isSet ? flag : []));
+  return resp === 3 ? { ...pairs, flags } : [...Object.entries(pairs).flat(), ...flags];
+}
+
+function optionsOf(field: Field): Items {
+  if (field.type === 'TEXT') return { WEIGHT: field.weight };
+  if (field.type === 'TAG') return { SEPARATOR: field.separator };
+  if (field.type !== 'VECTOR') return {};
+  const { M, EF_CONSTRUCTION, EF_RUNTIME } = { ...HNSW_DEFAULTS, ...field.hints };
+  const whole = (value: number): bigint => BigInt(Math.trunc(value));
+  return {
+    algorithm: field.algorithm,
+    data_type: field.elementType,
+    dim: BigInt(field.dimensions),
+    distance_metric: field.metric,
+    ...(field.algorithm === 'HNSW' && {
+      M: whole(M),
+      ef_construction: whole(EF_CONSTRUCTION),
+      ef_runtime: whole(EF_RUNTIME),
+    }),
+  };
+}
+
+function write(reply: ReplyWriter, item: Item): void {
+  if (typeof item === 'string') reply.bulk(item);
+  else if (typeof item === 'bigint') reply.integer(item);
+  else if (typeof item === 'number') reply.double(String(item));
+  else if (Array.isArray(item)) {
+    reply.array(item.length);
+    for (const one of item) write(reply, one);
+  } else {
+    reply.map(Object.keys(item).length);
+    for (const one of Object.entries(item).flat()) write(reply, one);
+  }
+}

@@ -1,0 +1,44 @@
+import { CommandError, type ReplyBytes, ReplyWriter } from '../../protocol/resp/index.js';
+import { READ, type Rights } from '../../services/acl/index.js';
+import type { ServerCall } from '../../services/call/index.js';
+import type { ListedIndex } from '../../services/search-catalog/index.js';
+import { type CommandRow, NO_KEYS } from '../../services/table/index.js';
+
+export const SEARCH_ROW = { keys: NO_KEYS, since: '8.0.0', group: 'search' } as const;
+export const UNKNOWN_INDEX = 'Unknown index name';
+const NO_PERMISSION = 'NOPERM User does not have the required permissions to query the index';
+
+/** Throws unless the user may access every key that the index could hold. */
+export function checkRights(
+  { rights, row }: { readonly rights: Rights; readonly row: CommandRow },
+  { definition }: ListedIndex,
+  access = READ,
+): void {
+  if (!rights.allowsPrefixes(row, definition.prefixes, access)) throw new CommandError(NO_PERMISSION);
+}
+
+/** Runs `work` after the client's earlier search commands, and replies with its result. */
+export function replyInOrder(call: ServerCall, work: (done: (reply: ReplyBytes) => void) => void): void {
+  const { server, client } = call;
+  if (server.topology() === null) return call.reply.error(server.formingText());
+  const late = call.later();
+  server.search.order.join(client, (end) =>
+    work((reply) => {
+      late.reply.raw(reply);
+      end();
+      late.done();
+    }),
+  );
+}
+
+/** Encodes an error line, or OK for null. */
+export function statusReply(failure: string | null): string {
+  const reply = new ReplyWriter();
+  if (failure === null) reply.ok();
+  else reply.error(failure);
+  return joined(reply.take());
+}
+
+export function joined(reply: ReplyBytes): string {
+  return typeof reply === 'string' ? reply : reply.join('');
+}

@@ -1,0 +1,81 @@
+import { CommandError, ReplyWriter } from '../../protocol/resp/index.js';
+import type { ServerCommandSpec } from '../../services/call/index.js';
+import { fieldNamed, parseSearch, writeSearchReply } from '../../services/search/index.js';
+import type { Found } from '../../services/search-index/index.js';
+import { alteringCommands, creatingCommands } from './definitions.js';
+import { dropCommands } from './drop.js';
+import { indexRead } from './index-read.js';
+import { infoCommand } from './info.js';
+import { replyInOrder, SEARCH_ROW } from './search-row.js';
+
+const search = indexRead({
+  name: 'ft.search',
+  arity: -3,
+  summary: 'Finds the documents of an index that match a query',
+  note: 'It runs on the leader, and needs a majority at every level',
+  complexity: 'O(N) for N documents that may match',
+  syntax: 'FT.SEARCH index query [option ...]',
+  answer({ argv, index, reply, mostBytes, after }) {
+    const request = parseSearch(index.definition, argv);
+    index.search(
+      request,
+      mostBytes,
+      after(({ total, page }: Found) => writeSearchReply(reply, request, total, page, mostBytes)),
+    );
+  },
+});
+
+const tagValues = indexRead({
+  name: 'ft.tagvals',
+  arity: 3,
+  summary: 'Lists the distinct values of a tag field',
+  complexity: 'O(N) for N documents',
+  extraCategories: ['@dangerous'],
+  syntax: 'FT.TAGVALS index field',
+  unknown: 'Unknown Index name',
+  answer({ argv, index, reply, mostBytes, after }) {
+    const field = fieldNamed(index.definition, argv[2]);
+    if (field === undefined) throw new CommandError('No such field');
+    if (field.type !== 'TAG') throw new CommandError('Not a tag field');
+    index.tagValues(
+      field,
+      mostBytes,
+      after((values: readonly string[]) => writeSet(reply, values)),
+    );
+  },
+});
+
+const list: ServerCommandSpec = {
+  ...SEARCH_ROW,
+  name: 'ft._list',
+  arity: 1,
+  flags: ['readonly', 'module'],
+  summary: 'Lists the names of the search indexes',
+  complexity: 'O(N) for N indexes',
+  syntax: 'FT._LIST',
+  run: (call) =>
+    replyInOrder(call, (done) =>
+      call.server.search.refresh((failure) => {
+        const reply = new ReplyWriter(call.reply.resp);
+        const names = call.server.search.catalog.indexes.map(({ definition }) => definition.name);
+        if (failure === null) writeSet(reply, names);
+        else reply.error(failure);
+        done(reply.take());
+      }),
+    ),
+};
+
+function writeSet(reply: ReplyWriter, values: readonly string[]): void {
+  reply.set(values.length);
+  for (const value of values) reply.bulk(value);
+}
+
+export const searchCommands: readonly ServerCommandSpec[] = [
+  ...creatingCommands,
+  ...alteringCommands,
+  ...dropCommands,
+  search,
+  tagValues,
+  infoCommand,
+  list,
+];
