@@ -191,7 +191,14 @@ export const knownDifferences: readonly KnownDifference[] = [
   },
   // --- what RingKV has no use for ---
   {
-    what: 'modules',
+    what: 'HELLO, MODULE LIST and INFO name the modules for JSON, search and Bloom filters',
+    reason: 'their commands are built in, as in Redis 8, and libraries look for them',
+    script: 'MODULE LIST',
+    redis: /^\*0/,
+    ringkv: /ReJSON/,
+  },
+  {
+    what: 'loading modules',
     reason: 'they are made of the memory of a redis-server',
     script: 'MODULE UNLOAD nosuch',
     redis: /^-ERR MODULE command not allowed/,

@@ -146,11 +146,11 @@ describe('an RDB file', () => {
     );
     const path = join(folderWith({ 'a.rdb': bytes }), 'a.rdb');
     expect(execFileSync('redis-check-rdb', [path]).toString()).toMatch(
-      /MODULE AUX for: ReJSON-RL.*RDB looks OK/s,
+      /MODULE AUX for: TSDB-TYPE.*RDB looks OK/s,
     );
     expect((await itemsOf(path)).slice(1)).toMatchObject([
-      { kind: 'unsupported', key: undefined, type: 'ReJSON-RL', offset: 9 },
-      { kind: 'unsupported', key: 'json', type: 'ReJSON-RL' },
+      { kind: 'unsupported', key: undefined, type: 'TSDB-TYPE', offset: 9 },
+      { kind: 'unsupported', key: 'json', type: 'TSDB-TYPE' },
       { kind: 'key', key: 'a', expireAt: 0 },
       { kind: 'aux', name: 'lua', value: 'return 1' },
     ]);
@@ -353,7 +353,7 @@ it.each<[Buffer | string, RegExp]>([
   ],
   [
     rdbFile(8, made.moduleKey('a').replace('\x07', '\x06')),
-    /only its module, ReJSON-RL, can read, in the key "a"/,
+    /only its module, TSDB-TYPE, can read, in the key "a"/,
   ],
   [gzipSync(GOOD).subarray(0, -3), /is cut off: gzip says "unexpected end of file"/],
   [gzipSync(GOOD).fill(0, 30, 34), /is damaged/],

@@ -128,7 +128,8 @@ function samePairs(theirs: Reply, ours: Reply): boolean {
 function sameHello(theirs: Reply, ours: Reply): boolean {
   return theirs.elements.every(
     (element, i) =>
-      ['id', 'version'].includes(theirs.elements[i - 1]?.text) || sameTree(element, ours.elements[i]),
+      ['id', 'version', 'modules'].includes(theirs.elements[i - 1]?.text) ||
+      sameTree(element, ours.elements[i]),
   );
 }
 

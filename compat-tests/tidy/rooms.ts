@@ -10,8 +10,8 @@ const under = (folder: string, names: string): string[] =>
 const FLOORS: Readonly<Record<string, string>> = {
   protocol: 'resp/ formats/',
   settings: 'config/ tls/',
-  services: `table/ streams/ json/ bloom/ rdb/ acl/ client/ hot-keys/ policies/ pubsub/ tracking/ scripts/ observe/
-    sharding/ search/ search-index/ search-catalog/ call/ info/ notifications/ migration/`,
+  services: `table/ streams/ json/ bloom/ search/ rdb/ acl/ client/ hot-keys/ policies/ pubsub/ tracking/ scripts/ observe/
+    sharding/ search-index/ search-catalog/ call/ info/ notifications/ migration/`,
   commands: '',
   execution: 'node/ exec/ backup/',
   connections: 'net/ sentinel/',

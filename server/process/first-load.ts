@@ -161,7 +161,7 @@ export class FirstLoad {
     if (checked.commands === 0) await this.refuseShortage(target, checked.bytes);
     await folder.markLoad('begun');
     const evictions = await Evictions.fromNow(target);
-    const { keys, expired, commands, libraries, leftOut } = await loadSaved(
+    const { keys, expired, commands, libraries, indexes, leftOut } = await loadSaved(
       data,
       target,
       checked.commands > 0,
@@ -186,7 +186,7 @@ export class FirstLoad {
         'the users of this backup are not loaded: add them with ACL SETUSER, or run ringkv restore --merge before clients write, since it also writes the keys of the backup again',
       );
     const seconds = ((performance.now() - beganAt) / 1000).toFixed(1);
-    log.info({ keys, expired, commands, libraries, leftOut }, `loaded in ${seconds} s`);
+    log.info({ keys, expired, commands, libraries, leftOut, indexes }, `loaded in ${seconds} s`);
     if (checked.isStandalone && server.settings.isDefault('cluster-redirects'))
       log.info(
         {},

@@ -25,7 +25,10 @@ export function addImportCommands(program: Command, wholeNumber: (text: string) 
         '--rename-command <names...>',
         'for commands renamed in the target cluster: pairs of original name and new name',
       )
-      .option('--replace', 'first delete ALL keys and function libraries of the target cluster')
+      .option(
+        '--replace',
+        'first delete ALL keys, search indexes and function libraries of the target cluster',
+      )
       .addOption(
         new Option(
           '--merge',

@@ -2,6 +2,7 @@ import {
   type CollectionType,
   ELEMENT_OVERHEAD,
   isCollection,
+  isKind,
   STREAM,
 } from '../../../storage/values/index.js';
 import { parseInt64 } from '../../protocol/formats/index.js';
@@ -47,11 +48,16 @@ export const dumpCommands: readonly CommandSpec[] = [
     run(call) {
       const key = call.argv[1];
       const value = call.readAny(key);
+      const kind = value !== undefined && isKind(value.type) ? value.type : undefined;
       if (value === undefined) call.reply.null();
       else if (isCollection(value.type)) dumpCollection(call, value.type);
       else if (!canDump(textIn(value).length)) call.reply.error(TOO_LONG);
-      else if (value.chunks === undefined) call.reply.bulk(encodeDump(value.payload));
-      else call.replyFromText(value.chunks.length, replyWithParts(call.reply, stringDumpParts(value.chunks)));
+      else if (value.chunks === undefined) call.reply.bulk(encodeDump(value.payload, kind));
+      else
+        call.replyFromText(
+          value.chunks.length,
+          replyWithParts(call.reply, stringDumpParts(value.chunks, kind)),
+        );
     },
   },
   {
@@ -112,7 +118,7 @@ function restore(call: Call) {
   const ttl = parseInt64(argv[2]);
   if (ttl === undefined) return reply.error(Errors.notInteger);
   if (ttl < 0) return reply.error('ERR Invalid TTL value, must be >= 0');
-  const dump = decodeDump(argv[3], maxValueBytes(call));
+  const dump = decodeDump(argv[3], maxValueBytes(call), () => call.meterOf(key));
   if (dump === 'damaged') return reply.error('ERR DUMP payload version or checksum are wrong');
   if (dump === 'too long') return reply.error(TOO_LONG);
   if (dump === 'other')
@@ -121,8 +127,9 @@ function restore(call: Call) {
     );
   const expireAt = ttl === 0 ? 0 : Number(ttl) + (options.absolute ? 0 : call.now);
   if (expireAt !== 0 && expireAt <= call.expiredUpTo) call.remove(key);
-  else if ('payload' in dump) call.write(key, dump.payload, expireAt);
-  else call.replace(key, dump.type, dump.elements, expireAt);
+  else if ('elements' in dump) call.replace(key, dump.type, dump.elements, expireAt);
+  else if (dump.kind === undefined) call.write(key, dump.payload, expireAt);
+  else call.writeKind(key, dump.kind, dump.payload, expireAt);
   if (options.idleMs !== undefined || options.frequency !== undefined)
     call.restoreUse(key, options.idleMs, options.frequency);
   reply.ok();

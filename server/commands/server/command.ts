@@ -317,7 +317,15 @@ function writeSet(reply: ReplyWriter, names: readonly string[]): void {
 
 function writeDocs(reply: ReplyWriter, row: CommandRow): void {
   const { name, summary, since, group, complexity } = row.spec;
-  const facts = { summary, since, group, ...(complexity !== undefined && { complexity }) };
+  const module = moduleOfGroup(group);
+  // Redis puts the commands of all modules into one group.
+  const facts = {
+    summary,
+    since,
+    group,
+    ...(complexity !== undefined && { complexity }),
+    ...(module !== undefined && { group: 'module', module }),
+  };
   const fields = Object.entries(facts);
   reply.bulk(name);
   reply.map(fields.length + (row.subcommands.length > 0 ? 1 : 0));

@@ -4,6 +4,7 @@ import {
   collectionOf,
   haveFieldsExpired,
   isCollection,
+  isKind,
   LargeVersion,
   reconciled,
   textOf,
@@ -32,8 +33,8 @@ export class KeyWriter {
   ) {}
 
   /**
-   * For a collection or a long string, returns a generator that the caller must run to write the key. Other
-   * keys are handled at once, and the result is undefined.
+   * For a collection, a long string or a string with a kind, returns a generator that the caller must run to
+   * write the key. Other keys are handled at once, and the result is undefined.
    */
   write(found: SnapshotKey): Generator<void> | undefined {
     const { db, key, record, shown } = found;
@@ -44,6 +45,7 @@ export class KeyWriter {
     this.keys++;
     const { type, expireAt } = shown;
     const chunks = chunksOf(shown);
+    if (isKind(type)) return this.file.moduleValue(db, key, expireAt, type, chunks ?? shown.payload);
     if (chunks !== undefined) return this.file.longString(db, key, expireAt, chunks);
     if (!isCollection(type)) return void this.file.string(db, key, expireAt, shown.payload);
     const { elements } = collectionOf(shown, this.writers);

@@ -1,12 +1,15 @@
 import { constants } from 'node:buffer';
 import zlib from 'node:zlib';
-import type { CollectionType } from '../../../storage/values/index.js';
-import { type Elements, slicesOf, type Text } from '../table/index.js';
+import type { CollectionType, Kind } from '../../../storage/values/index.js';
+import { Budget } from '../json/index.js';
+import { type Elements, type Meter, slicesOf, type Text } from '../table/index.js';
 import { collectionOf, hasFieldExpiry } from './collection-decoder.js';
 import { crc64 } from './crc64.js';
 import { CHECKSUM_BYTES, FOOTER_BYTES, framed } from './frame.js';
+import { readModuleData, readModuleType } from './modules/module-data.js';
+import { kindOf, moduleTexts, payloadIn, RDB_MODULE, VERSION_WITH_MODULES } from './modules/module-value.js';
 import { Output, packed } from './output.js';
-import { type DumpedCollection, readValue, stringAt } from './reader.js';
+import { type DumpedCollection, noteFlaw, Reader, readAll, readValue, stringAt } from './reader.js';
 import { withoutProducers } from './stream.js';
 import { tellsOfProducers } from './stream-decoder.js';
 import { VERSION_WITH_SHORT_LENGTHS } from './stream-encoder.js';
@@ -26,27 +29,28 @@ export function canDump(length: number): boolean {
   return length <= constants.MAX_STRING_LENGTH - MAX_FRAME_BYTES;
 }
 
-export function encodeDump(payload: string): string {
+export function encodeDump(payload: string, kind?: Kind): string {
+  if (kind !== undefined) return [...stringDumpParts(payload, kind)].slice(1).join('');
   const out = new Output();
   writeString(out, undefined, payload);
   return framed([...out.take()], FIRST_VERSION);
 }
 
 /** Encodes a string's dump in parts: yields the total length as a number, and then the bytes as strings. */
-export function* stringDumpParts(text: Text): Iterable<string | number> {
+export function* stringDumpParts(text: Text, kind?: Kind): Iterable<string | number> {
   const out = new Output();
-  out.head(RDB_STRING, undefined);
-  out.length(text.length);
-  const head = Buffer.concat([...out.take()]);
-  yield head.length + text.length + FOOTER_BYTES;
-  yield head.latin1Slice();
-  let sum = crc64(head);
-  for (const [slice] of slicesOf(text, 0, text.length)) {
-    sum = crc64(Buffer.from(slice, 'latin1'), sum);
-    yield slice;
-  }
-  const version = Buffer.from([FIRST_VERSION, 0]);
-  yield version.latin1Slice() + crc64(version, sum).latin1Slice();
+  out.byte(kind === undefined ? RDB_STRING : RDB_MODULE);
+  if (kind === undefined) out.length(text.length);
+  const version = String.fromCharCode(kind === undefined ? FIRST_VERSION : VERSION_WITH_MODULES, 0);
+  const texts = [out.takeText(), ...(kind === undefined ? [text] : moduleTexts(kind, text)), version];
+  yield texts.reduce((bytes, { length }) => bytes + length, CHECKSUM_BYTES);
+  let sum: Buffer | undefined;
+  for (const one of texts)
+    for (const [slice] of slicesOf(one, 0, one.length)) {
+      sum = crc64(Buffer.from(slice, 'latin1'), sum);
+      yield slice;
+    }
+  yield sum!.latin1Slice();
 }
 
 export function encodeCollectionDump(type: CollectionType, elements: Elements): string {
@@ -103,24 +107,45 @@ export function otherDump(dump: string): string | undefined {
   return hash === 'other' ? undefined : framed(...packed((out) => writeValkeyHash(out, hash)));
 }
 
-/** The decoded value of a dump: a string or a collection. */
-export type Dumped = { readonly payload: string } | DumpedCollection;
+/** The decoded value of a dump: a string, perhaps with a kind, or a collection. */
+export type Dumped = { readonly payload: string; readonly kind?: Kind } | DumpedCollection;
 
 /**
  * Decodes a dump from RingKV or Redis. Returns 'damaged' if the checksum is wrong, 'other' if the value is
  * malformed or of an unsupported type, and 'too long' for a string value longer than `maxBytes`, which even a
- * short compressed dump can hold.
+ * short compressed dump can hold. `meterOf` bounds the memory for decoding a module's value.
  */
-export function decodeDump(dump: string, maxBytes: number): Dumped | 'damaged' | 'other' | 'too long' {
+export function decodeDump(
+  dump: string,
+  maxBytes: number,
+  meterOf?: () => Meter,
+): Dumped | 'damaged' | 'other' | 'too long' {
   const bytes = Buffer.from(dump, 'latin1');
   const end = bytes.length - CHECKSUM_BYTES;
   if (bytes.length < FOOTER_BYTES || !crc64(bytes.subarray(0, end)).equals(bytes.subarray(end)))
     return formerly(bytes);
   const value = bytes.subarray(0, end - 2);
+  if (value[0] === RDB_MODULE) return moduleValueOf(value, maxBytes, meterOf?.());
   if (value[0] !== RDB_STRING) return collectionOf(value);
   const found = stringAt(value, 1, maxBytes);
   if (found === undefined) return 'other';
   return found === 'too long' ? found : { payload: found.text };
+}
+
+function moduleValueOf(value: Buffer, maxBytes: number, meter?: Meter): Dumped | 'other' | 'too long' {
+  const reader = new Reader(value, Math.min(maxBytes, constants.MAX_STRING_LENGTH));
+  reader.budget = meter && new Budget(meter);
+  try {
+    const type = readAll(readModuleType(reader));
+    const kind = kindOf(type);
+    if (typeof kind === 'string') return 'other';
+    const data = readAll(readModuleData(reader));
+    if (reader.isTooLarge) return 'too long';
+    return reader.isUsedUp ? { kind, payload: payloadIn(data, kind, type.version, reader) } : 'other';
+  } catch (error) {
+    noteFlaw(reader, error);
+    return 'other';
+  }
 }
 
 /**

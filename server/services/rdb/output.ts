@@ -103,6 +103,11 @@ export class Output {
     }
   }
 
+  /** Like `take`, for a short output. */
+  takeText(): string {
+    return Buffer.concat([...this.take()]).latin1Slice();
+  }
+
   private cut(): void {
     if (this.at === 0) return;
     this.waiting.push(Buffer.from(this.buffer.subarray(0, this.at)));

@@ -1,4 +1,5 @@
 import { packStrings, unpackStrings } from '../../../storage/values/index.js';
+import type { SavedIndex } from './modules/search-indexes.js';
 
 // Backup data that the RDB format has no place for. It goes into AUX fields, which Redis and Valkey skip with
 // a line at the log level `debug` (only names that begin with `%` are logged by default). A field about a key
@@ -28,6 +29,8 @@ export type OwnField =
    * last.
    */
   | { readonly kind: 'user'; readonly name: string; readonly rules: readonly string[] }
+  /** A search index. RediSearch's own form would keep a Redis without that module from loading the file. */
+  | (SavedIndex & { readonly kind: 'index' })
   /**
    * A key's concurrent versions, oldest first. The file also has the key itself only if an ordinary client
    * can see it.
@@ -69,6 +72,8 @@ function textsOf(field: OwnField): readonly string[] {
   if (field.kind === 'version') return [field.version];
   if (field.kind === 'standalone') return ['yes'];
   if (field.kind === 'user') return [field.name, ...field.rules];
+  if (field.kind === 'index')
+    return [String(field.aliases.length), ...field.aliases, ...field.create.slice(1)];
   const head = [String(field.db), field.key];
   switch (field.kind) {
     case 'siblings':
@@ -99,6 +104,7 @@ function fieldOf(kind: string, texts: readonly string[]): OwnField | undefined {
   if (kind === 'version') return { kind, version: texts[0] };
   if (kind === 'standalone') return { kind };
   if (kind === 'user') return { kind, name: texts[0], rules: texts.slice(1) };
+  if (kind === 'index') return indexOf(texts);
   const [number, key, ...rest] = texts;
   if (!isNumber(number) || rest.length === 0) return undefined;
   const of = { db: Number(number), key };
@@ -117,6 +123,12 @@ function fieldOf(kind: string, texts: readonly string[]): OwnField | undefined {
     time === DELETED ? { value: null, expireAt: 0 } : { value, expireAt: Number(time) },
   );
   return { kind, ...of, versions };
+}
+
+function indexOf([count, ...texts]: readonly string[]): OwnField | undefined {
+  if (!isNumber(count) || Number(count) >= texts.length) return undefined;
+  const aliases = texts.splice(0, Number(count));
+  return { kind: 'index', create: ['FT.CREATE', ...texts], aliases };
 }
 
 function isNumber(text: string | undefined): boolean {
@@ -140,6 +152,8 @@ export function commandsOfOwnField(field: OwnField): readonly (readonly string[]
     case 'version':
     case 'standalone':
       return [];
+    case 'index':
+      return indexCommands(field);
     case 'user':
       return [['ACL', 'SETUSER', field.name, 'reset', ...field.rules]];
     case 'siblings':
@@ -152,6 +166,11 @@ export function commandsOfOwnField(field: OwnField): readonly (readonly string[]
         ...field.entries.map((entry) => ['XIDMPRECORD', field.key, ...entry]),
       ];
   }
+}
+
+/** Returns commands that are safe to repeat. As in Redis, an existing index of the same name is kept. */
+export function indexCommands({ create, aliases }: SavedIndex): readonly (readonly string[])[] {
+  return [create.with(0, 'FT._CREATEIFNX'), ...aliases.map((alias) => ['FT.ALIASUPDATE', alias, create[1]])];
 }
 
 /**

@@ -1,7 +1,8 @@
-import { type CollectionType, HASH, STREAM } from '../../../storage/values/index.js';
+import { type CollectionType, HASH, type Kind, STREAM } from '../../../storage/values/index.js';
 import { idText, Producers, Stream } from '../streams/index.js';
-import type { Elements, Text } from '../table/index.js';
+import { type Elements, slicesOf, type Text } from '../table/index.js';
 import { crc64 } from './crc64.js';
+import { moduleTexts, RDB_MODULE } from './modules/module-value.js';
 import { Output } from './output.js';
 import { encodeOwnField, type OwnField } from './own-fields.js';
 import { VERSION_WITH_SHORT_LENGTHS, VERSION_WITH_STREAMS } from './stream-encoder.js';
@@ -75,6 +76,18 @@ export class RdbWriter {
   *longString(db: number, key: string, expireAt: number, text: Text): Generator<void> {
     this.beforeKey(db, expireAt);
     yield* writeLongString(this.out, key, text);
+  }
+
+  /** Writes a string with a kind as its module does, and yields whenever the output is full. */
+  *moduleValue(db: number, key: string, expireAt: number, kind: Kind, payload: Text): Generator<void> {
+    const { out } = this;
+    this.beforeKey(db, expireAt);
+    out.head(RDB_MODULE, key);
+    for (const text of moduleTexts(kind, payload))
+      for (const [slice] of slicesOf(text, 0, text.length)) {
+        out.raw(slice);
+        if (out.isFull) yield;
+      }
   }
 
   /** Writes a collection, and yields every few milliseconds. */

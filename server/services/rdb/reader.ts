@@ -1,5 +1,7 @@
 import type { CollectionType } from '../../../storage/values/index.js';
 import { Refusal } from '../../protocol/resp/index.js';
+import { COPIES } from '../../settings/config/index.js';
+import type { Budget } from '../json/index.js';
 import { MAX_LZF_GROWTH, unpackLzf } from './string.js';
 
 /**
@@ -54,6 +56,8 @@ export class Reader {
    * file stays readable.
    */
   flaw: string | undefined;
+  /** If set, it counts the memory that decoding adds to that of the input, and may throw a `Refusal`. */
+  budget: Budget | undefined;
   /** Number of consumed bytes that were discarded from the front of `bytes`. */
   private dropped = 0;
   /** Number of unread bytes that the waiting decoder needs to continue. */
@@ -209,6 +213,7 @@ export class Reader {
       return '';
     }
     if (first !== LZF) return yield* this.raw(length);
+    this.budget?.hold(length * COPIES.value);
     const text = unpackLzf(yield* this.take(stored), length);
     if (text === undefined) throw new Damage('a compressed string cannot be unpacked');
     return text;

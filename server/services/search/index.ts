@@ -47,5 +47,5 @@ export {
   type VectorField,
 } from './schema.js';
 export { foldCase } from './text.js';
-export { distanceBetween } from './vectors.js';
+export { distanceBetween, ELEMENTS } from './vectors.js';
 export { badArguments, unsupported, Words } from './words.js';

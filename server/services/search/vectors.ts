@@ -34,7 +34,7 @@ function shortFloat(bits: number): Element {
   };
 }
 
-const ELEMENTS: Readonly<Record<ElementType, Element>> = {
+export const ELEMENTS: Readonly<Record<ElementType, Element>> = {
   FLOAT32: { bytes: 4, read: (blob, at) => blob.getFloat32(at, true), round: Math.fround },
   FLOAT64: { bytes: 8, read: (blob, at) => blob.getFloat64(at, true), round: (number) => number },
   FLOAT16: shortFloat(10),

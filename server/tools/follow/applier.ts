@@ -153,7 +153,9 @@ export class Applier {
     const [answer] = await this.progress.target.send(db, [isOneOfSeveral ? repeatable(argv) : argv]);
     if (!(answer instanceof Error) || (isOneOfSeveral && answer.message === 'ERR Library not found')) return;
     const failure = `${name}: ${answer.message}`;
-    throw passes(answer) ? new NewCopyNeeded(failure) : new CannotApply(failure);
+    // Every master sends the same search commands, so a late one may name an index that is gone.
+    const mayBeLate = isOneOfSeveral && name.startsWith('FT.');
+    throw passes(answer) || mayBeLate ? new NewCopyNeeded(failure) : new CannotApply(failure);
   }
 
   private async write(writes: readonly StreamWrite[], change: Partial<Position>): Promise<void> {

@@ -121,9 +121,11 @@ async function someKeys(there: Ask, count: number): Promise<readonly string[]> {
 
 /**
  * Picks members of a set or fields of a hash from the source, to be looked up on both sides, which order them
- * differently. Returns none for other types.
+ * differently. Of a short JSON document it picks the root. Returns none for other types.
  */
 async function someNames(there: Ask, key: string, type: string): Promise<readonly string[]> {
+  if (type === 'ReJSON-RL')
+    return Number((await there(['JSON.DEBUG', 'MEMORY', key]))[0]) > BYTES ? [] : ['.'];
   if (type !== 'set' && type !== 'hash') return [];
   const scan = [type === 'set' ? 'SSCAN' : 'HSCAN', key, '0', 'COUNT', String(ELEMENTS)];
   const [[, found]] = (await there(scan)) as [[string, string[]]];
@@ -176,7 +178,21 @@ async function partOfValue(ask: Ask, key: string, type: string, names: readonly 
         facts.map((one) => ['name', 'last-delivered-id'].map((name) => one.get(name))),
       ];
     }
+    case 'ReJSON-RL':
+      if (names.length === 0) return ask(['JSON.TYPE', key]);
+      return JSON.parse(String((await ask(['JSON.GET', key, ...names]))[0]), comparable);
     default:
       return null;
   }
+}
+
+/**
+ * Removes from a JSON value what servers may store differently: the order of names, the last digits of a
+ * float, and an array of numbers, which Redis rounds after `FPHA`.
+ */
+function comparable(_name: string, value: unknown): unknown {
+  if (typeof value === 'number') return Number.isSafeInteger(value) ? value : Math.fround(value);
+  if (Array.isArray(value)) return value.every((one) => typeof one === 'number') ? [value.length] : value;
+  if (value === null || typeof value !== 'object') return value;
+  return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
 }

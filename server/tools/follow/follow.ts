@@ -1,6 +1,15 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { size } from '../../protocol/formats/index.js';
-import { Evictions, empty, isEmpty, librariesIn, memoryShortage, passes, Target } from '../import/index.js';
+import {
+  Evictions,
+  empty,
+  indexNamesIn,
+  isEmpty,
+  librariesIn,
+  memoryShortage,
+  passes,
+  Target,
+} from '../import/index.js';
 import type { NodeAddress } from '../operator/index.js';
 import { FollowSession } from './follow-session.js';
 import {
@@ -181,16 +190,20 @@ export class Follow {
     if (this.options.replace || this.run !== 0 || source === titleOf(this.options.source)) return true;
     if (source !== null)
       throw new Error(
-        `the import was refused because the target has an unfinished import from another source, ${source}. Add --replace to abandon that import and delete ALL keys and function libraries of the target first`,
+        `the import was refused because the target has an unfinished import from another source, ${source}. Add --replace to abandon that import and delete ALL keys, search indexes and function libraries of the target first`,
       );
     if (!(await isEmpty(target)))
       throw new Error(
-        'the import was refused because the target already holds keys. Use an empty target, or add --replace to delete ALL its keys and function libraries first',
+        'the import was refused because the target already holds keys. Use an empty target, or add --replace to delete ALL its keys, search indexes and function libraries first',
       );
     // The first full copy would keep the libraries, but any later one would delete them.
     if ((await librariesIn(target)) > 0)
       throw new Error(
         'the target holds function libraries: --replace deletes ALL of them before the copy is written',
+      );
+    if ((await indexNamesIn(target)).length > 0)
+      throw new Error(
+        'the target holds search indexes: --replace deletes ALL of them before the copy is written',
       );
     return false;
   }

@@ -1,4 +1,5 @@
 import { setTimeout as wait } from 'node:timers/promises';
+import { indexNamesIn } from './search-commands.js';
 import { type Argv, pages, type Target } from './target.js';
 
 const LOOK_EVERY_MS = 100;
@@ -20,12 +21,15 @@ export async function emptyingCommands(target: Target): Promise<readonly Argv[]>
 }
 
 /**
- * Deletes all keys and function libraries of the target. Many config files disable FLUSHALL; then it scans
- * for the keys and deletes them.
+ * Deletes all keys, search indexes and function libraries of the target. Many config files disable FLUSHALL;
+ * then it scans for the keys and deletes them.
  */
 export async function empty(target: Target): Promise<void> {
   if (await target.has('FLUSHALL')) await target.ask(0, 'FLUSHALL');
-  else for (let db = 0; db < target.limits.databases; db++) await deleteKeys(target, db);
+  else {
+    for (const name of await indexNamesIn(target)) await target.ask(0, 'FT._DROPINDEXIFX', name);
+    for (let db = 0; db < target.limits.databases; db++) await deleteKeys(target, db);
+  }
   if (await target.has('FUNCTION')) await target.ask(0, 'FUNCTION', 'FLUSH');
 }
 

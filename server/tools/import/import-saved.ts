@@ -8,6 +8,7 @@ import { Evictions } from './evictions.js';
 import { type Checked, checkSaved, loadSaved, type SavedOptions } from './load-saved.js';
 import type { Loaded } from './loader.js';
 import { roomsOf, shortageOf } from './room.js';
+import { indexNamesIn } from './search-commands.js';
 import { type Input, spooled } from './spooled.js';
 import { answerAsStandalone, keysIn, librariesIn } from './standalone.js';
 import { type Argv, passes, Target } from './target.js';
@@ -141,14 +142,16 @@ class SavedImport {
     if (!isRestore && commands === 0) return;
     const keys = await keysIn(target);
     const libraries = isRestore ? await librariesIn(target) : 0;
-    if (keys + libraries === 0) return;
-    const held = keys > 0 ? counted(keys, 'key') : counted(libraries, 'function library');
+    const indexes = (await indexNamesIn(target)).length;
+    if (keys + libraries + indexes === 0) return;
+    const others = libraries > 0 ? counted(libraries, 'function library') : counted(indexes, 'search index');
+    const held = keys > 0 ? counted(keys, 'key') : others;
     const merge =
       commands > 0
         ? "run the AOF's commands on the existing data, including any FLUSHALL or FLUSHDB"
         : 'overwrite only those of the same name';
     throw new Error(
-      `the ${this.options.command} was refused because the target holds ${held}. Add --replace to delete ALL its keys and function libraries first, or --merge to ${merge}`,
+      `the ${this.options.command} was refused because the target holds ${held}. Add --replace to delete ALL its keys, search indexes and function libraries first, or --merge to ${merge}`,
     );
   }
 
@@ -220,6 +223,7 @@ function summary(loaded: Loaded, users: number, command: string, seconds: number
     counted(loaded.keys, 'key'),
     ...some(loaded.commands, 'command'),
     ...some(loaded.libraries, 'function library'),
+    ...some(loaded.indexes, 'search index'),
     ...some(users, 'user'),
   ];
   return [
@@ -230,5 +234,5 @@ function summary(loaded: Loaded, users: number, command: string, seconds: number
 }
 
 function counted(count: number, noun: string): string {
-  return `${count} ${count === 1 ? noun : `${noun.replace(/ry$/, 'rie')}s`}`;
+  return `${count} ${count === 1 ? noun : `${noun.replace(/ry$/, 'rie').replace(/x$/, 'xe')}s`}`;
 }

@@ -5,6 +5,8 @@ import {
   dumpOf,
   encodeDump,
   fieldExpiryCommands,
+  filterCommands,
+  isLongFilter,
   streamParts,
   TYPE_COMMANDS,
 } from '../../services/rdb/index.js';
@@ -49,19 +51,25 @@ export interface Part {
 
 type Elements = DumpedCollection['elements'];
 
-export function isInPieces({ elements }: DumpedCollection, part?: Part): boolean {
+export function isInPieces(value: Dumped, part?: Part): boolean {
+  if ('payload' in value) return isLongFilter(value);
+  const { elements } = value;
   return part !== undefined || endOfPiece(elements, 0, PIECE_ELEMENTS) < elements.length;
 }
 
 /**
- * Returns the single SET or RESTORE that writes a string, or a collection for which `isInPieces` is false.
+ * Returns the single SET or RESTORE that writes a value for which `isInPieces` is false.
  */
 export function replacementOf({ key, value, expireAt, usage }: WholeKey): Replacement {
-  if ('payload' in value && (usage.length === 0 || value.payload.length > LONG_STRING_BYTES))
+  if (
+    'payload' in value &&
+    value.kind === undefined &&
+    (usage.length === 0 || value.payload.length > LONG_STRING_BYTES)
+  )
     return [
       expireAt === 0 ? ['SET', key, value.payload] : ['SET', key, value.payload, 'PXAT', timeText(expireAt)],
     ];
-  const dump = 'payload' in value ? encodeDump(value.payload) : dumpOf(value);
+  const dump = 'payload' in value ? encodeDump(value.payload, value.kind) : dumpOf(value);
   return [['RESTORE', key, timeText(expireAt), dump, 'REPLACE', 'ABSTTL', ...usage]];
 }
 
@@ -71,7 +79,7 @@ function timeText(ms: number): string {
 }
 
 /**
- * One batch of the commands that write a large collection. It is sent after all earlier batches, and is safe
+ * One batch of the commands that write a large value. It is sent after all earlier batches, and is safe
  * to repeat.
  */
 export interface Installment {
@@ -84,15 +92,16 @@ export interface Installment {
 }
 
 /**
- * Yields the batches of commands that write a large collection, or one part of it. Expiries come last, so
- * that nothing expires while the elements are added.
+ * Yields the batches of commands that write a large value, or one part of a collection. Expiries come last,
+ * so that nothing expires while the elements are added.
  */
-export function* inPieces(
-  key: string,
-  value: DumpedCollection,
-  expireAt: number,
-  part?: Part,
-): Generator<Installment> {
+export function* inPieces(key: string, value: Dumped, expireAt: number, part?: Part): Generator<Installment> {
+  if ('elements' in value) yield* collectionPieces(key, value, part);
+  else for (const commands of filterCommands(key, value.payload)) yield { commands };
+  if (expireAt !== 0) yield { commands: [['PEXPIREAT', key, timeText(expireAt)]] };
+}
+
+function* collectionPieces(key: string, value: DumpedCollection, part?: Part): Generator<Installment> {
   const before = part?.before ?? 0;
   const { add, argumentsOf, count } = TYPE_COMMANDS[value.type];
   const stream = value.type === STREAM ? streamParts(value) : undefined;
@@ -112,7 +121,6 @@ export function* inPieces(
   };
   for (const [, piece] of piecesOf(elements.filter(([, , endsAt]) => endsAt)))
     yield { commands: fieldExpiryCommands(key, piece) };
-  if (expireAt !== 0) yield { commands: [['PEXPIREAT', key, timeText(expireAt)]] };
 }
 
 /**

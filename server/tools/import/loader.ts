@@ -14,13 +14,17 @@ import {
   type Dumped,
   type DumpedCollection,
   decodeOwnField,
+  indexCommands,
+  isLongFilter,
   type LoggedCommand,
   type RdbKey,
+  type SavedIndex,
 } from '../../services/rdb/index.js';
 import { type ExpiryMap, withMappedExpiry, withMappedFields } from './expiries.js';
 import type { Part } from './key-commands.js';
 import { databaseObjection, LogWrites, TOO_LONG } from './log-writes.js';
 import { POSITION_BYTES } from './room.js';
+import { definitionText, searchObjection } from './search-commands.js';
 import type { Argv } from './target.js';
 import type { Write } from './write-parts.js';
 import type { Writer } from './writer.js';
@@ -69,6 +73,7 @@ export interface Loaded {
   expired: number;
   commands: number;
   libraries: number;
+  indexes: number;
   leftOut: number;
   /**
    * `hasExpiries` is true once any expiry was passed through `options.expiry`. `hasFieldExpiries` is true if
@@ -90,7 +95,7 @@ export interface Loaded {
  */
 export class Loader {
   readonly loaded: Loaded = {
-    ...{ keys: 0, expired: 0, commands: 0, libraries: 0, leftOut: 0 },
+    ...{ keys: 0, expired: 0, commands: 0, libraries: 0, indexes: 0, leftOut: 0 },
     ...{ hasExpiries: false, hasFieldExpiries: false, isOfCluster: false },
   };
   /** The ACL SETUSER commands of a backup. The caller runs them, since they may lock out its connection. */
@@ -113,6 +118,8 @@ export class Loader {
    */
   private readonly missing = new Set<string>();
   private lastExpired = '';
+  /** Each master of a cluster saves the same search indexes. */
+  private readonly indexNames = new Set<string>();
 
   constructor(
     private readonly writer: Writer,
@@ -157,6 +164,8 @@ export class Loader {
       case 'library':
         this.loaded.libraries++;
         return this.run(['FUNCTION', 'LOAD', item.code], 'a function library');
+      case 'indexes':
+        return this.indexes(item.indexes);
       case 'unsupported':
         this.elements = [];
         if (this.written !== undefined) return this.takeBack(item.db!, item.key!).then(() => this.item(item));
@@ -171,7 +180,11 @@ export class Loader {
     const { value, isFirst, isLast } = item;
     const { valueBytes, collectionBytes } = this.writer.limits;
     if ('payload' in value)
-      return this.key(item, value, value.payload.length > valueBytes ? TOO_LONG : undefined);
+      return this.key(
+        item,
+        value,
+        value.payload.length > valueBytes && !isLongFilter(value) ? TOO_LONG : undefined,
+      );
     if (isFirst) [this.elements, this.bytes, this.count, this.written] = [[], 0, 0, undefined];
     for (const [name, payload, expireAt = 0] of value.elements) {
       this.bytes +=
@@ -270,6 +283,7 @@ export class Loader {
       this.loaded.isOfCluster = field.kind === 'version';
       return undefined;
     }
+    if (field.kind === 'index') return this.indexes([field]);
     const commands = commandsOfOwnField(field);
     if (field.kind === 'user') return void this.users.push(...commands);
     const { db, key } = field;
@@ -289,6 +303,21 @@ export class Loader {
       key,
       commands.map((argv) => withMappedExpiry('hpexpireat', argv, expiry)),
     );
+  }
+
+  private async indexes(indexes: readonly SavedIndex[]): Promise<void> {
+    for (const index of indexes) {
+      const { create, objection = searchObjection(create, this.writer.limits) } = index;
+      if (this.indexNames.has(create[1])) continue;
+      this.indexNames.add(create[1]);
+      const what = `the search index ${shownKey(create[1])}`;
+      if (objection !== undefined)
+        this.leaveOut(what, `${objection}. Its definition is: ${definitionText(index)}`);
+      else {
+        this.loaded.indexes++;
+        for (const argv of indexCommands(index)) await this.run(argv, what);
+      }
+    }
   }
 
   private command({ argv, offset }: LoggedCommand): Promise<void> | undefined {

@@ -5,13 +5,15 @@ import { Refusal, reasonOf } from '../../protocol/resp/index.js';
 import { decodeDump, dumpOf } from '../../services/rdb/index.js';
 import type { CommandRow, KeyRef } from '../../services/table/index.js';
 import { type ExpiryMap, withMappedExpiry, withMappedFields, withOneCondition } from './expiries.js';
+import { searchObjection, withPublicName } from './search-commands.js';
 import type { Argv, Limits } from './target.js';
 import type { Write } from './write-parts.js';
 
 /** Commands that are replayed because they change state, though Redis does not flag them as writes. */
 const ALSO_WRITES = /^(script\|load|acl\|(setuser|deluser))$/;
 /** Commands that are safe to repeat, besides those that the command table marks as overwriting. */
-const IDEMPOTENT = /^(pexpireat|persist|flushall|flushdb|function\|flush|script\|load)$/;
+const IDEMPOTENT =
+  /^(pexpireat|persist|flushall|flushdb|function\|flush|script\|load|ft\.(_\w+|aliasupdate))$/;
 /**
  * For a cluster, a DEL, MSET or the like with more keys is split into commands of this many keys. One that
  * spans slots of a sharded cluster is split into single keys instead.
@@ -69,7 +71,8 @@ export class LogWrites {
    * Returns the writes for a logged command, or a string that says why the target cannot take it. Reads and
    * pub/sub messages yield no writes.
    */
-  translate(logged: Argv): Translated | string {
+  translate(given: Argv): Translated | string {
+    const logged = withPublicName(given);
     const found = this.table.resolve(logged);
     if (typeof found === 'string')
       return found.startsWith('ERR unknown') ? 'RingKV does not have this command' : found;
@@ -117,6 +120,9 @@ export class LogWrites {
       // MSETNX is logged only if it succeeded, so MSET has the same effect, and can be split by slot.
       case 'msetnx':
         return this.limits.mode === 'sharded' ? ['MSET', ...argv.slice(1)] : argv;
+      // Redis also logs a BF.ADD that a full filter has refused. BF.MADD does the same without failing.
+      case 'bf.add':
+        return argv.with(0, 'BF.MADD');
       case 'xadd':
         return this.adding(withoutIdleLimit(argv, true));
       case 'xtrim':
@@ -128,7 +134,7 @@ export class LogWrites {
       case 'restore-asking':
         return this.restoring(argv);
       default:
-        return argv;
+        return name.startsWith('ft.') ? (searchObjection(argv, this.limits) ?? argv) : argv;
     }
   }
 

@@ -40,13 +40,13 @@ export class Rehearsal implements Writer {
     this.bytes += bytes;
     this.sample.add(key, bytes);
     if (expireAt !== 0 && expireAt <= Date.now()) this.expiredBytes += bytes;
-    if ('elements' in value && isInPieces(value, key.part)) {
+    if (isInPieces(value, key.part)) {
       for (const { commands } of inPieces(key.key, value, expireAt, key.part)) this.note(commands);
       return;
     }
-    if ('payload' in value && value.payload.length > LONG_STRING_BYTES)
-      return void this.note(replacementOf(key));
-    const shape = 'elements' in value || usage.length > 0 ? 'RESTORE' : expireAt === 0 ? 'MSET' : 'SET';
+    const isString = 'payload' in value && value.kind === undefined;
+    if (isString && value.payload.length > LONG_STRING_BYTES) return void this.note(replacementOf(key));
+    const shape = !isString || usage.length > 0 ? 'RESTORE' : expireAt === 0 ? 'MSET' : 'SET';
     if (this.shapes.has(shape)) return;
     this.shapes.add(shape);
     this.note(shape === 'MSET' ? [['MSET', key.key, '']] : replacementOf(key));

@@ -59,9 +59,12 @@ export function memoryShortage(error: Error): string | undefined {
 /** Called for a write that the target refused and that the load skips. */
 export type Skip = (argv: Argv, error: Error) => void;
 
-/** Whether the error is about this one command or value, and not about the state of the target. */
+/**
+ * Whether the error is about this one command or value, and not about the state of the target. Many errors of
+ * JSON and search commands have no code.
+ */
 export function isOfItem({ message }: Error): boolean {
-  return /^(ERR|WRONGTYPE|NOGROUP|BUSYGROUP|BUSYKEY|INVALIDOBJ|NOSCRIPT) /.test(message);
+  return /^(ERR|WRONGTYPE|NOGROUP|BUSYGROUP|BUSYKEY|INVALIDOBJ|NOSCRIPT) |^(?![A-Z]+ )/.test(message);
 }
 
 /**

@@ -2,7 +2,7 @@
 // Redis logs only commands that took effect, so their conditions (`NX`, `XX`) are known to hold.
 
 import { decodeDump } from '../../services/rdb/index.js';
-import { inPieces } from './key-commands.js';
+import { inPieces, isInPieces } from './key-commands.js';
 import type { Argv } from './target.js';
 
 /** A command that weighs more is cut if it can be, and a batch that would weigh more is sent first. */
@@ -16,7 +16,7 @@ const SLICE_BYTES = PART_WEIGHT / 2;
 const LISTS: readonly (readonly [names: RegExp, first: number, step: number])[] = [
   [/^(del|unlink)$/, 1, 1],
   [/^mset$/, 1, 2],
-  [/^([lr]pushx?|sadd|srem|hdel|zrem|xdel|pfadd)$/, 2, 1],
+  [/^([lr]pushx?|sadd|srem|hdel|zrem|xdel|pfadd|bf\.madd)$/, 2, 1],
   [/^(hm?set|zadd)$/, 2, 2],
   [/^xack$/, 3, 1],
 ];
@@ -74,6 +74,14 @@ function cut(argv: Argv): readonly Argv[] {
       return inSlices(argv[2], (slice) => [name, key, slice]);
     case 'setrange':
       return inSlices(argv[3], (slice, at) => [name, key, String(Number(argv[2]) + at), slice]);
+    case 'bf.loadchunk':
+      // The iterator says where a piece ends.
+      return inSlices(argv[3], (slice, at) => [
+        name,
+        key,
+        String(Number(argv[2]) - argv[3].length + at + slice.length),
+        slice,
+      ]);
     case 'mset':
     case 'msetnx':
       return byItems(argv.with(0, 'MSET')).flatMap((part) =>
@@ -121,8 +129,9 @@ function rebuilding(argv: Argv): readonly Argv[] {
   const [, key, expiry, dump, ...options] = argv;
   const value = decodeDump(dump, Number.MAX_SAFE_INTEGER);
   if (typeof value === 'string') return [argv];
+  if ('payload' in value && value.kind !== undefined && !isInPieces(value)) return [argv];
   const parts =
-    'payload' in value
+    'payload' in value && value.kind === undefined
       ? cut(['SET', key, value.payload])
       : [...inPieces(key, value, 0)].flatMap(({ commands }) => commands.filter((one) => one[1] === key));
   const isAbsolute = options.some((word) => /^absttl$/i.test(word));

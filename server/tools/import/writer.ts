@@ -1,5 +1,4 @@
 import { shownKey } from '../../protocol/formats/index.js';
-import type { DumpedCollection } from '../../services/rdb/index.js';
 import { inPieces, isInPieces, replacementOf, type WholeKey } from './key-commands.js';
 import { KeyWrites } from './key-writes.js';
 import { Replay } from './replay.js';
@@ -41,7 +40,7 @@ export class TargetWriter implements Writer {
   }
 
   key(key: WholeKey): Promise<void> | undefined {
-    if ('elements' in key.value && isInPieces(key.value, key.part)) return this.largeKey(key, key.value);
+    if (isInPieces(key.value, key.part)) return this.largeKey(key);
     const commands = replacementOf(key);
     if (this.isInLog || !this.keys.hasRoom(key.db))
       return this.makeRoom().then(() => this.keys.add(key.db, commands));
@@ -72,10 +71,10 @@ export class TargetWriter implements Writer {
   }
 
   /**
-   * Writes a large collection in pieces. After a permanent error it tries to delete the key, so that a part
-   * is not mistaken for the whole value.
+   * Writes a large collection or Bloom filter in pieces. After a permanent error it tries to delete the key,
+   * so that a part is not mistaken for the whole value.
    */
-  private async largeKey({ db, key, expireAt, part }: WholeKey, value: DumpedCollection): Promise<void> {
+  private async largeKey({ db, key, value, expireAt, part }: WholeKey): Promise<void> {
     const { target } = this;
     await this.makeRoom();
     try {

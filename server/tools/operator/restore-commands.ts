@@ -1,12 +1,17 @@
 import { constants } from 'node:buffer';
 import { shownKey } from '../../protocol/formats/index.js';
+import { Refusal } from '../../protocol/resp/index.js';
 import {
   collectionOf,
   type DumpedCollection,
+  decodeDump,
   FOOTER_BYTES,
   fieldExpiryCommands,
+  filterCommands,
   framed,
   hasFieldExpiry,
+  isLongFilter,
+  RDB_MODULE,
   Reader,
   readValue,
   STREAM_TYPES,
@@ -45,6 +50,7 @@ export type PlainValue = { readonly text: Buffer } | DumpedCollection;
  */
 export function restoreCommands(key: Buffer, dump: Buffer, expireAt: number): Buffer | undefined {
   if (dump[0] === STRING) return restoreCommand(key, dump, expireAt);
+  if (dump[0] === RDB_MODULE) return moduleCommands(key, dump, expireAt);
   if (STREAM_TYPES.has(dump[0])) return streamCommands(key, dump, expireAt);
   const collection = collectionOf(dump.subarray(0, -FOOTER_BYTES), constants.MAX_LENGTH);
   if (collection === 'other') return undefined;
@@ -98,6 +104,22 @@ function streamCommands(key: Buffer, dump: Buffer, expireAt: number): Buffer | u
     commands.push(commandOn(key, 'XSETID', facts), wholeOrNothing(key, 'XLEN', entries.length));
   }
   return Buffer.concat([...commands, ...expiring(key, expireAt)]);
+}
+
+function moduleCommands(key: Buffer, dump: Buffer, expireAt: number): Buffer | undefined {
+  if (dump.length > constants.MAX_STRING_LENGTH) return undefined;
+  try {
+    const value = decodeDump(dump.latin1Slice(), constants.MAX_STRING_LENGTH);
+    if (typeof value === 'string' || 'elements' in value) return undefined;
+    if (!isLongFilter(value)) return restoreCommand(key, dump, expireAt);
+    const pieces = [...filterCommands(key.latin1Slice(), value.payload)].flatMap((batch) =>
+      pipelineBytes(batch),
+    );
+    return Buffer.concat([...pieces, ...expiring(key, expireAt)]);
+  } catch (error) {
+    if (error instanceof Refusal) return undefined;
+    throw error;
+  }
 }
 
 function wholeOrNothing(key: Buffer, count: string, elements: number): Buffer {

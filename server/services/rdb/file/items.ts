@@ -1,7 +1,8 @@
 import type { Dumped } from '../dump-format.js';
+import type { SavedIndex } from '../modules/search-indexes.js';
 
 /** An item of an RDB file. `offset` is where the item begins in the file, and strings hold bytes (latin1). */
-export type RdbItem = RdbHeader | RdbAux | RdbLibrary | RdbKey | Unsupported;
+export type RdbItem = RdbHeader | RdbAux | RdbLibrary | RdbIndexes | RdbKey | Unsupported;
 
 interface RdbHeader {
   readonly kind: 'header';
@@ -25,6 +26,12 @@ interface RdbLibrary {
   readonly kind: 'library';
   readonly offset: number;
   readonly code: string;
+}
+
+interface RdbIndexes {
+  readonly kind: 'indexes';
+  readonly offset: number;
+  readonly indexes: readonly SavedIndex[];
 }
 
 /**
@@ -52,7 +59,7 @@ export interface Unsupported {
   readonly db: number;
   /** The skipped key, or undefined if the item is not a key, such as a module's own data. */
   readonly key: string | undefined;
-  /** The item's type, such as `ReJSON-RL`. For a key it is what TYPE would return. */
+  /** The item's type, such as `TSDB-TYPE`. For a key it is what TYPE would return. */
   readonly type: string;
   /** Why the item was skipped, worded to follow `<key or type>: ` in a message. */
   readonly reason: string;

@@ -6,22 +6,19 @@ import {
   SORTED_SET,
   STREAM,
 } from '../../../../storage/values/index.js';
+import { Refusal, reasonOf } from '../../../protocol/resp/index.js';
 import { collectionTypeOf, elementsOf, VALKEY_EXPIRING } from '../collection-decoder.js';
 import { crc64 } from '../crc64.js';
 import type { Dumped } from '../dump-format.js';
 import { CHECKSUM_BYTES } from '../frame.js';
-import { type DumpedElement, Reader, type Reading } from '../reader.js';
+import { readModuleData, readModuleType, skipModuleData } from '../modules/module-data.js';
+import { kindOf, payloadIn, RDB_MODULE } from '../modules/module-value.js';
+import { indexesIn, SEARCH_TYPE } from '../modules/search-indexes.js';
+import { Damage, type DumpedElement, Reader, type Reading } from '../reader.js';
 import { batchesOf, maxStringBytesOf, type Parser, type ReadOptions } from './batches.js';
 import type { RdbItem, RdbKey, Unsupported } from './items.js';
 import { ReadError } from './read-error.js';
-import {
-  moduleName,
-  skipArray,
-  skipKeyMetadata,
-  skipModule,
-  skipModuleAux,
-  skipSlotImport,
-} from './skipped.js';
+import { skipArray, skipKeyMetadata, skipSlotImport } from './skipped.js';
 
 /** Opcodes that may appear in place of a value's type byte (Redis's `rdb.h`). */
 const OPCODE = {
@@ -40,7 +37,7 @@ const OPCODE = {
   select: 254,
   end: 255,
 } as const;
-const TYPE = { string: 0, earlyModule: 6, module: 7, array: 28 } as const;
+const TYPE = { string: 0, earlyModule: 6, module: RDB_MODULE, array: 28 } as const;
 const TYPE_NAMES: Readonly<Record<number, string>> = {
   [HASH]: 'hash',
   [LIST]: 'list',
@@ -195,24 +192,22 @@ export class RdbParser implements Parser<RdbItem> {
         return { kind: 'library', offset, code: yield* reader.string() };
       case OPCODE.earlyLibrary:
         throw this.unknown('a function in the format of a release candidate of Redis 7.0');
+      case OPCODE.moduleAux:
+        return yield* this.moduleAux();
       default:
-        return yield* this.besideKeys(opcode);
+        return yield* this.besideKeys();
     }
     return undefined;
   }
 
-  private *besideKeys(opcode: number): Reading<Unsupported | undefined> {
+  private *besideKeys(): Reading<Unsupported> {
     const { reader } = this;
     let type = 'slot import';
     let reason = 'the file was saved while slots moved to its server, so it holds only some of their keys';
-    if (opcode === OPCODE.moduleAux) {
-      const name = yield* skipModuleAux(reader);
-      if (name === undefined) return undefined;
-      [type, reason] = [name, "it is a module's own data, and RingKV has no modules"];
-    } else if (this.magic === 'REDIS') {
+    if (this.magic === 'REDIS') {
       [type, reason] = [
         yield* skipKeyMetadata(reader),
-        'a module has attached it to a key, and RingKV has no modules',
+        'a module has attached it to a key, and RingKV does not have that module',
       ];
     } else yield* skipSlotImport(reader);
     reader.isTooLarge = false;
@@ -235,12 +230,43 @@ export class RdbParser implements Parser<RdbItem> {
     this.key = yield* reader.string();
     if (type !== undefined) yield* this.collection(type, rdbType);
     else if (rdbType === TYPE.array) yield this.unsupported(yield* skipArray(reader), 'RingKV has no arrays');
-    else if (rdbType === TYPE.module)
-      yield this.unsupported(
-        yield* skipModule(reader),
-        'its type belongs to a module, and RingKV has no modules',
-      );
-    else throw this.unknown(`a value that only its module, ${yield* moduleName(reader)}, can read`);
+    else if (rdbType === TYPE.module) yield yield* this.moduleValue();
+    else
+      throw this.unknown(`a value that only its module, ${(yield* readModuleType(reader)).name}, can read`);
+  }
+
+  private *moduleValue(): Reading<RdbItem> {
+    const { reader } = this;
+    const type = yield* readModuleType(reader);
+    const kind = kindOf(type);
+    if (typeof kind === 'string') {
+      yield* skipModuleData(reader);
+      return this.unsupported(type.name, kind);
+    }
+    const data = yield* readModuleData(reader);
+    if (reader.isTooLarge) return this.tooLarge(type.name);
+    try {
+      return this.piece({ kind, payload: payloadIn(data, kind, type.version, reader) }, true, true);
+    } catch (error) {
+      if (error instanceof Damage) return this.unsupported(type.name, `it is damaged: ${error.message}`);
+      if (!(error instanceof Refusal)) throw error;
+      return this.unsupported(type.name, reasonOf(error.message).replace(/^ERR /, ''));
+    }
+  }
+
+  /** Reads data that a module has saved beside the keys. Returns nothing for an unused module. */
+  private *moduleAux(): Reading<RdbItem | undefined> {
+    const { reader, offset } = this;
+    const { name, version } = yield* readModuleType(reader);
+    if (name === SEARCH_TYPE) {
+      const indexes = indexesIn(yield* readModuleData(reader), version);
+      return typeof indexes === 'string'
+        ? this.unsupported(name, indexes)
+        : { kind: 'indexes', offset, indexes };
+    }
+    if (!(yield* skipModuleData(reader))) return undefined;
+    reader.isTooLarge = false;
+    return this.unsupported(name, "it is a module's own data, which RingKV cannot use");
   }
 
   /** Yields a collection in pieces. Like Redis, it skips a collection without elements. */

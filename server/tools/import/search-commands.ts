@@ -1,0 +1,43 @@
+// The commands that define search indexes, in logs and for the definitions of RDB files.
+
+import { shownKey } from '../../protocol/formats/index.js';
+import { CommandError } from '../../protocol/resp/index.js';
+import type { SavedIndex } from '../../services/rdb/index.js';
+import { parseCreate } from '../../services/search/index.js';
+import { patiently } from '../operator/index.js';
+import { type Argv, type Limits, passes, type Target } from './target.js';
+
+/** Redis 8 logs and replicates search commands under internal names, such as `_FT._CREATEIFNX`. */
+export function withPublicName(argv: Argv): Argv {
+  return argv[0][0] === '_' && /^_ft\./i.test(argv[0]) ? argv.with(0, argv[0].slice(1)) : argv;
+}
+
+/** Returns why the target would refuse this search command, as far as the command itself shows. */
+export function searchObjection(argv: Argv, { mode }: Limits): string | undefined {
+  if (mode === 'sharded') return 'a sharded cluster cannot have search indexes';
+  try {
+    if (/create/i.test(argv[0])) parseCreate(argv);
+    // Without its ADD, FT.ALTER reads like the FT.CREATE of the new fields.
+    else if (/alter/i.test(argv[0])) parseCreate(argv.toSpliced(3, 1));
+    return undefined;
+  } catch (error) {
+    if (error instanceof CommandError) return error.message;
+    throw error;
+  }
+}
+
+/** Returns an index's commands as a user would type them. */
+export function definitionText({ create, aliases }: SavedIndex): string {
+  const typed = (word: string): string => (/^[\w$.:-]+$/.test(word) ? word : shownKey(word));
+  const commands = [create, ...aliases.map((alias) => ['FT.ALIASADD', alias, create[1]])];
+  return commands.map((argv) => argv.map(typed).join(' ')).join('; ');
+}
+
+/** Returns the names of the target's search indexes, or none if it lacks or forbids FT._LIST. */
+export function indexNamesIn(target: Target): Promise<readonly string[]> {
+  return patiently(async () => {
+    const [answer] = await target.send(0, [['FT._LIST']]);
+    if (answer instanceof Error && passes(answer)) throw answer;
+    return Array.isArray(answer) ? (answer as readonly string[]) : [];
+  }, passes);
+}
