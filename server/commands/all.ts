@@ -19,6 +19,7 @@ import { followCommand } from './ringkv/follow.js';
 import { hintCommands } from './ringkv/hints.js';
 import { hotKeyCommands } from './ringkv/hot-keys.js';
 import { importCommand } from './ringkv/import.js';
+import { indexesCommand } from './ringkv/indexes.js';
 import { nodeCommands } from './ringkv/nodes.js';
 import { putCommands } from './ringkv/put.js';
 import { repairCommands } from './ringkv/repair.js';
@@ -65,6 +66,7 @@ export function commandTable(renames: readonly Rename[] = []): CommandTable {
     backupCommand,
     ...consistencyCommands,
     importCommand,
+    indexesCommand,
     ...nodeCommands,
     ...repairCommands,
     ...hintCommands,

@@ -4,6 +4,7 @@ import type { Snapshot, SnapshotKey } from '../../../cluster/snapshot/index.js';
 import { isPlainDefaultUser } from '../../protocol/formats/index.js';
 import type { ServerContext } from '../../services/call/index.js';
 import { type RdbFormat, RdbWriter } from '../../services/rdb/index.js';
+import { createArguments } from '../../services/search/index.js';
 import type { Settings } from '../../settings/config/index.js';
 import { REDIS_VERSION, VERSION } from '../../version.js';
 import { KeyWriter } from './key-writer.js';
@@ -22,7 +23,7 @@ export interface BackupHost {
   readonly server: () => ServerContext;
 }
 
-/** What a backup holds: keys, function libraries and users (`all`), only libraries, or none of these. */
+/** What a backup holds: keys, indexes, libraries and users (`all`), only libraries, or none of these. */
 export type Contents = 'all' | 'functions' | 'nothing';
 
 /** Encodes one snapshot of the cluster as an RDB file. It reads the snapshot only as pieces are requested. */
@@ -108,7 +109,7 @@ export class Backup {
   private async *write(): AsyncGenerator<Buffer> {
     const { file, contents } = this;
     const snapshot = await this.open();
-    const { origin, scripts, users, policies, writers } = this.host.server();
+    const { origin, scripts, search, users, policies, writers } = this.host.server();
     // The default user comes last, because a restore that runs as that user may lose its rights by restoring
     // it.
     const ownUsers = users.sorted().filter(({ line }) => !isPlainDefaultUser(line));
@@ -119,6 +120,8 @@ export class Backup {
     if (origin.fact.value.isStandalone) file.ownField({ kind: 'standalone' });
     if (contents !== 'nothing') for (const { code } of scripts.functions.all.values()) file.library(code);
     if (contents === 'all') {
+      for (const { definition, aliases } of search.catalog.indexes)
+        file.ownField({ kind: 'index', create: createArguments(definition), aliases });
       this.writer = new KeyWriter(file, policies, writers, snapshot.now);
       yield* this.writeKeys(snapshot, this.writer);
       for (const { name, text } of ownUsers) file.ownField({ kind: 'user', name, rules: text.split(' ') });

@@ -1,7 +1,7 @@
 // The queries that `ringkv export` sends to the exported server, other than SCAN and DUMP.
 import { type Redis, ReplyError } from 'ioredis';
 import { HASH, LIST, SET, SORTED_SET } from '../../../storage/values/index.js';
-import { isPlainDefaultUser } from '../../protocol/formats/index.js';
+import { isPlainDefaultUser, shownKey } from '../../protocol/formats/index.js';
 import { commandBytes } from './command-bytes.js';
 import { missingCommand } from './missing-command.js';
 import { patiently } from './patience.js';
@@ -67,6 +67,29 @@ export async function libraryCommands(
     const code = fields[fields.findIndex((field, i) => i % 2 === 0 && String(field) === 'library_code') + 1];
     return commandBytes(['FUNCTION', 'LOAD', 'REPLACE', code]);
   });
+}
+
+/**
+ * Returns the commands that create RingKV's search indexes, in forms that are safe to repeat. Calls `lacks`
+ * for those of a Redis, which shows no such commands.
+ */
+export async function searchCommands(
+  redis: Redis,
+  lacks: (what: string) => void,
+): Promise<readonly Buffer[]> {
+  const names = await replyOrRefusal(() => redis.callBuffer('FT._LIST'));
+  if (!Array.isArray(names) || names.length === 0) return [];
+  const commands = await replyOrRefusal(() => redis.callBuffer('KV.INDEXES'));
+  if (commands instanceof Error) {
+    const why = UNKNOWN_COMMAND.test(commands.message)
+      ? 'create them yourself, or use ringkv import'
+      : commands.message;
+    lacks(`the search indexes ${names.map(shownKey).join(', ')} are left out: ${why}`);
+    return [];
+  }
+  return (commands as Buffer[][]).map(([name, ...words]) =>
+    commandBytes([String(name) === 'FT.CREATE' ? 'FT._CREATEIFNX' : 'FT.ALIASUPDATE', ...words]),
+  );
 }
 
 /**

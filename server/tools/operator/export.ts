@@ -3,7 +3,13 @@ import { Redis, ReplyError } from 'ioredis';
 import { shownKey } from '../../protocol/formats/index.js';
 import { endpointOf, tlsOptions } from './call.js';
 import { commandBytes } from './command-bytes.js';
-import { libraryCommands, readPlainly, userCommands, whatIsMissing } from './export-source.js';
+import {
+  libraryCommands,
+  readPlainly,
+  searchCommands,
+  userCommands,
+  whatIsMissing,
+} from './export-source.js';
 import type { NodeAddress } from './node-link.js';
 import { isPassing, patiently } from './patience.js';
 import { plainCommands, restoreCommand, restoreCommands } from './restore-commands.js';
@@ -43,9 +49,10 @@ export interface Exported {
 }
 
 /**
- * Runs `ringkv export`: writes function libraries, keys and users to `out` as RESP commands for
- * `redis-cli --pipe`. The export is not a snapshot: a key that changes meanwhile may have its old or its new
- * value. The source may be any server that speaks the Redis protocol. Rejects if the export cannot continue.
+ * Runs `ringkv export`: writes function libraries, search indexes, keys and users to `out` as RESP commands
+ * for `redis-cli --pipe`. The export is not a snapshot: a key that changes meanwhile may have its old or its
+ * new value. The source may be any server that speaks the Redis protocol. Rejects if the export cannot
+ * continue.
  */
 export async function exportKeys(
   address: NodeAddress,
@@ -77,6 +84,7 @@ export async function exportKeys(
     for (const what of await whatIsMissing(redis)) notes.lacks(what);
     const libraries = await libraryCommands(redis, notes.lacks);
     for (const command of libraries) out.write(command);
+    for (const command of await searchCommands(redis, notes.lacks)) out.write(command);
     for (let db = 0; await selects(redis, db); db++) await exporter.database(db);
     // Users come last, because they may take rights away from the user who runs the import.
     const users = await userCommands(redis, withUsers, notes.lacks);

@@ -1,0 +1,32 @@
+import type { ServerCommandSpec } from '../../services/call/index.js';
+import { NO_KEYS } from '../../services/table/index.js';
+
+/** Like a backup, it shows all definitions whatever keys the user may read, so it is for administrators. */
+export const indexesCommand: ServerCommandSpec = {
+  name: 'kv.indexes',
+  arity: 1,
+  flags: ['admin', 'noscript', 'no_multi'],
+  keys: NO_KEYS,
+  since: '0.24.0',
+  group: 'ringkv',
+  summary: 'Show the commands that create all search indexes and their aliases',
+  note: '`ringkv export` sends it',
+  complexity: 'O(N) for N fields of indexes',
+  syntax: 'KV.INDEXES',
+  run(call) {
+    const { search } = call.server;
+    const { reply, done } = call.later();
+    search.refresh((failure) => {
+      if (failure !== null) reply.error(failure);
+      else {
+        const commands = search.commands();
+        reply.array(commands.length);
+        for (const argv of commands) {
+          reply.array(argv.length);
+          for (const word of argv) reply.bulk(word);
+        }
+      }
+      done();
+    });
+  },
+};
