@@ -27,10 +27,12 @@ interface Entry {
 const FIRST_CACHE_BYTES = 8 << 20;
 /** V8 hashes a long string only by its length, so a lookup may compare all entries. */
 const MAX_CACHED_DOCUMENTS = 1024;
+/** V8 copies a shorter part of a string by itself. */
+const SHORTEST_SLICE = 13;
 
 /** Returns a copy that keeps no larger string alive, such as a socket's chunk. */
 export function detached(text: string): string {
-  return Buffer.from(text, 'latin1').toString('latin1');
+  return text.length < SHORTEST_SLICE ? text : Buffer.from(text, 'latin1').toString('latin1');
 }
 
 function parsed(canonical: string, budget: Budget | undefined): JsonDocument {
@@ -108,8 +110,3 @@ export class DocumentCache {
 }
 
 export const hotDocuments: DocumentCache = new DocumentCache(FIRST_CACHE_BYTES);
-
-/** Returns the tree of a stored text, through the cache. */
-export function hotDocument(text: string): JsonValue {
-  return hotDocuments.open(text).root;
-}

@@ -1,8 +1,8 @@
 // JSON documents as RedisJSON has them: values, their canonical text, paths and edits. It knows no keys.
 
-export { canonicalJson, parseJson } from './canonical.js';
+export { canonicalJson } from './canonical.js';
 export { isSameJson } from './compare.js';
-export { detached, hotDocument, hotDocuments, type JsonDocument, parseArgument } from './documents.js';
+export { detached, hotDocuments, type JsonDocument, parseArgument } from './documents.js';
 export { Draft, outerFirst } from './draft.js';
 export { Budget, expectDocumentBytes, MAX_JSON_DEPTH } from './limits.js';
 export { countShallowCopy, merged } from './members.js';
@@ -16,7 +16,6 @@ export {
   isJsonNumber,
   type JsonContainer,
   type JsonNumber,
-  type JsonObject,
   type JsonValue,
   jsonFloat,
   jsonInteger,
