@@ -1,6 +1,6 @@
 /** Keeps the first `count` items in an order. */
 export class Best<T> {
-  /** Once it is full, this is a binary heap with the worst item on top. */
+  /** A binary heap with the worst item on top. */
   private readonly items: T[] = [];
 
   constructor(
@@ -17,11 +17,11 @@ export class Best<T> {
   add(item: T): T | undefined {
     const { items, count, worst } = this;
     if (items.length < count) {
-      if (items.push(item) === count) for (let at = count >> 1; at >= 0; at--) this.sink(items[at], at);
+      this.rise(item);
       return undefined;
     }
     if (worst === undefined || this.order(item, worst) >= 0) return item;
-    this.sink(item, 0);
+    this.sink(item);
     return worst;
   }
 
@@ -29,9 +29,25 @@ export class Best<T> {
     return this.items.toSorted(this.order);
   }
 
-  private sink(item: T, at: number): void {
+  takeWorst(): T | undefined {
+    const [worst] = this.items;
+    const last = this.items.pop();
+    if (this.items.length > 0) this.sink(last!);
+    return worst;
+  }
+
+  private rise(item: T): void {
     const { items, order } = this;
-    for (let child = 2 * at + 1; child < items.length; child = 2 * at + 1) {
+    let at = items.push(item) - 1;
+    for (; at > 0 && order(items[(at - 1) >> 1], item) < 0; at = (at - 1) >> 1)
+      items[at] = items[(at - 1) >> 1];
+    items[at] = item;
+  }
+
+  private sink(item: T): void {
+    let at = 0;
+    const { items, order } = this;
+    for (let child = 1; child < items.length; child = 2 * at + 1) {
       if (child + 1 < items.length && order(items[child + 1], items[child]) > 0) child++;
       if (order(items[child], item) <= 0) break;
       items[at] = items[child];

@@ -183,7 +183,10 @@ class LazyDocument implements Document {
     const [value] = this.values[field.id];
     if (typeof value === 'object') return undefined;
     const keepsCase =
-      !field.isSortable || field.isUnnormalized || (field.type === 'TAG' && field.isCaseSensitive);
+      !field.isSortable ||
+      'json' in this.source ||
+      field.isUnnormalized ||
+      (field.type === 'TAG' && field.isCaseSensitive);
     return typeof value === 'string' && !keepsCase ? foldCase(value) : value;
   }
 

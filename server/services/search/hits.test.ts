@@ -43,7 +43,7 @@ test('SORTBY compares numbers by value and sortable texts in lower case, and put
 });
 
 test('a reply has the parts that were asked for, in RESP2 and RESP3', () => {
-  const options = 'WITHSCORES SCORER DISMAX WITHSORTKEYS SORTBY n RETURN 5 t AS name none n';
+  const options = 'WITHSCORES SCORER DISMAX WITHSORTKEYS SORTBY n RETURN 6 t AS name name none n';
   expect(hashes.reply(2, 'wolf', options)).toBe('*5 :1 b 2 #9 *4 n 9 name Wolf');
   expect(hashes.reply(3, 'wolf', options)).toBe(
     '%5 +attributes *0 +total_results :1 +format +STRING +results *1 ' +
@@ -86,6 +86,7 @@ test('Best keeps the first items and hands back all others', () => {
       const dropped = items.flatMap((item) => best.add(item) ?? []);
       items.sort(order);
       expect([best.sorted(), dropped.sort(order)]).toEqual([items.slice(0, count), items.slice(count)]);
+      for (const item of [...best.sorted().reverse(), undefined]) expect(best.takeWorst()).toBe(item);
     }),
   );
 });
@@ -95,4 +96,12 @@ test('a reply that RETURN makes too large is refused before any of it is written
   const request = hashes.request('*', 'RETURN 6 t AS x t AS y');
   expect(() => writeSearchReply(reply, request, 3, hashes.hits('*'), 300)).toThrow('more than 300 bytes');
   expect(reply.empty).toBe(true);
+});
+
+test('JSON texts are sorted as they were written', () => {
+  const index = new PlainIndex('ON JSON SCHEMA $.t AS t TEXT SORTABLE', {
+    a: { t: 'fox' },
+    b: { t: 'Wolf' },
+  });
+  expect(index.ranked('*', 'SORTBY t')).toBe('ba');
 });

@@ -74,7 +74,8 @@ function readReturned(words: Words): SearchRequest['returned'] {
   const identifiers = new Map<string, string>();
   while (!words.isDone) {
     const identifier = words.next('RETURN');
-    identifiers.set(words.accept('AS') ? words.next('RETURN path AS name') : identifier, identifier);
+    const name = words.accept('AS') ? words.next('RETURN path AS name') : identifier;
+    if (!identifiers.has(name)) identifiers.set(name, identifier);
     if (identifiers.size > MAX_FIELDS) throw beyondLimit(MAX_FIELDS, 'fields after RETURN');
   }
   return [...identifiers].map(([name, identifier]) => ({ name, identifier }));
