@@ -71,7 +71,7 @@ export async function measure(
   const cpu = ((cpuSeconds(system.pids) - before) * 1e6) / requests;
   const row = stdout.trim().split('\n').at(-1)!;
   // "test","rps","avg","min","p50","p95","p99","max"
-  const columns = row.slice(1, -1).split('","').map(Number);
+  const columns = row.slice(1, -1).split('","').slice(-8).map(Number);
   if (!(columns[1] > 0)) throw new Error(`redis-benchmark on ${system.name} failed: ${stdout}${stderr}`);
   return { throughput: columns[1], p50: columns[4], p99: columns[6], cpu };
 }

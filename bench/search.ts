@@ -62,7 +62,8 @@ async function compare(...all: readonly Contender[]): Promise<void> {
   for (const [i, [title]] of all.entries()) {
     const share =
       i === 0 ? '' : `, ${pairedRatio(runs[i], runs[0], 'throughput').toFixed(2)} of ${all[0][0]}`;
-    report.row(title, `${whole(medianFigures(runs[i]).throughput)} a second${share}`);
+    const { throughput, cpu } = medianFigures(runs[i]);
+    report.row(title, `${whole(throughput)} a second (${whole(cpu)} µs of processor time)${share}`);
   }
 }
 
