@@ -1,5 +1,6 @@
 import { ALL, DEFAULT, type Level } from '../../../cluster/ring/levels.js';
 import { hlcToMs } from '../../../cluster/versions/hlc.js';
+import { SEARCHED_PREFIX } from '../search/search-workload.js';
 import type { Outcome } from '../world/sim-call.js';
 import { WORLD_BEGINS } from '../world/sim-clock.js';
 import { SLOWEST_WIRE_MS } from '../world/sim-network.js';
@@ -197,9 +198,9 @@ function readAll(world: SimWorld, level: Level, visit: (key: string, outcome: Ou
   const dbOf = (name: string): number => held.get(name)?.db ?? 0;
   const keysOf = (name: string): string[] => [held.get(name)?.key ?? name];
   const keys = new Set([...checker.keys, ...[...held.keys()].sort()]);
-  // The checker tracks only the versions of database 0.
+  // The checker tracks only the versions of database 0, and not those that the clients of search write.
   const visitKnown: typeof visit = (key, outcome) => {
-    if (dbOf(key) === 0) visit(key, outcome);
+    if (dbOf(key) === 0 && !key.startsWith(SEARCHED_PREFIX)) visit(key, outcome);
   };
   const unread: string[] = [];
   let left = keys.size;

@@ -1,15 +1,20 @@
-import { BusyClient, count } from '../clients/client-habits.js';
+import { BusyClient, count, SURELY_NOT } from '../clients/client-habits.js';
 import { ClientLink, type Command, errorIn, type Reply } from '../commands/client-link.js';
 import type { SimWorld } from '../world/sim-world.js';
 
+export const SEARCHED_PREFIX = 'doc:';
 const GROUPS = 3;
-const SCHEMA = 'PREFIX 1 doc: SCHEMA color TAG n NUMERIC words TEXT'.split(' ');
-/** One step makes the next of a group's three documents red, another one blue, and deletes the third. */
+const SCHEMA = `PREFIX 1 ${SEARCHED_PREFIX} SCHEMA color TAG n NUMERIC words TEXT`.split(' ');
+/**
+ * One step makes the next of a group's three documents red, another one blue, and deletes the third. A fourth
+ * document stays red.
+ */
 const ROTATE = `
   local n = redis.call('incr', KEYS[1])
-  local function doc(i) return 'doc:' .. KEYS[1] .. ':' .. (n + i) % 3 end
+  local function doc(i) return KEYS[1] .. ':' .. (n + i) % 3 end
   redis.call('hset', doc(0), 'color', 'red', 'n', n, 'words', 'burning coals')
   redis.call('hset', doc(1), 'color', 'blue', 'n', -n, 'words', 'cold coals')
+  redis.call('hset', KEYS[1] .. ':steady', 'color', 'red', 'n', n, 'words', 'coal burned ' .. n)
   redis.call('del', doc(2))
   return n`;
 /** Each of these matches exactly the red documents. */
@@ -26,14 +31,16 @@ export interface SearchPlan {
 type Request = readonly [commands: readonly Command[], judge: (reply: Reply) => void];
 
 /**
- * Clients that write documents, search them, and create and drop indexes. A search must find exactly one red
- * document of each group, which is no older than any client had seen when the search began.
+ * Clients that write documents, search them, and create and drop indexes. A search must find exactly the red
+ * documents, none older than any client had seen when the search began.
  */
 export class SearchWorkload {
   readonly clients: readonly BusyClient[];
   judged = 0;
   /** The highest number of each group that a client has seen. */
   private readonly seen = new Map<string, number>();
+  /** The number of each group's steps that may have run. */
+  private readonly sent = new Map<string, number>();
   /** The indexes that surely exist. The first one is never dropped. */
   private readonly living: string[] = [];
   private readonly dropped: string[] = [];
@@ -65,7 +72,7 @@ export class SearchWorkload {
             documents = figures.documents;
           });
         world.runUntil(() => documents >= 0);
-        if (documents < 2 * this.seen.size || documents > 2 * GROUPS)
+        if (documents < 3 * this.seen.size || documents > 3 * GROUPS)
           world.checker.violation(`${name} on ${address} counts ${documents} documents`);
       }
     }
@@ -73,7 +80,13 @@ export class SearchWorkload {
 
   private write(): Request {
     const group = `g${this.world.random.below(GROUPS)}`;
-    return [[['EVAL', ROTATE, '1', group]], (n) => typeof n === 'number' && this.see(group, n)];
+    const { sent } = this;
+    count(sent, group);
+    const judge = (reply: Reply): void => {
+      if (typeof reply === 'number') this.see(group, reply);
+      else if (SURELY_NOT.test(String(reply))) sent.set(group, sent.get(group)! - 1);
+    };
+    return [[['EVAL', ROTATE, '1', SEARCHED_PREFIX + group]], judge];
   }
 
   private define(): Request {
@@ -94,13 +107,13 @@ export class SearchWorkload {
     // A run that judges service takes every error for a failure.
     const isGone = !service.isOn && dropped.length > 0 && random.chance(0.1);
     const name = isGone ? dropped.at(-1)! : service.isOn ? living[0] : random.pick(living);
-    const command = ['FT.SEARCH', name, random.pick(QUERIES), 'RETURN', '1', 'n'];
+    const command = ['FT.SEARCH', name, random.pick(QUERIES), 'RETURN', '1', 'n', 'LIMIT', '0', '99'];
     const inMulti = [['MULTI'], command, ['EXEC']];
     const commands = random.pick([
       [command],
       [command],
       inMulti,
-      [['EVAL', SEARCH_SCRIPT, '1', 'k', ...command]],
+      [['EVAL', SEARCH_SCRIPT, '1', SEARCHED_PREFIX, ...command]],
     ]);
     const least = new Map(this.seen);
     const what = `${commands[0][0]} ${command.join(' ')}`;
@@ -116,17 +129,22 @@ export class SearchWorkload {
 
   private judge(what: string, [total, ...hits]: readonly Reply[], least: ReadonlyMap<string, number>): void {
     const wrong = (why: string): void => this.world.checker.violation(`${what} ${why}: ${total} ${hits}`);
-    const found = new Map<string, number>();
+    const found = new Set<Reply>();
     for (let i = 0; i < hits.length; i += 2) {
       const [, group, place] = String(hits[i]).split(':');
       const n = Number((hits[i + 1] as Reply[])[1]);
-      if (!(n > 0) || n % 3 !== Number(place)) wrong('returns a document that does not match');
-      if (found.has(group)) wrong('shows half of a step');
-      found.set(group, n);
+      if (!(n >= (least.get(group) ?? 1))) wrong(`returns an old or blue ${hits[i]}`);
+      if (place !== 'steady' && n % 3 !== Number(place)) wrong(`returns another document for ${hits[i]}`);
+      found.add(hits[i]);
       this.see(group, n);
     }
-    if (total !== hits.length / 2) wrong('counts wrongly');
-    for (const [group, n] of least) if ((found.get(group) ?? 0) < n) wrong(`misses step ${n} of ${group}`);
+    if (total !== found.size || total !== hits.length / 2) wrong('counts wrongly');
+    for (const [group, n] of least) {
+      // A search is no snapshot, so it may miss a document that matches only for a part of its time.
+      const isQuiet = this.sent.get(group) === n;
+      for (const place of isQuiet ? ['steady', n % 3] : ['steady'])
+        if (!found.has(`${SEARCHED_PREFIX}${group}:${place}`)) wrong(`misses ${place} of ${group}`);
+    }
     this.judged++;
   }
 
@@ -159,7 +177,10 @@ class SearchClient extends BusyClient {
       const reply = replies.at(-1)!;
       this.world.tell(`${this.name} at ${link.node.address}: ${what()}: ${reply}`);
       if (reply instanceof Error)
-        count(this.failures, `${reply.message.split(/[ \d]/)[0]} of ${commands[0][0]}`);
+        count(
+          this.failures,
+          `${reply.message.split(' ')[0].replace(/\d+:/, ' missing')} of ${commands[0][0]}`,
+        );
       judge(reply);
       queue.defer(() => {
         link.close();

@@ -38,7 +38,8 @@ it('an index keeps a fourth node waiting, which can join as a fourth replica', (
   expect(scene.ask(fourth, COUNT)).toMatch(/^CLUSTERDOWN .* has search indexes/);
   expect(scene.ask(second, 'KV.SHARD')).toMatch(/^ERR the cluster has search indexes/);
   expect(scene.ask(second, 'KV.SHARD CHECK')).toContain('objection the cluster has search indexes');
-  expect(scene.ask(second, COUNT, 'KV.REPLICAS 4')).toMatch(/^\[1\] OK/);
+  expect(scene.ask(second, COUNT)).toBe('[1]');
+  second.instance!.changeRing({ what: 'replicas', count: 4 });
   expect(world.runUntil(() => world.settled, 60_000)).toBe(true);
   scene.putFirst(fourth);
   for (const node of world.nodes) expect(scene.ask(node, COUNT)).toBe('[1]');

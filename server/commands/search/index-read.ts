@@ -15,6 +15,8 @@ import { checkRights, joined, replyInOrder, SEARCH_ROW, statusReply } from './se
 const MOST_REQUEST_BYTES = 16 << 20;
 /** A longer reply is refused, whatever `max-command-memory` allows. It must fit into one message. */
 const MOST_REPLY_BYTES = 256 << 20;
+/** A read that a dropped index or a failed disk write has interrupted runs again this often. */
+const MOST_RETRIES = 3;
 /** The leader's result for a read that must come again as a large request. No reply is empty. */
 const OUTGROWN = '';
 
@@ -63,6 +65,7 @@ export function askLeader(call: ServerCall, argv: readonly string[], done: (repl
   const topology = server.topology();
   if (topology !== null && (!topology.unsharded || topology.clusterLevel < ClusterLevel.Modules))
     return done(statusReply(unknownIndex(spec, argv)));
+  let retries = isRepeatable ? MOST_RETRIES : 0;
   const ask = (size: 'small' | 'large', told: (reply: string) => void): void => {
     const request = packStrings([spec.name, String(call.reply.resp), size, rights.text, ...argv]);
     if (request === undefined || request.length > MOST_REQUEST_BYTES)
@@ -72,7 +75,11 @@ export function askLeader(call: ServerCall, argv: readonly string[], done: (repl
       isRepeatable,
       // A client that has only closed its sending side still reads its replies.
       isWanted: () => !client.hasLeft || server.clients.has(client.id),
-      done: (failure, reply) => told(failure === null ? reply : statusReply(failure)),
+      done: (failure, reply) => {
+        if (failure !== null) told(statusReply(failure));
+        else if (reply.startsWith('-TRYAGAIN') && retries-- > 0) ask(size, told);
+        else told(reply);
+      },
     });
   };
   ask(isRepeatable ? 'small' : 'large', (reply) => {
