@@ -21,6 +21,7 @@ import {
   type SavedRows,
 } from './execution/node/index.js';
 import { DenialLog, usersOf } from './services/acl/index.js';
+import { Aggregator } from './services/aggregate/index.js';
 import {
   FollowedImport,
   Origin,
@@ -41,7 +42,7 @@ import { ClusterSearch } from './services/search-catalog/index.js';
 import { SearchIndexes } from './services/search-index/index.js';
 import { CrossSlotWatch } from './services/sharding/index.js';
 import { Tracking } from './services/tracking/index.js';
-import { luaLimits, searchBytes } from './settings/config/index.js';
+import { commandBytes, luaLimits, searchBytes } from './settings/config/index.js';
 
 /** The delay before asking peers for a script again, after none of them answered. */
 const LATER_MS = 50;
@@ -325,6 +326,7 @@ export class Frontend {
       backups: this.backups,
       scripts: this.makeScripts(),
       search: this.makeSearch(),
+      aggregator: new Aggregator(clock, host.random, () => commandBytes(settings.values)),
       origin: this.makeOrigin(),
       followed: this.makeFollowed(),
       sharedEvents: this.makeSharedEvents(),

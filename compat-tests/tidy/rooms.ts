@@ -11,7 +11,7 @@ const FLOORS: Readonly<Record<string, string>> = {
   protocol: 'resp/ formats/',
   settings: 'config/ tls/',
   services: `table/ streams/ json/ bloom/ search/ rdb/ acl/ client/ hot-keys/ policies/ pubsub/ tracking/ scripts/ observe/
-    sharding/ search-index/ search-catalog/ call/ info/ notifications/ migration/`,
+    sharding/ aggregate/ search-index/ search-catalog/ call/ info/ notifications/ migration/`,
   commands: '',
   execution: 'node/ exec/ backup/',
   connections: 'net/ sentinel/',

@@ -21,16 +21,19 @@ export const infoCommand: ReadingSpec = indexRead({
   complexity: 'O(N) for N fields',
   syntax: 'FT.INFO index',
   unknown: UNKNOWN_INDEX,
-  answer({ index, reply, after }) {
+  answer({ index, reply, after, server }) {
     const tell = after((figures: IndexStatistics) =>
-      write(reply, infoOf(index.definition, figures, reply.resp)),
+      write(
+        reply,
+        infoOf(index.definition, figures, server.aggregator.cursors.figures(index.id), reply.resp),
+      ),
     );
     index.statistics((figures) => tell(null, figures));
   },
 });
 
 /** node-redis 4 reads the fields by their positions, up to `stopwords_list`. */
-function infoOf(definition: IndexDefinition, figures: IndexStatistics, resp: number): Items {
+function infoOf(definition: IndexDefinition, figures: IndexStatistics, cursors: Items, resp: number): Items {
   const { name, flags, on, prefixes, score, scoreField, stopWords, fields } = definition;
   const { documents, rows, bytes, failures, isFilling, filledShare } = figures;
   return {
@@ -61,7 +64,7 @@ function infoOf(definition: IndexDefinition, figures: IndexStatistics, resp: num
       ...all(0, 'bytes_collected total_ms_run total_cycles average_cycle_time_ms last_run_time_ms'),
       ...all(0, 'gc_numeric_trees_missed gc_blocks_denied'),
     },
-    cursor_stats: all(0n, 'global_idle global_total index_capacity index_total'),
+    cursor_stats: cursors,
     ...(stopWords !== undefined && { stopwords_list: stopWords }),
     total_indexing_time: 0,
     number_of_uses: 0n,

@@ -2,6 +2,7 @@ import { CommandError, ReplyWriter } from '../../protocol/resp/index.js';
 import type { ServerCommandSpec } from '../../services/call/index.js';
 import { fieldNamed, parseSearch, writeSearchReply } from '../../services/search/index.js';
 import type { Found } from '../../services/search-index/index.js';
+import { aggregateCommands } from './aggregate.js';
 import { alteringCommands, creatingCommands } from './definitions.js';
 import { dropCommands } from './drop.js';
 import { indexRead } from './index-read.js';
@@ -75,6 +76,7 @@ export const searchCommands: readonly ServerCommandSpec[] = [
   ...alteringCommands,
   ...dropCommands,
   search,
+  ...aggregateCommands,
   tagValues,
   infoCommand,
   list,

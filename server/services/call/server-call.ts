@@ -17,6 +17,7 @@ import type {
 import type { ReplyBytes, ReplyWriter } from '../../protocol/resp/index.js';
 import type { Settings } from '../../settings/config/index.js';
 import type { DenialLog, Rights, Users } from '../acl/index.js';
+import type { Aggregator } from '../aggregate/index.js';
 import type { Census, ClientState } from '../client/index.js';
 import type { HotKeys, HotReads } from '../hot-keys/index.js';
 import type { NodeReport, Stats } from '../observe/index.js';
@@ -142,6 +143,7 @@ export interface ServerContext {
   readonly hotReads: HotReads;
   readonly scripts: Scripts;
   readonly search: ClusterSearch;
+  readonly aggregator: Aggregator;
   readonly crossSlot: CrossSlotWatch;
   readonly backups: BackupCalls;
   readonly origin: Origin;

@@ -33,6 +33,7 @@ export interface IndexStatistics {
  * have to keep more than `mostBytes` of documents or values.
  */
 export interface SearchIndex {
+  readonly id: string;
   readonly definition: IndexDefinition;
   search(request: SearchRequest, mostBytes: number, done: Answer<Found>): void;
   /** Visits each hit once, in any order, until `visit` returns false or throws. */

@@ -66,7 +66,7 @@ class OpenIndex implements SearchIndex {
 
   constructor(
     private readonly all: SearchIndexes,
-    private readonly id: string,
+    readonly id: string,
     readonly definition: IndexDefinition,
   ) {
     const { fields, ...options } = definition;

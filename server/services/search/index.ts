@@ -48,4 +48,4 @@ export {
 } from './schema.js';
 export { foldCase } from './text.js';
 export { distanceBetween, ELEMENTS } from './vectors.js';
-export { badArguments, unsupported, Words } from './words.js';
+export { badArguments, shown, unsupported, Words } from './words.js';

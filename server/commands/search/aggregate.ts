@@ -1,0 +1,49 @@
+import type { ServerCommandSpec } from '../../services/call/index.js';
+import { shown } from '../../services/search/index.js';
+import { indexRead } from './index-read.js';
+import { SEARCH_ROW } from './search-row.js';
+
+const aggregate = indexRead({
+  name: 'ft.aggregate',
+  arity: -3,
+  summary: 'Groups, transforms and sorts the documents that match a query',
+  complexity: 'O(N) for N documents that may match',
+  syntax: 'FT.AGGREGATE index query [option ...]',
+  answer: (read) => read.server.aggregator.aggregate(read),
+});
+
+const cursor: ServerCommandSpec = {
+  ...SEARCH_ROW,
+  name: 'ft.cursor',
+  arity: -2,
+  flags: ['readonly', 'module'],
+  summary: 'Reads or deletes the cursor of an aggregation',
+  note: 'A cursor works through any node, and is lost when the leader changes',
+  complexity: 'That of the subcommand',
+  syntax: 'FT.CURSOR subcommand index cursor',
+  run: (call) => call.reply.error(`ERR unknown subcommand '${shown(call.argv[1])}'`),
+  subcommands: [
+    indexRead({
+      name: 'ft.cursor|read',
+      arity: -4,
+      summary: 'Returns the next rows of an aggregation',
+      complexity: 'O(N) for N rows',
+      syntax: 'FT.CURSOR READ index cursor [COUNT count] [MAXIDLE milliseconds]',
+      indexAt: 2,
+      isRepeatable: false,
+      answer: (read) => read.server.aggregator.readCursor(read),
+    }),
+    indexRead({
+      name: 'ft.cursor|del',
+      arity: 4,
+      summary: 'Discards the unread rows of an aggregation',
+      complexity: 'O(1)',
+      syntax: 'FT.CURSOR DEL index cursor',
+      indexAt: 2,
+      isRepeatable: false,
+      answer: (read) => read.server.aggregator.deleteCursor(read),
+    }),
+  ],
+};
+
+export const aggregateCommands: readonly ServerCommandSpec[] = [aggregate, cursor];

@@ -1,0 +1,3 @@
+// The pipeline of FT.AGGREGATE, and its cursors. It is fed with hits, and knows no storage.
+
+export { Aggregator } from './aggregator.js';

@@ -1,0 +1,101 @@
+import { CommandError } from '../../protocol/resp/index.js';
+import { shown } from '../search/index.js';
+import type { Budget } from './budget.js';
+import { type Expression, parseExpression } from './expression.js';
+import { Loader } from './loader.js';
+import { reducerOf } from './reducers.js';
+import { type AggregateRequest, type ArrangeStep, type GroupStep, type Step, withoutAt } from './request.js';
+import { Grouping, Limit, Sort, type Stage } from './stages.js';
+import { isTrue, type Row, sortOrder } from './values.js';
+
+/** The number of rows that a SORTBY without MAX or LIMIT gives. */
+const DEFAULT_SORTED = 10;
+
+/** Turns a request's steps into stages, and checks that each step finds the properties that it names. */
+export class Plan {
+  readonly loader: Loader;
+  readonly stages: Stage[] = [];
+  /** The properties that rows can have after the steps so far, in the order of the reply. */
+  columns: Set<string>;
+  /** The number of stages up to and including the last grouping. */
+  grouped = 0;
+
+  constructor(
+    private readonly request: AggregateRequest,
+    private readonly budget: Budget,
+    private readonly random: () => number,
+  ) {
+    this.loader = new Loader(request, budget);
+    this.columns = new Set(this.loader.readers.keys());
+    for (const step of request.steps) this.add(step);
+  }
+
+  private add(step: Step): void {
+    if (step.kind === 'group') this.addGrouping(step);
+    else if (step.kind === 'arrange') this.addArrangement(step);
+    else if (step.kind === 'load') this.loader.load(step.identifier, step.alias);
+    else if (step.kind === 'apply') this.addApply(this.expression(step.text), step.alias);
+    else {
+      const condition = this.expression(step.text);
+      this.stages.push({ push: (row) => isTrue(condition(row)) });
+    }
+    if ('alias' in step) this.columns.add(step.alias);
+  }
+
+  private addApply(expression: Expression, alias: string): void {
+    this.stages.push({
+      push(row) {
+        row.set(alias, expression(row));
+        return true;
+      },
+    });
+  }
+
+  private addGrouping(step: GroupStep): void {
+    const { budget, random } = this;
+    for (const name of step.properties) this.require(name, 'schema');
+    const inputs: string[] = [];
+    const property = (argument: string): string => {
+      const name = withoutAt(argument);
+      this.require(name, 'schema');
+      inputs.push(name);
+      return name;
+    };
+    const reducers = step.reducers.map(({ name, args }) =>
+      reducerOf(name, args, { budget, random, property }),
+    );
+    const columns = [...step.properties, ...step.reducers.map(({ alias }) => alias)];
+    const repeated = columns.find((name, i) => columns.indexOf(name) < i);
+    if (repeated !== undefined) throw new CommandError(`Property \`${repeated}\` specified more than once`);
+    this.columns = new Set(columns);
+    this.grouped = this.stages.push(new Grouping(step.properties, reducers, inputs, columns, budget));
+  }
+
+  private addArrangement({ keys, offset, count = DEFAULT_SORTED }: ArrangeStep): void {
+    for (const { property } of keys) this.require(property, 'schema');
+    const order = (a: Row, b: Row): number => {
+      for (const { property, isDescending } of keys) {
+        const found = sortOrder(a.get(property), b.get(property), isDescending);
+        if (found !== 0) return found;
+      }
+      return 0;
+    };
+    if (keys.length > 0) this.stages.push(new Sort(order, offset + count, this.budget));
+    this.stages.push(new Limit(offset, offset + count));
+  }
+
+  private expression(text: string): Expression {
+    return parseExpression(text, {
+      budget: this.budget,
+      require: (name) => this.require(name, 'pipeline'),
+      parameters: this.request.options.parameters,
+    });
+  }
+
+  private require(name: string, where: 'schema' | 'pipeline'): void {
+    this.loader.operands.add(name);
+    if (this.columns.has(name) || (this.grouped === 0 && this.loader.loadImplicitly(name)))
+      this.columns.add(name);
+    else throw new CommandError(`Property \`${shown(name)}\` not loaded nor in ${where}`);
+  }
+}

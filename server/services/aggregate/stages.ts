@@ -1,0 +1,166 @@
+// The stages of a pipeline that count or keep rows.
+import type { Budget } from './budget.js';
+import type { Accumulator, Reducer } from './reducers.js';
+import { identityOf, type Row, sizeOf, sizeOfRow, type Value } from './values.js';
+
+/** The estimated memory of a group, and again of each of its accumulators. */
+const GROUP_BYTES = 400;
+
+export interface Stage {
+  /** Returns true if the row goes on to the next stage. */
+  push(row: Row): boolean;
+  /** Gives out the kept rows after the last push. An undefined only offers a pause. */
+  drain?(): Iterable<Row | undefined>;
+  /** The number of rows that a limit has left out. */
+  readonly cut?: number;
+  /** True if no further row can pass. */
+  readonly isFull?: boolean;
+}
+
+export class Limit implements Stage {
+  cut = 0;
+  isFull = false;
+  private seen = 0;
+
+  constructor(
+    private readonly offset: number,
+    private readonly end: number,
+  ) {}
+
+  push(): boolean {
+    const passes = ++this.seen > this.offset && this.seen <= this.end;
+    if (!passes) this.cut++;
+    this.isFull = this.seen >= this.end;
+    return passes;
+  }
+}
+
+interface Ranked {
+  readonly row: Row;
+  /** Breaks ties, so that the pages of one query do not overlap. */
+  readonly arrival: number;
+}
+
+/** Keeps the first `count` rows of an order, in a heap with the last of them on top. */
+export class Sort implements Stage {
+  cut = 0;
+  private readonly heap: Ranked[] = [];
+
+  constructor(
+    private readonly order: (a: Row, b: Row) => number,
+    private readonly count: number,
+    private readonly budget: Budget,
+  ) {}
+
+  push(row: Row): boolean {
+    const { heap } = this;
+    const entry = { row, arrival: heap.length + this.cut };
+    if (heap.length === this.count) {
+      this.cut++;
+      if (heap.length === 0 || this.isAfter(entry, heap[0])) return false;
+      this.budget.keep(-sizeOfRow(this.pop()));
+    }
+    this.budget.keep(sizeOfRow(row));
+    let at = heap.length;
+    for (; at > 0 && this.isAfter(entry, heap[(at - 1) >> 1]); at = (at - 1) >> 1)
+      heap[at] = heap[(at - 1) >> 1];
+    heap[at] = entry;
+    return false;
+  }
+
+  *drain(): Iterable<Row | undefined> {
+    const backwards: Row[] = [];
+    while (this.heap.length > 0) {
+      backwards.push(this.pop());
+      yield;
+    }
+    for (let row = backwards.pop(); row !== undefined; row = backwards.pop()) {
+      this.budget.keep(-sizeOfRow(row));
+      yield row;
+    }
+  }
+
+  private pop(): Row {
+    const { heap } = this;
+    const { row } = heap[0];
+    const moved = heap.pop()!;
+    let at = 0;
+    for (let child = 1; child < heap.length; child = 2 * at + 1) {
+      if (child + 1 < heap.length && this.isAfter(heap[child + 1], heap[child])) child++;
+      if (this.isAfter(moved, heap[child])) break;
+      heap[at] = heap[child];
+      at = child;
+    }
+    if (heap.length > 0) heap[at] = moved;
+    return row;
+  }
+
+  private isAfter(a: Ranked, b: Ranked): boolean {
+    return (this.order(a.row, b.row) || a.arrival - b.arrival) > 0;
+  }
+}
+
+interface Group {
+  readonly values: Value[];
+  readonly accumulators: readonly Accumulator[];
+}
+
+export class Grouping implements Stage {
+  private readonly groups = new Map<string, Group>();
+
+  /** The reducers read the `inputs`. `columns` names the properties and then the results of the reducers. */
+  constructor(
+    private readonly properties: readonly string[],
+    private readonly reducers: readonly Reducer[],
+    private readonly inputs: readonly string[],
+    private readonly columns: readonly string[],
+    private readonly budget: Budget,
+  ) {}
+
+  push(row: Row): boolean {
+    this.spread(row, []);
+    return false;
+  }
+
+  *drain(): Iterable<Row> {
+    for (const [identity, { values, accumulators }] of this.groups) {
+      this.groups.delete(identity);
+      this.budget.keep(-this.bytesOf(values));
+      const all = [...values, ...accumulators.map((each) => each.result())];
+      yield new Map(this.columns.map((name, i) => [name, all[i]]));
+    }
+  }
+
+  /** A row with lists belongs to one group for each combination of their items. */
+  private spread(row: Row, chosen: Value[]): void {
+    if (chosen.length === this.properties.length) {
+      this.budget.work(
+        this.inputs.reduce((sum, name) => sum + sizeOf(row.get(name) ?? null), this.bytesOf(chosen)),
+      );
+      for (const accumulator of this.groupOf(chosen).accumulators) accumulator.add(row);
+      return;
+    }
+    const value = row.get(this.properties[chosen.length]) ?? null;
+    const items = Array.isArray(value) ? value : [value];
+    for (const item of items.length > 0 ? items : [null]) {
+      chosen.push(item);
+      this.spread(row, chosen);
+      chosen.pop();
+    }
+  }
+
+  private groupOf(values: Value[]): Group {
+    const identity = identityOf(values);
+    let group = this.groups.get(identity);
+    if (group === undefined) {
+      this.budget.keep(this.bytesOf(values));
+      group = { values: [...values], accumulators: this.reducers.map((start) => start()) };
+      this.groups.set(identity, group);
+    }
+    return group;
+  }
+
+  private bytesOf(values: Value[]): number {
+    return 2 * sizeOf(values) + GROUP_BYTES * (1 + this.reducers.length);
+  }
+}

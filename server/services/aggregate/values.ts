@@ -1,0 +1,76 @@
+import { strtod } from '../../protocol/formats/index.js';
+import { detached } from '../json/index.js';
+import { numberText } from '../search/index.js';
+
+export type Value = null | number | string | Value[];
+
+/** A property that a document lacks is not in its row. */
+export type Row = Map<string, Value>;
+
+/** The estimated memory of a value and its entry in a map, apart from its text. */
+export const VALUE_BYTES = 64;
+const ROW_BYTES = 160;
+
+export function sizeOf(value: Value): number {
+  if (Array.isArray(value)) return value.reduce<number>((sum, item) => sum + sizeOf(item), VALUE_BYTES);
+  return VALUE_BYTES + (typeof value === 'string' ? value.length : 0);
+}
+
+export function sizeOfRow(row: Row): number {
+  let bytes = ROW_BYTES;
+  for (const [name, value] of row) bytes += name.length + sizeOf(value);
+  return bytes;
+}
+
+/** V8 copies shorter substrings. Longer ones point into their source. */
+const SHORTEST_SLICE = 13;
+
+/** Returns a copy that does not keep the document alive that the text was cut from. */
+export function ownText(text: string): string {
+  return text.length < SHORTEST_SLICE ? text : detached(text);
+}
+
+export function numberIn(value: Value | undefined): number | undefined {
+  if (typeof value === 'string') return strtod(value);
+  return typeof value === 'number' ? value : undefined;
+}
+
+export function textOf(value: Value): string {
+  if (typeof value === 'string') return value;
+  if (value === null) return '(null)';
+  return Array.isArray(value) ? value.map(textOf).join() : numberText(value);
+}
+
+export function isTrue(value: Value): boolean {
+  return typeof value === 'number' ? value !== 0 : value !== null && value.length > 0;
+}
+
+/** A total order: null, numbers, NaN, strings by their bytes, lists. */
+export function compare(a: Value, b: Value): number {
+  const byKind = kindOf(a) - kindOf(b);
+  if (byKind !== 0 || a === null || b === null) return byKind;
+  if (!Array.isArray(a) || !Array.isArray(b)) return a < b ? -1 : Number(a > b);
+  for (let i = 0; i < a.length && i < b.length; i++) {
+    const order = compare(a[i], b[i]);
+    if (order !== 0) return order;
+  }
+  return a.length - b.length;
+}
+
+function kindOf(value: Value): number {
+  if (typeof value === 'number') return Number.isNaN(value) ? 2 : 1;
+  if (typeof value === 'string') return 3;
+  return value === null ? 0 : 4;
+}
+
+/** The order of SORTBY. Missing values come last in both directions. */
+export function sortOrder(a: Value | undefined, b: Value | undefined, isDescending: boolean): number {
+  const [x, y] = [a ?? null, b ?? null];
+  return isDescending || x === null || y === null ? compare(y, x) : compare(x, y);
+}
+
+/** Returns a text that only equal values share. */
+export function identityOf(value: Value): string {
+  if (Array.isArray(value)) return `[${value.map(identityOf).join()}]`;
+  return typeof value === 'string' ? `${value.length}:${value}` : String(value);
+}
