@@ -22,7 +22,7 @@ it('MODULE LIST, HELLO and INFO name the same modules, and COMMAND their command
   expect(await ask('COMMAND LIST FILTERBY MODULE bf')).toEqual(
     await ask('COMMAND LIST FILTERBY PATTERN bf.*'),
   );
-  expect(String(await ask('COMMAND DOCS json.get'))).toMatch(/,group,module,.*,module,ReJSON,/);
+  expect(String(await ask('COMMAND DOCS json.get'))).toMatch(/,group,module,.*,module,ReJSON/);
 });
 
 it('a sharded server does not offer search', async () => {

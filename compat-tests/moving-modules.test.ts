@@ -57,8 +57,8 @@ async function expectSameKeys(): Promise<void> {
 }
 
 beforeAll(async () => {
-  const first = { 'load-from': fileWith('first.rdb', OF_REDIS_8) };
-  clusters.push(await RingCluster.start(3, {}, undefined, undefined, [first]));
+  fileWith('dump.rdb', OF_REDIS_8);
+  clusters.push(await RingCluster.start(3, {}, undefined, undefined, [{ 'load-from': folder.path }]));
   member = clusters[0].nodes[1];
   clusters.push(
     await RingCluster.start(1, {
@@ -93,7 +93,7 @@ it('RESTORE keeps the old value if a dump is damaged, or unpacks beyond max-comm
 });
 
 it.each([
-  ['a backup', 'ringkv backup - --port FROM > FILE', 'redis-check-rdb FILE && ringkv restore FILE --port TO'],
+  ['a backup', 'ringkv backup - --format redis-7 --port FROM > FILE', 'redis-check-rdb FILE && ringkv restore FILE --port TO'],
   ['an export', 'ringkv export --port FROM > FILE', 'redis-cli -p TO --pipe < FILE'],
 ])('%s brings back documents, filters, expiries, indexes and aliases', async (_, ...lines) => {
   await fill(member);
