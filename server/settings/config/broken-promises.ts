@@ -27,7 +27,7 @@ export const BROKEN_PROMISES: Readonly<Record<string, BrokenPromise>> = {
   'hide-user-data-from-log': unless('no', 'RingKV cannot hide user data: warnings in its log may name keys'),
   'maxmemory-clients': unless(
     '0',
-    'RingKV limits memory only per client: use client-output-buffer-limit and client-query-buffer-limit',
+    'the memory of all clients follows memory-limit; for each client, use client-output-buffer-limit and client-query-buffer-limit',
   ),
   'bind-source-addr': unless(
     '',

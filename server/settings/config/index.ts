@@ -41,6 +41,7 @@ export type { SettingRow } from './setting-row.js';
 export { envName, SettingError, Settings } from './settings.js';
 export { isOnlyOfRedis } from './settings-file.js';
 export {
+  SETTING_TOPICS,
   SETTINGS,
   type SettingName,
   type SettingValues,

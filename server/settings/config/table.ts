@@ -27,6 +27,19 @@ export const SETTINGS = {
   ...OBSERVING,
 } as const;
 
+/** The same rows by topic, under the headings of `docs/settings.md`. */
+export const SETTING_TOPICS: Readonly<Record<string, Readonly<Record<string, SettingRow>>>> = {
+  'Addresses, files and logs': NODE,
+  'Members and sharding': CLUSTER,
+  'Consistency and durability': REPLICATION,
+  'Users and TLS': SECURITY,
+  Clients: CLIENTS,
+  'Memory and eviction': { ...MEMORY, ...EVICTION },
+  Backups: BACKUPS,
+  "Loading Redis's files": LOADING,
+  'Slow log, latency and events': OBSERVING,
+};
+
 export type SettingName = keyof typeof SETTINGS;
 
 type Camel<S extends string> = S extends `${infer Head}-${infer Tail}`

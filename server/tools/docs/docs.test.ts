@@ -1,11 +1,19 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { SETTINGS } from '../../settings/config/index.js';
 import { commandsPage } from './commands-page.js';
 import { PAGES } from './generate.js';
+import { settingsPage } from './settings-page.js';
 
 describe('the reference pages', () => {
   it.each(Object.entries(PAGES))('%s matches the tables (if not, run npm run docs)', (path, page) => {
     expect(readFileSync(path, 'utf8')).toBe(page());
+  });
+
+  it('lists every setting under exactly one heading', () => {
+    const [own] = settingsPage().split('## Settings of Redis');
+    const listed = [...own.matchAll(/^\| `(.+?)`/gm)].map(([, name]) => name);
+    expect(listed.sort()).toEqual(Object.keys(SETTINGS).sort());
   });
 
   it.each([

@@ -9,7 +9,7 @@ export const EVICTION = {
   maxmemory: row(
     memory(0, Number.MAX_SAFE_INTEGER),
     '0',
-    "Limit on the size of this node's live keys and values on disk (docs/cache.md); 0 = no limit.",
+    "Off by default. Limits this node's live keys and values on disk, not its memory (docs/cache.md). With noeviction, see `maxmemory-enforce`; 0 = no limit.",
     mutableBytes,
   ),
   'maxmemory-policy': row(

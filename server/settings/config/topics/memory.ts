@@ -31,7 +31,7 @@ export const MEMORY = {
   'max-stored-elements': row(
     integer(1000, 2 ** 32),
     '4294967296',
-    'In a cluster, the most elements that one `RENAME`, `COPY`, `MOVE`, `RESTORE` or `...STORE` may write. Other clients wait meanwhile. By default only `max-command-memory` bounds these commands. It does not bound `ringkv import --follow`.',
+    'Off by default. Lower it to refuse a `RENAME`, `COPY`, `MOVE`, `RESTORE` or `...STORE` that would write more elements in a cluster, where other clients wait meanwhile. It does not bound `ringkv import --follow`.',
     { mutable: true },
   ),
   'hot-key-cache-ms': row(
@@ -43,7 +43,7 @@ export const MEMORY = {
   'hot-key-cache-size': row(
     memory(0, 64 * GB),
     '16mb',
-    'Memory for cached replies of hot keys.',
+    'Memory for cached replies of hot keys. Unused unless `hot-key-cache-ms` is set.',
     mutableBytes,
   ),
   'max-pending-write-bytes': row(

@@ -19,7 +19,7 @@ export const REPLICATION = {
   'min-replicas-to-write': row(
     integer(0, 2 ** 31 - 1),
     '0',
-    "Refuse a write with NOREPLICAS unless this many replicas of its keys are up in addition to the first. It applies to this node's clients at every consistency level. Nodes that stand in for absent replicas do not count.",
+    "0 = off. Refuse a write with NOREPLICAS unless this many replicas of its keys are up in addition to the first. It applies to this node's clients at every consistency level. Nodes that stand in for absent replicas do not count.",
     mutable,
   ),
   'min-replicas-max-lag': row(
@@ -31,13 +31,13 @@ export const REPLICATION = {
   sloppy: row(
     yesNo(),
     'yes',
-    "While replicas of a key are down, other nodes take its writes and hand them over later. no = refuse a write that cannot reach enough of the key's own replicas.",
+    "While replicas of a key are down in a sharded cluster, other nodes take its writes and hand them over later. no = refuse a write that cannot reach enough of the key's own replicas.",
     { shared: true },
   ),
   appendfsync: row(
     oneOf('everysec', 'always', 'no'),
     'everysec',
-    'When the log is synced to disk: once a second, before each acknowledgement, or when the system decides. If it is not set, a cluster that has sharded itself uses always.',
+    'When the log is synced to disk: once a second, before each acknowledgement, or when the system decides. An unsharded cluster syncs every quorum write regardless. If it is not set, a cluster that has sharded itself uses always.',
     mutable,
   ),
   'request-timeout': row(
