@@ -8,7 +8,7 @@ const run = promisify(execFile);
 it('docs/planning.md shows what ringkv plan answers', async () => {
   const guide = readFileSync('docs/planning.md', 'utf8');
   const examples = [...guide.matchAll(/^\$ ringkv (plan [^\n]*)\n(.*?)\n(```|\.\.\.)$/gms)];
-  expect(examples).toHaveLength(3);
+  expect(examples).toHaveLength(2);
   for (const [, command, answer, end] of examples) {
     const { stdout } = await run(process.execPath, ['dist/server/main.js', ...command.split(' ')]);
     const shown = end === '...' ? stdout.split('\n\n')[0] : stdout;

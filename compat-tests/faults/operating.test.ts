@@ -22,6 +22,8 @@ const NOT_CARRIED_OUT: Readonly<Record<string, readonly string[]>> = {
     '`appendfsync`',
     'Deleted keys',
     'Lua scripts',
+    'Reporting a vulnerability',
+    'Logs',
     'Prometheus',
     'Monitors for Redis',
     'What to watch',
@@ -36,15 +38,8 @@ const NOT_CARRIED_OUT: Readonly<Record<string, readonly string[]>> = {
   'it takes an older build, with which upgrade.test.ts runs the workload': [
     'The cluster level',
     'Versions before 0.14.0',
-    'What changes with the version',
-    'From 0.1.0',
-    'From 0.7.1',
-    'From 0.14.0',
-    'From 0.18.0',
-    'From 0.19.0',
-    'From 0.20.0',
-    'From 0.21.0',
-    'From 0.22.0',
+    'What to check',
+    ...topics(guide()).filter((topic) => topic.startsWith('Older than ')),
   ],
   'export.test.ts and export-whole.test.ts have its cases': ['What an export holds'],
   'bgsave.test.ts has its cases': ['Scheduled backups'],
@@ -122,12 +117,12 @@ it('every topic of the guide is carried out under the workload, or has a reason 
   expect([...known].sort()).toEqual([...new Set(topics(guide()))].sort());
   expect(sections(guide()).map(({ title }) => title)).toEqual([
     'First cluster',
+    'Replacing a dead machine',
     'Sharding',
     'Growing',
-    'Upgrading',
-    'Replacing a dead machine',
     'Shrinking',
     'Changing the number of replicas',
+    'Node by node',
     'Taking a backup',
     'Restoring',
     'Export and import',
@@ -180,6 +175,13 @@ withCluster(
       expect(unshard.text).toMatch(/the cluster is unsharded\n$/);
     });
 
+    procedure(['Node by node'], 'one after the other starts again', async () => {
+      const before = [...machines.servers.values()];
+      await machines.carryOut(blocksOf('Node by node'));
+      expect(before.filter(({ running }) => running)).toEqual([]);
+      expect(machines.running()).toEqual(THREE);
+    });
+
     procedure(
       ['Growing', 'Speed of the move', 'A larger machine'],
       'a fourth joins, and gets more',
@@ -196,13 +198,6 @@ withCluster(
         }
       },
     );
-
-    procedure(['Upgrading'], 'one after the other starts again', async () => {
-      const before = [...machines.servers.values()];
-      await machines.carryOut(blocksOf('Upgrading'));
-      expect(before.filter(({ running }) => running)).toEqual([]);
-      expect(machines.running()).toEqual(numbered(1, 2, 3, 4));
-    });
 
     const isRemoval = ({ commands }: Block): boolean => commands.join().includes('ringkv remove');
     const replacing = blocksOf('Replacing a dead machine');

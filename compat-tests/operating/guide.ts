@@ -12,7 +12,7 @@ export interface Section {
   readonly blocks: readonly Block[];
 }
 
-const PAGES: readonly string[] = ['cluster', 'backups', 'security', 'monitoring', 'deploying'];
+const PAGES: readonly string[] = ['cluster', 'upgrading', 'backups', 'security', 'monitoring', 'deploying'];
 const SECTION = /^## (.*)$/m;
 const BLOCK = /^```sh\n# on (?:each of )?([\d. ]+)(?:, .*)?\n([^`]*)^```$/gm;
 

@@ -31,6 +31,6 @@ export const MEASURED = {
   fillKeysPerSecond: 35_000,
   /** The default of `stream-throttle`, which bounds that rate for long values. */
   fillBytesPerSecond: 24 * 1024 ** 2,
-  /** The largest number of nodes with which the ring has been tested. */
+  /** The largest number of nodes for which a placement has been computed. No such cluster has run. */
   nodes: 1000,
 } as const;

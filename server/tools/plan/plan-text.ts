@@ -40,7 +40,7 @@ export function warnings({ machines, nodesEach }: Plan): string[] {
   const nodes = machines * nodesEach;
   if (nodes <= MEASURED.nodes) return [];
   return [
-    `Nobody has tried RingKV with more than ${MEASURED.nodes.toLocaleString('en')} nodes, and this plan needs ${nodes.toLocaleString('en')}: use several clusters.`,
+    `Even the placement of keys has been checked only up to ${MEASURED.nodes.toLocaleString('en')} nodes, and this plan needs ${nodes.toLocaleString('en')}: use several clusters.`,
   ];
 }
 
