@@ -80,7 +80,7 @@ function unknownFiles({ text }: Page, files: readonly string[]): string[] {
 function unknownScripts({ text }: Page): string[] {
   const { scripts } = JSON.parse(readFileSync('package.json', 'utf8'));
   const launched: Record<string, object> = { bench: BENCHMARKS, example: EXAMPLES };
-  return [...text.matchAll(/npm run (?:--\S+ )?([\w:]+)(?: -- ([a-z][\w-]*))?/g)]
+  return [...text.matchAll(/npm run (?:--\S+ )?(\w[\w:-]*)(?: -- ([a-z][\w-]*))?/g)]
     .filter(
       ([, script, name]) => !(script in scripts) || (name && launched[script] && !(name in launched[script])),
     )
