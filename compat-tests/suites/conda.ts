@@ -14,6 +14,7 @@ const PROGRAMS: Readonly<Record<string, readonly [from: string, program: string]
   NEWEST_REDIS: ['redis-server=8.8', 'redis-server'],
   VALKEY: ['valkey-server', 'valkey-server'],
   HELM: ['kubernetes-helm', 'helm'],
+  REDISVL_PYTHON: ['redisvl=0.16', 'python'],
 };
 
 /** Installs each program into a temporary folder and sets its variable, unless that is set already. */
