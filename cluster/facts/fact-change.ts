@@ -53,6 +53,7 @@ export class FactChange<Result> {
     private readonly voter: FactVoter,
     private readonly edit: Edit<Result>,
     private readonly done: (outcome: FactOutcome<Result>) => void,
+    private retries = 0,
   ) {}
 
   start(): void {
@@ -115,6 +116,7 @@ export class FactChange<Result> {
       else if (!node.ready) this.fail(HAS_LEFT);
       else if (node.topology.epoch !== epoch || outcome === 'lost') this.retry();
       else if (outcome === 'won') won();
+      else if (this.retries-- > 0) this.retry();
       else
         this.fail(
           `too few of the ${peers.length + 1} nodes could confirm the change: check for nodes that are down or are still refilling a new disk`,

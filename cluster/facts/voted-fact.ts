@@ -123,9 +123,10 @@ export class VotedFact implements NodePart {
 
   /**
    * Applies an edit to the text, after this node's earlier changes. In a single-node cluster with no change
-   * queued, the new text is visible before this method returns.
+   * queued, the new text is visible before this method returns. A round that too few nodes answer is repeated
+   * up to `retries` times.
    */
-  change<Result>(edit: Edit<Result>, done: (outcome: FactOutcome<Result>) => void): void {
+  change<Result>(edit: Edit<Result>, done: (outcome: FactOutcome<Result>) => void, retries = 0): void {
     const { world, voter, queue } = this;
     if (!world.node.ready) return done({ failure: NOT_FORMED });
     if (world.node.topology.alone && queue.length === 0)
@@ -138,7 +139,9 @@ export class VotedFact implements NodePart {
       });
     };
     queue.push(() =>
-      world.node.ready ? new FactChange(world, voter, edit, end).start() : end({ failure: NOT_FORMED }),
+      world.node.ready
+        ? new FactChange(world, voter, edit, end, retries).start()
+        : end({ failure: NOT_FORMED }),
     );
     if (queue.length === 1) queue[0]();
   }

@@ -11,6 +11,9 @@ import type { SearchIndex, SearchIndexes } from '../search-index/index.js';
 import { Catalog, type ListedIndex } from './catalog.js';
 import { Lines, ReadTurns } from './read-turns.js';
 
+/** A vote that too few nodes answer is repeated this often. One node may have died as another came back. */
+const VOTE_RETRIES = 3;
+
 const NO_MAJORITY =
   'NOQUORUM the search indexes need a majority of the nodes: check for nodes that are down or are still refilling a new disk; nothing was changed';
 const INDEXES_LEFT = 'the keys were flushed, but the search indexes may remain';
@@ -131,6 +134,7 @@ export class ClusterSearch {
         return typeof next === 'string' ? { text, result: next } : { text: next.text, result: null };
       },
       (outcome) => done(outcome.failure === null ? outcome.result : outcome.failure),
+      VOTE_RETRIES,
     );
   }
 
