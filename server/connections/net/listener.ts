@@ -35,7 +35,7 @@ export class Listener {
    */
   private toStart = new Set<Session>();
   private toAnswer = new Set<Session>();
-  private nextId: number;
+  private accepted = 0;
   private readonly drainingClock: DrainingClock;
 
   constructor(host: ListenerHost) {
@@ -48,7 +48,6 @@ export class Listener {
     this.buffers = new ClientBuffers(ledger);
     node.addPart({ beforeRing: true, tick: (_, elapsedMs) => this.tick(elapsedMs) });
     this.drainingClock = { preciseNow, setTimer, afterReading: setImmediate };
-    this.nextId = host.firstClientId;
     host.turn.addStage('commands', () => this.startCommands());
     host.turn.addStage('clients', () => this.writeReplies());
     host.server.users.onChange((changes) => {
@@ -207,7 +206,7 @@ export class Listener {
       return undefined;
     }
     server.stats.totalConnections++;
-    const id = this.nextId++;
+    const id = this.host.firstClientId + this.accepted++;
     const address = shownAddress(path ?? socket.remoteAddress, socket.remotePort);
     const local = shownAddress(path ?? socket.localAddress, socket.localPort);
     const kill = (): void => connection.destroy();

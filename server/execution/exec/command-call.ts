@@ -441,7 +441,11 @@ export class CommandCall extends KeyAccess implements ServerCall {
       else this.reply.error(failure.ofRead().line);
     }
     if (this.isWrite) this.server.hotReads.written(this.keys);
-    if (this.isWrite && failure === null && this.inStats && !this.isInner) this.noteWrite();
+    if (this.isWrite && failure === null && this.inStats && !this.isInner) {
+      // `syncedCopies` tracks how many copies the client's writes have. A write without keys counts as ONE.
+      const level = !this.row.hasKeys ? ONE : this.serial ? SERIAL : this.writeLevel;
+      this.server.syncedCopies.wrote(this.client, level, this.startedAt);
+    }
     const notices = failure === null ? this.notices : null;
     this.onFinish?.();
     this.onFinish = undefined;
@@ -449,15 +453,6 @@ export class CommandCall extends KeyAccess implements ServerCall {
     this.done = true;
     this.owner.finished(this);
     if (notices !== null) for (const tell of notices) tell();
-  }
-
-  /**
-   * Records the write's consistency level in `syncedCopies`, which tracks how many copies the client's writes
-   * have. A write without keys has no level, and counts as ONE.
-   */
-  private noteWrite(): void {
-    const level = !this.row.hasKeys ? ONE : this.serial ? SERIAL : this.writeLevel;
-    this.server.syncedCopies.wrote(this.client, level, this.startedAt);
   }
 
   /** Runs a command that has no keys. The call finishes at once, unless its handler has called `later`. */

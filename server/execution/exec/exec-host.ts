@@ -36,9 +36,8 @@ export abstract class ExecHost {
    */
   get formingText(): string {
     const why = this.joinWaitsFor();
-    return why === null
-      ? `CLUSTERDOWN The cluster is forming, waiting for ${this.node.missing.join(', ') || 'the other members to agree'}`
-      : `CLUSTERDOWN This node is not a member of the cluster yet: ${why}`;
+    if (why !== null) return `CLUSTERDOWN This node is not a member of the cluster yet: ${why}`;
+    return `CLUSTERDOWN The cluster is forming, waiting for ${this.node.missing.join(', ') || 'the other members to agree'}`;
   }
 
   abstract newCall(): CommandCall;

@@ -278,11 +278,9 @@ export class ScriptRun implements ScriptCalls {
   private search(argv: readonly string[], row: CommandRow): string {
     const { needs, physical } = this.atomic;
     const operation = this.atomic.operation!;
-    checkSearchInScript(this.server, row, argv, (fits) =>
-      operation.places.some(
-        ({ db, key, record }, i) => operation.record(i) !== record && db === physical[0] && fits(key),
-      ),
-    );
+    const written = operation.places.filter(({ record }, i) => operation.record(i) !== record);
+    const keys = written.filter(({ db }) => db === physical[0]).map(({ key }) => key);
+    checkSearchInScript(this.server, row, argv, (fits) => keys.some((key) => fits(key)));
     // A short script waits at the head of the register's queue, where it would hold up all other writes.
     if (operation.mayWait && !needs.isLong) throw this.atomic.restartAsLong();
     const reply = this.runWithoutKeys(argv, row);

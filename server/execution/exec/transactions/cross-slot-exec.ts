@@ -94,8 +94,9 @@ export class CrossSlotExec extends Pieces {
     // not fail the transaction.
     let retries = queued.length > width ? 1 : 0;
     const end: ExecDone = (outcome) => {
-      if (outcome instanceof Failure && mayRepeat(commands, outcome) && retries-- > 0)
-        return host.together(commands, end);
+      const lacksQuorum = outcome instanceof Failure && outcome.lacksQuorum;
+      const mayRepeat = lacksQuorum && (outcome.isNotApplied || !commands.some(({ row }) => row.isWrite));
+      if (mayRepeat && retries-- > 0) return host.together(commands, end);
       for (let i = 0; i < places.length; i++) replies[places[i]] = replyAt(outcome!, i);
       const failure = Failure.inReply(replies[places[0]]);
       if (failure?.isRefusal && queued.some(({ row }) => row.isWrite)) this.failure ??= failure;
@@ -109,10 +110,9 @@ export class CrossSlotExec extends Pieces {
   }
 
   protected answer(): void {
-    this.done(this.failure?.isRefusal ? this.outcomeOf(this.failure) : (this.failure ?? this.replies));
-  }
-
-  private outcomeOf(refusal: Failure): Failure {
+    const { failure, done } = this;
+    if (!failure?.isRefusal) return done(failure ?? this.replies);
+    // Add to the refusal which commands were applied.
     const applied: number[] = [];
     const doubtful: number[] = [];
     this.replies.forEach((reply, place) => {
@@ -123,10 +123,10 @@ export class CrossSlotExec extends Pieces {
       else if (!isError(reply) || (row.isScript && !/not applied|nothing (of it )?was/.test(String(reply))))
         applied.push(place + 1);
     });
-    if (applied.length + doubtful.length === 0) return refusal;
+    if (applied.length + doubtful.length === 0) return done(failure);
     const lists = [`applied commands: ${rangesOf(applied)}`];
     if (doubtful.length > 0) lists.push(`commands that may have been applied: ${rangesOf(doubtful)}`);
-    return Failure.of(`${reasonOf(refusal.line)}; the transaction was applied in part (${lists.join('; ')})`);
+    done(Failure.of(`${reasonOf(failure.line)}; the transaction was applied in part (${lists.join('; ')})`));
   }
 }
 
@@ -166,11 +166,6 @@ function inSingleSlots(command: QueuedCommand): Queue {
   if (slotsOf(command).length === 1) return [command];
   if (!row.isWrite || row.spec.fanout === undefined) return [];
   return splitKeys(argv, row.spec.keys.step).map((argv) => ({ ...command, argv }));
-}
-
-/** Whether a failed part is safe to retry: it missed its quorum, and either was not applied or only reads. */
-function mayRepeat(commands: Queue, failure: Failure): boolean {
-  return failure.lacksQuorum && (failure.isNotApplied || !commands.some(({ row }) => row.isWrite));
 }
 
 /** The distinct slots of the command's keys. */
