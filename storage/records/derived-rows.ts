@@ -145,8 +145,12 @@ export class DerivedRows {
 
   /** Must be called for each put, while the entry still has its old record. */
   beforePut(entry: RecordEntry, record: KeyRecord | null): void {
-    for (const set of this.sets.values())
-      if (set.covers(entry.db, entry.key)) this.note(set, entry, recordOf(entry), record);
+    for (const set of this.sets.values()) {
+      if (!set.covers(entry.db, entry.key)) continue;
+      const before = recordOf(entry);
+      this.note(set, entry, before, record);
+      for (const watcher of set.watchers) watcher.replacing?.(entry.key, before);
+    }
   }
 
   /** Has the gathering commit bring the key's rows up to date. A key that failed to load is deferred. */

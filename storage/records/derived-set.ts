@@ -38,6 +38,8 @@ export interface SetDefinition {
 }
 
 export interface RowWatcher {
+  /** Called with a key's record, or UNKNOWN, before a put replaces it. */
+  replacing?(key: string, record: KeyRecord | null): void;
   /** Called when a row, or its deletion, is added to a batch. */
   changed(name: string, key: string, value: string | undefined): void;
   /** Called when reported changes were not written, or the set is dropped. */

@@ -26,7 +26,7 @@ export class Scan implements Candidates {
   private isWanted = true;
 
   constructor(
-    private readonly reading: Reading,
+    protected readonly reading: Reading,
     span: Span,
     private readonly filter: RowFilter = {},
   ) {

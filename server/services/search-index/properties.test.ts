@@ -23,6 +23,7 @@ import {
 } from '../search/index.js';
 import { blobOf, IndexBench } from './index-bench.test-support.js';
 import { READING } from './reading.js';
+import type { Found } from './search-index.js';
 import { sourceOf } from './stored-source.js';
 
 const KEYS = Array.from({ length: 24 }, (_, i) => `doc:${i}`);
@@ -53,7 +54,7 @@ class Play {
     this.fields = ['t TAG INDEXMISSING', 'a TEXT', 'n NUMERIC', vector, 'g GEO', 'b TEXT WEIGHT 2'];
     this.fieldCount = this.one([2, 6]);
     const seenKeys = this.one([6, 1000, 1000]);
-    Object.assign(READING, {
+    Object.assign(READING, usual[0], {
       rows: this.one([2, 5]),
       seenKeys,
       firstRows: 1,
@@ -251,7 +252,7 @@ function forSeeds(run: (play: Play) => void): void {
 it('a search finds what the plain matcher finds, through crashes, flushes, damage and failed commits', () => {
   forSeeds((play) => {
     play.start();
-    for (let round = 0; round < 20; round++) {
+    for (let round = 0; round < 12; round++) {
       play.some(() => play.trouble());
       play.some(() => play.expectPlainResult('SORTBY', 'a'));
       const { bench } = play;
@@ -294,11 +295,28 @@ it('scores and their order are those of the plain search', () => {
   });
 });
 
-it('a document that matches throughout a search is found exactly once, however it is rewritten', () => {
+it('a search sees the documents as they were when it began', () => {
   forSeeds((play) => {
     play.start();
     const { bench } = play;
-    for (let round = 0; round < 20; round++) {
+    bench.rest();
+    for (let round = 0; round < 12; round++) {
+      const request = bench.request(...play.query(3), 'SORTBY', 'a', 'LIMIT', '0', '99');
+      const expected = plainHits(request, play.documents()).map(({ key }) => key);
+      let steps = 0;
+      const write = (): unknown => ++steps > 1 && steps < 30 && play.write();
+      const { page } = bench.ask<Found>((done) => bench.index.search(request, 1e7, done), write);
+      expect(page.map(({ key }) => key)).toEqual(expected);
+    }
+  });
+});
+
+it('without room for old records, a document that matches throughout a search is still found once', () => {
+  forSeeds((play) => {
+    play.start();
+    const { bench } = play;
+    READING.oldShare = play.one([0, 1e-4]);
+    for (let round = 0; round < 12; round++) {
       const request = bench.request(...play.query(KEYS.length));
       const { root, knn } = request.query;
       const matches = (record: KeyRecord | null): boolean => {

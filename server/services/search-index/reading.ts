@@ -11,6 +11,7 @@ import {
   type RowWatcher,
   visitRecords,
 } from '../../../storage/records/index.js';
+import type { KeyRecord } from '../../../storage/values/index.js';
 import { CommandError } from '../../protocol/resp/index.js';
 import {
   type Document,
@@ -19,6 +20,7 @@ import {
   type IndexDefinition,
   IndexingFailure,
 } from '../search/index.js';
+import { OldRecords } from './old-records.js';
 import type { Span } from './row-names.js';
 import { sourceOf } from './stored-source.js';
 import { type Task, wait } from './task.js';
@@ -34,6 +36,8 @@ export const READING = {
   racedRows: 65_536,
   /** A search for vectors checks the nearest documents so far when it has this many candidates. */
   nearKeys: 8192,
+  /** The part of a request's memory that replaced records may take. */
+  oldShare: 1 / 4,
 };
 /** A search lets other work run after it has checked documents for so long. */
 const SLICE_MS = 6;
@@ -64,8 +68,10 @@ export type Visit = (key: string, document: Document) => boolean | Task<void>;
 export class Reading implements RowWatcher {
   /** The memory of the keys, hits and terms that the request holds. */
   bytes = 0;
-  /** Called for each row that is written during the request. */
+  /** Called for each row that is written or deleted during the request. */
   onRow: (name: string, key: string) => void = () => {};
+  readonly old: OldRecords;
+  private readonly now: number;
   private isBroken = false;
   /** The last commit that holds a record which the request has seen. */
   private seenSeq = 0;
@@ -75,10 +81,17 @@ export class Reading implements RowWatcher {
     readonly set: DerivedSet,
     readonly definition: IndexDefinition,
     readonly mostBytes: number,
-  ) {}
+  ) {
+    this.old = new OldRecords(mostBytes * READING.oldShare);
+    this.now = context.clock.now();
+  }
 
-  changed(name: string, key: string, value: string | undefined): void {
-    if (value !== undefined) this.onRow(name, key);
+  replacing(key: string, record: KeyRecord | null): void {
+    this.old.keep(key, record);
+  }
+
+  changed(name: string, key: string): void {
+    this.onRow(name, key);
   }
 
   broke(): void {
@@ -139,7 +152,7 @@ export class Reading implements RowWatcher {
     });
   }
 
-  /** Visits the present documents of those keys that have one. Returns false if `visit` has stopped. */
+  /** Visits the documents of those keys that have one. Returns false if `visit` has stopped. */
   *documents(keys: readonly string[], visit: Visit): Task<boolean> {
     const { store, clock } = this.context;
     const { db } = this.set.definition;
@@ -170,15 +183,21 @@ export class Reading implements RowWatcher {
   }
 
   private documentIn(entry: RecordEntry): Document | undefined {
-    const { store, clock } = this.context;
+    const { writers } = this.context.store;
+    const source = sourceOf(this.definition, this.recordOf(entry), this.now, writers, this.mostBytes);
+    const document = source && documentOf(this.definition, source);
+    return document instanceof IndexingFailure ? undefined : document;
+  }
+
+  private recordOf(entry: RecordEntry): KeyRecord | null {
+    const old = this.old.get(entry.key);
+    if (old !== undefined) return old;
     // A value that no replica has matches nothing. An error would make the whole index useless.
-    if (entry.lost) return undefined;
+    if (entry.lost) return null;
     if (entry.record === undefined)
       throw new CommandError(entry.loadFailure ?? 'ERR read failed: a document could not be loaded');
     this.seenSeq = Math.max(this.seenSeq, entry.dirtySeq);
-    const source = sourceOf(this.definition, entry.record, clock.now(), store.writers, this.mostBytes);
-    const document = source && documentOf(this.definition, source);
-    return document instanceof IndexingFailure ? undefined : document;
+    return entry.record;
   }
 }
 

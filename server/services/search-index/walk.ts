@@ -9,10 +9,21 @@ const COMPARED_SPANS = 32;
 /** The part of a request's memory that remembered keys may take. */
 const KEYS_SHARE = 1 / 4;
 
+class AllDocuments extends Scan {
+  constructor(reading: Reading) {
+    super(reading, spanOf(MANIFEST));
+  }
+
+  override *next(count: number): Task<readonly string[]> {
+    const keys = yield* super.next(count);
+    this.reading.old.pass(keys);
+    return keys;
+  }
+}
+
 /**
- * Visits the documents of a query's candidates, each at most once. A write may move a document from rows that
- * are still to be read to rows that were read already. So keys that get a row in the query's spans during the
- * walk are candidates too.
+ * Visits the documents of a query's candidates, each at most once. A write may remove a row before it is
+ * read. So keys whose rows in the query's spans change during the walk are candidates too.
  *
  * If there are too many keys to remember, the walk goes through the manifests. Each document has one, and it
  * never moves.
@@ -41,17 +52,14 @@ export class Walk {
     // Unsure keys come first, because one that gets its rows meanwhile is then found through those.
     const value = (slot: string): boolean => !this.isFull || slot.startsWith(UNLISTED);
     if (reading.set.deferred + reading.set.sum(SUMS.unsure) > 0)
-      yield* this.check(new Scan(reading, spanOf(UNSURE), { value }), true, () => false);
+      yield* this.check(new Scan(reading, spanOf(UNSURE), { value }), true);
     if (candidates !== undefined) {
       yield* this.check(candidates, true, () => this.isFull);
       reading.onRow = () => {};
     }
     const isAll = candidates === undefined || this.isFull;
-    yield* this.check(
-      isAll ? new Scan(reading, spanOf(MANIFEST)) : new Listed([...this.moved]),
-      false,
-      () => false,
-    );
+    if (isAll) yield* this.check(new AllDocuments(reading), false);
+    yield* this.check(new Listed([...(isAll ? reading.old.unvisited : this.moved)]), false);
   }
 
   private notice(spans: readonly Span[], name: string, key: string): void {
@@ -71,7 +79,7 @@ export class Walk {
     return true;
   }
 
-  private *check(candidates: Candidates, remembers: boolean, givesUp: () => boolean): Task<void> {
+  private *check(candidates: Candidates, remembers: boolean, givesUp = (): boolean => false): Task<void> {
     const isNew = (key: string): boolean => (remembers ? this.remember(this.seen, key) : !this.seen.has(key));
     for (let count = READING.firstRows; !candidates.isDone && !this.isStopped && !givesUp(); ) {
       count = Math.min(READING.rows, 4 * count);
