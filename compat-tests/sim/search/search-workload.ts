@@ -1,4 +1,4 @@
-import { BusyClient, count, SURELY_NOT } from '../clients/client-habits.js';
+import { BusyClient, count } from '../clients/client-habits.js';
 import { ClientLink, type Command, errorIn, type Reply } from '../commands/client-link.js';
 import type { SimWorld } from '../world/sim-world.js';
 
@@ -39,8 +39,6 @@ export class SearchWorkload {
   judged = 0;
   /** The highest number of each group that a client has seen. */
   private readonly seen = new Map<string, number>();
-  /** The number of each group's steps that may have run. */
-  private readonly sent = new Map<string, number>();
   /** The indexes that surely exist. The first one is never dropped. */
   private readonly living: string[] = [];
   private readonly dropped: string[] = [];
@@ -80,11 +78,8 @@ export class SearchWorkload {
 
   private write(): Request {
     const group = `g${this.world.random.below(GROUPS)}`;
-    const { sent } = this;
-    count(sent, group);
     const judge = (reply: Reply): void => {
       if (typeof reply === 'number') this.see(group, reply);
-      else if (SURELY_NOT.test(String(reply))) sent.set(group, sent.get(group)! - 1);
     };
     return [[['EVAL', ROTATE, '1', SEARCHED_PREFIX + group]], judge];
   }
@@ -130,21 +125,21 @@ export class SearchWorkload {
   private judge(what: string, [total, ...hits]: readonly Reply[], least: ReadonlyMap<string, number>): void {
     const wrong = (why: string): void => this.world.checker.violation(`${what} ${why}: ${total} ${hits}`);
     const found = new Set<Reply>();
+    const steps = new Map<string, number>();
     for (let i = 0; i < hits.length; i += 2) {
       const [, group, place] = String(hits[i]).split(':');
       const n = Number((hits[i + 1] as Reply[])[1]);
       if (!(n >= (least.get(group) ?? 1))) wrong(`returns an old or blue ${hits[i]}`);
       if (place !== 'steady' && n % 3 !== Number(place)) wrong(`returns another document for ${hits[i]}`);
+      if (n !== (steps.get(group) ?? n)) wrong(`mixes two steps of ${group}`);
+      steps.set(group, n);
       found.add(hits[i]);
       this.see(group, n);
     }
     if (total !== found.size || total !== hits.length / 2) wrong('counts wrongly');
-    for (const [group, n] of least) {
-      // A search is no snapshot, so it may miss a document that matches only for a part of its time.
-      const isQuiet = this.sent.get(group) === n;
-      for (const place of isQuiet ? ['steady', n % 3] : ['steady'])
+    for (const [group, n] of new Map([...least, ...steps]))
+      for (const place of ['steady', n % 3])
         if (!found.has(`${SEARCHED_PREFIX}${group}:${place}`)) wrong(`misses ${place} of ${group}`);
-    }
     this.judged++;
   }
 
