@@ -93,7 +93,11 @@ it('RESTORE keeps the old value if a dump is damaged, or unpacks beyond max-comm
 });
 
 it.each([
-  ['a backup', 'ringkv backup - --format redis-7 --port FROM > FILE', 'redis-check-rdb FILE && ringkv restore FILE --port TO'],
+  [
+    'a backup',
+    'ringkv backup - --format redis-7 --port FROM > FILE',
+    'redis-check-rdb FILE && ringkv restore FILE --port TO',
+  ],
   ['an export', 'ringkv export --port FROM > FILE', 'redis-cli -p TO --pipe < FILE'],
 ])('%s brings back documents, filters, expiries, indexes and aliases', async (_, ...lines) => {
   await fill(member);

@@ -7,13 +7,16 @@ import type { ClientState, QueuedCommand, ScriptReport } from '../../services/cl
 import type { OwnWrite, ScriptNeeds } from '../../services/scripts/index.js';
 import type { KeyRef } from '../../services/table/index.js';
 import type { ExecRequest, Queue } from './call-codec.js';
-import type { CommandCall, ReplyDone } from './command-call.js';
+import { type CommandCall, type ReplyDone, replyingTo } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
 import { haveDatabases, type Whole } from './key-access.js';
 import { Routable } from './routable.js';
 import type { ScriptTrace } from './scripts/script-caller.js';
 import { fingerprint, isChanged } from './transactions/watch-read.js';
 import { WorkingSet } from './working-set.js';
+
+/** Owns the calls whose replies stay in the call. */
+const NO_OWNER = { finished: (): void => {} };
 
 export const NOT_LOCAL = 'ERR Script attempted to access a non local key in a cluster node';
 /** A command with up to this many undeclared keys reads those that are not cached from the disk in place. */
@@ -166,13 +169,7 @@ export abstract class AtomicRun extends Routable implements Whole {
 
   private newCall(command: QueuedCommand, resp = this.input.settings.resp, done?: ReplyDone): CommandCall {
     const call = this.executor.newCall();
-    call.init(
-      command.argv,
-      command.row,
-      this.input.client,
-      { finished: () => done?.(call.reply.take()) },
-      this.now,
-    );
+    call.init(command.argv, command.row, this.input.client, done ? replyingTo(done) : NO_OWNER, this.now);
     this.applySettings(call, command, resp);
     return call;
   }

@@ -153,9 +153,10 @@ export class Executor extends ExecHost {
     if ((call.readLevel === DEFAULT ? parseLevel(settings.values.readQuorum) : call.readLevel) !== ONE)
       return false;
     const record = hotReads.find(place.db, place.key);
-    const [stamp, sinceMs] = [hotReads.stampOf(place.slot), hotReads.nowMs];
-    if (record === undefined) call.keepHot = (found) => hotReads.keep(place, found, stamp, sinceMs);
-    else call.readAtOnce(record);
+    if (record === undefined) {
+      const [stamp, sinceMs] = [hotReads.stampOf(place.slot), hotReads.nowMs];
+      call.keepHot = (found) => hotReads.keep(place, found, stamp, sinceMs);
+    } else call.readAtOnce(record);
     return record !== undefined;
   }
 }

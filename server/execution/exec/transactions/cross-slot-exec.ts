@@ -16,8 +16,15 @@ export interface CrossSlotHost {
   readonly executor: ExecHost;
 }
 
-/** The indexes of a part's commands in the whole transaction. */
-type Part = number[];
+interface Part {
+  /** The indexes of this part's commands in the whole transaction. */
+  readonly places: number[];
+  /**
+   * True for a command with no keys, or with keys in several slots. It runs after all earlier parts and
+   * before all later ones.
+   */
+  readonly isAlone: boolean;
+}
 
 /** The most ranges of command numbers that an error message lists. */
 const MAX_RANGES = 50;
@@ -43,10 +50,10 @@ export class Parts {
     if (slots.length > 1 && row.isWrite && row.spec.fanout === undefined) this.canBeCut = false;
     const isAlone = slots.length !== 1;
     if (isAlone) this.bySlot.clear();
-    const part: Part = this.bySlot.get(slots[0]) ?? [];
-    if (part.length === 0) this.all.push(part);
+    const part: Part = this.bySlot.get(slots[0]) ?? { places: [], isAlone };
+    if (part.places.length === 0) this.all.push(part);
     if (!isAlone) this.bySlot.set(slots[0], part);
-    part.push(place);
+    part.places.push(place);
   }
 }
 
@@ -82,10 +89,7 @@ export class CrossSlotExec extends Pieces {
 
   protected begin(ran: () => void, ended: () => void): boolean {
     const { queued, replies, host, width } = this;
-    const places = this.parts[this.at];
-    // A command with no keys, or with keys in several slots, runs after all earlier parts and before all
-    // later ones.
-    const isAlone = slotsOf(queued[places[0]]).length !== 1;
+    const { places, isAlone } = this.parts[this.at];
     if (this.running > 0 && (isAlone || this.running + places.length > width)) return false;
     this.at++;
     this.running += places.length;
