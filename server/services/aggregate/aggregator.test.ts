@@ -4,7 +4,8 @@ import { handClock } from '../../../cluster/kit.test-support.js';
 import { parseReply, type Reply } from '../../../compat-tests/harness/replies.js';
 import { CommandError, Refusal, ReplyWriter } from '../../protocol/resp/index.js';
 import { parseStored } from '../json/index.js';
-import { type Document, documentOf, parseCreate, plainHits, type Source } from '../search/index.js';
+import { plainHits } from '../search/hits.js';
+import { type Document, documentOf, parseCreate, type Source } from '../search/index.js';
 import { type AggregateCall, Aggregator } from './aggregator.js';
 import { CURSORS_PER_INDEX } from './cursors.js';
 

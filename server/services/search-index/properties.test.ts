@@ -12,15 +12,9 @@ import {
   type Version,
   writerId,
 } from '../../../storage/values/index.js';
-import {
-  type Document,
-  documentOf,
-  type Hit,
-  IndexingFailure,
-  matcherOf,
-  plainHits,
-  type TagField,
-} from '../search/index.js';
+import { plainHits } from '../search/hits.js';
+import { type Document, documentOf, type Hit, IndexingFailure, type TagField } from '../search/index.js';
+import { matcherOf } from '../search/match.js';
 import { blobOf, IndexBench } from './index-bench.test-support.js';
 import { READING } from './reading.js';
 import type { Found } from './search-index.js';

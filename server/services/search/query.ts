@@ -112,7 +112,3 @@ export function nodesOf(root: QueryNode): QueryNode[] {
   }
   return nodes;
 }
-
-export function leavesOf(root: QueryNode): QueryNode[] {
-  return nodesOf(root).filter((node) => !('children' in node || 'child' in node));
-}
