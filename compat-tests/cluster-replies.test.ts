@@ -247,7 +247,9 @@ describe('as redis-server with cluster-enabled yes, with cluster-redirects yes',
     async (resp) => {
       const shapes = async (side: Side): Promise<unknown> => {
         const connection = await side.open();
-        const hello = shape(parseReply(await connection.command('HELLO', resp)));
+        // This Redis has no modules.
+        const greeting = (await connection.command('HELLO', resp)).replace(/(?<=modules\r\n).*/s, '*0\r\n');
+        const hello = shape(parseReply(greeting));
         const [slots, shards, links] = [
           parseReply(await connection.command('CLUSTER', 'SLOTS')),
           parseReply(await connection.command('CLUSTER', 'SHARDS')),

@@ -63,7 +63,7 @@ beforeAll(async () => {
   clusters.push(
     await RingCluster.start(1, {
       'migrate-targets': `127.0.0.1:${member.port}`,
-      'max-command-memory': '64mb',
+      'memory-limit': '384mb',
     }),
   );
   [single] = clusters[1].nodes;
@@ -90,6 +90,17 @@ it('RESTORE keeps the old value if a dump is damaged, or unpacks beyond max-comm
   const packed = `${moduleData('json', 3, []).slice(0, -1)}\x05${lzf('"a', 1, 200_000, '"')}\0`;
   expect(await restore(packed)).toContain('max-command-memory');
   expect(await ask(single, 'JSON.GET doc')).toBe('1');
+});
+
+it('a document cannot grow beyond what RESTORE takes', async () => {
+  const append = (bytes: number) => single.command('JSON.STRAPPEND', 'd', '.', `"${'x'.repeat(bytes)}"`);
+  const first = 17_000_000;
+  await single.command('JSON.SET', 'd', '$', `"${'x'.repeat(first - 3)}"`);
+  const most = Number(/^-ERR memory-limit allows (\d+) bytes/.exec(await append(1_000_000))![1]);
+  expect(await append(most - first)).toMatch(/^:/);
+  const options = ['REPLACE', 'ABSTTL', 'IDLETIME', '100000'];
+  const dump = (await ask(single, 'DUMP d')) as string;
+  expect(await single.command('RESTORE', 'd', '9000000000000', dump, ...options)).toBe('+OK\r\n');
 });
 
 it.each([

@@ -43,7 +43,9 @@ describe.each(['auto', 'yes'])('single-master with sharding %s', (sharding) => {
     for (const server of servers) onTestFinished(() => server.stop());
     await becomes(first, REPLICATION, /online.*online/s);
     for (const replica of servers.slice(1)) await becomes(replica, ['ROLE'], /connected/);
-    const general = (text: string) => text.replace(/[0-9a-f]{40}|\d+/g, 'N');
+    // This Redis has no modules.
+    const general = (text: string) =>
+      text.replace(/(?<=modules\r\n).*/s, '').replace(/[0-9a-f]{40}|\d+/g, 'N');
     for (const [i, node] of (await byRole(ring.nodes)).entries())
       for (const argv of [REPLICATION, ['ROLE'], ['HELLO']])
         expect(general(await node.command(...argv))).toBe(general(await servers[i].command(...argv)));

@@ -138,6 +138,8 @@ export class Stage {
     let text = received
       .replace(/\$\d+\r\n(id=)/g, '$1')
       .replace(/=\d+\r\n(txt:id=)/g, '$1')
+      // The Redis of these tests has no modules.
+      .replace(/(?<=modules\r\n)\*[1-9]\r\n(.{1,100}?args\r\n\*0\r\n)+/gs, '*0\r\n')
       .replace(/\$\d+\r\n7\.\d+\.\d+\r\n/g, '{version}');
     for (const [name, id] of this.ids)
       text = text

@@ -1,4 +1,5 @@
 import { JSON_DOCUMENT } from '../../../storage/values/index.js';
+import { Refusal } from '../../protocol/resp/index.js';
 import type { ServerCall } from '../../services/call/index.js';
 import {
   Budget,
@@ -13,12 +14,14 @@ import {
   selectMatches,
   selectValues,
 } from '../../services/json/index.js';
-import { KEEP_EXPIRY, type Value } from '../../services/table/index.js';
-import { COPIES, cacheBytes } from '../../settings/config/index.js';
+import { KEEP_EXPIRY, textIn, type Value } from '../../services/table/index.js';
+import { COPIES, cacheBytes, requestBytes } from '../../settings/config/index.js';
 import { fail, JsonErrors } from './errors.js';
 
 /** Parsed documents may take this share of `cache-size`, in addition to it. */
 const CACHE_SHARE = 1 / 4;
+/** A RESTORE counts as at most this much longer than its key and its document. */
+const RESTORE_BYTES = 1024;
 
 /** Returns a command's budget. It asks for the request's meter only when it holds much. */
 export function budgetOf(call: ServerCall, key: string): Budget {
@@ -74,13 +77,13 @@ export class JsonKey {
   apply(draft: Draft): void {
     if (!draft.isChanged) return;
     this.parsed = hotDocuments.edit(this.document(), draft.root, this.argumentBytes, this.budget);
-    this.newText = this.parsed.text;
+    this.newText = this.restorable(this.parsed.text);
     this.argumentBytes = 0;
     this.call.countWritten(this.name, this.newText.length * COPIES.value);
   }
 
   replace(canonicalText: string): void {
-    this.newText = canonicalText;
+    this.newText = this.restorable(canonicalText);
     this.parsed = undefined;
   }
 
@@ -97,6 +100,17 @@ export class JsonKey {
       JSON_DOCUMENT,
       this.newText,
       keeps ? KEEP_EXPIRY : (stored?.expireAt ?? 0),
+    );
+  }
+
+  /**
+   * Refuses to let a document grow beyond one command's arguments, since a backup returns it by one RESTORE.
+   */
+  private restorable(text: string): string {
+    const most = Math.floor(requestBytes(this.call.server.settings.values) / COPIES.argument) - RESTORE_BYTES;
+    if (this.name.length + text.length <= most || text.length <= textIn(this.stored).length) return text;
+    throw new Refusal(
+      `ERR memory-limit allows ${most} bytes for a JSON document and its key: use smaller documents`,
     );
   }
 
