@@ -69,7 +69,7 @@ export const WALK: readonly string[] = `
   JSON.ARRTRIM @doc $ 1 -1 | JSON.DEL !doc $[::2]; JSON.FORGET !doc
 
   PFADD ~out <e#> | PFCOUNT <{w}none#> | PFMERGE ~out <{w}none#> | PFSELFTEST
-  <HSET doc# t e#;> FT.CREATE i PREFIX 1 doc SCHEMA t TAG; FT.SEARCH i *; FT.TAGVALS i t; FT.INFO i; FT.DROPINDEX i DD
+  <HSET doc# t e#;> FT.CREATE i PREFIX 1 doc SCHEMA t TAG; FT.SEARCH i *; FT.AGGREGATE i * GROUPBY 1 @t; FT.TAGVALS i t; FT.INFO i; FT.DROPINDEX i DD
   BF.MADD ~out <e#>; BF.SCANDUMP ~out 1 | BF.INSERT ~out CAPACITY $N ITEMS <e#>; BF.MEXISTS ~out <e#>
   BZPOPMIN <{w}none#> 0.01 | BZPOPMAX <{w}none#> 0.01
   SUBSCRIBE <c#>; UNSUBSCRIBE | PSUBSCRIBE <c#*>; PUNSUBSCRIBE | SSUBSCRIBE <{w}c#>; SUNSUBSCRIBE | PUBSUB NUMSUB <c#>
@@ -118,6 +118,7 @@ export const NOT_WALKED: Readonly<Record<string, string>> = {
     ft._createifnx ft.alter ft._alterifnx ft.aliasadd ft._aliasaddifnx ft.aliasdel ft._aliasdelifx ft.aliasupdate
     ft._list`,
   'they are other forms of FT.DROPINDEX': 'ft.drop ft._dropifx ft._dropindexifx',
+  'it only hands out the rows that FT.AGGREGATE has made': 'ft.cursor',
   'a cluster refuses them': 'swapdb',
   'they take the same snapshot as SAVE': 'bgsave sync psync kv.backup',
   'they change the ring, and data moves in the background':

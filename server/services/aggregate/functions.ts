@@ -1,10 +1,11 @@
+import { copyOf } from '../../../storage/values/index.js';
 import { distance } from '../../protocol/formats/index.js';
 import { CommandError, fromWire, toWire } from '../../protocol/resp/index.js';
 import { unsupported } from '../search/index.js';
 import type { Budget } from './budget.js';
 import { operand } from './operators.js';
 import { dayOfYear, formatTime, parseTime } from './time.js';
-import { isTrue, numberIn, ownText, textOf, VALUE_BYTES, type Value } from './values.js';
+import { isTrue, numberIn, textOf, VALUE_BYTES, type Value } from './values.js';
 
 /** Evaluates an argument. Returns undefined if the call has fewer. */
 type Argument = (index: number) => Value | undefined;
@@ -43,7 +44,7 @@ function substr(arg: Argument): string {
   const whole = text(arg(0));
   const [offset, count] = [1, 2].map((i) => Math.trunc(operand(arg(i)!)));
   const start = offset < 0 ? whole.length + offset : offset;
-  return start < 0 ? '' : ownText(whole.slice(start, count < 0 ? count : start + count));
+  return start < 0 ? '' : copyOf(whole.slice(start, count < 0 ? count : start + count));
 }
 
 /** Counts overlapping occurrences too. */
@@ -81,7 +82,7 @@ function split(arg: Argument, budget: Budget): string[] {
     while (start < end && stripped.has(whole[start])) start++;
     while (start < end && stripped.has(whole[end - 1])) end--;
     budget.work(VALUE_BYTES);
-    if (start < end) parts.push(ownText(whole.slice(start, end)));
+    if (start < end) parts.push(copyOf(whole.slice(start, end)));
   }
   return parts;
 }

@@ -1,8 +1,9 @@
+import { copyOf } from '../../../storage/values/index.js';
 import { isJsonNumber, parsePath, selectValues } from '../json/index.js';
 import { allFields, type Document, fieldNamed, fieldReader, type Hit } from '../search/index.js';
 import type { Budget } from './budget.js';
 import type { AggregateRequest } from './request.js';
-import { numberIn, ownText, type Row, sizeOf } from './values.js';
+import { numberIn, type Row, sizeOf } from './values.js';
 
 type Reader = (hit: Hit) => string | number | undefined;
 
@@ -43,12 +44,12 @@ export class Loader {
     const set = (name: string, value: ReturnType<Reader>): void => {
       if (value === undefined) return;
       this.budget.work(sizeOf(value));
-      row.set(name, typeof value === 'string' ? ownText(value) : value);
+      row.set(name, typeof value === 'string' ? copyOf(value) : value);
     };
     for (const [name, read] of this.readers) set(name, read(hit));
     if (this.request.loadsAll)
       for (const [name, value] of allFields(hit.document, this.request.options.dialect))
-        if (!row.has(name)) set(ownText(name), value);
+        if (!row.has(name)) set(copyOf(name), value);
     return row;
   }
 

@@ -14,14 +14,15 @@ function arithmetic(compute: (a: number, b: number) => number): Operator {
   return (left, right) => compute(operand(left), operand(right()));
 }
 
-/** Beside a number, a string that spells a number counts as that number. */
+/** Beside a number, a string counts as the number that it spells, or else as NaN, which has no order. */
+function orderOf(left: Value, right: Value): number {
+  if (typeof left !== 'number' && typeof right !== 'number') return compare(left, right);
+  const [a, b] = [numberIn(left) ?? NaN, numberIn(right) ?? NaN];
+  return a === b ? 0 : a - b;
+}
+
 function comparison(holds: (order: number) => boolean): Operator {
-  const beside = (other: Value, value: Value): Value =>
-    typeof other === 'number' ? (numberIn(value) ?? value) : value;
-  return (left, evaluate) => {
-    const right = evaluate();
-    return Number(holds(compare(beside(right, left), beside(left, right))));
-  };
+  return (left, right) => Number(holds(orderOf(left, right())));
 }
 
 /** C's `pow` gives 1 in some cases where JavaScript gives NaN. */

@@ -1,4 +1,5 @@
 // The stages of a pipeline that count or keep rows.
+import { Best } from '../search/index.js';
 import type { Budget } from './budget.js';
 import type { Accumulator, Reducer } from './reducers.js';
 import { identityOf, type Row, sizeOf, sizeOfRow, type Value } from './values.js';
@@ -41,62 +42,37 @@ interface Ranked {
   readonly arrival: number;
 }
 
-/** Keeps the first `count` rows of an order, in a heap with the last of them on top. */
+/** Keeps the first `count` rows of an order. */
 export class Sort implements Stage {
   cut = 0;
-  private readonly heap: Ranked[] = [];
+  private seen = 0;
+  private readonly best: Best<Ranked>;
 
   constructor(
-    private readonly order: (a: Row, b: Row) => number,
-    private readonly count: number,
+    order: (a: Row, b: Row) => number,
+    count: number,
     private readonly budget: Budget,
-  ) {}
+  ) {
+    this.best = new Best(count, (a, b) => order(a.row, b.row) || a.arrival - b.arrival);
+  }
 
   push(row: Row): boolean {
-    const { heap } = this;
-    const entry = { row, arrival: heap.length + this.cut };
-    if (heap.length === this.count) {
-      this.cut++;
-      if (heap.length === 0 || this.isAfter(entry, heap[0])) return false;
-      this.budget.keep(-sizeOfRow(this.pop()));
-    }
-    this.budget.keep(sizeOfRow(row));
-    let at = heap.length;
-    for (; at > 0 && this.isAfter(entry, heap[(at - 1) >> 1]); at = (at - 1) >> 1)
-      heap[at] = heap[(at - 1) >> 1];
-    heap[at] = entry;
+    const dropped = this.best.add({ row, arrival: this.seen++ });
+    if (dropped !== undefined) this.cut++;
+    this.budget.keep(sizeOfRow(row) - (dropped === undefined ? 0 : sizeOfRow(dropped.row)));
     return false;
   }
 
   *drain(): Iterable<Row | undefined> {
     const backwards: Row[] = [];
-    while (this.heap.length > 0) {
-      backwards.push(this.pop());
+    for (let last = this.best.takeWorst(); last !== undefined; last = this.best.takeWorst()) {
+      backwards.push(last.row);
       yield;
     }
     for (let row = backwards.pop(); row !== undefined; row = backwards.pop()) {
       this.budget.keep(-sizeOfRow(row));
       yield row;
     }
-  }
-
-  private pop(): Row {
-    const { heap } = this;
-    const { row } = heap[0];
-    const moved = heap.pop()!;
-    let at = 0;
-    for (let child = 1; child < heap.length; child = 2 * at + 1) {
-      if (child + 1 < heap.length && this.isAfter(heap[child + 1], heap[child])) child++;
-      if (this.isAfter(moved, heap[child])) break;
-      heap[at] = heap[child];
-      at = child;
-    }
-    if (heap.length > 0) heap[at] = moved;
-    return row;
-  }
-
-  private isAfter(a: Ranked, b: Ranked): boolean {
-    return (this.order(a.row, b.row) || a.arrival - b.arrival) > 0;
   }
 }
 

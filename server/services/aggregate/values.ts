@@ -1,5 +1,4 @@
 import { strtod } from '../../protocol/formats/index.js';
-import { detached } from '../json/index.js';
 import { numberText } from '../search/index.js';
 
 export type Value = null | number | string | Value[];
@@ -20,14 +19,6 @@ export function sizeOfRow(row: Row): number {
   let bytes = ROW_BYTES;
   for (const [name, value] of row) bytes += name.length + sizeOf(value);
   return bytes;
-}
-
-/** V8 copies shorter substrings. Longer ones point into their source. */
-const SHORTEST_SLICE = 13;
-
-/** Returns a copy that does not keep the document alive that the text was cut from. */
-export function ownText(text: string): string {
-  return text.length < SHORTEST_SLICE ? text : detached(text);
 }
 
 export function numberIn(value: Value | undefined): number | undefined {
