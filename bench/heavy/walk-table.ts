@@ -69,7 +69,7 @@ export const WALK: readonly string[] = `
   JSON.ARRTRIM @doc $ 1 -1 | JSON.DEL !doc $[::2]; JSON.FORGET !doc
 
   PFADD ~out <e#> | PFCOUNT <{w}none#> | PFMERGE ~out <{w}none#> | PFSELFTEST
-  <HSET doc# t e#;> FT.CREATE i PREFIX 1 doc SCHEMA t TAG; FT.SEARCH i *; FT.AGGREGATE i * GROUPBY 1 @t; FT.TAGVALS i t; FT.INFO i; FT.DROPINDEX i DD
+  <HSET doc# t e#;> FT.CREATE i PREFIX 1 doc SCHEMA t TAG; FT.SEARCH i *; FT.AGGREGATE i * LOAD 1 t; FT.TAGVALS i t; FT.INFO i; FT.DROPINDEX i DD
   BF.MADD ~out <e#>; BF.SCANDUMP ~out 1 | BF.INSERT ~out CAPACITY $N ITEMS <e#>; BF.MEXISTS ~out <e#>
   BZPOPMIN <{w}none#> 0.01 | BZPOPMAX <{w}none#> 0.01
   SUBSCRIBE <c#>; UNSUBSCRIBE | PSUBSCRIBE <c#*>; PUNSUBSCRIBE | SSUBSCRIBE <{w}c#>; SUNSUBSCRIBE | PUBSUB NUMSUB <c#>
