@@ -97,6 +97,18 @@ const RESP2: Readonly<Record<string, string>> = {
     ARRAPPEND k .a ${'['.repeat(126)}${']'.repeat(126)} => -ERR recursion limit exceeded
     GET k => {"a":[1.0],"b":0,"c":[]}
     ARRAPPEND k .a ${'['.repeat(125)}${']'.repeat(125)} => :2`,
+  'array commands move an index that is out of range to the nearest element': `
+    SET k $ [[1,2,3],[1,2,3],[1,2,3]] => +OK
+    ARRINDEX k [0] 3 99 => :2
+    ARRPOP k [0] 99 => 3
+    ARRTRIM k [1] -99 -99 => :1
+    ARRTRIM k [2] 3 99 => :0
+    ARRINSERT k [0] -3 0 => -ERR index out of bounds
+    GET k => [[1,2],[1],[]]`,
+  'DEL with != keeps an element that has the value among others': `
+    SET k $ [{"tags":["keep","x"]},{"tags":["x"]},{}] => +OK
+    DEL k $[?(@.tags[*]!="keep")] => :2
+    GET k => [{"tags":["keep","x"]}]`,
   'reads differ in their answers to a missing key or path': `
     ARRLEN k => $-1
     ARRLEN k $ => ${NO_KEY}

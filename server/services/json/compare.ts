@@ -20,6 +20,7 @@ export function isSameJson(a: JsonValue, b: JsonValue | undefined, budget: Budge
 export function orderOf(a: JsonValue, b: JsonValue, budget: Budget): number {
   if (isSameJson(a, b, budget)) return 0;
   if (typeof a === 'string' && typeof b === 'string') return a < b ? -1 : 1;
+  if (typeof a === 'boolean' && typeof b === 'boolean') return a ? 1 : -1;
   if (!isJsonNumber(a) || !isJsonNumber(b)) return Number.NaN;
   const left = a instanceof WholeFloat ? a.value : a;
   const right = b instanceof WholeFloat ? b.value : b;

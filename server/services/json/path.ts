@@ -25,7 +25,7 @@ export type Term =
   | { readonly kind: 'literal'; readonly value: JsonValue }
   | { readonly kind: '@' | '$'; readonly segments: readonly Segment[] };
 
-export type Operator = '==' | '!=' | '<' | '<=' | '>' | '>=' | '=~';
+export type Operator = '==' | '<' | '<=' | '>' | '>=' | '=~';
 
 export type Filter =
   | { readonly kind: '&&' | '||'; readonly parts: readonly Filter[] }
@@ -141,9 +141,12 @@ class PathParser {
     if (this.take('!')) return { kind: 'not', filter: this.nested() };
     if (this.take('(')) return this.closed(this.anyOf(), ')');
     const left = this.term();
-    const operator = this.match(OPERATOR) as Operator | undefined;
+    const operator = this.match(OPERATOR) as Operator | '!=' | undefined;
     if (operator === undefined) return { kind: 'exists', term: left };
-    return { kind: 'compare', left, operator, right: this.term() };
+    const right = this.term();
+    if (operator !== '!=') return { kind: 'compare', left, operator, right };
+    // A term may have no value or many. `!=` holds if no pair of them is equal.
+    return { kind: 'not', filter: { kind: 'compare', left, operator: '==', right } };
   }
 
   private term(): Term {

@@ -71,7 +71,8 @@ class Selection {
     if (selector.kind === 'keys') {
       for (const given of selector.keys) {
         this.budget.spendOnText(typeof given === 'string' ? given.length : 0);
-        const key = typeof given === 'number' && given < 0 ? sizeOf(value) + given : given;
+        // As in Redis, an index before the beginning names the first element.
+        const key = typeof given === 'number' ? clampedIndex(given, sizeOf(value)) : given;
         const child = childAt(value, key);
         if (child !== undefined) found.push(this.match(from, key, child));
       }
@@ -109,11 +110,11 @@ class Selection {
       case 'not':
         return !this.passes(filter.filter, current);
       case 'exists':
+        if (filter.term.kind === 'literal') return filter.term.value !== false;
         return this.valuesOf(filter.term, current).length > 0;
       case 'compare': {
         const left = this.valuesOf(filter.left, current);
         const right = this.valuesOf(filter.right, current);
-        if (left.length === 0 || right.length === 0) return filter.operator === '!=';
         return left.some((a) => right.some((b) => this.compare(a.value, filter.operator, b.value)));
       }
     }
@@ -131,7 +132,6 @@ class Selection {
       return typeof a === 'string' && typeof b === 'string' && patternsOf(this.budget).finds(b, a);
     }
     const order = orderOf(a, b, this.budget);
-    if (operator === '!=') return order !== 0;
     if (order === 0) return operator.endsWith('=');
     return operator[0] === '<' ? order < 0 : operator[0] === '>' && order > 0;
   }

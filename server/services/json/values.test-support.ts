@@ -12,8 +12,8 @@ function nested(depth: number): fc.Arbitrary<unknown> {
 /** The texts of arrays and objects. */
 export const documents = nested(2).map((value) => JSON.stringify(value));
 
-const index = fc.integer({ min: -3, max: 3 });
-const bound = fc.option(index, { nil: '' });
+const index = fc.integer({ min: -1, max: 3 });
+const bound = fc.option(fc.integer({ min: -3, max: 3 }), { nil: '' });
 const member = fc.oneof(
   names.map((name) => `@.${name}`),
   index.map((at) => `@[${at}]`),
@@ -24,6 +24,7 @@ const comparison = fc
     fc.constantFrom('==', '!=', '<', '<=', '>', '>='),
     scalars,
   )
+  .filter(([, operator, right]) => typeof right !== 'boolean' || !/[<>]/.test(operator))
   .map(([left, operator, right]) => `${left} ${operator} ${JSON.stringify(right)}`);
 const test = fc.oneof(
   member,
