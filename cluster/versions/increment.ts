@@ -19,7 +19,6 @@ import {
   type VersionType,
   visible,
   type WriterTable,
-  withStamps,
 } from '../../storage/values/index.js';
 import { type NewDot, newStamps } from './new-stamps.js';
 import { highestHlc } from './version.js';
@@ -88,8 +87,8 @@ export function rewritten(
   writers: WriterTable,
   type: TextType = STRING,
 ): Content {
-  const content: Content = { type, payload, expireAt };
-  return withStamps(content, newStamps(record, now, dot, content, 'value', writers));
+  const stamps = newStamps(record, now, dot, { type, payload, expireAt }, 'value', writers);
+  return { type, payload, expireAt, stamps };
 }
 
 /**

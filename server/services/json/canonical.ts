@@ -29,11 +29,13 @@ const MINUS = 0x2d;
 const DOT = 0x2e;
 const ZERO = 0x30;
 const LOWER_E = 0x65;
+const LOWER_F = 0x66;
+const LOWER_N = 0x6e;
+const LOWER_T = 0x74;
 /** A double keeps every decimal of up to 15 digits, so such a number needs no conversion. */
 const EXACT_DIGITS = 15;
 /** Up to this many names of an object are compared in pairs. More are sorted. */
 const FEW_NAMES = 48;
-const WORDS: Readonly<Record<string, string>> = { t: 'true', f: 'false', n: 'null' };
 /** 1 for the bytes of a string that need no attention: ASCII that stands for itself. */
 const IS_PLAIN = Uint8Array.from({ length: 256 }, (_, byte) =>
   Number(byte >= SPACE && byte < 0x80 && byte !== QUOTE && byte !== BACKSLASH),
@@ -58,9 +60,13 @@ function isDigit(byte: number): boolean {
   return byte >= ZERO && byte <= ZERO + 9;
 }
 
+function mixed(hash: number, byte: number): number {
+  return Math.imul(hash ^ byte, 0x01000193);
+}
+
 function hashOf(bytes: Buffer, start: number, end: number): number {
   let hash = 0;
-  for (let at = start; at < end; at++) hash = Math.imul(hash ^ bytes[at], 0x01000193);
+  for (let at = start; at < end; at++) hash = mixed(hash, bytes[at]);
   return hash;
 }
 
@@ -98,9 +104,13 @@ class Checker {
     return this.out.finish();
   }
 
+  /** This is short, so that V8 inlines it. Most texts have no blanks. */
   private blanks(start: number): number {
+    return this.bytes[start] > SPACE ? start : this.dropBlanks(start);
+  }
+
+  private dropBlanks(start: number): number {
     const { bytes } = this;
-    if (bytes[start] > SPACE) return start;
     let at = start;
     while (bytes[at] === SPACE || bytes[at] === 0x0a || bytes[at] === 0x0d || bytes[at] === 0x09) at++;
     if (at > start) this.out.replace(start, at, '');
@@ -111,13 +121,15 @@ class Checker {
     const first = this.bytes[at];
     if (first === QUOTE) return this.string(at);
     if (first === MINUS || isDigit(first)) return this.number(at);
-    if (first !== OPEN_ARRAY && first !== OPEN_OBJECT) return this.word(at);
+    if (first === LOWER_T) return this.word(at, 'true');
+    if (first === LOWER_F) return this.word(at, 'false');
+    if (first === LOWER_N) return this.word(at, 'null');
+    if (first !== OPEN_ARRAY && first !== OPEN_OBJECT) this.fail('expected value', at);
     if (depth === MAX_JSON_DEPTH) this.fail(TOO_DEEP, at);
     return first === OPEN_ARRAY ? this.array(at, depth + 1) : this.object(at, depth + 1);
   }
 
-  private word(at: number): number {
-    const word = WORDS[this.text.charAt(at)] ?? this.fail('expected value', at);
+  private word(at: number, word: string): number {
     for (let i = 1; i < word.length; i++)
       if (this.bytes[at + i] !== word.charCodeAt(i)) this.fail('expected ident', at + i);
     return at + word.length;
@@ -157,14 +169,25 @@ class Checker {
   }
 
   private name(start: number): number {
+    const { bytes } = this;
+    let at = start + 1;
+    let hash = 0;
+    for (let byte = bytes[at]; IS_PLAIN[byte] === 1; byte = bytes[++at]) hash = mixed(hash, byte);
+    if (bytes[at] !== QUOTE) return this.unusualName(start);
+    this.hashes[this.names++] = hash;
+    return at + 1;
+  }
+
+  /** Hashes the canonical spelling of a name that has escapes or is not ASCII. */
+  private unusualName(start: number): number {
     const { out } = this;
     const begin = out.length + start - out.copied;
     const end = this.string(start);
     const isRewritten = out.copied > start;
     if (isRewritten) out.replace(end, end, '');
     this.hashes[this.names++] = isRewritten
-      ? hashOf(out.target, begin, out.length)
-      : hashOf(this.bytes, start, end);
+      ? hashOf(out.target, begin + 1, out.length - 1)
+      : hashOf(this.bytes, start + 1, end - 1);
     return end;
   }
 
