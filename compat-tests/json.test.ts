@@ -107,6 +107,24 @@ describe.each(LAYOUTS)('JSON documents on %s', (layout) => {
     await reader.unsubscribe();
   });
 
+  it.runIf(layout === LAYOUTS[0])(
+    'share cache-size with the records, also after it was lowered',
+    async () => {
+      const bytesOf = (info: string, cache: string): number =>
+        Number(new RegExp(`${cache}_cache_bytes:(\\d+)`).exec(info)![1]);
+      const size = await writer.configGet('cache-size');
+      const keys = Array.from({ length: 500 }, (_, i) => `cached${i}`);
+      await Promise.all(keys.map((key) => writer.json.set(key, '$', [key.repeat(500)])));
+      await Promise.all(keys.map((key) => writer.json.arrLen(key)));
+      await writer.configSet('cache-size', '1mb');
+      for (const key of keys.slice(0, 5)) await writer.exists(key);
+      const info = String(await writer.info('memory'));
+      await writer.configSet('cache-size', String(size['cache-size']));
+      expect(bytesOf(info, 'json')).toBeGreaterThan(200_000);
+      expect(bytesOf(info, 'json') + bytesOf(info, 'record')).toBeLessThanOrEqual(1 << 20);
+    },
+  );
+
   it('may be long, take many edits in a transaction, and survive the death of all nodes', async () => {
     await writer.json.set('long', '$', LONG);
     expect(await reader.json.get('long', { path: '$.count' })).toEqual([0]);

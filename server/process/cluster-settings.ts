@@ -1,5 +1,6 @@
 import { DEFAULT, type Level, parseLevel } from '../../cluster/ring/index.js';
 import type { ClusterSettings } from '../../cluster/settings.js';
+import { hotDocuments } from '../services/json/index.js';
 import { cacheBytes, rowCacheBytes, type SettingName, type Settings } from '../settings/config/index.js';
 import { VERSION } from '../version.js';
 
@@ -33,8 +34,10 @@ export function clusterSettings(
     phiThreshold: () => values.phiThreshold,
     gossipInterval: () => values.gossipInterval,
     cacheSize: () =>
-      cacheBytes(values) *
-      (memory.cacheShare < 1 && settings.isDefault('cache-size') ? memory.cacheShare : 1),
+      hotDocuments.leftOf(
+        cacheBytes(values) *
+          (memory.cacheShare < 1 && settings.isDefault('cache-size') ? memory.cacheShare : 1),
+      ),
     rowCacheSize: () => rowCacheBytes(values),
     appendfsync: (usual) => (settings.isDefault('appendfsync') ? usual : values.appendfsync),
     gcGrace: () => (values.gcGrace === 'auto' ? 'auto' : values.gcGrace * 1000),

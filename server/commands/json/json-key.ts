@@ -15,11 +15,9 @@ import {
   selectValues,
 } from '../../services/json/index.js';
 import { KEEP_EXPIRY, textIn, type Value } from '../../services/table/index.js';
-import { COPIES, cacheBytes, requestBytes } from '../../settings/config/index.js';
+import { COPIES, requestBytes } from '../../settings/config/index.js';
 import { fail, JsonErrors } from './errors.js';
 
-/** Parsed documents may take this share of `cache-size`, in addition to it. */
-const CACHE_SHARE = 1 / 4;
 /** A RESTORE counts as at most this much longer than its key and its document. */
 const RESTORE_BYTES = 1024;
 
@@ -118,7 +116,6 @@ export class JsonKey {
     if (this.parsed !== undefined) return this.parsed;
     if (!this.exists) fail(JsonErrors.noKey);
     const text = this.newText ?? this.stored!.chunks ?? this.stored!.payload;
-    hotDocuments.maxBytes = cacheBytes(this.call.server.settings.values) * CACHE_SHARE;
     this.parsed =
       typeof text === 'string'
         ? hotDocuments.open(text, this.budget)

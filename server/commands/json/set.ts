@@ -1,6 +1,7 @@
+import { copyOf } from '../../../storage/values/index.js';
 import { Errors } from '../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
-import { canonicalJson, detached, type JsonPath, merged, onlyKeyOf } from '../../services/json/index.js';
+import { canonicalJson, type JsonPath, merged, onlyKeyOf } from '../../services/json/index.js';
 import { fail, JsonErrors } from './errors.js';
 import { budgetOf, JsonKey } from './json-key.js';
 import { jsonRow } from './json-row.js';
@@ -31,7 +32,7 @@ function place(key: JsonKey, path: JsonPath, json: string, mode: Mode): boolean 
     const name = onlyKeyOf(path.segments.at(-1)!);
     if (typeof name !== 'string') return JsonErrors.noElement;
     const parent = key.matches({ segments: path.segments.slice(0, -1) }).at(0);
-    if (parent?.value instanceof Map) draft.set({ parent, key: detached(name) }, value);
+    if (parent?.value instanceof Map) draft.set({ parent, key: copyOf(name) }, value);
   }
   key.apply(draft);
   return draft.isChanged;

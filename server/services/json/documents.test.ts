@@ -53,3 +53,10 @@ it('counts a cached tree like a new one', () => {
   for (const budget of budgets) cache.open('[{},{}]', budget);
   expect(budgets.map(({ held }) => held)).toEqual([treeBytesOf('[{},{}]'), treeBytesOf('[{},{}]')]);
 });
+
+it('many edits of one document do not push the others out', () => {
+  const cache = new DocumentCache(10_000);
+  const other = cache.open('["other"]');
+  for (let i = 0; i < 200; i++) cache.edit(cache.open(`[${i}]`), [i + 1], 100, new Budget());
+  expect(cache.open('["other"]')).toBe(other);
+});

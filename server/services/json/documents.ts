@@ -1,7 +1,7 @@
 // Parsed documents. The cache maps a text to its tree, and neither ever changes. So no failed command,
 // dropped transaction or write from another node can make an entry wrong, and nothing is ever invalidated.
 
-import type { ChunkedString } from '../../../storage/values/index.js';
+import { type ChunkedString, copyOf } from '../../../storage/values/index.js';
 import { COPIES } from '../../settings/config/index.js';
 import { canonicalJson } from './canonical.js';
 import { type Budget, expectDocumentBytes } from './limits.js';
@@ -23,22 +23,21 @@ interface Entry {
   document: JsonDocument | undefined;
 }
 
-/** The size of the cache until a JSON command sets it from the node's settings. */
+/** The size of the cache until a node calls `leftOf`. */
 const FIRST_CACHE_BYTES = 8 << 20;
 /** V8 hashes a long string only by its length, so a lookup may compare all entries. */
 const MAX_CACHED_DOCUMENTS = 1024;
-/** V8 copies a shorter part of a string by itself. */
-const SHORTEST_SLICE = 13;
-
-/** Returns a copy that keeps no larger string alive, such as a socket's chunk. */
-export function detached(text: string): string {
-  return text.length < SHORTEST_SLICE ? text : Buffer.from(text, 'latin1').toString('latin1');
-}
+/** Parsed documents may take this share of `cache-size`. */
+const CACHE_SHARE = 1 / 4;
+/** They take it in this many steps, so that the tables that follow the record cache's size rarely change. */
+const SHARE_STEPS = 8;
+/** A document is parsed anew once the texts that its tree may keep alive are this many times its size. */
+const MOST_SOURCES = 4;
 
 function parsed(canonical: string, budget: Budget | undefined): JsonDocument {
   const treeBytes = treeBytesOf(canonical);
   budget?.hold(treeBytes);
-  const text = detached(canonical);
+  const text = copyOf(canonical);
   return { text, root: parseStored(text), treeBytes, sourceBytes: text.length };
 }
 
@@ -54,10 +53,21 @@ function weightOf({ text, treeBytes, sourceBytes }: JsonDocument): number {
 export class DocumentCache {
   private readonly byText = new Map<string, Entry>();
   private readonly byChunks = new WeakMap<object, Entry>();
-  private bytes = 0;
+  bytes = 0;
 
   /** Beyond `maxBytes`, the least recently used documents go. */
-  constructor(public maxBytes: number) {}
+  constructor(private maxBytes: number) {}
+
+  /**
+   * Fits the documents into their share of a node's cache, and returns the bytes that are left for records.
+   */
+  leftOf(cacheBytes: number): number {
+    this.maxBytes = cacheBytes * CACHE_SHARE;
+    if (this.bytes === 0) return cacheBytes;
+    this.trim();
+    const step = this.maxBytes / SHARE_STEPS;
+    return cacheBytes - Math.ceil(this.bytes / step) * step;
+  }
 
   /** Returns the document of a stored text. The budget counts the tree before it is built. */
   open(text: string, budget?: Budget): JsonDocument {
@@ -85,7 +95,8 @@ export class DocumentCache {
     const treeBytes = old.treeBytes + treeBytesOf(added) - treeBytesOf(old.text.slice(start, end));
     const sourceBytes = old.sourceBytes + argumentBytes;
     this.drop(old.text);
-    return this.keep({ text, root, treeBytes, sourceBytes });
+    const document = { text, root, treeBytes, sourceBytes };
+    return sourceBytes > MOST_SOURCES * treeBytes ? document : this.keep(document);
   }
 
   private keep(document: JsonDocument): JsonDocument {
@@ -94,9 +105,13 @@ export class DocumentCache {
     entry.document = document;
     this.byText.set(document.text, entry);
     this.bytes += weightOf(document);
+    this.trim();
+    return document;
+  }
+
+  private trim(): void {
     while (this.bytes > this.maxBytes || this.byText.size > MAX_CACHED_DOCUMENTS)
       this.drop(this.byText.keys().next().value!);
-    return document;
   }
 
   private drop(text: string): Entry | undefined {

@@ -2,7 +2,7 @@
 
 export { canonicalJson } from './canonical.js';
 export { isSameJson } from './compare.js';
-export { detached, hotDocuments, type JsonDocument, parseArgument } from './documents.js';
+export { hotDocuments, type JsonDocument, parseArgument } from './documents.js';
 export { Draft, outerFirst } from './draft.js';
 export { Budget, expectDocumentBytes, MAX_JSON_DEPTH } from './limits.js';
 export { countShallowCopy, merged } from './members.js';

@@ -30,7 +30,11 @@ export const LIMITS = {
       () => BASE_BYTES,
       'this part is set aside, and not measured',
     ],
-    ['`cache-size`', ({ cacheSize }) => cacheSize, 'unused records go'],
+    [
+      '`cache-size`: records, and up to a quarter for parsed JSON',
+      ({ cacheSize }) => cacheSize,
+      'unused ones go',
+    ],
     ['`row-cache-size`', rowCacheBytes, 'the oldest rows go'],
     ['the vectors of search indexes', searchBytes, 'further vectors are read from disk'],
     [

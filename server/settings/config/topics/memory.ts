@@ -13,7 +13,7 @@ export const MEMORY = {
   'cache-size': row(
     memory(MB, 64 * GB),
     '128mb',
-    'Cache of decoded records, capped below half of the heap. Up to an eighth of it is a filter that saves disk reads for new keys.',
+    'Cache of decoded records and parsed JSON documents, capped below half of the heap. Up to an eighth of it is a filter that saves disk reads for new keys.',
     mutableBytes,
   ),
   'row-cache-size': row(
