@@ -6,7 +6,6 @@ export {
   dumpHeader,
   filterOfHeader,
   filterPayload,
-  type SavedFilter,
   savedFilter,
 } from './dumps.js';
 export { Filter } from './filter.js';

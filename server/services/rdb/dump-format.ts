@@ -1,6 +1,7 @@
 import { constants } from 'node:buffer';
 import zlib from 'node:zlib';
 import type { CollectionType, Kind } from '../../../storage/values/index.js';
+import { Refusal } from '../../protocol/resp/index.js';
 import { Budget } from '../json/index.js';
 import { type Elements, type Meter, slicesOf, type Text } from '../table/index.js';
 import { collectionOf, hasFieldExpiry } from './collection-decoder.js';
@@ -108,7 +109,12 @@ export function otherDump(dump: string): string | undefined {
 }
 
 /** The decoded value of a dump: a string, perhaps with a kind, or a collection. */
-export type Dumped = { readonly payload: string; readonly kind?: Kind } | DumpedCollection;
+export type Dumped = DumpedText | DumpedCollection;
+
+interface DumpedText {
+  readonly payload: string;
+  readonly kind?: Kind;
+}
 
 /**
  * Decodes a dump from RingKV or Redis. Returns 'damaged' if the checksum is wrong, 'other' if the value is
@@ -132,7 +138,18 @@ export function decodeDump(
   return found === 'too long' ? found : { payload: found.text };
 }
 
-function moduleValueOf(value: Buffer, maxBytes: number, meter?: Meter): Dumped | 'other' | 'too long' {
+/** Decodes the dump of a module's value. Returns undefined if RingKV cannot load it, for any reason. */
+export function loadableModuleValue(dump: Buffer): DumpedText | undefined {
+  try {
+    const value = moduleValueOf(dump.subarray(0, -FOOTER_BYTES), constants.MAX_STRING_LENGTH);
+    return typeof value === 'string' ? undefined : value;
+  } catch (error) {
+    if (error instanceof Refusal) return undefined;
+    throw error;
+  }
+}
+
+function moduleValueOf(value: Buffer, maxBytes: number, meter?: Meter): DumpedText | 'other' | 'too long' {
   const reader = new Reader(value, Math.min(maxBytes, constants.MAX_STRING_LENGTH));
   reader.budget = meter && new Budget(meter);
   try {

@@ -11,6 +11,7 @@ export {
   decodeDump,
   encodeCollectionDump,
   encodeDump,
+  loadableModuleValue,
   otherDump,
   stringDumpParts,
 } from './dump-format.js';

@@ -1,16 +1,15 @@
 import { constants } from 'node:buffer';
 import { shownKey } from '../../protocol/formats/index.js';
-import { Refusal } from '../../protocol/resp/index.js';
 import {
   collectionOf,
   type DumpedCollection,
-  decodeDump,
   FOOTER_BYTES,
   fieldExpiryCommands,
   filterCommands,
   framed,
   hasFieldExpiry,
   isLongFilter,
+  loadableModuleValue,
   RDB_MODULE,
   Reader,
   readValue,
@@ -107,19 +106,13 @@ function streamCommands(key: Buffer, dump: Buffer, expireAt: number): Buffer | u
 }
 
 function moduleCommands(key: Buffer, dump: Buffer, expireAt: number): Buffer | undefined {
-  if (dump.length > constants.MAX_STRING_LENGTH) return undefined;
-  try {
-    const value = decodeDump(dump.latin1Slice(), constants.MAX_STRING_LENGTH);
-    if (typeof value === 'string' || 'elements' in value) return undefined;
-    if (!isLongFilter(value)) return restoreCommand(key, dump, expireAt);
-    const pieces = [...filterCommands(key.latin1Slice(), value.payload)].flatMap((batch) =>
-      pipelineBytes(batch),
-    );
-    return Buffer.concat([...pieces, ...expiring(key, expireAt)]);
-  } catch (error) {
-    if (error instanceof Refusal) return undefined;
-    throw error;
-  }
+  const value = loadableModuleValue(dump);
+  if (value === undefined) return undefined;
+  if (!isLongFilter(value)) return restoreCommand(key, dump, expireAt);
+  const pieces = [...filterCommands(key.latin1Slice(), value.payload)].flatMap((batch) =>
+    pipelineBytes(batch),
+  );
+  return Buffer.concat([...pieces, ...expiring(key, expireAt)]);
 }
 
 function wholeOrNothing(key: Buffer, count: string, elements: number): Buffer {
