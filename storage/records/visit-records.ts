@@ -26,9 +26,10 @@ export function visitRecords(
   done: (visited: number) => void,
   whole = false,
   mostLoads = MAX_LOADS,
+  firstLoads = FIRST_LOADS,
 ): void {
   let visited = 0;
-  let room = FIRST_LOADS;
+  let room = firstLoads;
   const visitMore = (): void => {
     const entries: RecordEntry[] = [];
     const missing: RecordEntry[] = [];

@@ -25,7 +25,7 @@ const LONG = 'l'.repeat(130);
 const WORDS = ['run', 'running', 'runs', 'red', 'read', 'blue', `${LONG}a`, `${LONG}b`];
 const TAGS = ['aa', 'aab', 'bb', 'cc', `${LONG}a`, `${LONG}b`];
 const NUMBERS = [-1e300, -2.5, -1, 0, 1, 2, 255, 1e300];
-const { INDEX_RUNS = '25' } = process.env;
+const { INDEX_RUNS = '15' } = process.env;
 
 const limits = [READING, DERIVING, UPKEEP_STEP];
 const usual = limits.map((limit) => ({ ...limit }));

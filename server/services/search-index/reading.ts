@@ -42,6 +42,8 @@ export const READING = {
 /** A search lets other work run after it has checked documents for so long. */
 const SLICE_MS = 6;
 const LOADS_AT_ONCE = 256;
+/** The documents of a usual page come in one read. */
+const FIRST_LOADS = 12;
 const USUAL_ROW_BYTES = 24;
 /** The memory of a key in a set, beyond its bytes. */
 export const KEY_OVERHEAD = 100;
@@ -172,7 +174,7 @@ export class Reading implements RowWatcher {
         return slice.outcome === true && slice.ms < SLICE_MS;
       };
       const visited = yield* wait<number>((resume) =>
-        visitRecords(store, left, visitEntry, resume, true, LOADS_AT_ONCE),
+        visitRecords(store, left, visitEntry, resume, true, LOADS_AT_ONCE, FIRST_LOADS),
       );
       if (slice.error !== undefined) throw slice.error;
       if (slice.outcome === false) return false;
