@@ -14,6 +14,8 @@ interface LeaderRead {
   readonly request: string;
   /** False if a second run would give another result. */
   readonly isRepeatable: boolean;
+  /** True if a script or transaction waits for the read. Neither it nor those behind it may time out. */
+  readonly isEnclosed: boolean;
   /** Returns false once the client has left. */
   isWanted(): boolean;
   done(failure: string | null, result: string): void;
@@ -78,6 +80,7 @@ export class LeaderReads implements NodePart {
   private take(asking: Asking, member: PeerId, answer: string): void {
     const { read } = asking;
     const { slow, firstLive } = this.world.node.topology;
+    if (read.isEnclosed && this.hasMajority && !answer.startsWith(Told.Done)) this.world.progress.made();
     const isStuck = slow[member] === 1 && firstLive[ONLY_GROUP] !== member;
     if (answer[0] === Told.Done) read.done(null, answer.slice(1));
     else if (answer === Told.Lost && !read.isRepeatable) read.done(REPLY_LOST, '');
@@ -89,10 +92,15 @@ export class LeaderReads implements NodePart {
   /** Every second try goes through a peer, which may reach a leader that this node takes for dead. */
   private memberFor(asking: Asking): PeerId {
     const { node } = this.world;
-    const leader = node.topology.firstLive[ONLY_GROUP];
-    if (asking.tries++ % 2 === 0) return leader;
+    const { leader, hasLongScript } = this.jobs.barrier;
+    if (asking.tries++ % 2 === 0 || hasLongScript) return leader;
     const others = node.topology.peers.filter((peer) => peer !== leader && node.isUp(peer));
     return others[(asking.tries / 2) % others.length] ?? leader;
+  }
+
+  private get hasMajority(): boolean {
+    const { topology } = this.world.node;
+    return servesLevel(topology, QUORUM) && !lacksWriters(topology);
   }
 
   private failureOf(asking: Asking, elapsedMs: number): string | null {
@@ -100,7 +108,7 @@ export class LeaderReads implements NodePart {
     const { topology } = node;
     if (!node.ready || !topology.unsharded) return NOT_SERVED;
     if (elapsedMs - asking.sinceMs > MAX_WAIT_MS || !asking.read.isWanted()) return NO_LEADER;
-    if (servesLevel(topology, QUORUM) && !lacksWriters(topology)) asking.majorityMs = elapsedMs;
+    if (this.hasMajority) asking.majorityMs = elapsedMs;
     return asking.majorityMs + requestTimeout() <= progress.cutoff() ? NO_MAJORITY : null;
   }
 }

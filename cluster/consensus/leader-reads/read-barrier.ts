@@ -1,5 +1,5 @@
 import { ONLY_GROUP } from '../../ring/index.js';
-import type { Peers } from '../../rpc/index.js';
+import type { PeerId, Peers } from '../../rpc/index.js';
 import { isMajority, otherReplicas } from '../leader/round-time.js';
 import type { Registers } from '../registers.js';
 
@@ -24,13 +24,26 @@ export class ReadBarrier {
     private readonly fact: { refresh(done: Checked): void },
   ) {}
 
-  /** If the check fails on the first node in line, that node sets out to lead and to catch up. */
+  /**
+   * The member that should run reads. While a long script runs here, that is this node: another one would
+   * have to depose it, and so end the script that may be waiting for the read.
+   */
+  get leader(): PeerId {
+    const { firstLive, self } = this.node.topology;
+    return this.hasLongScript ? self : firstLive[ONLY_GROUP];
+  }
+
+  get hasLongScript(): boolean {
+    return this.node.topology.hasSteps && this.registers.groupLeader.hasLongScript;
+  }
+
+  /** If the check fails on the `leader`, that node sets out to win a majority and to catch up. */
   check(done: Checked): void {
-    const { alone, hasSteps, firstLive, self } = this.node.topology;
+    const { alone, hasSteps, self } = this.node.topology;
     if (alone) return this.registers.whenCurrent(done);
     const lease = this.steadyLease();
     if (lease === 0) {
-      if (hasSteps && firstLive[ONLY_GROUP] === self) this.registers.groupLeader.becomeSteady();
+      if (hasSteps && this.leader === self) this.registers.groupLeader.becomeSteady(true);
       return done(false);
     }
     const results: boolean[] = [];

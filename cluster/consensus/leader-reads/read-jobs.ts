@@ -59,9 +59,9 @@ export class ReadJobs {
   answer(question: string, reply: (answer: string) => void): void {
     const name = question.slice(1, question.indexOf(' '));
     const known = this.jobs.get(name);
-    const { firstLive, self } = this.world.node.topology;
+    const { self } = this.world.node.topology;
     const hasBegun = known !== undefined && !this.waiting.has(known);
-    if (!hasBegun && firstLive[ONLY_GROUP] !== self) return this.passOn(question, reply);
+    if (!hasBegun && this.barrier.leader !== self) return this.passOn(question, reply);
     const job = known ?? this.add(name, question.slice(name.length + 2));
     job.reply?.(Told.NotBegun);
     job.reply = reply;
@@ -85,7 +85,7 @@ export class ReadJobs {
   /** Sends the question on to the leader, which its sender may be unable to reach. */
   private passOn(question: string, reply: (answer: string) => void): void {
     const { node } = this.world;
-    const leader = node.topology.firstLive[ONLY_GROUP];
+    const { leader } = this.barrier;
     if (question[0] !== Asked.Directly || leader === NOBODY) return reply(Told.NotBegun);
     node.query(leader, LEADER_READ_QUERY, Asked.ThroughPeer + question.slice(1), (answer) =>
       reply(answer ?? Told.Lost),
@@ -116,8 +116,10 @@ export class ReadJobs {
     if (this.waiting.size === 0) return;
     const elapsedMs = this.world.clock.elapsed();
     if (elapsedMs < this.checkingUntilMs) return;
-    this.checkingUntilMs = elapsedMs + HOLD_MS;
     const covered = [...this.waiting];
+    // The senders of all these reads may have found another leader.
+    if (covered.every(({ reply }) => reply === undefined)) return;
+    this.checkingUntilMs = elapsedMs + HOLD_MS;
     this.barrier.check((isPassed) => {
       this.checkingUntilMs = 0;
       if (!isPassed) return;

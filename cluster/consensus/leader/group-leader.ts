@@ -29,6 +29,11 @@ const FORGET_MS = 5000;
  * would otherwise keep deposing each other.
  */
 const READERS_ELECT_MS = 5000;
+/**
+ * The same for a search, if this node has no rival or sees all nodes. Each phase of a ring change ends a
+ * lease.
+ */
+const UNRIVALLED_ELECT_MS = 1000;
 
 /**
  * Leads the single register of an unsharded cluster. Operations run in order of arrival. Every proposal
@@ -99,12 +104,22 @@ export class GroupLeader extends Leader {
     return this.isSteady && this.isCaughtUp && this.hasOwnPromise ? this.lease : 0;
   }
 
-  /** Works towards a `steadyLease` although no operation may be waiting. Call it repeatedly. */
-  becomeSteady(): void {
+  get hasLongScript(): boolean {
+    return this.suspended !== null;
+  }
+
+  /**
+   * Works towards a `steadyLease` although no operation may be waiting. Call it repeatedly. `isNeeded` means
+   * that a reader, which may be the long script, cannot do without it.
+   */
+  becomeSteady(isNeeded = false): void {
     const { world } = this;
-    if (!super.idle || world.store.writeError !== null) return;
+    const isStalled = isNeeded && this.hasLongScript && !this.busy && !this.inherited.any;
+    const seesAll = world.topology().liveReplicas(ONLY_GROUP) === world.topology().sizeOf(ONLY_GROUP);
+    const pauseMs = isNeeded && (this.hasOwnPromise || seesAll) ? UNRIVALLED_ELECT_MS : READERS_ELECT_MS;
+    if (!(super.idle || isStalled) || world.store.writeError !== null) return;
     if (!this.hasOwnPromise || !isMajority(world.topology(), ONLY_GROUP, this.promised)) {
-      if (world.elapsedMs() - this.electedMs < READERS_ELECT_MS || lacksWriters(world.topology())) return;
+      if (world.elapsedMs() - this.electedMs < pauseMs || lacksWriters(world.topology())) return;
       if (this.isRunning || this.confirming.length > 0) return;
       this.electedMs = world.elapsedMs();
       this.endLease();

@@ -5,6 +5,10 @@ import { NOTICED_MS } from '../unsharded/three-nodes.js';
 import { COUNT, CREATE, SearchScene, shardingRace } from './scenes.js';
 
 const SCRIPT = "EVAL return(redis.call('ft.search','idx','*','nocontent')) 1 k";
+const SEARCHES = [
+  [COUNT, '[1]'],
+  [SCRIPT, '[1 doc:1]'],
+];
 
 it.each([1, 2, 3, 4])('searches under faults are exact and fresh: seed %i', (seed) => {
   const { violations, steps } = simulate(swarmPlan({ seed, nodes: 3, minutes: 0.1, search: true }));
@@ -53,15 +57,15 @@ it('a cluster can be sharded once its last index is dropped, and then refuses a 
   expect(scene.ask(scene.third, 'MULTI', 'SET k 1', CREATE, 'EXEC', 'GET k')).toMatch(/EXECABORT .* nil$/);
 });
 
-it('a search may take much longer than request-timeout, and runs once', () => {
+it.each(SEARCHES)('%s may take much longer than request-timeout, and runs once', (command, due) => {
   const scene = new SearchScene(1).indexed();
   const { jobs } = scene.first.instance!.assembly.leaderReads;
   const { run } = jobs;
   let runs = 0;
   jobs.run = (job) => scene.first.clock!.setTimer(15_000 * ++runs, () => run(job));
-  const reply = scene.send(scene.second, COUNT);
+  const reply = scene.send(scene.second, command);
   scene.world.runFor(15_000);
-  expect([reply(), runs]).toEqual(['[1]', 1]);
+  expect([reply(), runs]).toEqual([due, 1]);
 });
 
 it('a script that waits for its search holds up no other write', () => {
@@ -72,10 +76,7 @@ it('a script that waits for its search holds up no other write', () => {
   expect(scene.ask(scene.third, 'INCR other')).toBe('1');
 });
 
-it.each([
-  [COUNT, '[1]'],
-  [SCRIPT, '[1 doc:1]'],
-])('%s goes to the next leader if its leader dies', (command, due) => {
+it.each(SEARCHES)('%s goes to the next leader if its leader dies', (command, due) => {
   const scene = new SearchScene(1).indexed();
   scene.first.instance!.assembly.leaderReads.jobs.run = () => {};
   const reply = scene.send(scene.third, command);
@@ -91,6 +92,22 @@ it.each(['second', 'third'] as const)('the %s node searches without a link to th
     expect(scene.ask(scene.first, `HSET doc:${n} color red`)).toBe('1');
     expect(scene.ask(scene[which], COUNT)).toBe(`[${n}]`);
   }
+});
+
+it.each(SEARCHES)('%s is answered although both followers restart before it has begun', (command, due) => {
+  const scene = new SearchScene(1).indexed();
+  const { world, first, second, third } = scene;
+  const { barrier } = first.instance!.assembly.leaderReads.jobs;
+  barrier.check = (done) => done(false);
+  const reply = scene.send(first, command);
+  for (const node of [second, third]) {
+    world.runFor(100);
+    node.crash();
+    node.start();
+    world.runFor(NOTICED_MS);
+  }
+  Reflect.deleteProperty(barrier, 'check');
+  expect(reply()).toBe(due);
 });
 
 it('a node without a majority refuses to search and to create an index', () => {

@@ -73,6 +73,7 @@ export function askLeader(call: ServerCall, argv: readonly string[], done: (repl
     server.search.leader.start({
       request,
       isRepeatable,
+      isEnclosed: isInner,
       // A client that has only closed its sending side still reads its replies.
       isWanted: () => !client.hasLeft || server.clients.has(client.id),
       done: (failure, reply) => {
