@@ -98,10 +98,14 @@ export class IndexBench extends StoreBench {
     return this.indexes.get('0')!;
   }
 
+  runDue(): void {
+    for (const run of this.due.splice(0)) run();
+  }
+
   /** Each step takes 100 ms. */
   step(): void {
     this.elapsed += 100;
-    for (const run of this.due.splice(0)) run();
+    this.runDue();
     this.upkeep.tick();
     this.endTurn();
     this.answer();

@@ -159,3 +159,22 @@ it('a key outside the indexes costs no further row, and a write only the rows th
   // The record, the old and the new number, the manifest and the counts.
   expect(rowsOf('doc:0', { t: 'a,b,c', n: '2' })).toBe(5);
 });
+
+it('a search finds a document that was replaced before it ever got rows', () => {
+  const bench = new IndexBench();
+  bench.define('SCHEMA color TAG');
+  bench.rest();
+  const paint = (key: string, color: string): void => bench.write(key, bench.hash({ color }));
+  for (const key of ['a', 'b']) paint(key, 'blue');
+  // Later puts gather behind this commit.
+  bench.endTurn();
+  paint('a', 'red');
+  const keys: string[] = [];
+  bench.ask<void>((done) => {
+    bench.index.each(bench.request('@color:{red}'), 1e6, ({ key }) => keys.push(key) > 0, done);
+    bench.runDue();
+    paint('a', 'blue');
+    paint('b', 'red');
+  });
+  expect(keys).toEqual(['a']);
+});

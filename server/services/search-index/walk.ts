@@ -49,6 +49,8 @@ export class Walk {
     const { reading } = this;
     if (candidates !== undefined) reading.onRow = (name, key) => this.notice(spans, name, key);
     yield* reading.begin();
+    // A record that was replaced before its commit began never gets rows.
+    if (candidates !== undefined) for (const key of reading.old.unvisited) this.remember(this.moved, key);
     // Unsure keys come first, because one that gets its rows meanwhile is then found through those.
     const value = (slot: string): boolean => !this.isFull || slot.startsWith(UNLISTED);
     if (reading.set.deferred + reading.set.sum(SUMS.unsure) > 0)
