@@ -10,7 +10,7 @@ import {
   type Value,
 } from '../services/table/spec.js';
 
-function noCollections(): never {
+function onlyStrings(): never {
   throw new Error('this bench has strings only');
 }
 
@@ -65,10 +65,14 @@ export class TestBench {
       read,
       readAny: read,
       typeOf: (key) => read(key)?.type ?? TOMBSTONE,
-      elements: noCollections,
-      staged: noCollections,
-      edit: noCollections,
-      replace: noCollections,
+      elements: onlyStrings,
+      staged: onlyStrings,
+      readKind: onlyStrings,
+      writeKind: onlyStrings,
+      patchKind: onlyStrings,
+      meterOf: onlyStrings,
+      edit: onlyStrings,
+      replace: onlyStrings,
       write,
       put: (key, { payload }, expireAt, db) => write(key, payload, expireAt, db),
       move: (key, { payload, expireAt }) => write(key, payload, expireAt),
@@ -85,7 +89,7 @@ export class TestBench {
         );
       },
       keepUntil: (key, expireAt, db = current) => void dbs[db].set(key, { ...read(key, db)!, expireAt }),
-      replyInSlices: noCollections,
+      replyInSlices: onlyStrings,
       countWritten: () => {},
       restoreUse: () => {},
       exists: (key, db = current) => read(key, db) !== undefined,

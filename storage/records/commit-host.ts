@@ -1,6 +1,6 @@
 import type { Done, WriteBatch } from '../engine/index.js';
 import type { BodyFormat } from './bodies.js';
-import type { DerivedRows } from './derived-rows.js';
+import type { DerivedRows } from './derived/derived-rows.js';
 import type { RecordEntry } from './record-cache.js';
 import type { StoreListener } from './store-listener.js';
 

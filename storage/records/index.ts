@@ -21,7 +21,7 @@ export {
   SUMS,
   UNLISTED,
   UNSURE,
-} from './derived-set.js';
+} from './derived/derived-set.js';
 export {
   allDerived,
   allElements,

@@ -12,7 +12,7 @@ import {
 import { Bodies } from './bodies.js';
 import { BodyUpkeep } from './body-upkeep.js';
 import type { CommitHost } from './commit-host.js';
-import { DerivedRows } from './derived-rows.js';
+import { DerivedRows } from './derived/derived-rows.js';
 import { ForgottenDots } from './forgotten-dots.js';
 import { GroupCommit } from './group-commit.js';
 import { type DataKey, INTERNAL_DB } from './key-layout.js';

@@ -25,7 +25,7 @@ it('an edit gives the text of the new tree, and leaves the old tree as it was', 
       else
         draft.each(matches, (one, match) => {
           if (how === 'merge') draft.set(match, merged(one, value, budget));
-          else if (Array.isArray(one)) draft.set(match, [...one.slice(0, how), value, ...one.slice(how)]);
+          else if (Array.isArray(one)) draft.set(match, [...one.slice(0, +how), value, ...one.slice(+how)]);
         });
       const next = cache.edit(old, draft.root, json.length, budget);
       expect(next.text).toBe(printJson(draft.root));

@@ -1,4 +1,4 @@
 // This node's search indexes: the rows that a document gets on disk, and the search through them.
 
-export type { DefinedIndex, Found, IndexStatistics, SearchIndex } from './search-index.js';
+export type { Found, IndexStatistics, SearchIndex } from './search-index.js';
 export { SearchIndexes } from './search-indexes.js';

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { afterAll, expect, it } from 'vitest';
 import { slotOf } from '../../../cluster/ring/index.js';
 import { UPKEEP_STEP } from '../../../storage/indexes/derived-upkeep.js';
-import { DERIVING } from '../../../storage/records/derived-commit.js';
+import { DERIVING } from '../../../storage/records/derived/derived-commit.js';
 import { useTinyPages } from '../../../storage/records/index.js';
 import {
   JSON_DOCUMENT,

@@ -1,10 +1,10 @@
-import type { StorageEngine, WriteBatch } from '../engine/index.js';
-import { type KeyRecord, UNKNOWN } from '../values/index.js';
-import { jsonRow, parseJsonRow } from './checked-row.js';
+import type { StorageEngine, WriteBatch } from '../../engine/index.js';
+import { type KeyRecord, UNKNOWN } from '../../values/index.js';
+import { jsonRow, parseJsonRow } from '../checked-row.js';
+import { metaKey } from '../key-layout.js';
+import type { RecordEntry } from '../record-cache.js';
 import { DerivedCommit } from './derived-commit.js';
 import { DerivedSet, type Deriver, type SetDefinition, SUMS } from './derived-set.js';
-import { metaKey } from './key-layout.js';
-import type { RecordEntry } from './record-cache.js';
 
 const CATALOG_ROW = metaKey('derived');
 

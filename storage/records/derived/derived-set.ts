@@ -1,7 +1,7 @@
-import type { Range, WriteBatch } from '../engine/index.js';
-import { type KeyRecord, packStrings, Slices, unpackStrings } from '../values/index.js';
-import { checked, jsonRow, parseJsonRow, verifiedContent } from './checked-row.js';
-import { derivedPrefix } from './key-layout.js';
+import type { Range, WriteBatch } from '../../engine/index.js';
+import { type KeyRecord, packStrings, Slices, unpackStrings } from '../../values/index.js';
+import { checked, jsonRow, parseJsonRow, verifiedContent } from '../checked-row.js';
+import { derivedPrefix } from '../key-layout.js';
 
 /** The name of the row that lists a key's other rows and its counts. */
 export const MANIFEST = '\x00';

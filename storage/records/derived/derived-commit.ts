@@ -1,5 +1,7 @@
-import { isCorruption, type StorageEngine, type WriteBatch } from '../engine/index.js';
-import { countWork, type KeyRecord, payloadBytes, UNKNOWN, UnreadablePage } from '../values/index.js';
+import { isCorruption, type StorageEngine, type WriteBatch } from '../../engine/index.js';
+import { countWork, type KeyRecord, payloadBytes, UNKNOWN, UnreadablePage } from '../../values/index.js';
+import { largeSiblings } from '../large-records.js';
+import type { RecordEntry } from '../record-cache.js';
 import {
   type Derivation,
   type DerivedSet,
@@ -11,8 +13,6 @@ import {
   UNLISTED,
   UNSURE,
 } from './derived-set.js';
-import { largeSiblings } from './large-records.js';
-import type { RecordEntry } from './record-cache.js';
 
 /** Tests lower these limits. */
 export const DERIVING = {
