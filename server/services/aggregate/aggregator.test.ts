@@ -8,6 +8,7 @@ import { plainHits } from '../search/hits.js';
 import { type Document, documentOf, parseCreate, type Source } from '../search/index.js';
 import { type AggregateCall, Aggregator } from './aggregator.js';
 import { CURSORS_PER_INDEX } from './cursors.js';
+import { AggregateRequest } from './request.js';
 
 /** An aggregator over documents in memory. Each look at its clock takes a millisecond. */
 class Bench {
@@ -265,5 +266,32 @@ describe('a cursor', () => {
     expect(() => open(bench)).toThrow(error);
     bench.run('deleteCursor', `FT.CURSOR DEL i ${id}`);
     expect(open(bench)).toBeGreaterThan(0);
+  });
+});
+
+describe('an unusual request', () => {
+  it('may sort by no key', () => {
+    expect(numbers(Array(20).fill(1)).ask('* SORTBY 0')).toHaveLength(21);
+    expect(shop().ask('* SORTBY 0 MAX 2')).toHaveLength(3);
+  });
+
+  it('compares a repeated key once', () => {
+    const { steps } = new AggregateRequest(
+      shop().index.definition,
+      'FT.AGGREGATE i * SORTBY 3 @n DESC @n'.split(' '),
+    );
+    expect(steps).toMatchObject([{ keys: [{ property: 'n', isDescending: true }] }]);
+  });
+
+  it('has one bound for all paths of a row', () => {
+    const json = parseStored(JSON.stringify(Array(15_000).fill({})));
+    const bench = new Bench('ON JSON SCHEMA $.n NUMERIC', [{ json }, { json }]);
+    const load = (ends: string): Reply[] =>
+      bench.ask(
+        `* LOAD ${ends.length} ${[...ends].map((end) => `$[*].${'x'.repeat(60_000)}${end}`).join(' ')}`,
+      );
+    expect(load('a')).toHaveLength(3);
+    expect(() => load('ab')).toThrow('steps');
+    expect(() => load('abcde')).toThrow('paths to load');
   });
 });

@@ -24,6 +24,9 @@ describe('an expression', () => {
   it.each<[string, Value]>([
     ['2 ^ 3 ^ 2', 512],
     ['-2 ^ 2', 4],
+    ['!@n == 3', 1],
+    ['!@n > 3 || 1', 1],
+    ['!0 && 0', 0],
     ['-1 ^ inf', 1],
     ['1 / 0 > 5 || @s > 5 || NULL < 5', 0],
     ['1 != @s && inf == inf', 1],
@@ -75,6 +78,7 @@ describe('an expression', () => {
     ['"open', 'Syntax error'],
     ['constructor(1)', "Unknown function name 'constructor'"],
     ['substr(@s)', 'expects 3 arguments, but got 1'],
+    ['split()', 'expects between 1 and 3 arguments, but got 0'],
     ['@gone + 1', 'consider using EXISTS if applicable for gone'],
     ['@s * 2', 'Could not convert'],
     ['$q', 'No such parameter'],
@@ -82,6 +86,12 @@ describe('an expression', () => {
     ['timefmt(1, "%Q")', '%Q in a time format is not supported'],
     ['matched_terms()', 'not supported'],
   ])('%s is refused', (text, error) => expect(() => evaluate(text)).toThrow(error));
+
+  it('refuses a search that can take quadratic time', () => {
+    const run = 'a'.repeat(5000);
+    expect(() => evaluate(`contains("${run.repeat(20)}", "${run}b${run}")`)).toThrow('for a single row');
+    expect(evaluate(`contains("b${run}", "${run}")`)).toBe(1);
+  });
 
   it('may be long, but not deep', () => {
     expect(evaluate(`${'1+'.repeat(30_000)}1`)).toBe(30_001);
@@ -91,9 +101,9 @@ describe('an expression', () => {
       expect(() => evaluate(opening.repeat(50_000))).toThrow('nested');
   });
 
-  it('has the precedence of JavaScript', () => {
+  it('has the precedence of JavaScript, apart from negation', () => {
     const operator = fc.constantFrom(...'+ - * < <= > >= == != && ||'.split(' '));
-    const pairs = fc.array(fc.tuple(fc.constantFrom('', '!', '-'), fc.nat(3), operator));
+    const pairs = fc.array(fc.tuple(fc.constantFrom('', '-'), fc.nat(3), operator));
     fc.assert(
       fc.property(pairs, (terms) => {
         const text = `${terms.flat().join(' ')} 2`;

@@ -18,6 +18,9 @@ export interface Scope {
   require(property: string): void;
 }
 
+/** As in Redis, `!` negates a whole comparison: `!@a == 1` is `!(@a == 1)`. */
+const NEGATED_LEVEL = LEVELS.findIndex((operators) => operators.has('=='));
+
 const SPACE = /[ \t-\r]*/y;
 const OPERATOR = /\|\||&&|[=!<>]=|[-+*/%<>]/y;
 const NUMBER = /(?:\d+(?:\.\d*)?|\.\d+)(?:e[-+]?\d+)?/iy;
@@ -72,7 +75,11 @@ class Parser {
   }
 
   private term(): Expression {
-    if (this.skip('!')) return this.prefixed((value) => Number(!isTrue(value)));
+    if (this.skip('!'))
+      return this.prefixed(
+        (value) => Number(!isTrue(value)),
+        () => this.chain(NEGATED_LEVEL),
+      );
     if (this.skip('-')) return this.prefixed((value) => -operand(value));
     if (this.skip('+')) return this.prefixed(operand);
     if (this.skip('@')) return this.property(this.take(NAME) ?? this.fail());
@@ -92,8 +99,8 @@ class Parser {
     return word === 'inf' ? this.constant(Infinity) : this.fail(start);
   }
 
-  private prefixed(apply: (value: Value) => Value): Expression {
-    const inner = this.nested(() => this.term());
+  private prefixed(apply: (value: Value) => Value, parse = (): Expression => this.term()): Expression {
+    const inner = this.nested(parse);
     return this.counted((row) => apply(inner(row)));
   }
 

@@ -12,6 +12,10 @@ type Argument = (index: number) => Value | undefined;
 type Run = (arg: Argument, budget: Budget) => Value;
 type Builtin = readonly [fewest: number, most: number, run: Run];
 
+/** V8 finds a string of this length in linear time. It may compare any further bytes at every position. */
+const LINEAR_BYTES = 250;
+/** This many comparisons count as one byte of work. */
+const COMPARISONS = 16;
 const ISO_TIME = '%FT%TZ';
 
 function text(value: Value | undefined): string {
@@ -51,6 +55,8 @@ function substr(arg: Argument): string {
 function contains(arg: Argument, budget: Budget): number {
   const [whole, part] = [text(arg(0)), text(arg(1))];
   if (part === '') return whole.length + 1;
+  if (part.length > whole.length) return 0;
+  budget.work((Math.max(0, part.length - LINEAR_BYTES) * (whole.length - part.length)) / COMPARISONS);
   let count = 0;
   for (let at = whole.indexOf(part); at >= 0; at = whole.indexOf(part, at + 1)) {
     budget.work(part.length);
@@ -144,7 +150,7 @@ export function functionNamed(name: string, argumentCount: number): Run {
   if (!FUNCTION_NAMES.includes(name)) throw new CommandError(`Unknown function name '${name}'`);
   const [fewest, most, run] = FUNCTIONS[name];
   if (argumentCount >= fewest && argumentCount <= most) return run;
-  const bound = argumentCount < fewest ? `at least ${fewest}` : `at most ${most}`;
+  const bound = most === Infinity ? `at least ${fewest}` : `between ${fewest} and ${most}`;
   throw new CommandError(
     `Function '${name}' expects ${fewest === most ? most : bound} arguments, but got ${argumentCount}`,
   );

@@ -1,6 +1,14 @@
 import { copyOf } from '../../../storage/values/index.js';
-import { isJsonNumber, parsePath, selectValues } from '../json/index.js';
-import { allFields, type Document, fieldNamed, fieldReader, type Hit } from '../search/index.js';
+import { Refusal } from '../../protocol/resp/index.js';
+import { isJsonNumber, Budget as PathBudget, parsePath, selectValues } from '../json/index.js';
+import {
+  allFields,
+  type Document,
+  fieldNamed,
+  fieldReader,
+  type Hit,
+  MAX_PATHS_BYTES,
+} from '../search/index.js';
 import type { Budget } from './budget.js';
 import type { AggregateRequest } from './request.js';
 import { numberIn, type Row, sizeOf } from './values.js';
@@ -12,6 +20,9 @@ export class Loader {
   readonly readers = new Map<string, Reader>();
   /** The properties that steps compute with. Of a JSON path they get the first match, in every dialect. */
   readonly operands = new Set<string>();
+  /** All paths of one row share this budget. */
+  private paths = new PathBudget();
+  private pathBytes = 0;
 
   constructor(
     private readonly request: AggregateRequest,
@@ -23,6 +34,11 @@ export class Loader {
   }
 
   load(identifier: string, alias: string): void {
+    this.pathBytes += (
+      fieldNamed(this.request.selection.definition, identifier)?.identifier ?? identifier
+    ).length;
+    if (this.pathBytes > MAX_PATHS_BYTES)
+      throw new Refusal(`ERR the paths to load are longer than ${MAX_PATHS_BYTES} bytes`);
     this.readers.set(alias, this.readerOf(identifier, alias));
   }
 
@@ -40,6 +56,7 @@ export class Loader {
   }
 
   rowOf(hit: Hit): Row {
+    this.paths = new PathBudget();
     const row: Row = new Map();
     const set = (name: string, value: ReturnType<Reader>): void => {
       if (value === undefined) return;
@@ -63,7 +80,7 @@ export class Loader {
     );
     const isNumber = this.numberTest(identifier);
     return ({ document }) => {
-      const text = (this.operands.has(alias) ? first : shown)(document);
+      const text = (this.operands.has(alias) ? first : shown)(document, this.paths);
       const number = numberIn(text);
       return number !== undefined && isNumber(document) ? number : text;
     };

@@ -149,23 +149,26 @@ export class AggregateRequest {
 
   private readSort(): void {
     const { words, steps } = this;
+    const keys = new Words(words.list('SORTBY'), 0);
+    const most = words.accept('MAX') ? words.count('MAX') : 0;
+    if (keys.isDone && most === 0) return;
     const step = this.arrangeStep();
     if (step.keys.length > 0)
       throw new CommandError('Multiple SORTBY steps are not allowed. Sort multiple fields in a single step');
     // The keys may have been computed after an earlier LIMIT.
     steps.push(...steps.splice(steps.indexOf(step), 1));
-    const keys = new Words(words.list('SORTBY'), 0);
-    do {
+    while (!keys.isDone) {
       const property = propertyOf('SORTBY', keys.next('SORTBY'));
-      step.keys.push({ property, isDescending: !keys.accept('ASC') && keys.accept('DESC') });
-    } while (!keys.isDone);
-    if (words.accept('MAX')) step.count = words.count('MAX') || step.count;
+      const isDescending = keys.acceptAny(['ASC', 'DESC']) === 'DESC';
+      // A repeated key decides nothing, but would be compared again.
+      if (!step.keys.some((key) => key.property === property)) step.keys.push({ property, isDescending });
+    }
+    step.count = most || step.count;
   }
 
   private readLimit(): void {
     const step = this.arrangeStep();
-    step.offset = this.words.count('LIMIT');
-    step.count = this.words.count('LIMIT');
+    [step.offset, step.count] = this.words.limit();
     if (step.count === 0) this.countsAll = true;
   }
 

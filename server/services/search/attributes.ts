@@ -54,7 +54,8 @@ export function withAttribute(node: QueryNode, name: string, value: string): Que
 /** Checks an option that tunes an approximate search. An exact search has no use for it. */
 export function checkVectorHint(name: string, value: string): void {
   if (name === 'hybrid_policy') {
-    if (!/^(batches|adhoc_bf)$/i.test(value)) throw new CommandError('invalid hybrid policy was given');
+    if (!/^(batches|adhoc_bf)$/i.test(value))
+      throw new CommandError('Error parsing vector similarity parameters: invalid hybrid policy was given');
   } else if (!NUMERIC_HINTS.includes(name))
     throw new CommandError(`Error parsing vector similarity parameters: Invalid option ${shown(name)}`);
   else if (!((strtod(value) ?? NaN) >= 0))

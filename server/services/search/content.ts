@@ -1,7 +1,7 @@
 // The fields of a document, as replies show them.
 
 import { generalText, scoreText } from '../../protocol/formats/index.js';
-import { type JsonValue, parsePath, printJson, selectValues, WholeFloat } from '../json/index.js';
+import { Budget, type JsonValue, parsePath, printJson, selectValues, WholeFloat } from '../json/index.js';
 import type { Document } from './document.js';
 import { unlessRefused } from './extract.js';
 import { fieldNamed, type IndexDefinition } from './schema.js';
@@ -9,6 +9,8 @@ import { fieldNamed, type IndexDefinition } from './schema.js';
 /** From this dialect on, a JSON path gives the array of all its matches instead of the first. */
 const ARRAYS_DIALECT = 3;
 const DIGITS = 12;
+/** A request that loads longer paths in all is refused. A parsed path takes many times its length. */
+export const MAX_PATHS_BYTES = 256 * 1024;
 
 /** Formats a computed number as Redis does: an integer in full, and others as C's `%.12g`. */
 export function numberText(number: number): string {
@@ -16,22 +18,26 @@ export function numberText(number: number): string {
   return generalText(number, DIGITS);
 }
 
-/** Returns the function that reads a field of the schema, another field of a hash, or a JSON path. */
+/**
+ * Returns the function that reads a field of the schema, another field of a hash, or a JSON path. Reads
+ * without a pause between them must share a budget.
+ */
 export function fieldReader(
   definition: IndexDefinition,
   name: string,
   dialect: number,
-): (document: Document) => string | undefined {
+): (document: Document, budget?: Budget) => string | undefined {
   const field = fieldNamed(definition, name);
   const identifier = field?.identifier ?? name;
   const isPath = definition.on === 'JSON' && (field !== undefined || name.startsWith('$'));
   const path = isPath ? unlessRefused(() => parsePath(identifier)) : undefined;
-  return (document) => {
+  return (document, budget = new Budget()) => {
     const { source } = document;
     if ('hash' in source) return source.hash.get(identifier);
     if (path === undefined) return undefined;
     if (path.isRoot) return allFields(document, dialect)[0][1];
-    const matches = selectValues(path, source.json);
+    const matches = selectValues(path, source.json, budget);
+    budget.held = 0;
     if (matches.length === 0) return undefined;
     return dialect >= ARRAYS_DIALECT ? printJson(matches) : valueText(matches[0]);
   };

@@ -5,8 +5,8 @@ import type { GeoNode } from './query.js';
 
 const MAX_POINT_BYTES = 128;
 
-function isOnMap({ longitude, latitude }: Point): boolean {
-  return Math.abs(longitude) <= 180 && Math.abs(latitude) <= MAX_LATITUDE;
+function isOnMap({ longitude, latitude }: Point, mostLatitude: number): boolean {
+  return Math.abs(longitude) <= 180 && Math.abs(latitude) <= mostLatitude;
 }
 
 /** Parses a longitude and a latitude, with a comma or a space between them. */
@@ -15,7 +15,7 @@ export function parsePoint(text: string): Point | undefined {
   const parts = text.trim().split(/ *, *| +/);
   const [longitude = NaN, latitude = NaN] = parts.map(strtod);
   const point = { longitude, latitude };
-  return parts.length === 2 && isOnMap(point) ? point : undefined;
+  return parts.length === 2 && isOnMap(point, MAX_LATITUDE) ? point : undefined;
 }
 
 export function circleOf(
@@ -26,7 +26,7 @@ export function circleOf(
 ): Omit<GeoNode, 'field'> {
   const center = { longitude, latitude };
   if (!Object.hasOwn(METRES, unit.toLowerCase())) throw new CommandError('Invalid GeoFilter unit');
-  if (!isOnMap(center)) throw new CommandError('Invalid GeoFilter lat/lon');
+  if (!isOnMap(center, 90)) throw new CommandError('Invalid GeoFilter lat/lon');
   if (!(radius > 0)) throw new CommandError('Invalid GeoFilter radius');
   return { kind: 'geo', center, meters: radius * METRES[unit.toLowerCase()] };
 }

@@ -69,7 +69,12 @@ test.each([
   ['HIGHLIGHT', 'HIGHLIGHT is not supported'],
   ['SCORER HAMMING', 'SCORER HAMMING is not supported'],
   ['SORTBY x', 'not loaded nor in schema'],
-  ['LIMIT 0 -1', 'Bad arguments for LIMIT'],
+  ['LIMIT 0 -1', 'LIMIT needs two numeric arguments'],
+  ['LIMIT 0', 'LIMIT requires two arguments'],
+  ['TIMEOUT x', 'TIMEOUT requires a non negative integer'],
+  ['DIALECT', 'Need an argument for DIALECT'],
+  ['FILTER n 1 x', 'Bad upper range: x'],
+  ['RETURN 2 t AS', 'must be accompanied with NAME'],
   ['LIMIT 0 1000001', 'exceeds maximum'],
   ['DIALECT 5', 'DIALECT requires'],
   ['PARAMS 4 a 1 a 2', 'Duplicate parameter'],
@@ -104,4 +109,36 @@ test('JSON texts are sorted as they were written', () => {
     b: { t: 'Wolf' },
   });
   expect(index.ranked('*', 'SORTBY t')).toBe('ba');
+});
+
+test('a stem has a fifth of the weight of its field, and TFIDF counts one more document', () => {
+  const index = new PlainIndex('SCHEMA t TEXT WEIGHT 10', { a: { t: 'foxes' }, b: { t: 'fox' } });
+  expect(index.hits('fox', 'SCORER TFIDF').map(({ score }) => score)).toEqual([2, 0.4]);
+});
+
+test('RETURN shows the booleans of JSON as 1 and 0', () => {
+  const index = new PlainIndex('ON JSON SCHEMA $.x AS x TAG', { a: { x: true, y: false } });
+  expect(index.reply(2, '@x:{true}', 'RETURN 2 x $.y')).toBe('*3 :1 a *4 x 1 $.y 0');
+});
+
+test('the work of RETURN is bounded for the whole reply, even if it finds nothing', () => {
+  const write = (hits: number, paths: readonly string[]): void => {
+    const request = json.request('*', `RETURN ${paths.length}`, ...paths);
+    writeSearchReply(new ReplyWriter(), request, hits, Array(hits).fill(json.hits('*')[0]));
+  };
+  const long = `$.${'x'.repeat(60_000)}`;
+  write(10, [long]);
+  expect(() => write(30_000, [long])).toThrow('steps');
+  expect(() =>
+    write(
+      1,
+      [...'abcde'].map((end) => long + end),
+    ),
+  ).toThrow('bytes after RETURN');
+  expect(() =>
+    write(
+      30_000,
+      Array.from({ length: 1000 }, (_, i) => `f${i}`),
+    ),
+  ).toThrow('fields: lower LIMIT');
 });

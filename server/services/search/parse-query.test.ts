@@ -44,6 +44,11 @@ const IN_BOTH_DIALECTS: Record<string, string> = {
   '@u:red': 'c',
   '@t|u:home': 'ac',
   '@t:quick | @u:home': 'ab',
+  '@t:fox at home': 'a',
+  '@t:the home': 'ac',
+  '@c:{1.5*}': 'b',
+  '@c:{*1.5}': 'b',
+  '@g:[0 90 4300 km]': 'a',
   'red -fox': 'c',
   'red ~fox': 'abc',
   '@c:{new york}': 'a',
@@ -66,6 +71,10 @@ const IN_DIALECT_2: Record<string, string> = {
   '@c:{"a-b"}': 'a',
   '@c:{"a-"*}': 'a',
   '@c:{""}': 'c',
+  '"e-m"*': 'c',
+  '*"uic"*': 'b',
+  'w"q?ick"': 'b',
+  '@n\t>0.5': 'c',
   'ismissing(@n)': 'd',
   '@n>0.5': 'c',
   '@n <= .5': 'ab',
@@ -117,7 +126,11 @@ test.each([
   ['red @x:y', 'Unknown field at offset 4 near x'],
   ['@n:{1}', 'Expected a TAG field'],
   ['$none', 'No such parameter `none`'],
-  ['@n:[$w 1]', 'Invalid numeric value (FOX) for parameter `w`'],
+  ['@n:[$w 1]', 'Bad lower range: FOX'],
+  ['@v:[VECTOR_RANGE -1 $v]', 'negative radius (-1) given in a range query'],
+  ['*=>[KNN 1.5 @v $v]', 'Syntax error'],
+  ['*=>[KNN 1 @v $v AS x]=>{$yield_distance_as:y}', 'specified twice for vector query: x and y'],
+  ['*=>[KNN $w @v $v]', 'Invalid numeric value (FOX) for parameter `w`'],
   ['@t:""', 'INDEXEMPTY'],
   ['ismissing(@t)', 'INDEXMISSING'],
   ['@g:[1 1 1 yd]', 'Invalid GeoFilter unit'],
@@ -132,6 +145,8 @@ test.each([
   ['(', 'levels'],
   ['-', 'levels'],
   ['x ', 'conditions'],
+  ['@t:a ', 'conditions'],
+  ['@t:"a" ', 'conditions'],
   ['xy* ', 'prefixes'],
 ])('a long run of "%s" meets a named limit', (piece, limit) => {
   for (const dialect of ['DIALECT 1', 'DIALECT 2'])
@@ -176,4 +191,18 @@ test('a damaged query is answered or gets an error reply', () => {
     { numRuns: 5000 },
   );
   expect(Math.min(outcomes.answered, outcomes.refused)).toBeGreaterThan(500);
+});
+
+test('a condition stays in force if its parameter is a stop word', () => {
+  expect(index.found('red @u:$name', 'PARAMS 2 name Will')).toBe('');
+});
+
+test('in dialect 1, a number after two words is outside of their field', () => {
+  const years = new PlainIndex('SCHEMA t TEXT u TEXT', { a: { t: 'red fox', u: '1999' } });
+  expect(years.found('@t:red fox 1999', 'DIALECT 1')).toBe('a');
+  expect(years.found('@t:red 1999', 'DIALECT 1')).toBe('');
+});
+
+test('a long infix is refused, since its search can take quadratic time', () => {
+  expect(() => index.request(`*${'x'.repeat(1000)}*`)).toThrow('bytes in an infix');
 });

@@ -4,10 +4,10 @@ import { CommandError } from '../../protocol/resp/index.js';
 import { readAttributes, withAttribute } from './attributes.js';
 import { MAX_QUERY_DEPTH } from './limits.js';
 import { readComparison, readKnn, readRange } from './parse-ranges.js';
-import { isAtWord, readTags, readText } from './parse-terms.js';
+import { isAtStopWord, isAtWord, readTags, readText } from './parse-terms.js';
 import { NOTHING, nodesOf, type Query, type QueryNode } from './query.js';
 import type { QueryOptions } from './query-options.js';
-import { beyondLimit, type FieldUse, Scanner } from './scanner.js';
+import { beyondLimit, type FieldUse, Scanner, TERM } from './scanner.js';
 import { fieldNamed, type IndexDefinition, type TextField } from './schema.js';
 import { shown } from './words.js';
 
@@ -112,10 +112,15 @@ class Parser {
     );
   }
 
+  /** In dialect 1 a run of words is one operand. A stop word ends it, as does a number after two words. */
   private words(scope: Scope): Part {
-    const parts: Part[] = [];
-    do parts.push(readText(this.scanner, this.textFieldsOf(scope)));
-    while (this.scanner.isLegacy && isAtWord(this.scanner));
+    const { scanner } = this;
+    const parts = [readText(scanner, this.textFieldsOf(scope))];
+    if (!scanner.isLegacy || parts[0] === undefined) return parts[0];
+    while (isAtWord(scanner) && !isAtStopWord(scanner)) {
+      if (parts.length > 1 && /^[-.\d]+$/.test(scanner.peek(TERM)!)) break;
+      parts.push(readText(scanner, this.textFieldsOf(scope)));
+    }
     return this.joined('and', parts);
   }
 

@@ -1,13 +1,14 @@
 // The arguments of FT.SEARCH.
 
 import { CommandError } from '../../protocol/resp/index.js';
+import { MAX_PATHS_BYTES } from './content.js';
 import { circleOf } from './geo.js';
 import { MAX_FIELDS, MAX_RESULTS } from './limits.js';
 import { parseQuery } from './parse-query.js';
 import { NOTHING, nodesOf, type Query, type QueryNode } from './query.js';
 import { QueryOptions } from './query-options.js';
 import type { SearchRequest } from './request.js';
-import { beyondLimit } from './scanner.js';
+import { beyondLimit, parseBound } from './scanner.js';
 import { fieldNamed, type IndexDefinition } from './schema.js';
 import { shown, Words } from './words.js';
 
@@ -28,8 +29,8 @@ export function parseSearch(definition: IndexDefinition, argv: readonly string[]
     words.refuse(UNSUPPORTED);
     const flag = words.acceptAny(FLAGS);
     if (flag !== undefined) flags.add(flag);
-    else if (words.accept('LIMIT')) [offset, limit] = [words.count('LIMIT'), words.count('LIMIT')];
-    else if (words.accept('RETURN')) returned = readReturned(new Words(words.list('RETURN')));
+    else if (words.accept('LIMIT')) [offset, limit] = words.limit();
+    else if (words.accept('RETURN')) returned = readReturned(definition, new Words(words.list('RETURN')));
     else if (words.accept('SORTBY')) {
       if (sortBy !== undefined) throw new CommandError('Multiple SORTBY steps are not allowed');
       sortBy = readSortBy(definition, words);
@@ -70,12 +71,19 @@ function isRanked(definition: IndexDefinition, { root, knn }: Query): boolean {
   return knn === undefined && (definition.scoreField !== undefined || nodes.some((node) => 'fields' in node));
 }
 
-function readReturned(words: Words): SearchRequest['returned'] {
+function readReturned(definition: IndexDefinition, words: Words): SearchRequest['returned'] {
   const identifiers = new Map<string, string>();
+  let bytes = 0;
   while (!words.isDone) {
     const identifier = words.next('RETURN');
-    const name = words.accept('AS') ? words.next('RETURN path AS name') : identifier;
-    if (!identifiers.has(name)) identifiers.set(name, identifier);
+    const isRenamed = words.accept('AS');
+    if (isRenamed && words.isDone)
+      throw new CommandError('RETURN path AS name - must be accompanied with NAME');
+    const name = isRenamed ? words.next('AS') : identifier;
+    if (identifiers.has(name)) continue;
+    bytes += (fieldNamed(definition, identifier)?.identifier ?? identifier).length;
+    if (bytes > MAX_PATHS_BYTES) throw beyondLimit(MAX_PATHS_BYTES, 'bytes after RETURN');
+    identifiers.set(name, identifier);
     if (identifiers.size > MAX_FIELDS) throw beyondLimit(MAX_FIELDS, 'fields after RETURN');
   }
   return [...identifiers].map(([name, identifier]) => ({ name, identifier }));
@@ -95,7 +103,9 @@ function readFilter(definition: IndexDefinition, words: Words): QueryNode {
   const field = fieldNamed(definition, words.next('FILTER'));
   const bounds = [words.next('FILTER'), words.next('FILTER')];
   const [excludesMin, excludesMax] = bounds.map((bound) => bound.startsWith('('));
-  const [min, max] = bounds.map((bound) => new Words([bound.replace(/^\(/, '')]).number('FILTER'));
+  const [min, max] = bounds.map((bound, i) =>
+    parseBound(bound.replace(/^\(/, ''), i === 0 ? 'lower' : 'upper'),
+  );
   return field?.type === 'NUMERIC' && field.isIndexed
     ? { kind: 'range', field, min, max, excludesMin, excludesMax }
     : NOTHING;

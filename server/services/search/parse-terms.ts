@@ -4,7 +4,7 @@ import { CommandError } from '../../protocol/resp/index.js';
 import { MAX_PATTERN_BYTES } from './limits.js';
 import { affixPattern, fuzzyPattern, ofWords, wildcardPattern } from './patterns.js';
 import { NOTHING, type Pattern, type QueryNode } from './query.js';
-import { beyondLimit, type FieldUse, QUOTED, type Scanner, TERM, WILDCARD } from './scanner.js';
+import { beyondLimit, type FieldUse, QUOTED, QUOTED_AFFIX, type Scanner, TERM, WILDCARD } from './scanner.js';
 import type { TextField } from './schema.js';
 import { foldCase, foldTag, foldWord, formsOf, stopWordsOf, unescaped, wordsIn } from './text.js';
 
@@ -24,9 +24,18 @@ export function isAtWord(scanner: Scanner): boolean {
   return term !== undefined && term[0] !== '*' && !endsWithStar(term) && scanner.peek(WILDCARD) === undefined;
 }
 
+function stopWordsFor({ definition, options }: Scanner): ReadonlySet<string> {
+  return options.keepsStopWords ? NO_WORDS : stopWordsOf(definition);
+}
+
+/** The value of a parameter is never a stop word, so it cannot make its condition drop out. */
+export function isAtStopWord(scanner: Scanner): boolean {
+  return stopWordsFor(scanner).has(foldWord(scanner.peek(TERM) ?? ''));
+}
+
 function short(pattern: string): string {
   if (pattern.length > MAX_PATTERN_BYTES)
-    throw beyondLimit(MAX_PATTERN_BYTES, 'bytes in a wildcard or fuzzy word');
+    throw beyondLimit(MAX_PATTERN_BYTES, 'bytes in an infix, wildcard or fuzzy word');
   return pattern;
 }
 
@@ -34,10 +43,17 @@ function readPattern(scanner: Scanner, fold: (text: string) => string): Pattern 
   scanner.countPattern();
   const wildcard = scanner.take(WILDCARD);
   if (wildcard !== undefined) return wildcardPattern(fold(short(scanner.resolve(wildcard.slice(2, -1)))));
-  const term = scanner.take(TERM) ?? scanner.fail();
+  const quoted = scanner.take(QUOTED_AFFIX);
+  const term = quoted ?? scanner.take(TERM) ?? scanner.fail();
   const [isOpenBefore, isOpenAfter] = [term[0] === '*', endsWithStar(term)];
-  const text = scanner.resolve(term.slice(isOpenBefore ? 1 : 0, isOpenAfter ? -1 : undefined));
-  return affixPattern(fold(unescaped(text)), isOpenBefore, isOpenAfter);
+  const inner = term.slice(isOpenBefore ? 1 : 0, isOpenAfter ? -1 : undefined);
+  const text = fold(unescaped(quoted === undefined ? scanner.resolve(inner) : inner.slice(1, -1)));
+  return affixPattern(isOpenBefore && isOpenAfter ? short(text) : text, isOpenBefore, isOpenAfter);
+}
+
+/** Reads the text between quotes, unless a star makes it a pattern. */
+function readQuoted(scanner: Scanner): string | undefined {
+  return scanner.peek(QUOTED_AFFIX) === undefined ? scanner.take(QUOTED)?.slice(1, -1) : undefined;
 }
 
 function readFuzzy(scanner: Scanner): Pattern {
@@ -51,16 +67,20 @@ function readFuzzy(scanner: Scanner): Pattern {
 
 /** Reads a word, a phrase or a pattern. Returns undefined if it has only stop words. */
 export function readText(scanner: Scanner, fields: readonly TextField[]): QueryNode | undefined {
-  const { definition, options } = scanner;
-  const stopWords = options.keepsStopWords ? NO_WORDS : stopWordsOf(definition);
+  const { options } = scanner;
   if (isAtWord(scanner)) {
+    const isStopWord = isAtStopWord(scanner);
     const word = foldWord(scanner.resolve(scanner.take(TERM)!));
-    if (stopWords.has(word)) return undefined;
+    if (isStopWord) {
+      scanner.countClause();
+      return undefined;
+    }
     return termNode(scanner, fields, word, !options.isVerbatim && fields.some((field) => field.isStemmed));
   }
-  const phrase = scanner.take(QUOTED)?.slice(1, -1);
+  const phrase = readQuoted(scanner);
   if (phrase !== undefined) {
-    const words = phrase === '' ? [''] : wordsIn(phrase, stopWords);
+    const words = phrase === '' ? [''] : wordsIn(phrase, stopWordsFor(scanner));
+    if (words.length === 0) scanner.countClause();
     const children = words.map((word) => termNode(scanner, fields, word, false));
     return children.length > 1 ? { kind: 'and', children, slop: 0, isInOrder: true } : children[0];
   }
@@ -87,17 +107,10 @@ export function readTags(scanner: Scanner, use: FieldUse): QueryNode {
   const tags = new Set<string>();
   const patterns: Pattern[] = [];
   do {
-    if (isAtWord(scanner)) tags.add(fold(readTagWords(scanner)));
-    else if (scanner.peek(/\*?["']/y) === undefined) patterns.push(readPattern(scanner, fold));
-    else {
-      const isOpenBefore = scanner.accept('*');
-      const tag = fold(unescaped((scanner.take(QUOTED) ?? scanner.fail()).slice(1, -1)));
-      const isOpenAfter = scanner.accept('*');
-      if (isOpenBefore || isOpenAfter) {
-        scanner.countPattern();
-        patterns.push(affixPattern(tag, isOpenBefore, isOpenAfter));
-      } else tags.add(tag);
-    }
+    const quoted = readQuoted(scanner);
+    if (quoted !== undefined) tags.add(fold(unescaped(quoted)));
+    else if (isAtWord(scanner)) tags.add(fold(readTagWords(scanner)));
+    else patterns.push(readPattern(scanner, fold));
   } while (scanner.accept('|'));
   scanner.expect('}');
   if (field === undefined) return NOTHING;

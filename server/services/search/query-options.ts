@@ -29,7 +29,8 @@ export class QueryOptions {
     else if (words.accept('SLOP')) this.slop = words.accept('-1') ? undefined : words.count('SLOP');
     else if (words.accept('LANGUAGE')) readLanguage(words);
     // A search is never cut short, so its timeout is only a hint.
-    else if (words.accept('TIMEOUT')) words.count('TIMEOUT');
+    else if (words.accept('TIMEOUT'))
+      words.countOr('Need argument for TIMEOUT', 'TIMEOUT requires a non negative integer');
     else if (words.accept('INFIELDS')) {
       const names = words.list('INFIELDS');
       this.textFields = names.length === 0 ? undefined : new Set(names);
@@ -40,9 +41,9 @@ export class QueryOptions {
   }
 
   private readDialect(words: Words): void {
-    this.dialect = words.count('DIALECT');
-    if (this.dialect < 1 || this.dialect > MAX_DIALECT)
-      throw new CommandError(`DIALECT requires a non negative integer >=1 and <= ${MAX_DIALECT}`);
+    const invalid = `DIALECT requires a non negative integer >=1 and <= ${MAX_DIALECT}`;
+    this.dialect = words.countOr('Need an argument for DIALECT', invalid);
+    if (this.dialect < 1 || this.dialect > MAX_DIALECT) throw new CommandError(invalid);
   }
 
   private readScorer(words: Words): void {
@@ -52,7 +53,8 @@ export class QueryOptions {
   }
 
   private readParameters(pairs: readonly string[]): void {
-    if (this.parameters.size > 0) throw new CommandError('Multiple PARAMS are not allowed');
+    if (this.parameters.size > 0)
+      throw new CommandError('Multiple PARAMS are not allowed. Parameters can be defined only once');
     if (pairs.length % 2 !== 0) throw new CommandError('Parameters must be specified in PARAM VALUE pairs');
     for (let i = 0; i < pairs.length; i += 2) {
       if (this.parameters.has(pairs[i])) throw new CommandError(`Duplicate parameter \`${shown(pairs[i])}\``);

@@ -2,7 +2,9 @@
 
 import { scoreText } from '../../protocol/formats/index.js';
 import { Refusal, type ReplyWriter } from '../../protocol/resp/index.js';
+import { Budget } from '../json/index.js';
 import { allFields, fieldReader, numberText } from './content.js';
+import { MAX_STEPS } from './limits.js';
 import type { Hit, SearchRequest } from './request.js';
 
 /** The memory that a field takes in a reply, besides its name and value. */
@@ -20,6 +22,8 @@ export function writeSearchReply(
   mostBytes = Infinity,
 ): void {
   const { hasContent, withScores, withSortKeys } = request;
+  if (hasContent && page.length * (request.returned?.length ?? 0) > MAX_STEPS)
+    throw new Refusal(`ERR the reply reads more than ${MAX_STEPS} fields: lower LIMIT or RETURN less`);
   const contents = hasContent ? page.map(contentReader(request, mostBytes)) : [];
   const parts = 1 + Number(withScores) + Number(withSortKeys) + Number(hasContent);
   const isMap = reply.resp === 3;
@@ -63,12 +67,13 @@ function contentReader(request: SearchRequest, mostBytes: number): (hit: Hit) =>
   const columns = (returned ?? [...leading].map((name) => ({ name, identifier: name })))
     .map((column) => ({ ...column, read: fieldReader(definition, column.identifier, dialect) }))
     .sort((a, b) => placeOf(a.name) - placeOf(b.name));
+  const budget = new Budget();
   let bytes = 0;
   return ({ document, distances }) => {
     const content = new Map<string, string>();
     for (const { name, identifier, read } of columns) {
       const distance = distances.get(identifier);
-      const value = distance === undefined ? read(document) : numberText(distance);
+      const value = distance === undefined ? read(document, budget) : numberText(distance);
       if (value === undefined) continue;
       bytes += FIELD_BYTES + name.length + value.length;
       if (bytes > mostBytes)

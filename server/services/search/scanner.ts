@@ -22,14 +22,25 @@ const PARAMETER = sticky(String.raw`\$${WORD}`);
 const FIELD_NAME = sticky(String.raw`${WORD}(?:\.${WORD})*`);
 
 /** A word or a parameter, perhaps with stars. A number keeps its sign and its fraction. */
-export const TERM = sticky(String.raw`-?\d+(?:\.\d+)?(?![\w\x80-\xff\\*])|\*?\$?${WORD}\*?`);
+export const TERM = sticky(
+  String.raw`\*?\d+\.\d+\*|(?:-?\d+(?:\.\d+)?|\*\d+\.\d+)(?![\w\x80-\xff\\*])|\*?\$?${WORD}\*?`,
+);
 export const QUOTED = sticky(`${DOUBLE_QUOTED}|${SINGLE_QUOTED}`);
-export const WILDCARD = sticky(`w${SINGLE_QUOTED}`);
+export const QUOTED_AFFIX = sticky(String.raw`\*(?:${QUOTED.source})\*?|(?:${QUOTED.source})\*`);
+export const WILDCARD = sticky(`w(?:${QUOTED.source})`);
 
 /** A field as a query names it. Dialect 1 allows unknown fields, in which nothing matches. */
 export interface FieldUse {
   readonly field: Field | undefined;
   readonly offset: number;
+}
+
+type Bound = 'lower' | 'upper';
+
+export function parseBound(text: string, bound: Bound): number {
+  const number = strtod(text);
+  if (number === undefined) throw new CommandError(`Bad ${bound} range: ${shown(text)}`);
+  return number;
 }
 
 export function beyondLimit(limit: number, unit: string): Refusal {
@@ -122,17 +133,20 @@ export class Scanner {
     return this.next === '$' ? this.parameter() : (this.numberText() ?? this.name());
   }
 
-  number(): number {
+  /** Reads a number or a parameter. `bound` names the end of a range, which has an error of its own. */
+  number(bound?: Bound): number {
     const literal = this.numberText();
     if (literal !== undefined) return strtod(literal)!;
     const sign = this.accept('-') ? -1 : 1;
     const text = this.parameter();
-    const number = strtod(text);
-    if (number === undefined || Number.isNaN(number))
-      throw new CommandError(
-        `Invalid numeric value (${shown(text)}) for parameter \`${shown(this.lastWord.slice(1))}\``,
-      );
-    return sign * number;
+    return sign * (bound === undefined ? (strtod(text) ?? this.failNumber(text)) : parseBound(text, bound));
+  }
+
+  /** Reads an integer that is not negative, or a parameter with one. */
+  count(): number {
+    if (this.next !== '$') return Number(this.take(/\d{1,20}(?![\w.])/y) ?? this.fail());
+    const text = this.parameter();
+    return /^\+?\d{1,20}$/.test(text) ? Number(text) : this.failNumber(text);
   }
 
   /** Reads a sign, which is `@` or `|`, and the name of a field. */
@@ -163,6 +177,12 @@ export class Scanner {
   countPattern(): void {
     if (++this.patterns > MAX_PATTERNS)
       throw beyondLimit(MAX_PATTERNS, 'prefixes, wildcards and fuzzy words');
+  }
+
+  private failNumber(text: string): never {
+    throw new CommandError(
+      `Invalid numeric value (${shown(text)}) for parameter \`${shown(this.lastWord.slice(1))}\``,
+    );
   }
 
   private countBytes(text: string): void {

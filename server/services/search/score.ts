@@ -5,7 +5,8 @@ import { Effort } from './effort.js';
 import { conditionOf, FIELD_GAP, locatorOf, needsPositions, shortestSpan, termsFound } from './match.js';
 import type { PatternNode, QueryNode, TermNode } from './query.js';
 import type { Corpus, Scorer } from './request.js';
-import type { IndexDefinition } from './schema.js';
+import type { IndexDefinition, TextField } from './schema.js';
+import { STEM_MARK } from './text.js';
 
 export const SCORERS: readonly Scorer[] = [
   'BM25STD',
@@ -20,6 +21,7 @@ export const SCORERS: readonly Scorer[] = [
 const K1 = 1.2;
 const B = 0.75;
 const TANH_FACTOR = 4;
+const STEM_SHARE = 0.2;
 /** Words in different fields count as this far apart. */
 const FAR_APART = 100;
 
@@ -110,17 +112,17 @@ class TermScores {
       for (const term of termsFound(node, document, field, this.effort))
         frequencies.set(
           term,
-          (frequencies.get(term) ?? 0) + field.weight * document.terms(field).get(term)!.length,
+          (frequencies.get(term) ?? 0) + weightOf(field, term) * document.terms(field).get(term)!.length,
         );
-    return this.union([...frequencies].map(([term, frequency]) => this.ofTerm(term, frequency, document)));
+    const length = this.isStandard && frequencies.size > 0 ? document.length : 0;
+    return this.union([...frequencies].map(([term, frequency]) => this.ofTerm(term, frequency, length)));
   }
 
-  private ofTerm(term: string, frequency: number, document: Document): number {
+  private ofTerm(term: string, frequency: number, length: number): number {
     if (this.scorer === 'DISMAX') return frequency;
     const product = frequency * this.rarityOf(term);
     const average = this.corpus.averageLength || 1;
-    if (this.isStandard)
-      return (product * (K1 + 1)) / (frequency + K1 * (1 - B + (B * document.length) / average));
+    if (this.isStandard) return (product * (K1 + 1)) / (frequency + K1 * (1 - B + (B * length) / average));
     return this.scorer === 'BM25' ? product / (frequency + (K1 * (1 + average)) / 2) : product;
   }
 
@@ -132,11 +134,16 @@ class TermScores {
       const all = Math.max(some, this.corpus.documents);
       rarity = this.isStandard
         ? Math.log(1 + (all - some + 0.5) / (some + 0.5))
-        : Math.floor(Math.log2(1 + all / some));
+        : Math.floor(Math.log2(1 + (all + 1) / some));
       this.rarities.set(term, rarity);
     }
     return rarity;
   }
+}
+
+/** In a field of a weight above 1, another form of a word counts less than the word itself. */
+function weightOf({ weight }: TextField, term: string): number {
+  return term[0] === STEM_MARK && weight > 1 ? Math.max(1, Math.floor(weight * STEM_SHARE)) : weight;
 }
 
 function highestFrequency(definition: IndexDefinition, document: Document): number {
@@ -145,7 +152,7 @@ function highestFrequency(definition: IndexDefinition, document: Document): numb
   for (const field of definition.fields) {
     if (field.type !== 'TEXT' || !field.isIndexed) continue;
     for (const [term, positions] of document.terms(field)) {
-      const frequency = (frequencies.get(term) ?? 0) + field.weight * positions.length;
+      const frequency = (frequencies.get(term) ?? 0) + weightOf(field, term) * positions.length;
       frequencies.set(term, frequency);
       highest = Math.max(highest, frequency);
     }

@@ -68,6 +68,21 @@ export class Words {
     return count;
   }
 
+  /** Reads a count for an option that has errors of its own. */
+  countOr(ifMissing: string, ifMalformed: string): number {
+    if (this.isDone) throw new CommandError(ifMissing);
+    const count = strtod(this.argv[this.at++]) ?? NaN;
+    if (!Number.isInteger(count) || count < 0) throw new CommandError(ifMalformed);
+    return count;
+  }
+
+  /** Reads the arguments of LIMIT. */
+  limit(): [offset: number, count: number] {
+    const read = (): number =>
+      this.countOr('LIMIT requires two arguments', 'LIMIT needs two numeric arguments');
+    return [read(), read()];
+  }
+
   /** Reads a count, and that many words. */
   list(option: string): string[] {
     const count = this.count(option);
