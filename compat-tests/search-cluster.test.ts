@@ -125,6 +125,31 @@ describe.each([1, 3])('the commands of search on %i nodes', (count) => {
       EXEC -> -EXECABORT...
       ${RED} -> [1 doc:2]`));
 
+  it.each(['DEL doc:1', 'RENAME k doc:1', 'FLUSHALL', "EVAL redis.call('del','doc:1') 0"])(
+    'a transaction is refused whole if a search would see its later %s',
+    (write) =>
+      talk(
+        cluster.nodes[0],
+        `
+        MULTI -> OK
+        INCR k -> QUEUED
+        ${RED} -> QUEUED
+        ${write} -> QUEUED
+        EXEC -> -EXECABORT Transaction discarded because of: a transaction cannot write to the keys of an index...
+        MULTI -> OK
+        ${RED} -> QUEUED
+        INCR k -> QUEUED
+        HGET doc:1 n -> QUEUED
+        EXEC -> [[1 doc:1] 1 5]`,
+      ),
+  );
+
+  it('a schema whose stored words would read differently is refused', () =>
+    everywhere(`
+      FT.CREATE k SCHEMA a TEXT NOSTEM -> OK
+      FT.ALTER k SCHEMA ADD as AS tag TAG -> -ERR the schema is ambiguous...
+      FT.ALTER k SCHEMA ADD as AS label TAG -> OK`));
+
   it('a script can search and then write, and a refused one leaves nothing', () =>
     everywhere(`
       EVAL_RO return(redis.call('ft.search','idx','*','nocontent')) 0 -> [1 doc:1]
@@ -143,6 +168,9 @@ describe.each([1, 3])('the commands of search on %i nodes', (count) => {
       ACL SETUSER narrow on >pw ~doc: ~doc:1* %W~* +@all -> OK
       AUTH reader pw -> OK
       ${RED} -> [1 doc:1]
+      FT.CREATE own SCHEMA color TAG -> ${NO_PERMISSION}
+      FT.CREATE own PREFIX 1 doc: SCHEMA color TAG -> OK
+      FT.DROPINDEX own -> OK
       FT.SEARCH a * -> ${NO_PERMISSION}
       FT.TAGVALS all color -> ${NO_PERMISSION}
       FT.ALIASUPDATE a idx -> ${NO_PERMISSION}

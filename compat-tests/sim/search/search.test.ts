@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { simulate } from '../simulation.js';
 import { swarmPlan } from '../swarm.js';
 import { NOTICED_MS } from '../unsharded/three-nodes.js';
@@ -115,4 +115,29 @@ it('a node without a majority refuses to search and to create an index', () => {
   scene.isolate(scene.first);
   expect(scene.ask(scene.first, COUNT)).toMatch(/^NOQUORUM .*nothing was read$/);
   expect(scene.ask(scene.first, 'FT.CREATE other SCHEMA a TAG')).toMatch(/^NOQUORUM .*nothing was changed$/);
+});
+
+it('searches that wait for fills hold up neither FT.INFO nor the searches of another index', () => {
+  const scene = new SearchScene(1).indexed();
+  const { world, first, second } = scene;
+  const names = ['a', 'b', 'c', 'd'];
+  for (const name of names) scene.ask(first, CREATE.replace('idx', name), COUNT.replace('idx', name));
+  const filling = [...first.instance!.assembly.store.derived.sets.values()].slice(1);
+  const [{ filledParts }] = filling;
+  for (const set of filling) set.filledParts = 0;
+  const waiting = names.flatMap((name) => names.map(() => scene.send(second, COUNT.replace('idx', name))));
+  world.runFor(500);
+  expect(scene.ask(second, 'FT.INFO a')).toContain('index_name a');
+  expect(scene.ask(second, COUNT, 'HSET doc:2 color red')).toBe('[1] 1');
+  for (const set of filling) set.filledParts = filledParts;
+  for (const reply of waiting) expect(reply()).toBe('[2]');
+});
+
+it('a flush of a sharded cluster asks no node for its indexes', () => {
+  const scene = new SearchScene(1);
+  expect(scene.ask(scene.second, 'KV.SHARD')).toBe('OK');
+  scene.world.runFor(NOTICED_MS);
+  const refresh = vi.spyOn(scene.third.instance!.assembly.searchIndexes, 'refresh');
+  expect(scene.ask(scene.third, 'FLUSHALL')).toBe('OK');
+  expect(refresh).not.toHaveBeenCalled();
 });

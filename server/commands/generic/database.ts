@@ -119,8 +119,11 @@ function flush(call: ServerCall, db: number | undefined) {
     else reply.ok();
     done();
   };
+  const topology = call.server.topology();
+  // A sharded cluster has no indexes. During a switch, another node may have created one already.
+  const isSharded = topology !== null && !topology.unsharded && !topology.ring.regrouping;
   call.server.keyspace.flush(
     db,
-    (db ?? 0) === 0 ? call.server.search.afterFlush(call.client, answer) : answer,
+    (db ?? 0) === 0 && !isSharded ? call.server.search.afterFlush(call.client, answer) : answer,
   );
 }

@@ -41,6 +41,7 @@ const cursor: ServerCommandSpec = {
       syntax: 'FT.CURSOR DEL index cursor',
       indexAt: 2,
       isRepeatable: false,
+      isLight: true,
       answer: (read) => read.server.aggregator.deleteCursor(read),
     }),
   ],

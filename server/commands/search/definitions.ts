@@ -66,12 +66,15 @@ const create: Change = {
   summary: 'Creates a search index over the hashes or JSON documents with certain key prefixes',
   note: 'A sharded cluster refuses it. Searches wait until the existing keys are indexed',
   syntax: 'FT.CREATE index [option ...] SCHEMA field [AS name] type [argument ...]',
-  edit(catalog, { argv, db, server }) {
+  edit(catalog, call) {
+    const { argv, db, server } = call;
     if (db !== 0) throw new CommandError('Cannot create index on db != 0');
     const objection = creationObjection(server);
     if (objection !== null) throw new Refusal(objection);
     if (catalog.find(argv[1]) !== undefined) throw new CommandError(EXISTS);
-    return catalog.with({ id: server.search.newId(), definition: parseCreate(argv), aliases: [] });
+    const index = { id: server.search.newId(), definition: parseCreate(argv), aliases: [] };
+    checkRights(call, index);
+    return catalog.with(index);
   },
 };
 

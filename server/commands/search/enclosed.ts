@@ -2,7 +2,8 @@
 
 import { Refusal } from '../../protocol/resp/index.js';
 import type { ServerContext } from '../../services/call/index.js';
-import { coversKey } from '../../services/search/index.js';
+import type { QueuedCommand } from '../../services/client/index.js';
+import { coversKey, type IndexDefinition } from '../../services/search/index.js';
 import type { CommandRow } from '../../services/table/index.js';
 import { creatingCommands, creationObjection } from './definitions.js';
 import { deletesDocuments } from './drop.js';
@@ -18,6 +19,39 @@ export function searchRefusalInMulti(
   return deletesDocuments(name, argv)
     ? 'ERR a transaction cannot drop an index with its documents: send that command separately'
     : null;
+}
+
+/** A transaction's searches run after all its writes. So no write that a search could see may follow it. */
+export function searchRefusalAtExec(
+  { search }: ServerContext,
+  queued: readonly QueuedCommand[],
+): string | null {
+  /** The indexes that have been read. Undefined stands for one that may cover any key. */
+  let read: Set<IndexDefinition | undefined> | undefined;
+  let hasChangedIndexes = false;
+  for (const command of queued) {
+    const { row, argv } = command;
+    if (row.spec.group !== 'search') {
+      if (read !== undefined && mayWriteTo([...read], command))
+        return 'ERR a transaction cannot write to the keys of an index after reading that index: search last, or use a script';
+    } else if (row.isWrite) hasChangedIndexes = true;
+    else if ('answer' in row.spec && !row.spec.name.startsWith('ft.cursor')) {
+      read ??= new Set();
+      read.add(hasChangedIndexes ? undefined : search.catalog.find(argv[1])?.definition);
+    }
+  }
+  return null;
+}
+
+function mayWriteTo(
+  indexes: readonly (IndexDefinition | undefined)[],
+  { row, argv, db }: QueuedCommand,
+): boolean {
+  if (!row.isWrite) return false;
+  if (row.isScript || row.isFlush) return db === 0 || row.spec.name !== 'flushdb';
+  const isCovered = (key: string): boolean =>
+    indexes.some((index) => index === undefined || coversKey(index, key));
+  return row.keysOf(argv, db).some((ref) => ref.db === 0 && isCovered(ref.key));
 }
 
 /** `hasWritten` tells whether the script or its transaction has written a key of database 0 that fits. */

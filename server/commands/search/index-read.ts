@@ -41,6 +41,8 @@ export interface Reading {
   readonly unknown?: string;
   /** False if a second run would give another reply. */
   readonly isRepeatable?: false;
+  /** True if the command reads no documents, and so waits neither for a fill nor for a turn. */
+  readonly isLight?: true;
   answer(read: IndexRead): void;
 }
 
@@ -106,21 +108,35 @@ export function runIndexRead(server: ServerContext, job: ReadJob): void {
   const { search } = server;
   const isLarge = size === 'large';
   const indexName = argv[spec.indexAt ?? 1];
-  search.turns.take(indexName, isLarge, (leave) => {
-    if (job.isAbandoned) return leave();
-    const read = new RunningRead(server, argv, isLarge, (result) => {
-      job.done(result);
-      leave();
-    });
-    read.reply.resp = resp === '3' ? 3 : 2;
-    read.guard(() => {
-      const listed = search.catalog.find(indexName);
-      if (listed === undefined) throw new CommandError(unknownIndex(spec, argv));
-      checkRights({ rights: rightsFrom(rights), row }, listed);
-      read.index = search.open(listed);
-      spec.answer(read);
-    });
+  let endTurn: (() => void) | undefined;
+  const leave = (): void => {
+    endTurn?.();
+    endTurn = undefined;
+  };
+  const read = new RunningRead(server, argv, isLarge, (result) => {
+    job.done(result);
+    leave();
   });
+  read.reply.resp = resp === '3' ? 3 : 2;
+  // After each wait, the name may stand for another index.
+  const advance = (): void => {
+    if (job.isAbandoned) return leave();
+    const listed = search.catalog.find(indexName);
+    if (listed === undefined) throw new CommandError(unknownIndex(spec, argv));
+    checkRights({ rights: rightsFrom(rights), row }, listed);
+    read.index = search.open(listed, () => job.isAbandoned);
+    if (spec.isLight) return spec.answer(read);
+    if (read.index.mustWait) {
+      leave();
+      return read.index.afterWait(() => read.guard(advance));
+    }
+    if (endTurn !== undefined) return spec.answer(read);
+    search.turns.take(listed.id, isLarge, (end) => {
+      endTurn = end;
+      read.guard(advance);
+    });
+  };
+  read.guard(advance);
 }
 
 function unknownIndex({ unknown, indexAt = 1 }: Reading, argv: readonly string[]): string {

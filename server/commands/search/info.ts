@@ -21,6 +21,7 @@ export const infoCommand: ReadingSpec = indexRead({
   complexity: 'O(N) for N fields',
   syntax: 'FT.INFO index',
   unknown: UNKNOWN_INDEX,
+  isLight: true,
   answer({ index, reply, after, server }) {
     const tell = after((figures: IndexStatistics) =>
       write(

@@ -1,6 +1,6 @@
 import { copyOf } from '../../../storage/values/index.js';
 import { Refusal } from '../../protocol/resp/index.js';
-import { isJsonNumber, Budget as PathBudget, parsePath, selectValues } from '../json/index.js';
+import { isJsonNumber, Budget as PathBudget, parsePath } from '../json/index.js';
 import {
   allFields,
   type Document,
@@ -8,6 +8,7 @@ import {
   fieldReader,
   type Hit,
   MAX_PATHS_BYTES,
+  valuesAt,
 } from '../search/index.js';
 import type { Budget } from './budget.js';
 import type { AggregateRequest } from './request.js';
@@ -93,6 +94,6 @@ export class Loader {
     if (field !== undefined || definition.on === 'HASH' || !identifier.startsWith('$'))
       return () => field?.type === 'NUMERIC';
     const path = parsePath(identifier);
-    return ({ source }) => 'json' in source && isJsonNumber(selectValues(path, source.json)[0]);
+    return ({ source }) => 'json' in source && isJsonNumber(valuesAt(path, source)[0]);
   }
 }

@@ -8,6 +8,7 @@ export { Budget, expectDocumentBytes, MAX_JSON_DEPTH } from './limits.js';
 export { countShallowCopy, merged } from './members.js';
 export { type JsonPath, onlyKeyOf, parsePath } from './path.js';
 export { type Layout, printJson } from './print.js';
+export { prunedText, type Reach, reachOf } from './prune.js';
 export { clampedIndex, type Match, selectMatches, selectValues } from './select.js';
 export { parseStored, treeBytesOf } from './stored-text.js';
 export {

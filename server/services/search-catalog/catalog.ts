@@ -1,5 +1,5 @@
 import { Refusal } from '../../protocol/resp/index.js';
-import { createArguments, type IndexDefinition, parseCreate } from '../search/index.js';
+import { createArguments, type IndexDefinition, parseCreate, unlessRefused } from '../search/index.js';
 
 /** Every write is compared with the prefixes of all indexes. A further index is refused. */
 const MOST_INDEXES = 1000;
@@ -59,6 +59,7 @@ export class Catalog {
 
   /** Adds the index, or replaces the one with its id. */
   with(index: ListedIndex): Catalog {
+    expectReadable(index.definition);
     const at = this.indexes.findIndex(({ id }) => id === index.id);
     const next = new Catalog(at === -1 ? [...this.indexes, index] : this.indexes.with(at, index));
     if (next.indexes.length > MOST_INDEXES)
@@ -77,4 +78,15 @@ export class Catalog {
       this.indexes.map((index) => ({ ...index, aliases: index.aliases.filter((one) => one !== alias) })),
     );
   }
+}
+
+/**
+ * Every node parses the stored words, as does the restore of a backup. They must give the same definition.
+ */
+function expectReadable(definition: IndexDefinition): void {
+  const reread = unlessRefused(() => parseCreate(createArguments(definition)));
+  if (JSON.stringify(reread) !== JSON.stringify(definition))
+    throw new Refusal(
+      'ERR the schema is ambiguous: rename the field whose name is a keyword, such as AS or TAG',
+    );
 }

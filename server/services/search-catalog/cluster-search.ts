@@ -60,8 +60,8 @@ export class ClusterSearch {
   }
 
   /** Returns this node's rows of an index of `catalog`. */
-  open(index: ListedIndex): SearchIndex {
-    return this.world.indexes.get(this.localId(index))!;
+  open(index: ListedIndex, isAbandoned?: () => boolean): SearchIndex {
+    return this.world.indexes.get(this.localId(index), isAbandoned)!;
   }
 
   newId(): string {

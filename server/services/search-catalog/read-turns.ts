@@ -1,6 +1,6 @@
 /** This many reads share the memory of one command. Further reads wait. */
 export const READS_AT_ONCE = 16;
-/** One index takes at most this many of those places, because its reads may be waiting for it to fill. */
+/** One index takes at most this many of those places, so that its slow reads leave room for other indexes. */
 const READS_OF_INDEX = 4;
 
 /** Starts a piece of work, which must call `end` exactly once. */
@@ -44,9 +44,9 @@ export class ReadTurns {
   private readonly small = new Lines<null>(READS_AT_ONCE);
   private readonly large = new Lines<null>(1);
 
-  take(index: string, isLarge: boolean, read: Work): void {
+  take(indexId: string, isLarge: boolean, read: Work): void {
     if (isLarge) return this.large.join(null, read);
-    this.byIndex.join(index, (leaveIndex) =>
+    this.byIndex.join(indexId, (leaveIndex) =>
       this.small.join(null, (leave) =>
         read(() => {
           leave();

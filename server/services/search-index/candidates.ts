@@ -1,5 +1,7 @@
+import { COUNTS } from './document-rows.js';
+import { placeOf } from './packed-terms.js';
 import { Cursor, KEY_OVERHEAD, READING, type Reading, type Row } from './reading.js';
-import type { Span } from './row-names.js';
+import { type Span, spanOf } from './row-names.js';
 import type { Task } from './task.js';
 
 /** Checking a document costs about as much as reading so many rows. */
@@ -86,6 +88,32 @@ export class Union implements Candidates {
       this.at++;
     }
     return keys;
+  }
+}
+
+/** Adds the packed documents that may have one of these names or beginnings, if the index has any. */
+export class WithPacked implements Candidates {
+  private all: Candidates | undefined;
+
+  constructor(
+    private readonly reading: Reading,
+    private readonly plain: Candidates,
+    private readonly names: readonly string[],
+  ) {}
+
+  get isDone(): boolean {
+    return this.all?.isDone === true;
+  }
+
+  next(count: number): Task<readonly string[]> {
+    const { reading, plain, names } = this;
+    const scan = (name: string): Candidates => {
+      const { row, mark } = placeOf(name);
+      return new Scan(reading, spanOf(row), { value: (marks) => marks.includes(mark) });
+    };
+    // The count is taken here, when it includes all earlier puts.
+    this.all ??= reading.set.sum(COUNTS.packed) === 0 ? plain : new Union([plain, ...names.map(scan)]);
+    return this.all.next(count);
   }
 }
 

@@ -12,11 +12,6 @@ const MOST_COMMON_TERMS = 2000;
 /** A kept count is used until this share of the term's rows has changed. */
 const DRIFT = 0.05;
 
-/** Thrown by `IndexCorpus`, which cannot wait for the disk in the middle of a score. */
-export class UncountedTerm {
-  constructor(readonly term: string) {}
-}
-
 /** The counts of an index's common terms, which would cost more than the rest of a selective search. */
 class CommonTerms implements RowWatcher {
   readonly counts = new Map<string, { readonly documents: number; changes: number }>();
@@ -37,6 +32,8 @@ class CommonTerms implements RowWatcher {
 export class IndexCorpus implements Corpus {
   readonly documents: number;
   readonly averageLength: number;
+  /** A score cannot wait for the disk. If it has asked for these terms, it must be repeated after `count`. */
+  readonly uncounted = new Set<string>();
   private readonly counted = new Map<string, number>();
 
   constructor(private readonly reading: Reading) {
@@ -46,11 +43,16 @@ export class IndexCorpus implements Corpus {
 
   documentsWith(term: string): number {
     const count = this.counted.get(term);
-    if (count === undefined) throw new UncountedTerm(term);
-    return count;
+    if (count === undefined) this.uncounted.add(term);
+    return count ?? 1;
   }
 
-  *count(term: string): Task<void> {
+  *count(): Task<void> {
+    for (const term of this.uncounted) yield* this.countTerm(term);
+    this.uncounted.clear();
+  }
+
+  private *countTerm(term: string): Task<void> {
     const name = termName(WORDS, term);
     const count =
       CommonTerms.of(this.reading.set)?.counts.get(name)?.documents ?? (yield* this.countRows(name));

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { type Derivation, SUMS, UNSURE } from '../../../storage/records/index.js';
 import {
   expiriesOf,
@@ -5,16 +6,11 @@ import {
   type KeyRecord,
   type WriterTable,
 } from '../../../storage/values/index.js';
-import {
-  type Document,
-  documentOf,
-  type Field,
-  type IndexDefinition,
-  IndexingFailure,
-} from '../search/index.js';
+import { type Document, type Field, type IndexDefinition, IndexingFailure } from '../search/index.js';
+import { PACKING, packed } from './packed-terms.js';
 import { bitOf, missingName, sortable, startOf, termName } from './row-names.js';
 import { sketchOf } from './sketch.js';
-import { sourceOf, typeOf } from './stored-source.js';
+import { storedDocument, typeOf } from './stored-source.js';
 
 /** The places of an index's sums. `expiring` counts the keys that change with time. */
 export const COUNTS = {
@@ -22,33 +18,60 @@ export const COUNTS = {
   failures: SUMS.deriver + 1,
   words: SUMS.deriver + 2,
   expiring: SUMS.deriver + 3,
+  packed: SUMS.deriver + 4,
 } as const;
 
 const BEFORE_ALL_EXPIRIES = 0;
+/** A document with more bytes of indexed texts and tags gets a digest, which saves splitting them again. */
+const DIGESTED_BYTES = 8192;
 
 /** Returns rows that lead to the record from every query that it matches at any time. */
 export function rowsOfRecord(
   definition: IndexDefinition,
   record: KeyRecord,
   writers: WriterTable,
+  old?: Derivation,
 ): Derivation | undefined {
   const { siblings } = record;
   if (!siblings.some(({ type }) => type === typeOf(definition))) return undefined;
   const expires = siblings.some((version) => version.expireAt !== 0 || expiriesOf(version).length > 0);
   const losesFields = expires && firstFieldExpiry(siblings[0]) !== 0;
-  const source = sourceOf(definition, record, BEFORE_ALL_EXPIRIES, writers);
-  const document = source && documentOf(definition, source);
+  const document = storedDocument(definition, record, BEFORE_ALL_EXPIRIES, writers);
   const hasFailed = document instanceof IndexingFailure;
   const rows = new Map<string, string>();
   // An expiry can uncover a sibling, or remove the field that does not fit.
   if ((expires && siblings.length > 1) || (losesFields && hasFailed)) rows.set(UNSURE, '');
   if (document === undefined || hasFailed)
     return { rows, counts: [0, Number(hasFailed), 0, Number(expires)] };
+  const digest = digestOf(definition, document, [expires, losesFields, rows.has(UNSURE)]);
+  if (digest !== undefined && digest === old?.digest) return old;
   for (const field of definition.fields) {
     if (field.isIndexed) addRows(rows, document, field);
     if (field.indexesMissing && (losesFields || !document.has(field))) rows.set(missingName(field), '');
   }
-  return { rows, counts: [1, 0, document.length, Number(expires)] };
+  const counts = [1, 0, document.length, Number(expires)];
+  return rows.size > PACKING.rows
+    ? { rows: packed(rows), counts: [...counts, 1], digest }
+    : { rows, counts, digest };
+}
+
+/** Identifies all that the rows of a long document depend on. */
+function digestOf(
+  { fields }: IndexDefinition,
+  { values }: Document,
+  flags: readonly boolean[],
+): string | undefined {
+  let bytes = 0;
+  for (const { id, type, isIndexed } of fields)
+    if (isIndexed && (type === 'TEXT' || type === 'TAG'))
+      for (const value of values[id]) bytes += String(value).length;
+  if (bytes <= DIGESTED_BYTES) return undefined;
+  const hash = createHash('sha256').update(flags.join());
+  for (const { id, isIndexed } of fields) {
+    const texts = isIndexed ? values[id].map(String) : [];
+    hash.update(`[${texts.map(({ length }) => length)}]`).update(texts.join(''), 'latin1');
+  }
+  return hash.digest('base64');
 }
 
 function addRows(rows: Map<string, string>, document: Document, field: Field): void {

@@ -12,7 +12,7 @@ import {
   type SearchRequest,
   type Selection,
 } from '../search/index.js';
-import { IndexCorpus, UncountedTerm } from './corpus.js';
+import { IndexCorpus } from './corpus.js';
 import { COUNTS } from './document-rows.js';
 import { Planner } from './planner.js';
 import { READING, type Reading, type Visit } from './reading.js';
@@ -26,7 +26,7 @@ import { Walk } from './walk.js';
 const HIT_BYTES = 200;
 
 /**
- * The fields of a hash that are read from a hit later. Undefined stands for all, and null for no document.
+ * The fields or paths that are read from a hit later. Undefined stands for all, and null for no document.
  */
 type Needed = readonly string[] | undefined | null;
 
@@ -142,14 +142,12 @@ export class Hits {
     const check: Visit = (key, document) => {
       // The counts are taken here, when they include all earlier puts.
       corpus ??= new IndexCorpus(reading);
-      try {
-        hitOf ??= hitMaker(selection, corpus);
-        const hit = hitOf(key, document);
-        return hit === undefined || visit(hit);
-      } catch (error) {
-        if (error instanceof UncountedTerm) return corpus.count(error.term);
-        throw error;
-      }
+      hitOf ??= hitMaker(selection, corpus);
+      const hit = hitOf(key, document);
+      if (corpus.uncounted.size === 0) return hit === undefined || visit(hit);
+      // The function remembers the counts that it was given.
+      hitOf = undefined;
+      return corpus.count();
     };
     const planner = new Planner(reading, this.vectors);
     const candidates = planner.plan(selection, () => reach?.() ?? Number.POSITIVE_INFINITY);

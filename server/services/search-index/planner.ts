@@ -11,9 +11,18 @@ import type {
   TermNode,
   VectorTarget,
 } from '../search/index.js';
-import { type Candidates, Intersection, Listed, type RowFilter, Scan, Union } from './candidates.js';
+import {
+  type Candidates,
+  Intersection,
+  Listed,
+  type RowFilter,
+  Scan,
+  Union,
+  WithPacked,
+} from './candidates.js';
 import { COUNTS } from './document-rows.js';
 import { FilteredNearKeys, NearKeys } from './near-keys.js';
+import { BEGINNING_BYTES } from './packed-terms.js';
 import type { Reading } from './reading.js';
 import {
   bitOf,
@@ -111,15 +120,18 @@ export class Planner {
     );
     const value = hasOthers ? (found: string): boolean => (found.charCodeAt(0) & bits) !== 0 : undefined;
     if (node.kind === 'pattern') return this.pattern(WORDS, node.pattern, value);
-    return new Union(node.terms.map((term) => this.scan(spanOf(termName(WORDS, term)), { value })));
+    return this.terms(WORDS, node.terms, value);
   }
 
   private tags({ field, tags, patterns }: TagNode): Candidates {
     const start = startOf(field);
-    return new Union([
-      ...tags.map((tag) => this.scan(spanOf(termName(start, tag)))),
-      ...patterns.map((pattern) => this.pattern(start, pattern)),
-    ]);
+    return new Union([this.terms(start, tags), ...patterns.map((pattern) => this.pattern(start, pattern))]);
+  }
+
+  private terms(start: string, terms: readonly string[], value?: RowFilter['value']): Candidates {
+    const names = terms.map((term) => termName(start, term));
+    const plain = new Union(names.map((name) => this.scan(spanOf(name), { value })));
+    return new WithPacked(this.reading, plain, names);
   }
 
   private pattern(start: string, pattern: Pattern, value?: RowFilter['value']): Candidates {
@@ -127,7 +139,10 @@ export class Planner {
       const term = termIn(start, found);
       return term === undefined || pattern.test(term);
     };
-    return this.scan(termSpan(start, pattern.prefix), { name, value });
+    const span = termSpan(start, pattern.prefix);
+    return new WithPacked(this.reading, this.scan(span, { name, value }), [
+      span.from.slice(0, BEGINNING_BYTES),
+    ]);
   }
 
   private range({ field, min, max, excludesMin, excludesMax }: RangeNode): Candidates {

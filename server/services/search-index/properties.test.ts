@@ -13,12 +13,13 @@ import {
   writerId,
 } from '../../../storage/values/index.js';
 import { plainHits } from '../search/hits.js';
-import { type Document, documentOf, type Hit, IndexingFailure, type TagField } from '../search/index.js';
+import { type Document, type Hit, IndexingFailure, type TagField } from '../search/index.js';
 import { matcherOf } from '../search/match.js';
 import { blobOf, IndexBench } from './index-bench.test-support.js';
+import { PACKING } from './packed-terms.js';
 import { READING } from './reading.js';
 import type { Found } from './search-index.js';
-import { sourceOf } from './stored-source.js';
+import { storedDocument } from './stored-source.js';
 
 const KEYS = Array.from({ length: 24 }, (_, i) => `doc:${i}`);
 const LONG = 'l'.repeat(130);
@@ -27,7 +28,7 @@ const TAGS = ['aa', 'aab', 'bb', 'cc', `${LONG}a`, `${LONG}b`];
 const NUMBERS = [-1e300, -2.5, -1, 0, 1, 2, 255, 1e300];
 const { INDEX_RUNS = '15' } = process.env;
 
-const limits = [READING, DERIVING, UPKEEP_STEP];
+const limits = [READING, DERIVING, UPKEEP_STEP, PACKING];
 const usual = limits.map((limit) => ({ ...limit }));
 afterAll(() => {
   for (const [i, limit] of limits.entries()) Object.assign(limit, usual[i]);
@@ -61,6 +62,7 @@ class Play {
       turnBytes: 4000,
     });
     Object.assign(UPKEEP_STEP, { rows: this.one([3, 50]), bytes: 500 });
+    PACKING.rows = this.one([5, Infinity]);
   }
 
   below(count: number): number {
@@ -204,8 +206,7 @@ class Play {
 
   documentOf(record: KeyRecord | null): Document | undefined {
     const { index, now, writers } = this.bench;
-    const source = sourceOf(index.definition, record, now, writers);
-    const document = source && documentOf(index.definition, source);
+    const document = storedDocument(index.definition, record, now, writers);
     return document instanceof IndexingFailure ? undefined : document;
   }
 
@@ -268,7 +269,7 @@ it('after any faults an index has the rows and counts of a new one, and dropping
     bench.rest();
     const [old, fresh] = [...bench.store.derived.sets.values()].map((set) => ({
       rows: bench.derivedRows(set.prefix).filter((row) => row[0] !== '\x02'),
-      counts: Array.from({ length: 7 }, (_, i) => set.sum(i)),
+      counts: Array.from({ length: 8 }, (_, i) => set.sum(i)),
     }));
     expect(old).toEqual(fresh);
     bench.define();
@@ -280,6 +281,7 @@ it('after any faults an index has the rows and counts of a new one, and dropping
 it('scores and their order are those of the plain search', () => {
   forSeeds((play) => {
     Object.assign(DERIVING, usual[1]);
+    PACKING.rows = Infinity;
     play.isCalm = true;
     play.start();
     for (let round = 0; round < 15; round++) {

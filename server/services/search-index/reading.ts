@@ -13,16 +13,10 @@ import {
 } from '../../../storage/records/index.js';
 import type { KeyRecord } from '../../../storage/values/index.js';
 import { CommandError } from '../../protocol/resp/index.js';
-import {
-  type Document,
-  documentOf,
-  type Field,
-  type IndexDefinition,
-  IndexingFailure,
-} from '../search/index.js';
+import { type Document, type Field, type IndexDefinition, IndexingFailure } from '../search/index.js';
 import { OldRecords } from './old-records.js';
 import type { Span } from './row-names.js';
-import { sourceOf } from './stored-source.js';
+import { storedDocument } from './stored-source.js';
 import { type Task, wait } from './task.js';
 
 /** Tests lower these limits. */
@@ -48,6 +42,7 @@ const USUAL_ROW_BYTES = 24;
 /** The memory of a key in a set, beyond its bytes. */
 export const KEY_OVERHEAD = 100;
 
+export const ABANDONED = 'ERR the search was abandoned';
 const INTERRUPTED =
   'TRYAGAIN the index was dropped or begun anew, or a write to the disk failed, during the search';
 
@@ -83,6 +78,7 @@ export class Reading implements RowWatcher {
     readonly set: DerivedSet,
     readonly definition: IndexDefinition,
     readonly mostBytes: number,
+    private readonly isAbandoned: () => boolean,
   ) {
     this.old = new OldRecords(mostBytes * READING.oldShare);
     this.now = context.clock.now();
@@ -119,6 +115,7 @@ export class Reading implements RowWatcher {
   /** Lets other work run. */
   *pause(): Task<void> {
     yield* wait((resume) => this.context.work.soon(resume));
+    if (this.isAbandoned()) throw new CommandError(ABANDONED);
     this.expectIntact();
   }
 
@@ -186,8 +183,7 @@ export class Reading implements RowWatcher {
 
   private documentIn(entry: RecordEntry): Document | undefined {
     const { writers } = this.context.store;
-    const source = sourceOf(this.definition, this.recordOf(entry), this.now, writers, this.mostBytes);
-    const document = source && documentOf(this.definition, source);
+    const document = storedDocument(this.definition, this.recordOf(entry), this.now, writers, this.mostBytes);
     return document instanceof IndexingFailure ? undefined : document;
   }
 

@@ -6,6 +6,7 @@
 //     'g' field:u16 latitude longitude  a point
 //     'v' field:u16                     the value holds the sketches of the field's vectors
 //     'm' field:u16                     the field is missing
+//     'p' hash:u16                      the value holds hashes of words and tags: see packed-terms.ts
 //
 // A term ends with two zeros. If it is long or has a zero, it is cut there, and ends with 0, 1 and its hash.
 
@@ -58,6 +59,10 @@ export function termName(start: string, term: string): string {
   if (kept.length === term.length) return start + term + WHOLE;
   scratch.writeUInt32BE(fnv1a(term));
   return start + kept + CUT + scratch.latin1Slice(0, HASH_BYTES);
+}
+
+export function isTermName(name: string): boolean {
+  return name[0] === LETTERS.TEXT || name[0] === LETTERS.TAG;
 }
 
 /** Returns undefined if the term was cut. */

@@ -35,6 +35,10 @@ export interface IndexStatistics {
 export interface SearchIndex {
   readonly id: string;
   readonly definition: IndexDefinition;
+  /** True while a read would have to wait for the first fill. */
+  readonly mustWait: boolean;
+  /** Calls back in a later turn, once `mustWait` is false or the request is abandoned. */
+  afterWait(done: () => void): void;
   search(request: SearchRequest, mostBytes: number, done: Answer<Found>): void;
   /** Visits each hit once, in any order, until `visit` returns false or throws. */
   each(selection: Selection, mostBytes: number, visit: (hit: Hit) => boolean, done: Answer<void>): void;

@@ -178,3 +178,13 @@ it('a search finds a document that was replaced before it ever got rows', () => 
   });
   expect(keys).toEqual(['a']);
 });
+
+it('an abandoned search ends', () => {
+  let visits = 0;
+  const index = shared.indexes.get('0', () => visits > 0)!;
+  const visit = (): boolean => ++visits > 0;
+  expect(() => shared.ask<void>((done) => index.each(shared.request('*'), 1e6, visit, done))).toThrow(
+    /abandoned/,
+  );
+  expect(visits).toBeLessThan(DOCUMENTS / 2);
+});

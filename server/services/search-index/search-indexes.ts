@@ -6,7 +6,7 @@ import { CommandError } from '../../protocol/resp/index.js';
 import type { Hit, IndexDefinition, SearchRequest, Selection, TagField } from '../search/index.js';
 import { COUNTS, rowsOfRecord } from './document-rows.js';
 import { Hits } from './hits.js';
-import { type ReadContext, Reading, readFailed, whenCommitted } from './reading.js';
+import { ABANDONED, type ReadContext, Reading, readFailed, whenCommitted } from './reading.js';
 import { ROW_LAYOUT } from './row-names.js';
 import type { Answer, DefinedIndex, Found, IndexStatistics, SearchIndex } from './search-index.js';
 import { tagValues } from './tag-values.js';
@@ -24,10 +24,15 @@ interface SearchContext extends ReadContext {
   readonly memoryBytes: () => number;
 }
 
+interface KnownIndex {
+  readonly definition: IndexDefinition;
+  readonly parts: readonly string[];
+}
+
 /** The search indexes of this node. Each is a set of the store's derived rows. */
 export class SearchIndexes {
   readonly vectors: VectorCache;
-  private byId = new Map<string, OpenIndex>();
+  private byId = new Map<string, KnownIndex>();
 
   constructor(readonly context: SearchContext) {
     const { store, clock, log, memoryBytes } = context;
@@ -42,42 +47,56 @@ export class SearchIndexes {
   /** Makes these the only indexes. New ones are filled in the background. */
   define(all: readonly DefinedIndex[]): void {
     const { derived, writers } = this.context.store;
-    const open = ({ id, definition }: DefinedIndex): OpenIndex => {
+    const known = ({ id, definition }: DefinedIndex): KnownIndex => {
       const old = this.byId.get(id);
-      return old?.definition === definition ? old : new OpenIndex(this, id, definition);
+      return old?.definition === definition ? old : { definition, parts: partsOf(definition) };
     };
-    this.byId = new Map(all.map((index) => [index.id, open(index)]));
+    this.byId = new Map(all.map((index) => [index.id, known(index)]));
     derived.define(
       all.map(({ id, db, definition }) => [
         { name: id, db, prefixes: definition.prefixes, parts: this.byId.get(id)!.parts },
-        (record) => rowsOfRecord(definition, record, writers),
+        (record, old) => rowsOfRecord(definition, record, writers, old),
       ]),
     );
   }
 
-  get(id: string): SearchIndex | undefined {
-    return this.byId.get(id);
+  /** Opens an index for one request, whose reads end early once it `isAbandoned`. */
+  get(id: string, isAbandoned = (): boolean => false): SearchIndex | undefined {
+    const known = this.byId.get(id);
+    return known && new OpenIndex(this, id, known.definition, isAbandoned);
   }
 }
 
-class OpenIndex implements SearchIndex {
-  /** The digests of the index's options, and of each field. */
-  readonly parts: readonly string[];
+/** Returns the digests of the index's options, and of each field. */
+function partsOf({ fields, ...options }: IndexDefinition): string[] {
+  return [[ROW_LAYOUT, options], ...fields].map((part) =>
+    createHash('sha256').update(JSON.stringify(part)).digest('base64').slice(0, 12),
+  );
+}
 
+class OpenIndex implements SearchIndex {
   constructor(
     private readonly all: SearchIndexes,
     readonly id: string,
     readonly definition: IndexDefinition,
-  ) {
-    const { fields, ...options } = definition;
-    this.parts = [[ROW_LAYOUT, options], ...fields].map((part) =>
-      createHash('sha256').update(JSON.stringify(part)).digest('base64').slice(0, 12),
-    );
-  }
+    private readonly isAbandoned: () => boolean,
+  ) {}
 
   /** A flush or damage replaces the set. It is undefined once the index is dropped. */
   private get set(): DerivedSet | undefined {
     return this.all.context.store.derived.sets.get(this.id);
+  }
+
+  private get obstacle(): Error | null {
+    return this.all.context.store.writeError ?? this.set?.fillError ?? null;
+  }
+
+  get mustWait(): boolean {
+    return this.set?.filledParts === 0 && this.obstacle === null;
+  }
+
+  afterWait(done: () => void): void {
+    runTask(this.waitForFill(done));
   }
 
   search(request: SearchRequest, mostBytes: number, done: Answer<Found>): void {
@@ -125,14 +144,18 @@ class OpenIndex implements SearchIndex {
   }
 
   /** Waits for the first fill. Going through the records instead would repeat its work for each search. */
+  private *waitForFill(done?: () => void): Task<void> {
+    yield* this.until(() => !this.mustWait || this.isAbandoned());
+    done?.();
+  }
+
   private *filled(): Task<DerivedSet> {
-    const { store } = this.all.context;
-    const obstacle = (set: DerivedSet): Error | null => store.writeError ?? set.fillError;
-    yield* this.until((set) => set.filledParts > 0 || obstacle(set) !== null);
+    yield* this.waitForFill();
+    if (this.isAbandoned()) throw new CommandError(ABANDONED);
     const { set } = this;
     if (set === undefined) throw new CommandError(`${this.definition.name}: no such index`);
     if (set.filledParts > 0) return set;
-    throw new CommandError(`ERR the index cannot be filled at present: ${obstacle(set)!.message}`);
+    throw new CommandError(`ERR the index cannot be filled at present: ${this.obstacle!.message}`);
   }
 
   private *answer<Result>(
@@ -144,7 +167,13 @@ class OpenIndex implements SearchIndex {
     let reading: Reading | undefined;
     let result: Result;
     try {
-      reading = new Reading(this.all.context, yield* this.filled(), this.definition, mostBytes);
+      reading = new Reading(
+        this.all.context,
+        yield* this.filled(),
+        this.definition,
+        mostBytes,
+        this.isAbandoned,
+      );
       reading.set.watchers.add(reading);
       result = yield* read(reading);
       yield* reading.end();

@@ -12,11 +12,38 @@ import {
   type WriterTable,
 } from '../../../storage/values/index.js';
 import { Refusal } from '../../protocol/resp/index.js';
-import { parseStored, treeBytesOf } from '../json/index.js';
-import type { HashFields, IndexDefinition, Source } from '../search/index.js';
+import {
+  type Budget,
+  type JsonPath,
+  type JsonValue,
+  parsePath,
+  parseStored,
+  prunedText,
+  type Reach,
+  reachOf,
+  treeBytesOf,
+} from '../json/index.js';
+import {
+  type Document,
+  documentOf,
+  type HashFields,
+  type IndexDefinition,
+  IndexingFailure,
+  type Source,
+  unlessRefused,
+} from '../search/index.js';
 
 /** The memory of a decoded field, beyond its bytes. */
 const FIELD_OVERHEAD = 120;
+/** A JSON document up to this length is parsed whole. */
+const SHORT_JSON_BYTES = 16 << 10;
+/**
+ * A document is an indexing failure if the members that the schema names make a larger tree. No setting
+ * changes this limit, because all nodes must index the same documents.
+ */
+const MOST_TREE_BYTES = 32 << 20;
+
+const schemaReaches = new WeakMap<IndexDefinition, Reach>();
 
 /** The fields of a stored hash. Those of a large one are read from its pages when they are asked for. */
 class StoredHash implements HashFields {
@@ -55,24 +82,76 @@ class StoredHash implements HashFields {
   }
 }
 
+/** A long JSON document. Members outside the schema are parsed when they are asked for, and are not kept. */
+class LongJson {
+  readonly json: JsonValue;
+
+  constructor(
+    public text: string,
+    indexed: string,
+    private readonly treeBytes: number,
+    private readonly mostBytes: number,
+  ) {
+    if (treeBytes > mostBytes) throw tooLarge(mostBytes);
+    this.json = parseStored(indexed);
+  }
+
+  treeFor(path: JsonPath, budget: Budget): JsonValue {
+    const part = prunedText(this.text, reachOf([path]));
+    const bytes = treeBytesOf(part);
+    if (this.treeBytes + bytes > this.mostBytes) throw tooLarge(this.mostBytes);
+    budget.spendOnText(this.text.length + bytes);
+    return parseStored(part);
+  }
+
+  detach(fields: readonly string[] | undefined): number {
+    if (fields !== undefined) this.text = prunedText(this.text, reachOfNames(fields));
+    return this.text.length + this.treeBytes;
+  }
+}
+
+function reachOfNames(names: readonly string[]): Reach {
+  return reachOf(names.flatMap((name) => unlessRefused(() => parsePath(name)) ?? []));
+}
+
+function schemaReach(definition: IndexDefinition): Reach {
+  const { fields, scoreField } = definition;
+  if (!schemaReaches.has(definition))
+    schemaReaches.set(
+      definition,
+      reachOfNames(fields.map(({ identifier }) => identifier).concat(scoreField ?? [])),
+    );
+  return schemaReaches.get(definition)!;
+}
+
 export function typeOf({ on }: IndexDefinition): Version['type'] {
   return on === 'HASH' ? HASH : JSON_DOCUMENT;
 }
 
-/** Returns the value that clients see at `now`, or undefined if there is none of the index's type. */
-export function sourceOf(
+/** Returns the document that clients see at `now`, or undefined if there is none of the index's type. */
+export function storedDocument(
   definition: IndexDefinition,
   record: KeyRecord | null,
   now: number,
   writers: WriterTable,
   mostBytes = Number.POSITIVE_INFINITY,
-): Source | undefined {
+): Document | IndexingFailure | undefined {
   const version = visible(record, now, writers);
   if (version?.type !== typeOf(definition)) return undefined;
-  if (version.type === HASH)
-    return { hash: new StoredHash(collectionOf(version, writers).elements, memoryOf(version), mostBytes) };
+  if (version.type === HASH) {
+    const { elements } = collectionOf(version, writers);
+    return documentOf(definition, { hash: new StoredHash(elements, memoryOf(version), mostBytes) });
+  }
   const text = version.payload;
-  return { json: parseStored(text), text };
+  if (text.length <= SHORT_JSON_BYTES) return documentOf(definition, { json: parseStored(text), text });
+  const indexed = prunedText(text, schemaReach(definition));
+  const treeBytes = treeBytesOf(indexed);
+  if (treeBytes > MOST_TREE_BYTES)
+    return new IndexingFailure(
+      undefined,
+      `The indexed members take more than ${MOST_TREE_BYTES} bytes of memory`,
+    );
+  return documentOf(definition, new LongJson(text, indexed, treeBytes, mostBytes));
 }
 
 /**
@@ -81,6 +160,7 @@ export function sourceOf(
  */
 export function detach(source: Source, fields: readonly string[] | undefined): number {
   if ('hash' in source) return (source.hash as StoredHash).detach(fields);
+  if (source instanceof LongJson) return source.detach(fields);
   return source.text!.length + treeBytesOf(source.text!);
 }
 

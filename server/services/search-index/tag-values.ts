@@ -1,6 +1,6 @@
 import { copyOf } from '../../../storage/values/index.js';
 import type { TagField } from '../search/index.js';
-import type { Candidates } from './candidates.js';
+import { type Candidates, WithPacked } from './candidates.js';
 import { Cursor, KEY_OVERHEAD, type Reading, type Row, type Visit } from './reading.js';
 import { startOf, termIn, termSpan } from './row-names.js';
 import { tooLarge } from './stored-source.js';
@@ -60,8 +60,9 @@ export function* tagValues(reading: Reading, field: TagField): Task<string[]> {
     return true;
   };
   const witnesses = new Witnesses(reading, startOf(field), tags);
-  yield* new Walk(reading, visit).run(reading.hasRows(field) ? witnesses : undefined, [
-    witnesses.cursor.span,
-  ]);
+  const candidates = reading.hasRows(field)
+    ? new WithPacked(reading, witnesses, [startOf(field)])
+    : undefined;
+  yield* new Walk(reading, visit).run(candidates, [witnesses.cursor.span]);
   return [...tags].sort();
 }

@@ -1,5 +1,6 @@
 import { MANIFEST, SUMS, UNLISTED, UNSURE } from '../../../storage/records/index.js';
 import { type Candidates, Listed, Scan } from './candidates.js';
+import { PACKED } from './packed-terms.js';
 import { KEY_OVERHEAD, READING, type Reading, type Visit } from './reading.js';
 import { type Span, spanOf } from './row-names.js';
 import type { Task } from './task.js';
@@ -67,6 +68,7 @@ export class Walk {
   private notice(spans: readonly Span[], name: string, key: string): void {
     const isRelevant =
       name === UNSURE ||
+      name[0] === PACKED ||
       spans.length > COMPARED_SPANS ||
       spans.some(({ from, to }) => name >= from && name < to);
     if (isRelevant && !this.isFull) this.remember(this.moved, key);

@@ -1,8 +1,16 @@
 // The fields of a document, as replies show them.
 
 import { generalText, scoreText } from '../../protocol/formats/index.js';
-import { Budget, type JsonValue, parsePath, printJson, selectValues, WholeFloat } from '../json/index.js';
-import type { Document } from './document.js';
+import {
+  Budget,
+  type JsonPath,
+  type JsonValue,
+  parsePath,
+  printJson,
+  selectValues,
+  WholeFloat,
+} from '../json/index.js';
+import type { Document, JsonSource } from './document.js';
 import { unlessRefused } from './extract.js';
 import { fieldNamed, type IndexDefinition } from './schema.js';
 
@@ -36,11 +44,21 @@ export function fieldReader(
     if ('hash' in source) return source.hash.get(identifier);
     if (path === undefined) return undefined;
     if (path.isRoot) return allFields(document, dialect)[0][1];
-    const matches = selectValues(path, source.json, budget);
+    const matches =
+      field === undefined ? valuesAt(path, source, budget) : selectValues(path, source.json, budget);
     budget.held = 0;
     if (matches.length === 0) return undefined;
     return dialect >= ARRAYS_DIALECT ? printJson(matches) : valueText(matches[0]);
   };
+}
+
+/** Returns the matches of a path that the schema need not have. */
+export function valuesAt(path: JsonPath, source: JsonSource, budget: Budget = new Budget()): JsonValue[] {
+  return selectValues(
+    path,
+    source.treeFor === undefined ? source.json : source.treeFor(path, budget),
+    budget,
+  );
 }
 
 function valueText(value: JsonValue): string | undefined {

@@ -1,5 +1,5 @@
 import type { Position } from '../../protocol/formats/index.js';
-import type { JsonValue } from '../json/index.js';
+import type { Budget, JsonPath, JsonValue } from '../json/index.js';
 import type { Field, GeoField, NumericField, TagField, TextField, VectorField } from './schema.js';
 
 /** The fields of a hash. A Map fits. Only a reply with all fields iterates. */
@@ -7,8 +7,20 @@ export interface HashFields extends Iterable<readonly [string, string]> {
   get(field: string): string | undefined;
 }
 
-/** The value of a key. If a JSON source has its stored `text`, a reply need not print the tree. */
-export type Source = { readonly hash: HashFields } | { readonly json: JsonValue; readonly text?: string };
+export interface JsonSource {
+  /** A tree with at least the members that the schema names. */
+  readonly json: JsonValue;
+  /** With the stored text, a reply need not print the tree. */
+  readonly text?: string;
+  /** Returns a tree for a path outside the schema. A source without this method has its whole tree. */
+  treeFor?(path: JsonPath, budget: Budget): JsonValue;
+}
+
+/** The value of a key. */
+export type Source = { readonly hash: HashFields } | JsonSource;
+
+/** A number for NUMERIC, a list for a JSON vector, and otherwise a string. */
+export type Checked = string | number | readonly number[];
 
 export type Vector = Float32Array | Float64Array;
 
@@ -25,6 +37,8 @@ export type Terms = ReadonlyMap<string, readonly number[]>;
  */
 export interface Document {
   readonly source: Source;
+  /** The values of each field, before they are split. */
+  readonly values: readonly (readonly Checked[])[];
   /** The factor of the document's scores. */
   readonly score: number;
   /** The number of words in all text fields, each counted with the weight of its field. */
@@ -43,7 +57,7 @@ export interface Document {
 /** The reason why a value does not fit the schema. As in Redis, no query finds such a key. */
 export class IndexingFailure {
   constructor(
-    readonly field: Field,
+    readonly field: Field | undefined,
     readonly reason: string,
   ) {}
 }

@@ -12,6 +12,7 @@ import {
   selectValues,
 } from '../json/index.js';
 import {
+  type Checked,
   type Document,
   IndexingFailure,
   type Point,
@@ -33,9 +34,6 @@ import type {
 import { foldCase, type SplitText, splitTags, splitText, stopWordsOf } from './text.js';
 import { blobBytes, vectorOf } from './vectors.js';
 import { shown } from './words.js';
-
-/** A number for NUMERIC, a list for a JSON vector, and otherwise a string. */
-type Checked = string | number | readonly number[];
 
 const NONE: readonly Checked[] = [];
 /** Towards `MAX_INDEXED_BYTES`, a number counts as this many bytes, and no value as fewer. */
@@ -129,7 +127,7 @@ class LazyDocument implements Document {
   constructor(
     private readonly definition: IndexDefinition,
     readonly source: Source,
-    private readonly values: readonly (readonly Checked[])[],
+    readonly values: readonly (readonly Checked[])[],
   ) {}
 
   get score(): number {

@@ -1,10 +1,10 @@
 // What a search means: schemas, documents, queries, matching, scores and replies. It knows no storage.
 
 export { Best } from './best.js';
-export { allFields, fieldReader, MAX_PATHS_BYTES, numberText } from './content.js';
+export { allFields, fieldReader, MAX_PATHS_BYTES, numberText, valuesAt } from './content.js';
 export { createArguments, parseAlter, parseCreate } from './create.js';
 export { type Document, type HashFields, IndexingFailure, type Source, type Vector } from './document.js';
-export { documentOf } from './extract.js';
+export { documentOf, unlessRefused } from './extract.js';
 export { byDistance, hitMaker, hitOrder } from './hits.js';
 export { parseQuery } from './parse-query.js';
 export { parseSearch } from './parse-search.js';

@@ -112,11 +112,11 @@ export class DerivedCommit {
     if (old === undefined) return this.onDamage(set);
     countWork();
     const { key, slot } = entry;
-    const wanted = this.rowsOf(derive, entry, after);
+    const wanted = this.rowsOf(derive, entry, after, old);
     // The row may be there all the same: see `deferUnlisted`.
     if (before === UNKNOWN && set.deferred > 0 && !old.rows.has(UNSURE))
       set.writeRow(batch, UNSURE, key, undefined);
-    if (old === NO_ROWS && wanted === NO_ROWS) return;
+    if (wanted === old) return;
     const bytes = memoryOf(old) + memoryOf(wanted ?? NO_ROWS);
     const share = before === UNKNOWN ? 'refreshes' : 'puts';
     let next = wanted;
@@ -139,13 +139,15 @@ export class DerivedCommit {
     derive: Deriver | undefined,
     entry: RecordEntry,
     record: KeyRecord | null,
+    old?: Derivation,
   ): Derivation | undefined {
     if (record === null) return NO_ROWS;
     if (derive === undefined || record === UNKNOWN) return undefined;
     this.turnBytes += payloadBytes(record);
     try {
-      const derived = derive(record);
-      return derived === undefined ? NO_ROWS : measured(derived, entry);
+      const derived = derive(record, old);
+      if (derived === undefined) return NO_ROWS;
+      return derived === old ? old : measured(derived, entry);
     } catch (error) {
       if (error instanceof UnreadablePage) return undefined;
       throw error;
@@ -157,13 +159,13 @@ function isCheap(record: KeyRecord): boolean {
   return record !== UNKNOWN && largeSiblings(record) === undefined && payloadBytes(record) <= REDERIVED_BYTES;
 }
 
-function measured({ rows, counts }: Derivation, { key, slot }: RecordEntry): Derivation {
+function measured({ rows, counts, digest }: Derivation, { key, slot }: RecordEntry): Derivation {
   let bytes = key.length;
   // Each name is also in the manifest.
   for (const [name, value] of rows) bytes += 2 * name.length + key.length + value.length;
   if (!rows.has(UNSURE) && bytes + rows.size * ROW_OVERHEAD <= DERIVING.keyBytes)
-    return { rows, counts: [rows.size, bytes, 0, ...counts] };
-  return { rows: new Map([[UNSURE, String(slot)]]), counts: [1, 2 * key.length, 1, ...counts] };
+    return { rows, counts: [rows.size, bytes, 0, ...counts], digest };
+  return { rows: new Map([[UNSURE, String(slot)]]), counts: [1, 2 * key.length, 1, ...counts], digest };
 }
 
 function memoryOf({ rows, counts }: Derivation): number {

@@ -21,13 +21,16 @@ export interface Derivation {
   readonly rows: Map<string, string>;
   /** Numbers that the set adds up over its keys. */
   readonly counts: readonly number[];
+  /** Identifies the values that the rows were made of. It has no space. */
+  readonly digest?: string | undefined;
 }
 
 /**
  * Returns undefined for a record that is not part of the set. The result depends on the record alone, not on
- * the time. A deriver may give a row named `UNSURE`, and may throw `UnreadablePage`.
+ * the time. A deriver may give a row named `UNSURE`, and may throw `UnreadablePage`. It may return `old`,
+ * the key's present rows, if their digest fits the record.
  */
-export type Deriver = (record: KeyRecord) => Derivation | undefined;
+export type Deriver = (record: KeyRecord, old?: Derivation) => Derivation | undefined;
 
 export interface SetDefinition {
   readonly name: string;
@@ -135,7 +138,7 @@ export class DerivedSet {
       sums[i] = (sums[i] ?? 0) + difference;
       isSame &&= difference === 0;
     }
-    if (isSame) return;
+    if (isSame && old.digest === next.digest) return;
     const manifest = lend(keys, this.prefix + MANIFEST + key);
     if (next === NO_ROWS) batch.del(manifest);
     else batch.put(manifest, manifestOf(next));
@@ -158,8 +161,8 @@ function lend(slices: Slices, bytes: string): Buffer {
   return buffer;
 }
 
-function manifestOf({ rows, counts }: Derivation): Buffer {
-  const strings = [counts.join()];
+function manifestOf({ rows, counts, digest }: Derivation): Buffer {
+  const strings = [digest === undefined ? counts.join() : `${counts.join()} ${digest}`];
   for (const [name, value] of rows) strings.push(name, value.length > LISTED_VALUE_BYTES ? '?' : value);
   return checked(lend(values, packStrings(strings)!));
 }
@@ -172,7 +175,8 @@ export function parseManifest(row: Buffer | undefined): Derivation | undefined {
   if (strings === undefined) return undefined;
   const rows = new Map<string, string>();
   for (let i = 1; i < strings.length; i += 2) rows.set(strings[i], strings[i + 1]);
-  return { rows, counts: strings[0].split(',').map(Number) };
+  const [counts, digest] = strings[0].split(' ');
+  return { rows, counts: counts.split(',').map(Number), digest };
 }
 
 /** Returns the lowest string above all that begin with `prefix`, which must have a byte below 255. */

@@ -1,5 +1,5 @@
 import { Failure } from '../../../../cluster/rpc/index.js';
-import { logDenial, searchRefusalInMulti } from '../../../commands/index.js';
+import { logDenial, searchRefusalAtExec, searchRefusalInMulti } from '../../../commands/index.js';
 import { parseInt32 } from '../../../protocol/formats/index.js';
 import { type Denial, denialLine } from '../../../services/acl/index.js';
 import type {
@@ -160,12 +160,11 @@ export class Transaction implements ClientTransaction {
 
   /** Runs a WATCH, whose reply may come later. A key that is already watched keeps its first fingerprint. */
   watch(call: CommandCall): void {
-    const { executor } = this;
     const keys = call.argv.slice(1);
     const late = call.later();
     const added = keys.filter((key) => !this.watches?.has(nameOf(call.db, key)));
     if (added.length > 0) this.kept.push(added);
-    executor.node.watched.add(added);
+    this.executor.node.watched.add(added);
     const done: WatchDone = (outcome) => {
       if (outcome instanceof Failure) {
         // Remember the failure, so that EXEC is refused. WATCH cannot fail in Redis, so pipelining clients do
@@ -185,9 +184,9 @@ export class Transaction implements ClientTransaction {
       }
       late.done();
     };
-    const objection = executor.objection(call);
+    const objection = this.executor.objection(call);
     if (objection !== null) return done(Failure.parse(objection));
-    routeAnySize(executor, new WatchRead(executor, call.settings, keys, done), [call]);
+    routeAnySize(this.executor, new WatchRead(this.executor, call.settings, keys, done), [call]);
   }
 
   /**
@@ -207,6 +206,7 @@ export class Transaction implements ClientTransaction {
   exec(call: CommandCall): void {
     const { client, executor, commands, spoiled, watched, failedWatches } = this;
     if (!this.active) return call.reply.error('ERR EXEC without MULTI');
+    this.refusal ??= searchRefusalAtExec(executor.server, commands);
     if (this.refusal !== null) return call.reply.error(this.abort(this.refusal));
     const kept = failedWatches?.size || spoiled ? [] : this.kept.splice(0);
     this.discard();

@@ -1,0 +1,90 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { DerivedSet } from '../../../storage/records/derived/derived-set.js';
+import { JSON_DOCUMENT } from '../../../storage/values/index.js';
+import { Refusal } from '../../protocol/resp/index.js';
+import { allFields, fieldReader } from '../search/index.js';
+import { IndexBench } from './index-bench.test-support.js';
+import { PACKING } from './packed-terms.js';
+
+/** Each object takes 3 bytes as text, and over 200 in a tree. */
+function withObjects(count: number, schema: string): IndexBench {
+  const bench = new IndexBench();
+  bench.define(`ON JSON SCHEMA ${schema}`);
+  const text = `{"in":{"many":[${Array(count).fill('{}')}],"t":"x"},"n":7}`;
+  bench.write('doc', bench.version(JSON_DOCUMENT, text));
+  bench.rest();
+  return bench;
+}
+
+it('a search builds only those members of a long JSON document that it names', () => {
+  const bench = withObjects(200_000, '$.in.t AS t TAG');
+  const returned = (name: string): string | undefined =>
+    fieldReader(
+      bench.index.definition,
+      name,
+      2,
+    )(bench.search('@t:{x}', 'RETURN', '1', name).page[0].document);
+  bench.mostSearchBytes = 1 << 20;
+  expect(allFields(bench.search('@t:{x}').page[0].document, 2)[0][1]).toHaveLength(600_031);
+  expect(returned('$')).toHaveLength(600_031);
+  expect(() => returned('$.in.many[0]')).toThrow(Refusal);
+  bench.mostSearchBytes = 10_000;
+  expect(['t', '$.n'].map(returned)).toEqual(['x', '7']);
+});
+
+it('a document whose indexed members make too large a tree is an indexing failure', () => {
+  const bench = withObjects(200_000, '$..t AS t TAG');
+  expect(bench.statistics()).toMatchObject({ documents: 0, failures: 1 });
+  expect(bench.search('-@t:{y}').total).toBe(0);
+});
+
+it('a search without the memory for a tree is refused, and does not miss the document', () => {
+  const bench = withObjects(20_000, '$..t AS t TAG');
+  expect(bench.search('@t:{x}', 'NOCONTENT').total).toBe(1);
+  bench.mostSearchBytes = 1 << 20;
+  expect(() => bench.search('@t:{x}', 'NOCONTENT')).toThrow(Refusal);
+});
+
+const wordsUpTo = (count: number): string => Array.from({ length: count }, (_, i) => `w${i}`).join(' ');
+
+it('a document with very many words has few rows, and only queries for its terms load it', () => {
+  const bench = new IndexBench();
+  bench.define('SCHEMA a TEXT t TAG');
+  bench.write('doc', bench.hash({ a: `${wordsUpTo(PACKING.rows)} z running`, t: 'red' }));
+  bench.rest();
+  expect(bench.statistics().rows).toBeLessThanOrEqual(4096);
+  const { lookups } = bench.store.counters;
+  expect(bench.search('other | oth* | w99999 | @t:{blue}').total).toBe(0);
+  expect(bench.store.counters.lookups).toBe(lookups);
+  for (const query of ['w777 runs', 'z*', 'runni*', '*nning', '@t:{red}', '@t:{re*}'])
+    expect(bench.search(query, 'SCORER', 'DOCSCORE').total, query).toBe(1);
+});
+
+it('a long text gets new rows only when an indexed value, an expiry or the schema changes', () => {
+  const bench = new IndexBench();
+  bench.define('SCHEMA a TEXT n NUMERIC');
+  bench.rest();
+  const write = vi.spyOn(DerivedSet.prototype, 'write');
+  onTestFinished(() => write.mockRestore());
+  const derivations = (n: string, views: string, expireAt = 0): number => {
+    write.mockClear();
+    bench.write('doc', bench.hash({ a: wordsUpTo(3000), n, views }, expireAt));
+    bench.rest();
+    return write.mock.calls.length;
+  };
+  expect([derivations('inf', '1'), derivations('inf', '2'), derivations('-inf', '2')]).toEqual([1, 0, 1]);
+  expect(derivations('-inf', '2', bench.now + 1000)).toBe(1);
+  bench.define('SCHEMA a TEXT n NUMERIC views NUMERIC');
+  bench.rest();
+  expect(bench.search('@views:[2 2]').total).toBe(1);
+});
+
+it('a document is read twice at most, however many of its words a prefix finds', () => {
+  const bench = new IndexBench();
+  bench.define('SCHEMA a TEXT');
+  bench.write('doc', bench.hash({ a: wordsUpTo(50) }));
+  bench.rest();
+  const { lookups } = bench.store.counters;
+  expect(bench.search('w*').total).toBe(1);
+  expect(bench.store.counters.lookups - lookups).toBe(2);
+});
