@@ -1,4 +1,5 @@
 import { expect, it, vi } from 'vitest';
+import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { simulate } from '../simulation.js';
 import { swarmPlan } from '../swarm.js';
 import { NOTICED_MS } from '../unsharded/three-nodes.js';
@@ -115,6 +116,23 @@ it('a node without a majority refuses to search and to create an index', () => {
   scene.isolate(scene.first);
   expect(scene.ask(scene.first, COUNT)).toMatch(/^NOQUORUM .*nothing was read$/);
   expect(scene.ask(scene.first, 'FT.CREATE other SCHEMA a TAG')).toMatch(/^NOQUORUM .*nothing was changed$/);
+});
+
+it('a node without a majority shows its own definitions, which an export needs', () => {
+  const scene = new SearchScene(1).indexed();
+  scene.isolate(scene.first);
+  expect(scene.ask(scene.first, 'FT._LIST')).toBe('[idx]');
+  expect(scene.ask(scene.first, 'KV.INDEXES')).toContain('FT.CREATE idx');
+});
+
+it('a cluster with an older member names no modules', () => {
+  const scene = new SearchScene(1, {}, ClusterLevel.Modules - 1);
+  expect(scene.ask(scene.first, 'MODULE LIST')).toBe('[]');
+});
+
+it('a transaction may change functions after a search', () => {
+  const scene = new SearchScene(1).indexed();
+  expect(scene.ask(scene.first, 'MULTI', COUNT, 'FUNCTION FLUSH', 'EXEC')).toBe('OK QUEUED QUEUED [[1] OK]');
 });
 
 it('searches that wait for fills hold up neither FT.INFO nor the searches of another index', () => {

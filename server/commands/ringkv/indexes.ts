@@ -10,21 +10,18 @@ export const indexesCommand: ServerCommandSpec = {
   since: '0.24.0',
   group: 'ringkv',
   summary: 'Show the commands that create all search indexes and their aliases',
-  note: '`ringkv export` sends it',
+  note: "`ringkv export` sends it. Without a majority it shows this node's copy",
   complexity: 'O(N) for N fields of indexes',
   syntax: 'KV.INDEXES',
   run(call) {
     const { search } = call.server;
     const { reply, done } = call.later();
-    search.refresh((failure) => {
-      if (failure !== null) reply.error(failure);
-      else {
-        const commands = search.commands();
-        reply.array(commands.length);
-        for (const argv of commands) {
-          reply.array(argv.length);
-          for (const word of argv) reply.bulk(word);
-        }
+    search.refresh(() => {
+      const commands = search.commands();
+      reply.array(commands.length);
+      for (const argv of commands) {
+        reply.array(argv.length);
+        for (const word of argv) reply.bulk(word);
       }
       done();
     });

@@ -47,7 +47,7 @@ function mayWriteTo(
   indexes: readonly (IndexDefinition | undefined)[],
   { row, argv, db }: QueuedCommand,
 ): boolean {
-  if (!row.isWrite) return false;
+  if (!row.isWrite || row.spec.name.startsWith('function|')) return false;
   if (row.isScript || row.isFlush) return db === 0 || row.spec.name !== 'flushdb';
   const isCovered = (key: string): boolean =>
     indexes.some((index) => index === undefined || coversKey(index, key));

@@ -52,15 +52,15 @@ const list: ServerCommandSpec = {
   arity: 1,
   flags: ['readonly', 'module'],
   summary: 'Lists the names of the search indexes',
+  note: "Without a majority it shows this node's copy, so that a survivor can be exported",
   complexity: 'O(N) for N indexes',
   syntax: 'FT._LIST',
   run: (call) =>
     replyInOrder(call, (done) =>
-      call.server.search.refresh((failure) => {
+      call.server.search.refresh(() => {
         const reply = new ReplyWriter(call.reply.resp);
         const names = call.server.search.catalog.indexes.map(({ definition }) => definition.name);
-        if (failure === null) writeSet(reply, names);
-        else reply.error(failure);
+        writeSet(reply, names);
         done(reply.take());
       }),
     ),

@@ -1,5 +1,6 @@
 // The modules of Redis whose commands are built in. Libraries look for them before they use these commands.
 
+import { ClusterLevel } from '../../../cluster/ring/index.js';
 import type { ReplyWriter } from '../../protocol/resp/index.js';
 import type { ServerContext } from '../call/index.js';
 import type { CommandGroup } from '../table/index.js';
@@ -25,9 +26,11 @@ export function moduleOfGroup(group: CommandGroup): string | undefined {
   return MODULES.find((one) => one.group === group)?.name;
 }
 
-/** A sharded cluster does not name search, so that a program with a fallback uses the fallback. */
+/** Leaves out the modules whose writes the cluster refuses, so that a program keeps using its fallback. */
 function modulesOf(server: ServerContext): readonly Module[] {
-  return MODULES.filter(({ group }) => group !== 'search' || server.topology()?.unsharded !== false);
+  const topology = server.topology();
+  if (topology !== null && topology.clusterLevel < ClusterLevel.Modules) return [];
+  return MODULES.filter(({ group }) => group !== 'search' || topology?.unsharded !== false);
 }
 
 /** Writes the list that MODULE LIST and HELLO give. */

@@ -70,21 +70,21 @@ export async function libraryCommands(
 }
 
 /**
- * Returns the commands that create RingKV's search indexes, in forms that are safe to repeat. Calls `lacks`
+ * Returns the commands that create RingKV's search indexes, in forms that are safe to repeat. Calls `warn`
  * for those of a Redis, which shows no such commands.
  */
 export async function searchCommands(
   redis: Redis,
   lacks: (what: string) => void,
+  warn: (what: string) => void,
 ): Promise<readonly Buffer[]> {
   const names = await replyOrRefusal(() => redis.callBuffer('FT._LIST'));
   if (!Array.isArray(names) || names.length === 0) return [];
   const commands = await replyOrRefusal(() => redis.callBuffer('KV.INDEXES'));
   if (commands instanceof Error) {
-    const why = UNKNOWN_COMMAND.test(commands.message)
-      ? 'create them yourself, or use ringkv import'
-      : commands.message;
-    lacks(`the search indexes ${names.map(shownKey).join(', ')} are left out: ${why}`);
+    const gap = `the search indexes ${names.map(shownKey).join(', ')} are left out`;
+    if (UNKNOWN_COMMAND.test(commands.message)) warn(`${gap}: create them yourself, or use ringkv import`);
+    else lacks(`${gap}: ${commands.message}`);
     return [];
   }
   return (commands as Buffer[][]).map(([name, ...words]) =>

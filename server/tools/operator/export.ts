@@ -39,6 +39,8 @@ export interface ExportNotes {
   foreign(key: string, type: string): void;
   /** Reports a gap other than a single key, such as unreadable users or function libraries. */
   lacks(what: string): void;
+  /** Reports a gap that loses no data, and does not fail the export. */
+  warn(what: string): void;
 }
 
 /** The numbers of items that an export has written. */
@@ -84,7 +86,7 @@ export async function exportKeys(
     for (const what of await whatIsMissing(redis)) notes.lacks(what);
     const libraries = await libraryCommands(redis, notes.lacks);
     for (const command of libraries) out.write(command);
-    for (const command of await searchCommands(redis, notes.lacks)) out.write(command);
+    for (const command of await searchCommands(redis, notes.lacks, notes.warn)) out.write(command);
     for (let db = 0; await selects(redis, db); db++) await exporter.database(db);
     // Users come last, because they may take rights away from the user who runs the import.
     const users = await userCommands(redis, withUsers, notes.lacks);

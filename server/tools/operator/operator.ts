@@ -161,6 +161,7 @@ export function exportAll(options: OperatorOptions, withUsers: boolean | undefin
         tell(key, `of type ${type}: it is in the export, but only Redis can load it, not RingKV`);
       },
       lacks: (what) => void wrong.push(what),
+      warn: (what) => void process.stderr.write(`ringkv: ${what}\n`),
     }).catch((error: Error) => void wrong.push(missingCommand(error.message) ?? error.message));
     const exported = await Promise.race([exporting, closed]);
     if (left > 0) wrong.push(`${left} keys are left out`);

@@ -1,0 +1,21 @@
+import type { Redis } from 'ioredis';
+import { ReplyError } from 'ioredis';
+import { expect, it, vi } from 'vitest';
+import { searchCommands } from './export-source.js';
+
+it.each([
+  ["ERR unknown command 'KV.INDEXES', with args beginning with: ", 'warn'],
+  ["NOPERM this user has no permissions to run the 'kv.indexes' command", 'lacks'],
+])('an export names the indexes that it cannot read: %s', async (line, due) => {
+  const callBuffer = vi
+    .fn()
+    .mockResolvedValueOnce([Buffer.from('idx')])
+    .mockRejectedValue(new ReplyError(line));
+  const notes: string[] = [];
+  await searchCommands(
+    { callBuffer } as unknown as Redis,
+    (what) => notes.push(`lacks ${what}`),
+    (what) => notes.push(`warn ${what}`),
+  );
+  expect(notes).toEqual([expect.stringMatching(`^${due} .*idx.* are left out`)]);
+});
