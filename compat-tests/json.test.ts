@@ -107,9 +107,8 @@ describe.each(LAYOUTS)('JSON documents on %s', (layout) => {
     await reader.unsubscribe();
   });
 
-  it.runIf(layout === LAYOUTS[0])(
-    'share cache-size with the records, also after it was lowered',
-    async () => {
+  if (layout === LAYOUTS[0])
+    it('share cache-size with the records, also after it was lowered', async () => {
       const bytesOf = (info: string, cache: string): number =>
         Number(new RegExp(`${cache}_cache_bytes:(\\d+)`).exec(info)![1]);
       const size = await writer.configGet('cache-size');
@@ -122,8 +121,7 @@ describe.each(LAYOUTS)('JSON documents on %s', (layout) => {
       await writer.configSet('cache-size', String(size['cache-size']));
       expect(bytesOf(info, 'json')).toBeGreaterThan(200_000);
       expect(bytesOf(info, 'json') + bytesOf(info, 'record')).toBeLessThanOrEqual(1 << 20);
-    },
-  );
+    });
 
   it('may be long, take many edits in a transaction, and survive the death of all nodes', async () => {
     await writer.json.set('long', '$', LONG);

@@ -47,8 +47,14 @@ describe.each(['auto', 'yes'])('single-master with sharding %s', (sharding) => {
     const general = (text: string) =>
       text.replace(/(?<=modules\r\n).*/s, '').replace(/[0-9a-f]{40}|\d+/g, 'N');
     for (const [i, node] of (await byRole(ring.nodes)).entries())
-      for (const argv of [REPLICATION, ['ROLE'], ['HELLO']])
-        expect(general(await node.command(...argv))).toBe(general(await servers[i].command(...argv)));
+      for (const argv of [REPLICATION, ['ROLE'], ['HELLO']]) {
+        const due = general(await servers[i].command(...argv));
+        // A founder counts as syncing for a moment, when the gossip about its new disk arrives.
+        await settles(
+          async () => general(await node.command(...argv)),
+          (reply) => reply === due,
+        );
+      }
   });
 
   it('a replica takes writes', async () => {

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { becomes } from '../harness/waiting.js';
+import { becomes, until } from '../harness/waiting.js';
 import { WiredCluster } from '../harness/wired-cluster.js';
 
 let cluster: WiredCluster;
@@ -41,11 +41,11 @@ describe('a cluster whose wires are cut', () => {
     expect(await restarted.isReady()).toBe(false);
     cluster.wires.heal();
     await becomes(cluster.nodes[2], ['KV.NODES'], UP_EVERYWHERE);
-    expect(await restarted.isReady()).toBe(true);
-    // Who is dead is not waited for.
+    await until(() => restarted.isReady());
+    // A dead member is not waited for. The node may still be catching up with the live one.
     await Promise.all([other.process.stop('SIGKILL'), restarted.process.stop()]);
     await restarted.start();
     await becomes(cluster.nodes[2], ['KV.NODES'], /\bdown\b/);
-    expect(await restarted.isReady()).toBe(true);
+    await until(() => restarted.isReady());
   });
 });
