@@ -1,6 +1,6 @@
 import type { Clock, Random } from '../environment.js';
 import { compareBallots, isAbove, type Phase, Round, type Vote } from '../paxos/index.js';
-import type { PeerId } from '../rpc/index.js';
+import { MAX_WAIT_MS, type PeerId } from '../rpc/index.js';
 import type { FactVoter } from './fact-voter.js';
 import type { FactWorld } from './shared-fact.js';
 import type { Proposal } from './voted-state.js';
@@ -15,6 +15,9 @@ const BACKOFF_MS = 20;
  */
 const MOST_PROPOSERS = 64;
 
+/** The pause before a busy peer is asked again, in ms. */
+const BUSY_PAUSE_MS = 100;
+
 const HAS_LEFT = 'this node has left the cluster';
 const UNCHANGED = 'nothing was changed';
 const IN_DOUBT = 'the change may or may not take effect';
@@ -24,6 +27,24 @@ export interface ChangeWorld extends FactWorld {
   readonly random: Random;
   /** The name in this node's ballots. It is unique to this process of this node. */
   readonly proposer: string;
+  /** Whether the peer has recently reported long work. */
+  readonly isBusy: (peer: PeerId) => boolean;
+}
+
+/**
+ * A query to a slow peer is given up, although a quorum may need that peer. If one of the `silent` peers is
+ * only busy, this calls `again` after a pause, and returns true.
+ */
+export function waitsForBusy(
+  { node, clock, isBusy }: ChangeWorld,
+  silent: readonly PeerId[],
+  sinceMs: number,
+  again: () => void,
+): boolean {
+  if (clock.elapsed() - sinceMs > MAX_WAIT_MS) return false;
+  if (!silent.some((peer) => node.isUp(peer) && isBusy(peer))) return false;
+  clock.setTimer(BUSY_PAUSE_MS, again);
+  return true;
 }
 
 /**
@@ -47,6 +68,7 @@ export class FactChange<Result> {
   /** Each voter's `FactVoter.isCaughtUp` at the time of its latest vote. */
   private readonly wasCaughtUp = new Map<PeerId, boolean>();
   private rounds = 0;
+  private readonly sinceMs: number;
 
   constructor(
     private readonly world: ChangeWorld,
@@ -54,7 +76,9 @@ export class FactChange<Result> {
     private readonly edit: Edit<Result>,
     private readonly done: (outcome: FactOutcome<Result>) => void,
     private retries = 0,
-  ) {}
+  ) {
+    this.sinceMs = world.clock.elapsed();
+  }
 
   start(): void {
     const { node, proposer } = this.world;
@@ -116,11 +140,7 @@ export class FactChange<Result> {
       else if (!node.ready) this.fail(HAS_LEFT);
       else if (node.topology.epoch !== epoch || outcome === 'lost') this.retry();
       else if (outcome === 'won') won();
-      else if (this.retries-- > 0) this.retry();
-      else
-        this.fail(
-          `too few of the ${peers.length + 1} nodes could confirm the change: check for nodes that are down or are still refilling a new disk`,
-        );
+      else this.lacksVotes(asked.filter((peer) => round.hasVoted(peer, 'none')));
     };
     round.begin(phase, [self, ...asked], clock.elapsed());
     this.voter.fact.take(state, (failure) => {
@@ -135,6 +155,14 @@ export class FactChange<Result> {
       });
   }
 
+  private lacksVotes(silent: readonly PeerId[]): void {
+    if (waitsForBusy(this.world, silent, this.sinceMs, () => this.restart())) return;
+    if (this.retries-- > 0) return this.retry();
+    this.fail(
+      `too few of the ${this.world.node.topology.peers.length + 1} nodes could confirm the change: check for nodes that are down or are still refilling a new disk`,
+    );
+  }
+
   private isQuorum(yes: readonly PeerId[]): boolean {
     return this.voter.isRingQuorum(new Map(yes.map((member) => [member, this.wasCaughtUp.get(member)!])));
   }
@@ -142,10 +170,13 @@ export class FactChange<Result> {
   private retry(): void {
     if (++this.rounds === MOST_ROUNDS)
       return this.fail('the change kept conflicting with concurrent changes: try again');
-    const { clock, random, node } = this.world;
-    clock.setTimer(random.next() * this.rounds * BACKOFF_MS, () =>
-      node.ready ? this.start() : this.fail(HAS_LEFT),
-    );
+    const { clock, random } = this.world;
+    clock.setTimer(random.next() * this.rounds * BACKOFF_MS, () => this.restart());
+  }
+
+  private restart(): void {
+    if (this.world.node.ready) this.start();
+    else this.fail(HAS_LEFT);
   }
 
   private fail(why: string): void {

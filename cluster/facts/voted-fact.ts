@@ -1,6 +1,6 @@
 import type { NodePart } from '../node-part.js';
 import type { PeerId } from '../rpc/index.js';
-import { type ChangeWorld, type Edit, FactChange, type FactOutcome } from './fact-change.js';
+import { type ChangeWorld, type Edit, FactChange, type FactOutcome, waitsForBusy } from './fact-change.js';
 import { FactVoter } from './fact-voter.js';
 import type { SavedVoted, VotedSubject } from './voted-state.js';
 
@@ -99,7 +99,7 @@ export class VotedFact implements NodePart {
    * Asks the peers for a newer value, without a vote. If `done` gets true, `text` has every change that was
    * confirmed before this call. It may also have a change that is still being voted on.
    */
-  refresh(done: (isFresh: boolean) => void): void {
+  refresh(done: (isFresh: boolean) => void, sinceMs = this.world.clock.elapsed()): void {
     const { voter } = this;
     const { node } = this.world;
     if (!voter.isInUse) return done(node.ready);
@@ -111,7 +111,9 @@ export class VotedFact implements NodePart {
       if (left === 0) return;
       const isFresh = node.topology.epoch === epoch && voter.isRingQuorum(answers);
       left = isFresh ? 0 : left - 1;
-      if (left === 0) done(isFresh);
+      if (left > 0) return;
+      const silent = isFresh ? [] : asked.filter((peer) => !answers.has(peer));
+      if (!waitsForBusy(this.world, silent, sinceMs, () => this.refresh(done, sinceMs))) done(isFresh);
     };
     for (const peer of asked)
       voter.ask(peer, voter.fact.value, false, (answer) => {

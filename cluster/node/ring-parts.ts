@@ -130,7 +130,8 @@ export class RingParts {
     const proposer = `${nodeId}.${startNumber}.${firstRequest}`;
     const isConnected = (peer: number): boolean => context.transport.isUp(peer);
     const isJoining = (): boolean => members.hosts.length > 0;
-    const voting = { ...context, node, proposer, isConnected, isJoining };
+    const isBusy = (peer: number): boolean => node.progress.isBusy(peer);
+    const voting = { ...context, node, proposer, isConnected, isBusy, isJoining };
     this.users = new VotedFact(voting, USERS, saved.users);
     this.searchIndexes = new VotedFact(voting, SEARCH_INDEXES, saved.searchIndexes);
     this.driver = new RingDriver({

@@ -313,3 +313,8 @@ it.each([
   const options = { seed, nodes: 3, minutes: 0.1, steps: true, mixed: false, lines: 0, twice: false };
   expect(runSeed(options).violations).toEqual([]);
 });
+
+it('seed 268 of --search: a vote on the indexes waits for a busy member', () => {
+  const options = { seed: 268, nodes: 3, minutes: 0.15, search: true, mixed: false, lines: 0, twice: false };
+  expect(runSeed(options).violations).toEqual([]);
+});

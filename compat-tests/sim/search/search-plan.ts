@@ -11,7 +11,8 @@ const SERVICE_CHANCE = 0.3;
  */
 export function searchPlan(given: SwarmOptions, usualPlan: (options: SwarmOptions) => Plan): Plan {
   const random = new SimRandom(`search ${given.seed}`);
-  const kinds = { elastic: random.chance(0.4), handovers: random.chance(0.4) };
+  // With fewer replicas a node that is about to join would need sharding, which an index forbids.
+  const kinds = { elastic: random.chance(0.4), handovers: random.chance(0.4), replicas: false };
   const options = { ...kinds, ...given, search: false, unsharded: true };
   const search = { thinkMs: random.pick([60, 150, 400]) };
   const alone = { clients: 0, collections: undefined, steps: undefined, pops: undefined, rounds: 1, search };
