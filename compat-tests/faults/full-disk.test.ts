@@ -172,6 +172,7 @@ describe.skipIf(!mounted)(`a database on a full disk${note}`, () => {
 
 describe.skipIf(!mounted)(`a full disk${note}`, () => {
   let filled: Filled;
+  let refusedKey: string;
 
   it('makes writes fail with a clear error, and reads go on', async () => {
     const [port] = await freePorts(1);
@@ -182,9 +183,15 @@ describe.skipIf(!mounted)(`a full disk${note}`, () => {
     expect(filled.kept.length).toBeGreaterThan(1000);
     for (const error of filled.errors)
       expect(error).toMatch(/^-MISCONF .*No space left on device; the write (may have been|was not) applied/);
-    const again = await connection.command('SET', 'one more', 'x'.repeat(100_000));
+    // RocksDB may delete a file after the first refusal, and so make room again.
+    let again = '+OK\r\n';
+    for (let i = 0; i < 10 && again === '+OK\r\n'; i++) {
+      spawnSync('dd', ['if=/dev/zero', `of=${join(folder.path, 'rest')}`, 'bs=4k']);
+      refusedKey = `one more ${i}`;
+      again = await connection.command('SET', refusedKey, 'x'.repeat(100_000));
+    }
     expect(again).toMatch(/^-MISCONF .*No space left on device/);
-    expect(await connection.command('GET', 'one more')).toBe('$-1\r\n');
+    expect(await connection.command('GET', refusedKey)).toBe('$-1\r\n');
     expect(await connection.command('PING')).toBe('+PONG\r\n');
     await expectKept(connection, filled);
     connection.close();
@@ -202,8 +209,8 @@ describe.skipIf(!mounted)(`a full disk${note}`, () => {
     await node.start();
     const connection = await node.connect();
     await expectKept(connection, filled);
-    expect(await connection.command('GET', 'one more')).toBe('$-1\r\n');
-    expect(await connection.command('SET', 'one more', 'now')).toBe('+OK\r\n');
+    expect(await connection.command('GET', refusedKey)).toBe('$-1\r\n');
+    expect(await connection.command('SET', refusedKey, 'now')).toBe('+OK\r\n');
     connection.close();
     expect(await node.process.stop()).toBe(0);
   });
