@@ -77,7 +77,9 @@ describe('KV.REPAIR', () => {
     expect(await own(connection, KEYS.slice(0, 1))).toEqual([bulk('old')]);
     const reply = await connection.command('KV.REPAIR', 'WAIT', '60000');
     expect(reply).toContain('$5\r\nstate\r\n$4\r\ndone\r\n');
-    expect([figure(reply, 'keys-received'), figure(reply, 'keys-sent')]).toEqual([20, 30]);
+    // The killed node may also lack the last change of the first node's reply log.
+    expect(figure(reply, 'keys-received')).toBeOneOf([20, 21]);
+    expect(figure(reply, 'keys-sent')).toBe(30);
     expect(figure(reply, 'bytes-sent') + figure(reply, 'bytes-received')).toBeLessThan(150_000);
     const expected = KEYS.map((_, i) => bulk(i < 20 ? 'from one' : i < 50 ? 'from two' : 'old'));
     for (const node of cluster.nodes) expect(await own(await node.connect(), KEYS)).toEqual(expected);
