@@ -1,6 +1,6 @@
 import type { LeaderWorld } from './leader-world.js';
 
-/** The least time between the starts of two comparisons of this node's rows with a peer's, in ms. */
+/** The least time from the start of a comparison that fails to the start of the next, in ms. */
 const AGAIN_MS = 1000;
 
 /**
@@ -48,7 +48,10 @@ export class CatchUp {
     this.notBeforeMs = world.elapsedMs() + AGAIN_MS;
     world.repairWith(peer, unsharded ? null : this.group, (failure) => {
       this.isComparing = false;
-      if (failure === null && promised.has(peer)) this.compared.add(peer);
+      if (failure !== null) return;
+      // Searches wait for the catch-up, which a ring change repeats in each phase and with several peers.
+      this.notBeforeMs = 0;
+      if (promised.has(peer)) this.compared.add(peer);
     });
   }
 

@@ -314,7 +314,10 @@ it.each([
   expect(runSeed(options).violations).toEqual([]);
 });
 
-it('seed 268 of --search: a vote on the indexes waits for a busy member', () => {
-  const options = { seed: 268, nodes: 3, minutes: 0.15, search: true, mixed: false, lines: 0, twice: false };
+it.each([
+  [268, 'a vote on the indexes waits for a busy member'],
+  [315, 'a leader catches up without pauses while a node joins'],
+])('seed %i of --search: %s', (seed) => {
+  const options = { seed, nodes: 3, minutes: 0.15, search: true, mixed: false, lines: 0, twice: false };
   expect(runSeed(options).violations).toEqual([]);
 });
