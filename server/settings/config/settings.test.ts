@@ -146,3 +146,10 @@ describe('a config file', () => {
     expect(existsSync(`${config}.new`)).toBe(false);
   });
 });
+
+it('the passwords of an import may be in the environment, but a misspelt setting may not', () => {
+  const load = (name: string) => () => Settings.load({ flags: {}, env: { [name]: 'secret' } });
+  expect(load('RINGKV_SOURCE_PASSWORD')).not.toThrow();
+  expect(load('RINGKV_SENTINEL_PASSWORD')).not.toThrow();
+  expect(load('RINGKV_PASSWORD')).toThrow("unknown setting 'RINGKV_PASSWORD'");
+});

@@ -416,12 +416,15 @@ export function envName(name: string): string {
   return `RINGKV_${name.toUpperCase().replaceAll('-', '_')}`;
 }
 
+/** The variables of `ringkv import` and `ringkv switch`, which may be exported in a node's shell too. */
+const TOOL_VARIABLES: ReadonlySet<string> = new Set(['RINGKV_SOURCE_PASSWORD', 'RINGKV_SENTINEL_PASSWORD']);
+
 function readEnvironment(env: SettingInputs['env'], wrong: string[]): GivenSetting[] {
   return Object.entries(env).flatMap(([key, value]) => {
     if (!key.startsWith('RINGKV_') || value === undefined || isServiceLink(key, value)) return [];
     const name = key.slice('RINGKV_'.length).toLowerCase().replaceAll('_', '-');
     if (ROWS[name] !== undefined) return [{ name, value, source: `the environment (${envName(name)})` }];
-    wrong.push(`unknown setting '${key}' in the environment`);
+    if (!TOOL_VARIABLES.has(key)) wrong.push(`unknown setting '${key}' in the environment`);
     return [];
   });
 }
