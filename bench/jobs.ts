@@ -5,9 +5,11 @@ import { fight } from './queue-under-kills.js';
 import { Report, say, whole } from './report.js';
 import { redis, ringkv, type System } from './systems.js';
 
-const HELP = `npm run bench -- jobs [--workers 50] [--jobs 1500] [--every 10] [--systems redis,1,3] [--many 100000] [--seed 1] [--only times|kills] [--dry]
+const HELP = `npm run bench -- jobs [--workers 50] [--jobs 1500] [--every 10] [--systems redis,1,3] [--many 100000] [--seed 1] [--only times|kills]
 Workers that wait in BLMOVE get one job every few ms: how long it takes from the push to the worker.
-Then --many jobs go through queues on three nodes that are killed at random, half of them at SERIAL: which are lost, and which are given out twice.`;
+Then --many jobs go through queues on three nodes that are killed at random, half of them at SERIAL: which are lost, and which are given out twice.
+These nodes are sharded, and a kill ends one or all of them. Workers move each job to a list of their own,
+and look there when a reply is missing.`;
 
 const WARM_UP = 300;
 /** For the last jobs, ms. */
@@ -23,7 +25,6 @@ const { values: options } = parseArgs({
     many: { type: 'string', default: '100000' },
     seed: { type: 'string', default: '1' },
     only: { type: 'string', default: '' },
-    dry: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 });
@@ -90,7 +91,6 @@ async function times(): Promise<void> {
       await server.stop();
     }
   }
-  if (!options.dry) report.save('jobs');
 }
 
 async function kills(): Promise<void> {
@@ -102,7 +102,6 @@ async function kills(): Promise<void> {
     const figures = [whole(jobs), seconds.toFixed(0), told.kills, lost, twice];
     report.row(serial ? '`SERIAL`' : 'plain', ...figures);
   }
-  if (!options.dry) report.save('jobs-kills');
 }
 
 if (options.help) say(HELP);

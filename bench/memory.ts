@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import { fill } from './fill.js';
 import { inTurn, KEYS, measure, medianFigures, pairedRatio, residentMB } from './measure.js';
-import { savePart, whole } from './report.js';
+import { say, whole } from './report.js';
 import { type Fact, factTable } from './speed-table.js';
 import { type RingSystem, ringkv } from './systems.js';
 
@@ -14,12 +14,16 @@ const JOBS = 3_600_000;
 const WAITING_JOBS = 10_000;
 
 const PARTS = { keys, beyond, limit, queue };
+const DESCRIPTION = `What data beyond the caches costs, and whether nodes keep within memory-limit.
+The limit is ${LIMIT_MB} MB, except in the part keys.
+The part limit has three nodes, the others one. Rates have 50 clients.
+Values compress well and the system caches the files: no slow disk is measured.`;
+
 const options = new Command('npm run bench -- memory')
-  .description('What data beyond the caches costs, and whether nodes keep within `memory-limit`.')
+  .description(DESCRIPTION)
   .option('--only <list>', `of ${Object.keys(PARTS)}`)
-  .option('--dry', 'leave bench/RESULTS.md as it is', false)
   .parse()
-  .opts<{ only?: string; dry: boolean }>();
+  .opts<{ only?: string }>();
 
 const facts: Fact[] = [];
 const running: RingSystem[] = [];
@@ -30,7 +34,7 @@ for (const [name, part] of Object.entries(PARTS)) {
     for (const system of running.splice(0)) await system.stop();
   }
 }
-if (!options.dry && options.only === undefined) savePart('memory', factTable(facts));
+say(`\n${factTable(facts)}`);
 
 async function keys(): Promise<void> {
   const sizes = [

@@ -5,9 +5,10 @@ import { fill, filledKey } from './fill.js';
 import { repairAll } from './repair-client.js';
 import { Report, say, whole } from './report.js';
 
-const HELP = `npm run bench -- repair [--keys 1000000] [--skip-refill] [--dry]
+const HELP = `npm run bench -- repair [--keys 1000000] [--skip-refill]
 Fills three nodes, lets one of them miss 100 writes, and measures what it takes to make it equal again: with so many keys, with
-twice as many, and once with nothing left on its disk. Writes bench/RESULTS.md (not with --dry).`;
+twice as many, and once with nothing left on its disk.
+One node runs KV.REPAIR ALL, and there are no hints. The empty node has repair-throttle 1gb.`;
 
 const DIFFERENT = 100;
 /** Nothing else heals: a node that is down is kept no hints, and repair waits to be told. */
@@ -21,7 +22,6 @@ const { values: options } = parseArgs({
   options: {
     keys: { type: 'string', default: '1000000' },
     'skip-refill': { type: 'boolean', default: false },
-    dry: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 });
@@ -46,7 +46,6 @@ async function main(keys: number): Promise<void> {
   tell(await repairDifferent(keys, '10mb'));
   tell(await repairDifferent(2 * keys, '10mb'));
   if (!options['skip-refill']) tell(await repairEmpty(keys));
-  if (!options.dry) report.save('repair');
 }
 
 /** One node is away while 50 keys are overwritten and 50 are new; then it is repaired. */

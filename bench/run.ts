@@ -6,16 +6,22 @@ import { defaultRun } from './default-run.js';
 import { warmUp } from './fill.js';
 import { BULK, FORWARDED_SET, LOADS, type Load, SCRIPT, SCRIPT_LOADS } from './loads.js';
 import { type Figures, inTurn, medianFigures, residentMB } from './measure.js';
-import { savePart, say, whole } from './report.js';
+import { say, whole } from './report.js';
 import { restartSeconds } from './restart.js';
 import { type Fact, factTable, type LoadResult, RING_SYSTEMS, speedTable } from './speed-table.js';
 import { measureSteps } from './steps.js';
 import { STREAM_LOADS } from './streams.js';
 import { others, type RingSystem, redis, ringkv, type System } from './systems.js';
 
-const HELP = `npm run bench -- main [--repeat 3] [--scale 1] [--skip-restart] [--only set,evalsha,default,steps] [--dry]
-Measures RingKV against redis-server on this machine and writes bench/RESULTS.md (not with --dry; with --only no table in part).
+const HELP = `npm run bench -- main [--repeat 3] [--scale 1] [--skip-restart] [--only set,evalsha,default,steps]
+Measures RingKV against redis-server on this machine, with 50 clients and 100,000 random keys. Redis has appendfsync everysec.
+Values have 100 bytes, figures are medians, and CPU counts all server processes. All clients use one node,
+which coordinates, except in the sharded "SET, forwarded". Scripts and MULTI count and set an expiry.
+--only default: redis-benchmark without options, which keeps all elements of a kind in one key. Its SADD and
+ZADD repeat one member, so SPOP and ZPOPMIN find nothing.
 --only steps: long queues, and their bytes between nodes; about three minutes.
+BullMQ has its defaults, and a hash tag if sharded. It adds jobs, 500 at a time; then one worker does them,
+20 at a time. A round is one exchange between leader and replicas.
 Others are measured beside it where they are: NEWEST_REDIS=/path/to/redis-server, valkey-server on the PATH,
 KVROCKS=/path/to/kvrocks, and PEER=host:port, a server of any kind that speaks the Redis protocol and holds
 nothing of worth: it is filled with over ${whole(BULK.requests)} keys.`;
@@ -32,7 +38,6 @@ const { values: options } = parseArgs({
     scale: { type: 'string', default: '1' },
     'skip-restart': { type: 'boolean', default: false },
     only: { type: 'string', default: '' },
-    dry: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 });
@@ -46,7 +51,6 @@ else {
 async function steps(): Promise<void> {
   const tables = await measureSteps({ repeat: Number(options.repeat), scale: Number(options.scale) });
   process.stdout.write(`\n${tables}\n`);
-  if (!options.dry) savePart('steps', tables);
 }
 
 async function besideRedis(): Promise<void> {
@@ -86,9 +90,6 @@ async function besideRedis(): Promise<void> {
   if (!options['skip-restart'] && options.only === '') facts.push(await restart());
   const speed = `${speedTable(names, results, memory)}\n\n${factTable(facts)}`;
   process.stdout.write(`\n${speed}\n\n${ofDefault}\n`);
-  if (options.dry) return;
-  if (ofDefault !== '') savePart('default-run', ofDefault);
-  if (options.only === '') savePart('speed', speed);
 }
 
 async function prepare(system: System): Promise<void> {

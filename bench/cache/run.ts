@@ -3,7 +3,7 @@ import { RespConnection } from '../../compat-tests/harness/connection.js';
 import { fill, filledKey } from '../fill.js';
 import { UNKNOWN_KEYS } from '../loads.js';
 import { inTurn, measure, pairedRatio, VALUE_BYTES } from '../measure.js';
-import { savePart, say, table, whole } from '../report.js';
+import { say, table, whole } from '../report.js';
 import { redis, ringkv, type System } from '../systems.js';
 import { churn } from './churn.js';
 import { type Hits, playZipf } from './zipf.js';
@@ -21,15 +21,19 @@ const PARTS: Readonly<Record<string, readonly [title: string, run: (nodes: numbe
   folder: ['folder to bound: end, peak', folder],
 };
 
+const DESCRIPTION = `Hit rates beside Redis, the cost of evicting, and the size of the data folder.
+Reads follow Zipf's law (0.99) over keys of ten times the bound.
+Redis keeps as many keys as RingKV. The rate is that of SETs of new keys.
+The folder is the largest while 20 times the bound is written in random values.`;
+
 const options = new Command('npm run bench -- cache')
-  .description('Hit rates beside Redis, the cost of evicting, and the size of the data folder.')
+  .description(DESCRIPTION)
   .option('--only <list>', `of ${Object.keys(PARTS)}`)
   .option('--nodes <list>', 'sizes of the clusters', '1,3')
   .option('--bound <mb>', '`maxmemory` while the folder is watched', Number, 256)
   .option('--value <bytes>', 'of a value while the folder is watched', Number, 4000)
-  .option('--dry', 'leave bench/RESULTS.md as it is', false)
   .parse()
-  .opts<{ only?: string; nodes: string; bound: number; value: number; dry: boolean }>();
+  .opts<{ only?: string; nodes: string; bound: number; value: number }>();
 
 const parts = Object.entries(PARTS).filter(([name]) => options.only?.split(',').includes(name) ?? true);
 const running: System[] = [];
@@ -46,8 +50,7 @@ for (const nodes of options.nodes.split(',')) {
   }
   rows.push(row);
 }
-if (!options.dry && options.only === undefined)
-  savePart('cache', table(['nodes', ...parts.map(([, [title]]) => title)], rows));
+say(table(['nodes', ...parts.map(([, [title]]) => title)], rows));
 
 async function hitRates(nodes: number, policy: string): Promise<string> {
   const keys = Math.ceil((10 * HITS_BOUND) / KEY_BYTES);

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { Command } from 'commander';
-import { savePart, say } from '../report.js';
+import { say } from '../report.js';
 import { startEtcd } from './etcd.js';
 import { type CasFigures, measureCas, type Work } from './load.js';
 import { type CasRow, casTable } from './report.js';
@@ -16,15 +16,18 @@ const ONE_CLIENT: Work = 'swaps by one client';
 const ONE_KEY: Work = 'swaps of one key';
 const SETS: Work = 'sets of own keys';
 
+const DESCRIPTION = `Measures compare-and-swap beside etcd: three nodes each, 50 clients.
+A swap is a Txn in etcd, and SET key new IFEQ old GET in RingKV.
+Both answer when a majority has synced it. Clients run in closed loops.
+Own keys are 10,000 keys with one writer each. First swaps use each key once.
+All clients compete for the one key. Latency is per attempt.`;
+
 const options = new Command('npm run bench -- cas')
-  .description(
-    'Measures compare-and-swap of RingKV beside etcd on this machine and writes bench/RESULTS.md (not with --dry).',
-  )
+  .description(DESCRIPTION)
   .option('--seconds <n>', 'of each measurement', Number, 10)
   .option('--repeat <n>', 'rounds, whose medians are told', Number, 3)
-  .option('--dry', 'leave bench/RESULTS.md as it is', false)
   .parse()
-  .opts<{ seconds: number; repeat: number; dry: boolean }>();
+  .opts<{ seconds: number; repeat: number }>();
 
 /** A system, how it is started, and what it is measured at. */
 interface Contestant {
@@ -62,7 +65,6 @@ async function main(): Promise<number> {
     for (const contestant of CONTESTANTS) await measureAll(contestant, runs);
   const table = casTable(rowsOf(runs));
   say(`\n${table}`);
-  if (!options.dry) savePart('cas', table);
   return 0;
 }
 

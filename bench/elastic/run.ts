@@ -1,19 +1,20 @@
 import { rmSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { savePart, say } from '../report.js';
+import { say } from '../report.js';
 import { type Client, ioredis, ioredisCluster, nodeRedis, nodeRedisCluster } from './clients.js';
 import { Load, perSecond, type Span } from './load.js';
 import { Progress } from './progress.js';
 import { missed, noticed, type Step, stepTables } from './report.js';
 import { ChangingRing } from './ring.js';
 
-const HELP = `npm run bench -- elastic [--keys 1000000] [--clients 4] [--depth 4] [--seconds 20] [--load 0.7] [--only move,load,restart,replace] [--rate N] [--dry]
+const HELP = `npm run bench -- elastic [--keys 1000000] [--clients 4] [--depth 4] [--seconds 20] [--load 0.7] [--only move,load,restart,replace] [--rate N]
 Three nodes become six and three again while clients take all that the cluster can give (move), and once more while they ask for a share of it (load);
 the three are restarted one after the other, and one of them is killed for good and replaced.
 The share is of what three or six nodes give at rest, whichever is less: the same clients are there before and after. --rate: so many requests a second
 instead, for load without move. Checks every acknowledged write. --only smart: as move, by clients that send each key
-to its node. Writes bench/RESULTS.md (not with --dry or --only); ends with 1 when something was promised and is not so.`;
+to its node. Imbalance is the largest distance of a node's keys from the mean. A broken promise gives exit code 1.
+The nodes are sharded. The clients are ioredis and node-redis, with about 50 % SET, 45 % GET and 5 % INCR.`;
 
 const FOUNDERS = 3;
 const MOST = 6;
@@ -37,7 +38,6 @@ const { values: options } = parseArgs({
     load: { type: 'string', default: '0.7' },
     rate: { type: 'string' },
     only: { type: 'string' },
-    dry: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 });
@@ -102,7 +102,6 @@ async function underLoad(ring: ChangingRing): Promise<number> {
   const sum = `${load.ledger.total.toLocaleString('en')} acknowledged writes, lost: ${lost.length}; failed commands: ${load.failures}.`;
   const table = `${stepTables(steps)}\n\n${Number(options.keys).toLocaleString('en')} keys; ${sum}`;
   say(`\n${table}\n`);
-  if (!options.dry && options.only === undefined) savePart('elastic', table);
   for (const line of told.slice(0, 50)) say(line);
   return told.length === 0 ? 0 : 1;
 }

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { savePart, say } from '../report.js';
+import { say } from '../report.js';
 import { type Outcome, suffer } from './campaign.js';
 import { FAULTS, NODES } from './faults.js';
 import { missing, Network } from './namespaces.js';
@@ -21,10 +21,13 @@ interface Options {
   readonly rate: number;
 }
 
+const DESCRIPTION = `Breaks a cluster of five real processes under the load of 20 clients.
+Tells what the clients saw and what was lost. Nodes have sloppy yes.
+A stale read misses an acknowledged write, such as one that fallbacks took.
+A restored link stays idle until TCP retransmits.`;
+
 const options = new Command('npm run bench -- faults')
-  .description(
-    'Breaks a cluster of real processes under load in every way there is, and tells what clients saw and what was lost.',
-  )
+  .description(DESCRIPTION)
   .addOption(new Option('--only <name>', 'this fault alone').choices(FAULTS.map(({ name }) => name)))
   .option('--seconds <n>', 'how long each fault lasts, instead of its own time', positive)
   .option('--rate <n>', 'requests per second of all clients together', positive, 1000)
@@ -87,7 +90,6 @@ async function runInside(network: Network): Promise<number> {
     }
   }
   say(`\n${table(outcomes)}`);
-  if (options.only === undefined) savePart('faults', table(outcomes));
   for (const line of wrong) say(line);
   return wrong.length === 0 ? 0 : 1;
 }

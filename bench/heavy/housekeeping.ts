@@ -12,10 +12,10 @@ const MOST_SHOWN = 5;
 
 const HELP = `npm run bench -- housekeeping [--jobs 50000] [--only bullmq,bull-clean] [--systems redis,1,3] [--kill] [--patience 600]
 Runs the housekeeping of job queues beside live workers, a producer and an unrelated client, on new servers each time.
+On three nodes, BullMQ and Bull have a worker at each node. The other clients use a follower.
 
 --only      libraries or operations
 --kill      runs each operation once more on three nodes, and kills the leader after half of the first run's time
---save      writes the table into bench/RESULTS.md
 --patience  seconds after which a trial fails
 
 Nodes and libraries have their default settings. Any error, lost lock or lost job makes the exit code 1.
@@ -29,7 +29,6 @@ const { values: options } = parseArgs({
     systems: { type: 'string', default: 'redis,1,3' },
     kill: { type: 'boolean', default: false },
     patience: { type: 'string', default: '600' },
-    save: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 });
@@ -73,7 +72,6 @@ async function compare(operations: readonly Operation[]): Promise<void> {
       notes.push(`${operation.name}: over ${MOST_TIMES_REDIS} times Redis's time`);
     if (errors > 0) process.exitCode = 1;
   }
-  if (options.save) report.save('housekeeping');
   if (notes.length > 0) say(`\n${notes.join('\n')}`);
 }
 

@@ -10,6 +10,7 @@ import { WALK } from './walk-table.js';
 
 const HELP = `npm run bench -- heavy [--scale 1]
 Measures another client's longest wait beside seven heavy commands, on Redis, one node and three nodes.
+Times are in ms, with the command's own in brackets. On three nodes the command goes to a follower.
 
 npm run bench -- heavy --walk [--scale 1] [--only sadd,zrange] [--from zadd] [--sharded] [--nodes 3]
 Runs each command whose cost can grow, with 1,000,000 elements or 100 MB, beside a queue.

@@ -6,13 +6,14 @@ import { TestProcess } from '../../compat-tests/harness/process.js';
 import { DIST_MAIN, RedisServer, temporaryFolder } from '../../compat-tests/harness/servers.js';
 import { filledKey } from '../fill.js';
 import { VALUE_BYTES } from '../measure.js';
-import { savePart, say, table, whole } from '../report.js';
+import { say, table, whole } from '../report.js';
 import { RespClient } from '../resp-client.js';
 import { ringkv } from '../systems.js';
 
-const HELP = `npm run bench -- backup [--keys 1000000] [--only WORDS] [--dry]
+const HELP = `npm run bench -- backup [--keys 1000000] [--only WORDS]
 Times ringkv backup on one idle node and on three, beside SAVE of Redis. Then 50 clients read and overwrite keys, without a backup and during
-the first seconds of one. --only runs the rows with these words. Only a full run without --dry replaces its section of RESULTS.md.`;
+the first seconds of one. --only runs the rows with these words.
+The nodes are unsharded. The clients alternate GET and SET on 10,000 keys.`;
 
 const KEYS = 1_000_000;
 const KEYS_AT_ONCE = 500;
@@ -29,7 +30,6 @@ const { values: options } = parseArgs({
   options: {
     keys: { type: 'string', default: String(KEYS) },
     only: { type: 'string', default: '' },
-    dry: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 });
@@ -55,7 +55,6 @@ async function main(keys: number): Promise<void> {
     const ofClients = ['requests/s before; during', 'slowest ms before; during'];
     const figures = table([`${whole(keys)} keys`, 'seconds', ...ofClients], rows);
     say(figures);
-    if (!options.dry && options.only === '' && keys === KEYS) savePart('backup', figures);
   } finally {
     folder.remove();
   }

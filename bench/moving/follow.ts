@@ -7,9 +7,9 @@ import { RedisServer, RingCluster } from '../../compat-tests/harness/servers.js'
 import { cpuSeconds, VALUE_BYTES } from '../measure.js';
 import { Report, say, table, whole } from '../report.js';
 
-const HELP = `npm run bench -- follow [--rate 5000] [--seconds 20] [--sharded] [--dry]
+const HELP = `npm run bench -- follow [--rate 5000] [--seconds 20] [--sharded]
 Follows a Redis that takes SET, INCR, LPUSH and HSET on 100,000 keys into three nodes, and switches. The lag is the time from a write to
-Redis until another node than the importer's shows it. Writes bench/RESULTS.md (not with --dry or --sharded).`;
+Redis until another node than the importer's shows it.`;
 
 const KEYS = 100_000;
 const TICK_MS = 10;
@@ -20,7 +20,6 @@ const { values: options } = parseArgs({
     rate: { type: 'string', default: '5000' },
     seconds: { type: 'string', default: '20' },
     sharded: { type: 'boolean', default: false },
-    dry: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 });
@@ -65,7 +64,6 @@ async function main(rate: number, seconds: number): Promise<void> {
         [[whole(reached), lagAt(0.5), lagAt(0.99), lagAt(1), ...costs, whole(performance.now() - pausedAt)]],
       ),
     );
-    if (!options.dry && !options.sharded) report.save('follow');
     for (const link of [source, watched]) link.close();
   } finally {
     await Promise.all([move.stop(), redis.stop(), cluster.stop()]);

@@ -11,9 +11,10 @@ import { cpuSeconds, VALUE_BYTES } from '../measure.js';
 import { head, Report, say, whole } from '../report.js';
 import { ringkv } from '../systems.js';
 
-const HELP = `npm run bench -- import [--keys 1000000] [--only WORDS] [--dry]
+const HELP = `npm run bench -- import [--keys 1000000] [--only WORDS]
 Imports an RDB file of strings into one node and into three, beside Redis loading that file and beside redis-cli --pipe with SET.
---only runs the rows with these words. Writes bench/RESULTS.md (not with --dry or --only).`;
+--only runs the rows with these words.
+Figures are of single runs. Nodes are unsharded unless a row says otherwise.`;
 
 const KEYS_AT_ONCE = 10_000;
 const TICKS_PER_SECOND = 100;
@@ -22,7 +23,6 @@ const { values: options } = parseArgs({
   options: {
     keys: { type: 'string', default: '1000000' },
     only: { type: 'string', default: '' },
-    dry: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 });
@@ -52,7 +52,6 @@ async function main(keys: number): Promise<void> {
     report.say(head([`${whole(keys)} keys`, 'seconds', 'CPU s, servers', 'sender']));
     for (const [name, run] of Object.entries(ways))
       if (name.includes(options.only!)) report.row(name, ...(await run()).map((time) => time.toFixed(1)));
-    if (!options.dry && options.only === '') report.save('import');
   } finally {
     folder.remove();
   }

@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util';
-import { savePart, say } from '../report.js';
+import { say } from '../report.js';
 import { capNodes } from './cap.js';
 import { Cells, PEER } from './cells.js';
 import { importing, random, refill, rename, stream } from './collections.js';
@@ -8,11 +8,13 @@ import type { Part, Trial } from './part.js';
 import { kvrocksStore, LIMIT_BYTES, ringStore, type Store } from './stores.js';
 import { strings } from './strings.js';
 
-const HELP = `npm run bench -- paged [--cgroup DIR] [--only PART,...] [--scale 1] [--seconds 4] [--nodes 1,3] [--build ../other] [--dry]
+const HELP = `npm run bench -- paged [--cgroup DIR] [--only PART,...] [--scale 1] [--seconds 4] [--nodes 1,3] [--build ../other]
 Long strings and large collections with memory-limit 512mb. Each cell also has another client's slowest GET, and the largest peak of a process.
 KVROCKS=/path/to/kvrocks adds Kvrocks, and --build another built checkout. --cgroup names a control group below which each node is capped at its
 limit. --scale multiplies all sizes, and --seconds is the length of each load. A run ends after 12 minutes, times any larger scale.
-The table is saved after a run with --cgroup, Kvrocks and no other option. The parts:
+Figures are of single runs. Three nodes are unsharded, and bytes sent are those between them. Kvrocks has a
+block cache of 256 MB and no cap. The data of the part random takes ten times a node's cache.
+The parts:
   strings  SET, GET, BITCOUNT, backup and repair of 100 MB, and commands on a few of its bytes beside the same on 1 KB
   import   ringkv import of a sorted set of 150,000
   stream   XADD in pipelines
@@ -36,8 +38,7 @@ interface Column {
   open(): Promise<Store>;
 }
 
-const { values: options, tokens } = parseArgs({
-  tokens: true,
+const { values: options } = parseArgs({
   options: {
     cgroup: { type: 'string' },
     only: { type: 'string', default: NAMES.join() },
@@ -45,7 +46,6 @@ const { values: options, tokens } = parseArgs({
     seconds: { type: 'string', default: '4' },
     nodes: { type: 'string', default: '1,3' },
     build: { type: 'string' },
-    dry: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 });
@@ -74,8 +74,6 @@ async function main(wanted: readonly string[]): Promise<void> {
   }
   const figures = cells.table([...ours, ...peers].map(({ name }) => name));
   say(`\n${figures}`);
-  const isStandard = options.cgroup !== undefined && tokens.length === 1 && kvrocks !== undefined;
-  if (isStandard) savePart('paged', figures);
 }
 
 function columnsOf(counts: readonly number[]): Column[] {
