@@ -71,10 +71,17 @@ let queues = 0;
 
 /** They are added, and then done. The hash tag is for a sharded cluster. */
 async function jobs(system: System, count: number): Promise<void> {
-  const name = `{mail${queues++}}`;
-  await addJobs(system, name, count, JOBS_WITHIN_MS);
+  const name = await addToNewQueue(system, count);
   const done = await doJobs(system, name, count, JOBS_WITHIN_MS);
   if (done.jobs < count) throw new Error(`only ${done.jobs} of ${count} jobs were done in time`);
+}
+
+/** Returns the queue's name. */
+export async function addToNewQueue(system: System, count: number): Promise<string> {
+  const name = `{mail${queues++}}`;
+  const added = await addJobs(system, name, count, JOBS_WITHIN_MS);
+  if (added.jobs < count) throw new Error(`only ${added.jobs} of ${count} jobs were added in time`);
+  return name;
 }
 
 /** redis-benchmark cannot send a transaction. */
@@ -104,7 +111,7 @@ async function transactions({ ports, host }: System, count: number): Promise<voi
 export function timed(
   title: string,
   requests: number,
-  work: (system: System, count: number) => Promise<void>,
+  work: (system: System, count: number) => Promise<unknown>,
 ): Load {
   const run: Load['run'] = async (system, count) => {
     const [cpu, began] = [cpuSeconds(system.pids), performance.now()];

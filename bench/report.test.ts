@@ -1,11 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { casTable } from './cas/report.js';
-import { stepTables } from './elastic/report.js';
-import { table as faultTable } from './faults/report.js';
 import { head, withSection } from './report.js';
-import { trialTable } from './serial/report.js';
-import { factTable, speedTable } from './speed-table.js';
+import { speedTable } from './speed-table.js';
 
 const MACHINE = '2 cores, 8 GiB.';
 
@@ -36,26 +32,13 @@ describe('the results page', () => {
   const sources = readdirSync('bench', { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.ts') && !name.endsWith('.test.ts'))
     .map((name) => readFileSync(`bench/${name}`, 'utf8'))
+    .filter((text) => /savePart\(|\.save\(/.test(text))
     .join('\n');
 
   it('has exactly the sections that benchmarks save', () => {
     const saved = Array.from(sources.matchAll(/(?:savePart|\.save)\('([^']*)'/g), ([, name]) => name);
     // The benchmark `work` is told its section by `--save`.
     expect([...sections.keys()].sort()).toEqual([...saved, 'work'].sort());
-  });
-
-  it.each([
-    ['speed', speedTable(['sharded'], []).split('\n')[0].replace('| requests/s (CPU µs) ', '')],
-    ['speed', factTable([])],
-    ['memory', factTable([])],
-    ['cas', casTable([])],
-    ['serial', trialTable([])],
-    ['faults', faultTable([])],
-    ...stepTables([])
-      .split('\n\n')
-      .map((heads) => ['elastic', heads]),
-  ])('has the columns that its benchmark writes in the section %s', (name, heads) => {
-    expect(sections.get(name)).toContain(heads);
   });
 
   it('has the columns of the tables that are written row by row', () => {

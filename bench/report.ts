@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { cpus, totalmem } from 'node:os';
 
@@ -5,12 +6,12 @@ const RESULTS = 'bench/RESULTS.md';
 
 /** Replaces one benchmark's section of the results page. */
 export function savePart(section: string, figures: string): void {
-  writeFileSync(RESULTS, withSection(readFileSync(RESULTS, 'utf8'), section, figures, machine()));
+  writeFileSync(RESULTS, withSection(readFileSync(RESULTS, 'utf8'), section, figures, origin()));
 }
 
 /**
- * The page with new figures between `<!-- section -->` and `<!-- /section -->`. They begin with the machine,
- * unless it is the one that the page names before its first heading.
+ * The page with new figures between `<!-- section -->` and `<!-- /section -->`. They begin with the machine
+ * and the commit, unless the page names the same before its first heading.
  */
 export function withSection(page: string, section: string, figures: string, measuredOn: string): string {
   const begin = `<!-- ${section} -->`;
@@ -22,10 +23,12 @@ export function withSection(page: string, section: string, figures: string, meas
   return `${page.slice(0, from)}${begin}\n${note}${figures}\n${page.slice(to)}`;
 }
 
-function machine(): string {
+function origin(): string {
+  const commit = spawnSync('git', ['rev-parse', '--short=8', 'HEAD'], { encoding: 'utf8' }).stdout?.trim();
   const [cpu] = cpus();
   const memory = Math.round(totalmem() / 2 ** 30);
-  return `${cpus().length} cores (${cpu.model.trim()}), ${memory} GiB, Node.js ${process.version}.`;
+  const machine = `${cpus().length} cores (${cpu.model.trim()}), ${memory} GiB, Node.js ${process.version}`;
+  return `${machine}, commit \`${commit || 'unknown'}\`.`;
 }
 
 /** A line of a Markdown table. */

@@ -1,6 +1,7 @@
 // `npm run bench -- failover [RingKV|Redis] [FAULT ...]`: applications with their usual Sentinel config,
 // while the primary's machine fails. Each fault gets new servers and programs.
 import { setTimeout as pause } from 'node:timers/promises';
+import { Argument, Command } from 'commander';
 import { TestProcess } from '../../compat-tests/harness/process.js';
 import { temporaryFolder } from '../../compat-tests/harness/servers.js';
 import { until } from '../../compat-tests/harness/waiting.js';
@@ -12,7 +13,9 @@ import {
 } from '../../compat-tests/programs/failover/writers.js';
 import { installed } from '../../compat-tests/programs/list.js';
 import { missing, Network } from '../faults/namespaces.js';
+import { savePart, say, table } from '../report.js';
 import { Machines, type System, THREE } from './machines.js';
+import { cellOf, type Outcome } from './outcomes.js';
 
 /** How long programs are watched after a fault, ms. */
 const WATCH_MS = 20_000;
@@ -41,13 +44,22 @@ const FAULTS: Readonly<Record<string, (machines: Machines, primary: number) => P
   },
 };
 
+const SYSTEMS: readonly System[] = ['RingKV', 'Redis'];
+
+const command = new Command('npm run bench -- failover')
+  .addArgument(new Argument('[only...]', 'systems and faults').choices([...SYSTEMS, ...Object.keys(FAULTS)]))
+  .option('--rounds <n>', 'of each fault', Number, 3)
+  .option('--save', 'write the table into RESULTS.md')
+  .parse();
+const options = command.opts<{ rounds: number; save?: true }>();
+
 async function outcomeOf(
   writer: Writer,
   machines: Machines,
   primary: number,
   fromMs: number,
   toMs: number,
-): Promise<string> {
+): Promise<Outcome> {
   const { progress, acked, isQueue, errors } = writer;
   const kept = isQueue ? writer.done : new Set(await machines.ask(primary, 6379, `SMEMBERS ${writer.name}`));
   const times = [
@@ -56,15 +68,11 @@ async function outcomeOf(
   ];
   const longest = Math.max(...times.slice(1).map((atMs, i) => atMs - times[i]));
   const lost = isQueue ? 0 : [...acked].filter((number) => !kept.has(number)).length;
-  const wait = toMs - times.at(-1)! > STUCK_MS ? 'stuck' : `${(longest / 1000).toFixed(1)} s`;
-  return [
-    wait,
-    ...(lost > 0 ? [`${lost} lost`] : []),
-    ...(errors.length > 0 ? [`${errors.length} failed`] : []),
-  ].join(', ');
+  const isStuck = toMs - times.at(-1)! > STUCK_MS;
+  return { pauseMs: isStuck ? Number.POSITIVE_INFINITY : longest, lost, failed: errors.length };
 }
 
-async function trial(system: System, fault: string): Promise<string[]> {
+async function trial(system: System, fault: string): Promise<Outcome[]> {
   const folder = temporaryFolder();
   const network = new Network(`failover-${process.pid}`, THREE.length);
   const machines = new Machines(system, network, folder.path);
@@ -108,17 +116,27 @@ async function trial(system: System, fault: string): Promise<string[]> {
 }
 
 function chosen<Name extends string>(all: readonly Name[]): readonly Name[] {
-  const asked = all.filter((name) => process.argv.includes(name));
+  const asked = all.filter((name) => command.args.includes(name));
   return asked.length > 0 ? asked : all;
 }
 
 const lack = await missing();
 if (lack !== null) throw new Error(lack);
 const programs = installed(WRITERS);
-console.log('The longest time without a job run, or without an acknowledged write that was kept.\n');
-console.log(
-  `| fault | system | ${programs.map(({ name }) => name).join(' | ')} |\n${'|---'.repeat(programs.length + 2)}|`,
-);
-for (const fault of chosen(Object.keys(FAULTS)))
-  for (const system of chosen<System>(['RingKV', 'Redis']))
-    console.log(`| ${fault} | ${system} | ${(await trial(system, fault)).join(' | ')} |`);
+const faults = chosen(Object.keys(FAULTS));
+const systems = chosen(SYSTEMS);
+const rows = programs.map(({ name }) => [name]);
+for (const fault of faults) {
+  const trials = systems.map((): Outcome[][] => []);
+  for (let round = 0; round < options.rounds; round++)
+    for (const [i, system] of systems.entries()) {
+      const outcomes = await trial(system, fault);
+      say(`${fault}, ${system}: ${outcomes.map((one) => cellOf([one])).join('; ')}`);
+      trials[i].push(outcomes);
+    }
+  for (const [i, cells] of rows.entries())
+    cells.push(trials.map((rounds) => cellOf(rounds.map((outcomes) => outcomes[i]))).join(' / '));
+}
+const figures = table([systems.join(' / '), ...faults], rows);
+say(`\nThe longest time without a job run, or without an acknowledged write that was kept, s:\n\n${figures}`);
+if (options.save) savePart('failover', figures);

@@ -1,6 +1,6 @@
 import { RespConnection } from '../../compat-tests/harness/connection.js';
 import { filledKey } from '../fill.js';
-import { benchmark, LIMITER, LOADS, type Load, SCRIPT_LOADS, timed } from '../loads.js';
+import { addToNewQueue, benchmark, LIMITER, LOADS, type Load, SCRIPT_LOADS, timed } from '../loads.js';
 import { CLIENTS, KEYS, measure, VALUE_BYTES } from '../measure.js';
 import type { System } from '../systems.js';
 
@@ -19,6 +19,7 @@ export const WORK_LOADS: readonly Load[] = [
   benchmark('MGET of 10 keys', { test: ['MGET', ...Array<string>(10).fill(KEY)], requests: 60_000 }),
   timed('MGET beside writers', 5000, readBesideWriters),
   ...named('HSET', 'LPUSH', 'ZADD', 'EVAL, two calls', 'BullMQ jobs'),
+  timed('BullMQ jobs added', 4000, addToNewQueue),
   benchmark('EVAL `-P 16`', {
     test: ['EVAL', LIMITER, '1', 'limit:__rand_int__'],
     pipeline: 16,

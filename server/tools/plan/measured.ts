@@ -1,7 +1,7 @@
 /**
  * The measured costs of a request, a key and a node, on which the capacity planner is based. The CPU times
- * are totals over all nodes, from the rows `GET` and `SET, forwarded` for three sharded nodes in
- * `bench/RESULTS.md`. A test checks that they stay within 25 % of those rows.
+ * are totals over all nodes, from the rows `GET` and `SET, forwarded` for three sharded nodes of
+ * `npm run bench -- main`. A test keeps those of an unsharded cluster within 25 % of `bench/RESULTS.md`.
  */
 export const MEASURED = {
   /** The CPU time for reading a 100-byte value, in µs. `writeUs` is the time for writing one. */

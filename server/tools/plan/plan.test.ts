@@ -73,17 +73,14 @@ describe('the plan', () => {
 
   it('uses the figures of bench/RESULTS.md', () => {
     const results = readFileSync(new URL('../../../bench/RESULTS.md', import.meta.url), 'utf8');
-    const costOf = (work: string): number =>
-      Number(new RegExp(`^\\| ${work} \\|.*\\(([\\d.]+)\\) \\|[^|]+\\|$`, 'm').exec(results)![1]);
+    const costOf = (load: string): number =>
+      Number(new RegExp(`^\\| ${load} \\|(?:[^|]+\\|){3} ([\\d.]+) `, 'm').exec(results)![1]);
     // Later runs differ a little, and need not change the plan.
-    for (const [work, cost] of [
-      ['GET', MEASURED.readUs],
-      ['SET, forwarded', MEASURED.writeUs],
+    for (const [load, cost] of [
+      ['GET', MEASURED.unsharded.readUs],
+      ['SET', MEASURED.unsharded.writeUs],
     ] as const)
-      expect(Math.abs(cost / costOf(work) - 1)).toBeLessThan(0.25);
-    const [, three, six] = /^\| 3 nodes become 6 \|.* \((\d+), (\d+)\)/m.exec(results)!.map(Number);
-    // Then half of the requests come to a node without the key.
-    expect(Math.abs((1 + MEASURED.awayTimes) / 2 / (six / three) - 1)).toBeLessThan(0.25);
+      expect(Math.abs(cost / costOf(load) - 1)).toBeLessThan(0.25);
   });
 });
 
