@@ -204,6 +204,23 @@ describe.each([1, 3])('the commands of search on %i nodes', (count) => {
     }
   });
 
+  it('an aggregation sees no half of a transaction that replaces more than its memory holds', async () => {
+    const node = cluster.nodes[0];
+    const keys = ['doc:0', 'doc:500', 'doc:999'];
+    await fill(node, 1000, ' n 0');
+    for (const key of keys) await ask(node, `HSET ${key} pad ${'x'.repeat(300_000)}`);
+    const moves = keys.map((key, i) => `HINCRBY ${key} n ${i === 0 ? -2 : 1}`);
+    let isOver = false;
+    const writing = (async () => {
+      while (!isOver) expect((await ask(node, 'MULTI', ...moves, 'EXEC')).at(-1)).toMatch(/^\[/);
+    })();
+    const sum = 'FT.AGGREGATE idx * LOAD 1 n GROUPBY 0 REDUCE SUM 1 @n AS sum';
+    const sums = await ask(node, ...Array(20).fill(sum));
+    isOver = true;
+    await writing;
+    expect(new Set(sums)).toEqual(new Set(['[1 [sum 0]]']));
+  });
+
   it('DD deletes several pages of documents, and no other key', async () => {
     const node = cluster.nodes.at(-1)!;
     await ask(node, ...Array.from({ length: 1200 }, (_, i) => `HSET doc:${'k'.repeat(1000)}${i} color red`));

@@ -38,12 +38,12 @@ export function walkOf(reader: RowReader, { from, to }: Range): Pick<EngineItera
  * must be closed.
  */
 export class RowView implements RowReader {
-  private readonly records: Cursor;
-  private readonly elements: Cursor;
+  private readonly records: RangeView;
+  private readonly elements: RangeView;
 
   constructor(store: RecordStore) {
-    this.records = new Cursor(store, { from: dataKeyFrom(0), to: dataKeyFrom(SLOTS) });
-    this.elements = new Cursor(store, allElements());
+    this.records = new RangeView(store, { from: dataKeyFrom(0), to: dataKeyFrom(SLOTS) });
+    this.elements = new RangeView(store, allElements());
   }
 
   read(range: Range, done: RowsRead): void {
@@ -60,7 +60,7 @@ export class RowView implements RowReader {
  * Reads key ranges through one engine iterator. It seeks only if the next range starts outside the rows that
  * it has read ahead.
  */
-class Cursor {
+export class RangeView {
   private readonly iterator: EngineIterator;
   /** The current position. All rows from this key on come from `ahead`, and then from the iterator. */
   private at: Buffer;
@@ -73,6 +73,7 @@ class Cursor {
   constructor(
     store: RecordStore,
     readonly range: Range,
+    private readonly rowsAtOnce = ROWS_AT_ONCE,
   ) {
     this.iterator = store.iterate({ ...range, seeks: true });
     this.at = range.from;
@@ -85,7 +86,7 @@ class Cursor {
     if (this.ahead.length > 0 || this.isFinished) return this.give(range.to, done);
     const waiting: (() => void)[] = [];
     this.waiting = waiting;
-    this.iterator.next(ROWS_AT_ONCE, (error, rows, finished) => {
+    this.iterator.next(this.rowsAtOnce, (error, rows, finished) => {
       this.waiting = null;
       this.ahead = rows;
       this.isFinished = finished;

@@ -1,4 +1,3 @@
-import { SUMS } from '../../../storage/records/index.js';
 import { copyOf } from '../../../storage/values/index.js';
 import {
   Best,
@@ -13,7 +12,6 @@ import {
   type Selection,
 } from '../search/index.js';
 import { IndexCorpus } from './corpus.js';
-import { COUNTS } from './document-rows.js';
 import { Planner } from './planner.js';
 import { READING, type Reading, type Visit } from './reading.js';
 import type { Found } from './search-index.js';
@@ -111,12 +109,8 @@ export class Hits {
 
   /** Returns the number of hits if it is that of the documents, and the first keys make the page. */
   private knownTotal({ query, keys, scorer, sortBy, limit }: SearchRequest): number | undefined {
-    const { set } = this.reading;
     const isByKey = limit === 0 || (scorer === undefined && sortBy === undefined);
-    const isExact = set.isComplete && set.sum(COUNTS.expiring) + set.sum(SUMS.unsure) === 0;
-    return query.root.kind === 'all' && keys === undefined && isByKey && isExact
-      ? set.sum(COUNTS.documents)
-      : undefined;
+    return query.root.kind === 'all' && keys === undefined && isByKey ? this.reading.total : undefined;
   }
 
   private *nearest(selection: Selection, needed: Needed): Task<Hit[]> {

@@ -1,5 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { DerivedSet } from '../../../storage/records/derived/derived-set.js';
+import { GRACE } from '../../../storage/records/index.js';
 import { JSON_DOCUMENT } from '../../../storage/values/index.js';
 import { Refusal } from '../../protocol/resp/index.js';
 import { allFields, fieldReader } from '../search/index.js';
@@ -44,6 +45,38 @@ it('a search without the memory for a tree is refused, and does not miss the doc
   bench.mostSearchBytes = 1 << 20;
   expect(() => bench.search('@t:{x}', 'NOCONTENT')).toThrow(Refusal);
 });
+
+it.each([1 << 26, 1 << 20])(
+  'a search with %d bytes sees long documents as they were at its start',
+  (bytes) => {
+    const bench = new IndexBench();
+    const { reclaimer } = bench.store.bodies;
+    bench.define('SCHEMA t TAG');
+    const paint = (key: string, t: string): void =>
+      bench.write(key, bench.hash({ t, pad: t.repeat(3 << 20) }));
+    const reclaim = (): void => {
+      bench.settle();
+      for (let i = 0; i <= 2 * GRACE.ticks; i++) reclaimer.tick();
+      bench.settle();
+    };
+    paint('a', 'x');
+    paint('b', 'y');
+    bench.rest();
+    const keys: string[] = [];
+    bench.ask<void>((done) => {
+      bench.index.each(bench.request('-@t:{y}'), bytes, ({ key }) => keys.push(key) > 0, done);
+      bench.runDue();
+      bench.write('a');
+      paint('b', 'x');
+      reclaim();
+      bench.evict();
+    });
+    expect(keys).toEqual(['a']);
+    expect(reclaimer.size).toBeGreaterThan(0);
+    reclaim();
+    expect(reclaimer.size).toBe(0);
+  },
+);
 
 const wordsUpTo = (count: number): string => Array.from({ length: count }, (_, i) => `w${i}`).join(' ');
 

@@ -1,65 +1,77 @@
-import { largeSiblings } from '../../../storage/records/index.js';
-import {
-  type KeyRecord,
-  makeRecord,
-  payloadBytes,
-  UNKNOWN,
-  UnreadablePage,
-} from '../../../storage/values/index.js';
+import { type DerivedSet, largeSiblings, type RecordStore, SetView } from '../../../storage/records/index.js';
+import { fnv1a, type KeyRecord, memoryOf, UNKNOWN } from '../../../storage/values/index.js';
 
-/** The memory of a kept record, beyond its key and payload. */
+/** The memory of a kept record, beyond its key and values. */
 const RECORD_OVERHEAD = 250;
-/** Copying a longer record would hold up the write that replaces it. */
-const LONGEST_BYTES = 2 << 20;
+/** Keys share this many marks. A shared mark costs only a needless read of the snapshot. */
+const MARKS = 1 << 16;
 
 /**
  * The records that writes have replaced since a search began. The search judges by these, and so sees no half
- * of a script or transaction. A record that does not fit is judged in its present state.
+ * of a script or transaction.
+ *
+ * They are kept in memory until one does not fit. Then a snapshot of the disk is taken. A key that is not
+ * kept has not changed until then, so the snapshot has its old record.
  */
 export class OldRecords {
-  /** Undefined stands for a record that was too long or unreadable. */
-  private readonly byKey = new Map<string, KeyRecord | null | undefined>();
   /** The kept keys that a walk through all documents has yet to give. Their manifests may be gone. */
   readonly unvisited = new Set<string>();
+  view: SetView | undefined;
+  private readonly byKey = new Map<string, KeyRecord | null>();
+  /** Marks the hashes of the keys that were replaced after the snapshot. */
+  private marks: Uint8Array | undefined;
+  /** Until this commit ends, the disk lacks earlier puts. Meanwhile records are kept even without room. */
+  private readonly firstSeq: number;
+  private releasePages: (() => void) | undefined;
   private lastPassed: string | undefined;
 
-  constructor(private room: number) {}
+  constructor(
+    private readonly store: RecordStore,
+    private readonly set: DerivedSet,
+    private room: number,
+  ) {
+    this.firstSeq = set.changedSeq;
+  }
 
   get(key: string): KeyRecord | null | undefined {
     return this.byKey.get(key);
   }
 
+  /** Whether the key's record must be read from `view`. */
+  isInView(key: string): boolean {
+    return this.marks?.[fnv1a(key) % MARKS] === 1 && !this.byKey.has(key);
+  }
+
   keep(key: string, record: KeyRecord | null): void {
-    if (this.room <= 0 || this.byKey.has(key)) return;
-    const kept = record && withoutPages(record);
-    this.byKey.set(key, kept);
-    this.room -= RECORD_OVERHEAD + key.length + (kept ? payloadBytes(kept) : 0);
-    if (kept && (this.lastPassed === undefined || key > this.lastPassed)) this.unvisited.add(key);
+    // The repair of a damaged record brings the old record back.
+    if (record === UNKNOWN || this.byKey.has(key)) return;
+    const { store } = this;
+    this.room -= RECORD_OVERHEAD + key.length;
+    for (const version of record?.siblings ?? []) this.room -= memoryOf(version);
+    if (this.room < 0 || largeSiblings(record) !== undefined)
+      this.releasePages ??= store.bodies.reclaimer.hold();
+    if (this.room < 0 && store.committedSeq >= this.firstSeq) {
+      this.view ??= new SetView(store, this.set);
+      this.marks ??= new Uint8Array(MARKS);
+      this.marks[fnv1a(key) % MARKS] = 1;
+      return;
+    }
+    this.byKey.set(key, record);
+    if (record && (this.lastPassed === undefined || key > this.lastPassed)) this.unvisited.add(key);
   }
 
-  /** Notes the next keys of a walk through all documents, which come in ascending order. */
-  pass(keys: readonly string[]): void {
-    if (this.unvisited.size > 0) for (const key of keys) this.unvisited.delete(key);
-    this.lastPassed = keys.at(-1) ?? this.lastPassed;
+  /** Takes the next keys of a walk through all documents, in ascending order, and adds the deleted ones. */
+  pass(keys: readonly string[]): readonly string[] {
+    const last = keys.at(-1);
+    if (last === undefined) return keys;
+    this.lastPassed = last;
+    const due = [...this.unvisited].filter((key) => key <= last);
+    for (const key of due) this.unvisited.delete(key);
+    return due.length === 0 ? keys : [...new Set([...keys, ...due])].sort();
   }
-}
 
-/** Replaced pages are soon deleted, so a large value is copied. */
-function withoutPages(record: KeyRecord): KeyRecord | undefined {
-  if (record === UNKNOWN || payloadBytes(record) > LONGEST_BYTES) return undefined;
-  if (largeSiblings(record) === undefined) return record;
-  try {
-    const siblings = record.siblings.map(({ writer, hlc, type, expireAt, payload, stamps }) => ({
-      writer,
-      hlc,
-      type,
-      expireAt,
-      payload,
-      stamps,
-    }));
-    return makeRecord(record.context, siblings);
-  } catch (error) {
-    if (error instanceof UnreadablePage) return undefined;
-    throw error;
+  close(): void {
+    this.view?.close();
+    this.releasePages?.();
   }
 }

@@ -14,7 +14,6 @@ import {
 } from '../../../storage/values/index.js';
 import { plainHits } from '../search/hits.js';
 import { type Document, type Hit, IndexingFailure, type TagField } from '../search/index.js';
-import { matcherOf } from '../search/match.js';
 import { blobOf, IndexBench } from './index-bench.test-support.js';
 import { PACKING } from './packed-terms.js';
 import { READING } from './reading.js';
@@ -291,45 +290,23 @@ it('scores and their order are those of the plain search', () => {
   });
 });
 
-it('a search sees the documents as they were when it began', () => {
-  forSeeds((play) => {
-    play.start();
-    const { bench } = play;
-    bench.rest();
-    for (let round = 0; round < 12; round++) {
-      const request = bench.request(...play.query(3), 'SORTBY', 'a', 'LIMIT', '0', '99');
-      const expected = plainHits(request, play.documents()).map(({ key }) => key);
-      let steps = 0;
-      const write = (): unknown => ++steps > 1 && steps < 30 && play.write();
-      const { page } = bench.ask<Found>((done) => bench.index.search(request, 1e7, done), write);
-      expect(page.map(({ key }) => key)).toEqual(expected);
-    }
-  });
-});
-
-it('without room for old records, a document that matches throughout a search is still found once', () => {
-  forSeeds((play) => {
-    play.start();
-    const { bench } = play;
-    READING.oldShare = play.one([0, 1e-4]);
-    for (let round = 0; round < 12; round++) {
-      const request = bench.request(...play.query(KEYS.length));
-      const { root, knn } = request.query;
-      const matches = (record: KeyRecord | null): boolean => {
-        const document = play.documentOf(record);
-        return document !== undefined && matcherOf(root)(document) && (!knn || document.has(knn.field));
-      };
-      const history = new Map(KEYS.map((key) => [key, [matches(bench.stored(key))]]));
-      bench.store.attach({ changed: ({ key }, _, record) => void history.get(key)?.push(matches(record)) });
-      const found: string[] = [];
-      const visit = ({ key }: Hit): boolean => found.push(key) > 0;
-      let writes = 20;
-      bench.ask<void>(
-        (done) => bench.index.each(request, 1e7, visit, done),
-        () => writes-- > 0 && play.write(),
-      );
-      for (const [key, states] of history)
-        expect(states.map(Number), key).toContain(found.filter((one) => one === key).length);
-    }
-  });
-});
+it.each([1, 1e-4, 0])(
+  'a search sees the moment of its start, with a share of %d for old records',
+  (share) => {
+    forSeeds((play) => {
+      READING.oldShare = share;
+      play.start();
+      const { bench } = play;
+      bench.rest();
+      for (let round = 0; round < 12; round++) {
+        play.some(() => play.write());
+        const request = bench.request(...play.query(3), 'SORTBY', 'a', 'LIMIT', '0', '99');
+        const expected = plainHits(request, play.documents()).map(({ key }) => key);
+        let steps = 0;
+        const write = (): unknown => ++steps > 1 && steps < 30 && play.write();
+        const { page } = bench.ask<Found>((done) => bench.index.search(request, 1e7, done), write);
+        expect(page.map(({ key }) => key)).toEqual(expected);
+      }
+    });
+  },
+);

@@ -4,16 +4,20 @@ import { slotOf } from '../../../cluster/ring/index.js';
 import { isClosed, isCorruption, type RowsRead } from '../../../storage/engine/index.js';
 import {
   behindAll,
+  type DataKey,
   DERIVED_PREFIX_BYTES,
   type DerivedSet,
   type RecordEntry,
   type RecordStore,
   type RowWatcher,
+  SUMS,
+  UNSURE,
   visitRecords,
 } from '../../../storage/records/index.js';
 import type { KeyRecord } from '../../../storage/values/index.js';
 import { CommandError } from '../../protocol/resp/index.js';
 import { type Document, type Field, type IndexDefinition, IndexingFailure } from '../search/index.js';
+import { COUNTS } from './document-rows.js';
 import { OldRecords } from './old-records.js';
 import type { Span } from './row-names.js';
 import { storedDocument } from './stored-source.js';
@@ -43,8 +47,7 @@ const USUAL_ROW_BYTES = 24;
 export const KEY_OVERHEAD = 100;
 
 export const ABANDONED = 'ERR the search was abandoned';
-const INTERRUPTED =
-  'TRYAGAIN the index was dropped or begun anew, or a write to the disk failed, during the search';
+const INTERRUPTED = 'TRYAGAIN the index was dropped or begun anew, or the disk failed, during the search';
 
 export interface ReadContext {
   readonly store: RecordStore;
@@ -68,6 +71,8 @@ export class Reading implements RowWatcher {
   /** Called for each row that is written or deleted during the request. */
   onRow: (name: string, key: string) => void = () => {};
   readonly old: OldRecords;
+  /** The number of documents at the start, if the index's counts give it exactly. */
+  total: number | undefined;
   private readonly now: number;
   private isBroken = false;
   /** The last commit that holds a record which the request has seen. */
@@ -80,7 +85,7 @@ export class Reading implements RowWatcher {
     readonly mostBytes: number,
     private readonly isAbandoned: () => boolean,
   ) {
-    this.old = new OldRecords(mostBytes * READING.oldShare);
+    this.old = new OldRecords(context.store, set, mostBytes * READING.oldShare);
     this.now = context.clock.now();
   }
 
@@ -103,7 +108,10 @@ export class Reading implements RowWatcher {
 
   /** Waits until the rows of all earlier puts can be read. */
   *begin(): Task<void> {
-    yield* whenCommitted(this.context.store, this.set.changedSeq);
+    const { set } = this;
+    yield* whenCommitted(this.context.store, set.changedSeq);
+    const doubtful = set.sum(COUNTS.expiring) + set.sum(SUMS.unsure);
+    if (set.isComplete && doubtful === 0) this.total = set.sum(COUNTS.documents);
   }
 
   /** Waits until the records that the request has seen are in the log. */
@@ -123,14 +131,17 @@ export class Reading implements RowWatcher {
     if (this.isBroken || this.set.isDropped) throw new CommandError(INTERRUPTED);
   }
 
-  /** Reads up to `count` rows at the cursor, and moves it behind them. No snapshot spans two reads. */
+  /** Reads about `count` rows at the cursor, and moves it behind them. */
   *rows(cursor: Cursor, count: number, rowBytes = USUAL_ROW_BYTES): Task<Row[]> {
     if (cursor.isDone) return [];
     const { store } = this.context;
     const { to, nameBytes, needsValues = false } = cursor.span;
     const most = Math.min(count, READING.rows);
     const range = { ...this.set.range(cursor.at, to), keysOnly: !needsValues, aheadBytes: most * rowBytes };
+    // Only the snapshot still lists the keys that were deleted after it.
+    const view = cursor.span.from <= UNSURE ? this.old.view : undefined;
     const read = (resume: (result: Parameters<RowsRead>) => void): void => {
+      if (view !== undefined) return view.keys.read(range, (...result) => resume(result));
       const iterator = store.iterate(range);
       iterator.next(most, (...result) => {
         iterator.close(() => {});
@@ -142,7 +153,7 @@ export class Reading implements RowWatcher {
     if (error !== null && isClosed(error)) [error, entries, finished] = yield* wait(read);
     if (error !== null && isCorruption(error)) store.derived.damaged(this.set);
     yield* this.pause();
-    if (error !== null) throw readFailed(error);
+    if (error !== null) throw view === undefined ? readFailed(error) : new CommandError(INTERRUPTED);
     cursor.at = finished ? to : `${entries.at(-1)!.key.latin1Slice(DERIVED_PREFIX_BYTES)}\x00`;
     return entries.map(({ key, value }) => {
       const row = key.latin1Slice(DERIVED_PREFIX_BYTES);
@@ -158,11 +169,15 @@ export class Reading implements RowWatcher {
     let left = keys.map((key) => ({ db, slot: slotOf(key), key }));
     while (left.length > 0) {
       const slice = { outcome: true as ReturnType<Visit>, error: undefined as unknown, ms: 0 };
+      let replaced: DataKey | undefined;
       const visitEntry = (entry: RecordEntry): boolean => {
+        if (this.old.isInView(entry.key) && !entry.lost) {
+          replaced = entry;
+          return false;
+        }
         const start = clock.elapsed();
         try {
-          const document = this.documentIn(entry);
-          if (document !== undefined) slice.outcome = visit(entry.key, document);
+          slice.outcome = this.judge(entry.key, this.recordOf(entry), visit);
         } catch (error) {
           slice.error = error;
           return false;
@@ -174,6 +189,7 @@ export class Reading implements RowWatcher {
         visitRecords(store, left, visitEntry, resume, true, LOADS_AT_ONCE, FIRST_LOADS),
       );
       if (slice.error !== undefined) throw slice.error;
+      if (replaced !== undefined) slice.outcome = yield* this.judgeFromView(replaced, visit);
       if (slice.outcome === false) return false;
       left = left.slice(slice.outcome === true ? visited : visited - 1);
       yield* slice.outcome === true ? this.pause() : slice.outcome;
@@ -181,10 +197,20 @@ export class Reading implements RowWatcher {
     return true;
   }
 
-  private documentIn(entry: RecordEntry): Document | undefined {
+  private *judgeFromView(key: DataKey, visit: Visit): Task<boolean> {
+    const record = yield* wait<KeyRecord | null | undefined>((resume) => this.old.view!.read(key, resume));
+    if (record === undefined) throw new CommandError(INTERRUPTED);
+    for (;;) {
+      const outcome = this.judge(key.key, record && this.context.store.admit(key.db, record), visit);
+      if (typeof outcome === 'boolean') return outcome;
+      yield* outcome;
+    }
+  }
+
+  private judge(key: string, record: KeyRecord | null, visit: Visit): ReturnType<Visit> {
     const { writers } = this.context.store;
-    const document = storedDocument(this.definition, this.recordOf(entry), this.now, writers, this.mostBytes);
-    return document instanceof IndexingFailure ? undefined : document;
+    const document = storedDocument(this.definition, record, this.now, writers, this.mostBytes);
+    return document === undefined || document instanceof IndexingFailure || visit(key, document);
   }
 
   private recordOf(entry: RecordEntry): KeyRecord | null {

@@ -4,6 +4,7 @@ import { Refusal } from '../../protocol/resp/index.js';
 import { allFields, fieldReader } from '../search/index.js';
 import { COUNTS } from './document-rows.js';
 import { blobOf, IndexBench } from './index-bench.test-support.js';
+import type { Found } from './search-index.js';
 
 const DOCUMENTS = 2000;
 const SCHEMA =
@@ -178,6 +179,20 @@ it('a search finds a document that was replaced before it ever got rows', () => 
   });
   expect(keys).toEqual(['a']);
 });
+
+it.each([1e6, 2000])(
+  'the first page of all documents, and their total, are of one moment in %d bytes',
+  (bytes) => {
+    const bench = filled(9);
+    const { total, page } = bench.ask<Found>((done) => {
+      bench.index.search(bench.request('*', 'NOCONTENT', 'LIMIT', '0', '3'), bytes, done);
+      bench.runDue();
+      for (const key of ['doc:0', 'doc:1']) bench.write(key);
+      bench.settle();
+    });
+    expect([total, ...page.map(({ key }) => key)]).toEqual([9, 'doc:0', 'doc:1', 'doc:2']);
+  },
+);
 
 it('an abandoned search ends', () => {
   let visits = 0;

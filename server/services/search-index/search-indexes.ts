@@ -181,6 +181,7 @@ class OpenIndex implements SearchIndex {
       return done(error instanceof UnreadablePage ? readFailed(error) : (error as Error), empty);
     } finally {
       reading?.set.watchers.delete(reading);
+      reading?.old.close();
     }
     done(null, result);
   }

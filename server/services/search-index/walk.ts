@@ -16,9 +16,7 @@ class AllDocuments extends Scan {
   }
 
   override *next(count: number): Task<readonly string[]> {
-    const keys = yield* super.next(count);
-    this.reading.old.pass(keys);
-    return keys;
+    return this.reading.old.pass(yield* super.next(count));
   }
 }
 

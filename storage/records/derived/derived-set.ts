@@ -41,7 +41,7 @@ export interface SetDefinition {
 }
 
 export interface RowWatcher {
-  /** Called with a key's record, or UNKNOWN, before a put replaces it. */
+  /** Called with a key's record before a put replaces it. A damaged one is UNKNOWN, and a lost one null. */
   replacing?(key: string, record: KeyRecord | null): void;
   /** Called when a row, or its deletion, is added to a batch. */
   changed(name: string, key: string, value: string | undefined): void;
