@@ -59,6 +59,12 @@ describe.each([1, 3])('%i node(s)', (count) => {
     expect([await found('j', '@n:[2 2]'), await documents('j')]).toEqual([':1 j:b', 1]);
   });
 
+  it('a text of over 4 MB is found', async () => {
+    await run(`HSET h:long t long a ${`${'x'.repeat(99)},`.repeat(45_000)}needle`);
+    expect([await found('h', 'needle @t:{long}'), await found('h', 'thread')]).toEqual([':1 h:long', ':0']);
+    await run('DEL h:long');
+  });
+
   it('keys and fields leave the index when they expire', async () => {
     await run('HSET x:a t soon n 1', 'HSET x:b t soon n 2', 'PEXPIRE x:a 1', 'HPEXPIRE x:b 1 FIELDS 1 t');
     await expect.poll(() => found('x', 'ismissing(@t)'), PATIENCE).toBe(':1 x:b');

@@ -1,7 +1,8 @@
+import type { Field } from '../search/index.js';
 import { COUNTS } from './document-rows.js';
 import { placeOf } from './packed-terms.js';
 import { Cursor, KEY_OVERHEAD, READING, type Reading, type Row } from './reading.js';
-import { type Span, spanOf } from './row-names.js';
+import { oversizedName, type Span, spanOf } from './row-names.js';
 import type { Task } from './task.js';
 
 /** Checking a document costs about as much as reading so many rows. */
@@ -91,14 +92,15 @@ export class Union implements Candidates {
   }
 }
 
-/** Adds the packed documents that may have one of these names or beginnings, if the index has any. */
-export class WithPacked implements Candidates {
+/** Adds the streams of a rare kind of documents, if the index's sum at `place` counts any. */
+class WithRare implements Candidates {
   private all: Candidates | undefined;
 
   constructor(
     private readonly reading: Reading,
     private readonly plain: Candidates,
-    private readonly names: readonly string[],
+    private readonly place: number,
+    private readonly rare: () => Candidates[],
   ) {}
 
   get isDone(): boolean {
@@ -106,14 +108,30 @@ export class WithPacked implements Candidates {
   }
 
   next(count: number): Task<readonly string[]> {
-    const { reading, plain, names } = this;
+    const { reading, plain } = this;
+    // The count is taken here, when it includes all earlier puts.
+    this.all ??= reading.set.sum(this.place) === 0 ? plain : new Union([plain, ...this.rare()]);
+    return this.all.next(count);
+  }
+}
+
+/** Adds the packed documents that may have one of these names or beginnings. */
+export class WithPacked extends WithRare {
+  constructor(reading: Reading, plain: Candidates, names: readonly string[]) {
     const scan = (name: string): Candidates => {
       const { row, mark } = placeOf(name);
       return new Scan(reading, spanOf(row), { value: (marks) => marks.includes(mark) });
     };
-    // The count is taken here, when it includes all earlier puts.
-    this.all ??= reading.set.sum(COUNTS.packed) === 0 ? plain : new Union([plain, ...names.map(scan)]);
-    return this.all.next(count);
+    super(reading, plain, COUNTS.packed, () => names.map(scan));
+  }
+}
+
+/** Adds the documents in which one of these fields is oversized. */
+export class WithOversized extends WithRare {
+  constructor(reading: Reading, plain: Candidates, fields: readonly Field[]) {
+    super(reading, plain, COUNTS.oversized, () =>
+      fields.map((field) => new Scan(reading, spanOf(oversizedName(field)))),
+    );
   }
 }
 
@@ -157,7 +175,10 @@ export class Intersection implements Candidates {
   private chosen: Candidates | undefined;
   private rows = READING.firstRows;
 
-  constructor(reading: Reading, clauses: readonly Candidates[]) {
+  constructor(
+    private readonly reading: Reading,
+    clauses: readonly Candidates[],
+  ) {
     this.clauses = clauses.map((clause) => new Ahead(reading, clause));
   }
 
@@ -184,9 +205,11 @@ export class Intersection implements Candidates {
 
   private *narrowed(shortest: Ahead): Task<Candidates> {
     let keys = [...shortest.keys];
+    // An oversized document is dear to load, so further reads are worth the chance to rule it out.
+    const spare = keys.length > 0 && this.reading.set.sum(COUNTS.oversized) > 0 ? 2 * READING.rows : 0;
     for (const other of this.clauses) {
       if (other === shortest) continue;
-      while (other.mayRead && other.rows + READING.rows <= keys.length * ROWS_PER_DOCUMENT)
+      while (other.mayRead && other.rows + READING.rows <= keys.length * ROWS_PER_DOCUMENT + spare)
         yield* other.read(READING.rows);
       if (other.stream.isDone) keys = keys.filter((key) => other.keys.has(key));
       other.release();

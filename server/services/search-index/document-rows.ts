@@ -8,7 +8,7 @@ import {
 } from '../../../storage/values/index.js';
 import { type Document, type Field, type IndexDefinition, IndexingFailure } from '../search/index.js';
 import { PACKING, packed } from './packed-terms.js';
-import { bitOf, missingName, sortable, startOf, termName } from './row-names.js';
+import { bitOf, missingName, oversizedName, sortable, startOf, termName } from './row-names.js';
 import { sketchOf } from './sketch.js';
 import { storedDocument, typeOf } from './stored-source.js';
 
@@ -19,6 +19,8 @@ export const COUNTS = {
   words: SUMS.deriver + 2,
   expiring: SUMS.deriver + 3,
   packed: SUMS.deriver + 4,
+  oversized: SUMS.deriver + 5,
+  unread: SUMS.deriver + 6,
 } as const;
 
 const BEFORE_ALL_EXPIRIES = 0;
@@ -46,19 +48,24 @@ export function rowsOfRecord(
   const digest = digestOf(definition, document, [expires, losesFields, rows.has(UNSURE)]);
   if (digest !== undefined && digest === old?.digest) return old;
   for (const field of definition.fields) {
+    if (document.oversized.has(field)) {
+      rows.set(oversizedName(field), '');
+      continue;
+    }
     if (field.isIndexed) addRows(rows, document, field);
     if (field.indexesMissing && (losesFields || !document.has(field))) rows.set(missingName(field), '');
   }
   const counts = [1, 0, document.length, Number(expires)];
-  return rows.size > PACKING.rows
-    ? { rows: packed(rows), counts: [...counts, 1], digest }
-    : { rows, counts, digest };
+  const isPacked = rows.size > PACKING.rows;
+  const { oversized, unread } = document;
+  if (isPacked || oversized.size > 0) counts.push(Number(isPacked), oversized.size, unread.size);
+  return { rows: isPacked ? packed(rows) : rows, counts, digest };
 }
 
 /** Identifies all that the rows of a long document depend on. */
 function digestOf(
   { fields }: IndexDefinition,
-  { values }: Document,
+  { values, oversized }: Document,
   flags: readonly boolean[],
 ): string | undefined {
   let bytes = 0;
@@ -67,9 +74,11 @@ function digestOf(
       for (const value of values[id]) bytes += String(value).length;
   if (bytes <= DIGESTED_BYTES) return undefined;
   const hash = createHash('sha256').update(flags.join());
-  for (const { id, isIndexed } of fields) {
-    const texts = isIndexed ? values[id].map(String) : [];
-    hash.update(`[${texts.map(({ length }) => length)}]`).update(texts.join(''), 'latin1');
+  for (const field of fields) {
+    const texts = field.isIndexed && !oversized.has(field) ? values[field.id].map(String) : [];
+    hash
+      .update(`${oversized.get(field)}[${texts.map(({ length }) => length)}]`)
+      .update(texts.join(''), 'latin1');
   }
   return hash.digest('base64');
 }

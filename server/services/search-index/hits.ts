@@ -143,6 +143,11 @@ export class Hits {
       hitOf = undefined;
       return corpus.count();
     };
+    reading.wants = (key, partial) => {
+      const hit = hitMaker({ ...selection, scorer: undefined }, new IndexCorpus(reading))(key, partial);
+      const { knn } = selection.query;
+      return hit !== undefined && !(knn && hit.distances.get(knn.alias)! > (reach?.() ?? Infinity));
+    };
     const planner = new Planner(reading, this.vectors);
     const candidates = planner.plan(selection, () => reach?.() ?? Number.POSITIVE_INFINITY);
     yield* new Walk(reading, check).run(candidates, planner.spans);

@@ -33,10 +33,39 @@ it('a search builds only those members of a long JSON document that it names', (
   expect(['t', '$.n'].map(returned)).toEqual(['x', '7']);
 });
 
-it('a document whose indexed members make too large a tree is an indexing failure', () => {
+it('a document whose indexed members make too large a tree for a write is found', () => {
   const bench = withObjects(200_000, '$..t AS t TAG');
-  expect(bench.statistics()).toMatchObject({ documents: 0, failures: 1 });
-  expect(bench.search('-@t:{y}').total).toBe(0);
+  expect(bench.statistics()).toMatchObject({ documents: 1, failures: 0 });
+  expect(['@t:{x}', '@t:{y}'].map((query) => bench.search(query).total)).toEqual([1, 0]);
+});
+
+it('a large member that does not fit the schema keeps its document out of every result', () => {
+  const bench = withObjects(200_000, '$.in.many AS t TAG $.n AS n NUMERIC');
+  bench.write('a', bench.version(JSON_DOCUMENT, '{}'));
+  expect(['@n:[7 7]', '*'].map((query) => bench.search(query, 'LIMIT', '0', '0').total)).toEqual([0, 1]);
+});
+
+it.each([20_000, 200_000])('a tree of %d objects fails no search that a small field decides', (count) => {
+  const bench = withObjects(count, '$..t AS t TAG $.n AS n NUMERIC');
+  bench.mostSearchBytes = 1 << 20;
+  for (const query of ['-@n:[7 7]', '@t:{x} @n:[8 9]']) expect(bench.search(query).total, query).toBe(0);
+  expect(() => bench.search('@t:{x}')).toThrow(/'doc' .* 1048576 bytes/);
+});
+
+it('a text of over 4 MB is found or refused by name, and burdens no query of other fields', () => {
+  const bench = new IndexBench();
+  bench.define('SCHEMA a TEXT b TEXT t TAG');
+  bench.write('doc', bench.hash({ a: `${`${'x'.repeat(99)} `.repeat(45_000)}needle`, b: 'title', t: 'red' }));
+  bench.rest();
+  const totals = (...queries: string[]): number[] =>
+    queries.map((one) => bench.search(one, 'NOCONTENT').total);
+  const { lookups } = bench.store.counters;
+  expect(totals('@t:{blue}', '@b:needle', 'needle @t:{blue}')).toEqual([0, 0, 0]);
+  expect(bench.store.counters.lookups).toBe(lookups);
+  expect(totals('*', '@t:{red}', '@b:title', 'needle -@t:{red}')).toEqual([1, 1, 1, 0]);
+  expect(() => totals('needle')).toThrow(/'doc' .* 67108864 bytes/);
+  bench.mostSearchBytes = 1 << 27;
+  expect(totals('needle', 'thread')).toEqual([1, 0]);
 });
 
 it('a search without the memory for a tree is refused, and does not miss the document', () => {

@@ -18,6 +18,7 @@ import {
   type RowFilter,
   Scan,
   Union,
+  WithOversized,
   WithPacked,
 } from './candidates.js';
 import { COUNTS } from './document-rows.js';
@@ -63,14 +64,19 @@ export class Planner {
     const filter = this.of(root);
     if (knn === undefined || !reading.hasRows(knn.field) || !knn.field.isIndexed) return filter;
     const near = this.near(knn, reach);
-    return filter === undefined
-      ? near
-      : new FilteredNearKeys(reading, near, filter, set.sum(COUNTS.documents));
+    const plain =
+      filter === undefined ? near : new FilteredNearKeys(reading, near, filter, set.sum(COUNTS.documents));
+    return new WithOversized(reading, plain, [knn.field]);
   }
 
   private of(node: QueryNode): Candidates | undefined {
     const fields = 'fields' in node ? node.fields : 'field' in node ? [node.field] : [];
     if (!fields.every((field) => this.reading.hasRows(field))) return undefined;
+    const plain = this.byRows(node);
+    return plain && fields.length > 0 ? new WithOversized(this.reading, plain, fields) : plain;
+  }
+
+  private byRows(node: QueryNode): Candidates | undefined {
     switch (node.kind) {
       case 'all':
       case 'not':

@@ -15,8 +15,16 @@ import {
   visitRecords,
 } from '../../../storage/records/index.js';
 import type { KeyRecord } from '../../../storage/values/index.js';
-import { CommandError } from '../../protocol/resp/index.js';
-import { type Document, type Field, type IndexDefinition, IndexingFailure } from '../search/index.js';
+import { CommandError, Refusal } from '../../protocol/resp/index.js';
+import {
+  type Document,
+  type Field,
+  type IndexDefinition,
+  IndexingFailure,
+  shown,
+  Unjudged,
+  unlessRefused,
+} from '../search/index.js';
 import { COUNTS } from './document-rows.js';
 import { OldRecords } from './old-records.js';
 import type { Span } from './row-names.js';
@@ -70,6 +78,8 @@ export class Reading implements RowWatcher {
   bytes = 0;
   /** Called for each row that is written or deleted during the request. */
   onRow: (name: string, key: string) => void = () => {};
+  /** Returns false if the request has no use for a document. It may throw at an unread field. */
+  wants: (key: string, partial: Document) => boolean = () => true;
   readonly old: OldRecords;
   /** The number of documents at the start, if the index's counts give it exactly. */
   total: number | undefined;
@@ -110,7 +120,7 @@ export class Reading implements RowWatcher {
   *begin(): Task<void> {
     const { set } = this;
     yield* whenCommitted(this.context.store, set.changedSeq);
-    const doubtful = set.sum(COUNTS.expiring) + set.sum(SUMS.unsure);
+    const doubtful = set.sum(COUNTS.expiring) + set.sum(COUNTS.unread) + set.sum(SUMS.unsure);
     if (set.isComplete && doubtful === 0) this.total = set.sum(COUNTS.documents);
   }
 
@@ -209,8 +219,18 @@ export class Reading implements RowWatcher {
 
   private judge(key: string, record: KeyRecord | null, visit: Visit): ReturnType<Visit> {
     const { writers } = this.context.store;
-    const document = storedDocument(this.definition, record, this.now, writers, this.mostBytes);
-    return document === undefined || document instanceof IndexingFailure || visit(key, document);
+    const mayMatch = (partial: Document): boolean => unlessRefused(() => this.wants(key, partial)) ?? true;
+    try {
+      const document = storedDocument(this.definition, record, this.now, writers, this.mostBytes, mayMatch);
+      if (document === undefined || document instanceof IndexingFailure) return true;
+      if (document.unread.size === 0) return visit(key, document);
+      // An unread field may not fit the schema, so no hit is certain.
+      if (mayMatch(document)) throw [...document.unread.values()][0];
+      return true;
+    } catch (error) {
+      if (!(error instanceof Unjudged)) throw error;
+      throw new Refusal(`ERR the key '${shown(key)}' cannot be searched: ${error.reason}`);
+    }
   }
 
   private recordOf(entry: RecordEntry): KeyRecord | null {

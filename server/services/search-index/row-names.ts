@@ -6,6 +6,7 @@
 //     'g' field:u16 latitude longitude  a point
 //     'v' field:u16                     the value holds the sketches of the field's vectors
 //     'm' field:u16                     the field is missing
+//     'o' field:u16                     the field is oversized, and has no other rows
 //     'p' hash:u16                      the value holds hashes of words and tags: see packed-terms.ts
 //
 // A term ends with two zeros. If it is long or has a zero, it is cut there, and ends with 0, 1 and its hash.
@@ -15,7 +16,8 @@ import { fnv1a } from '../../../storage/values/index.js';
 import type { Field } from '../search/index.js';
 
 /** Raise this when the rows of a document change, also through its terms. Each node then fills anew. */
-export const ROW_LAYOUT = 1;
+export const ROW_LAYOUT = 2;
+export const OVERSIZED = 'o';
 export const WORDS = 'w';
 export const NUMBER_BYTES = 8;
 const LONGEST_TERM = 128;
@@ -42,6 +44,10 @@ export function startOf({ type, id }: Field): string {
 
 export function missingName({ id }: Field): string {
   return `m${String.fromCharCode(id >> 8, id & 255)}`;
+}
+
+export function oversizedName({ id }: Field): string {
+  return OVERSIZED + String.fromCharCode(id >> 8, id & 255);
 }
 
 /** Returns the field's bit in the value of a word's row. Several fields may share one. */

@@ -30,6 +30,7 @@ import {
   type IndexDefinition,
   IndexingFailure,
   type Source,
+  Unjudged,
   unlessRefused,
 } from '../search/index.js';
 
@@ -38,10 +39,12 @@ const FIELD_OVERHEAD = 120;
 /** A JSON document up to this length is parsed whole. */
 const SHORT_JSON_BYTES = 16 << 10;
 /**
- * A document is an indexing failure if the members that the schema names make a larger tree. No setting
- * changes this limit, because all nodes must index the same documents.
+ * A write builds no larger tree of the members that the schema names. No setting changes this limit, because
+ * rows must depend on the record alone.
  */
 const MOST_TREE_BYTES = 32 << 20;
+/** Finding the small fields of a document goes through at most so much text. Further fields are left out. */
+const MOST_SIFTED_BYTES = 256 << 20;
 
 const schemaReaches = new WeakMap<IndexDefinition, Reach>();
 
@@ -92,7 +95,6 @@ class LongJson {
     private readonly treeBytes: number,
     private readonly mostBytes: number,
   ) {
-    if (treeBytes > mostBytes) throw tooLarge(mostBytes);
     this.json = parseStored(indexed);
   }
 
@@ -128,30 +130,51 @@ export function typeOf({ on }: IndexDefinition): Version['type'] {
   return on === 'HASH' ? HASH : JSON_DOCUMENT;
 }
 
-/** Returns the document that clients see at `now`, or undefined if there is none of the index's type. */
+/**
+ * Returns the document that clients see at `now`, or undefined if there is none of the index's type. If its
+ * tree is large, only the small fields are read. `mayMatch` then decides between all of it and undefined.
+ */
 export function storedDocument(
   definition: IndexDefinition,
   record: KeyRecord | null,
   now: number,
   writers: WriterTable,
   mostBytes = Number.POSITIVE_INFINITY,
+  mayMatch?: (partial: Document) => boolean,
 ): Document | IndexingFailure | undefined {
   const version = visible(record, now, writers);
   if (version?.type !== typeOf(definition)) return undefined;
   if (version.type === HASH) {
     const { elements } = collectionOf(version, writers);
-    return documentOf(definition, { hash: new StoredHash(elements, memoryOf(version), mostBytes) });
+    return documentOf(
+      definition,
+      { hash: new StoredHash(elements, memoryOf(version), mostBytes) },
+      mostBytes,
+    );
   }
   const text = version.payload;
   if (text.length <= SHORT_JSON_BYTES) return documentOf(definition, { json: parseStored(text), text });
   const indexed = prunedText(text, schemaReach(definition));
   const treeBytes = treeBytesOf(indexed);
-  if (treeBytes > MOST_TREE_BYTES)
-    return new IndexingFailure(
-      undefined,
-      `The indexed members take more than ${MOST_TREE_BYTES} bytes of memory`,
+  const room = Math.min(MOST_TREE_BYTES, mostBytes);
+  if (treeBytes > room) {
+    const partial = documentOf(definition, smallMembers(definition, indexed, room), mostBytes);
+    if (partial instanceof IndexingFailure || mayMatch === undefined) return partial;
+    if (!mayMatch(partial)) return undefined;
+    if (treeBytes > mostBytes) throw Unjudged.beyond(mostBytes);
+  }
+  return documentOf(definition, new LongJson(text, indexed, treeBytes, mostBytes), mostBytes);
+}
+
+/** Parses the members of those fields that fit into an equal share of `room`. */
+function smallMembers({ fields }: IndexDefinition, text: string, room: number): Source {
+  const small = fields
+    .slice(0, MOST_SIFTED_BYTES / text.length)
+    .filter(
+      ({ identifier }) => treeBytesOf(prunedText(text, reachOfNames([identifier]))) <= room / fields.length,
     );
-  return documentOf(definition, new LongJson(text, indexed, treeBytes, mostBytes));
+  const json = parseStored(prunedText(text, reachOfNames(small.map(({ identifier }) => identifier))));
+  return { json, leftOut: new Set(fields.filter((field) => !small.includes(field))) };
 }
 
 /**

@@ -1,6 +1,6 @@
 import { copyOf } from '../../../storage/values/index.js';
 import type { TagField } from '../search/index.js';
-import { type Candidates, WithPacked } from './candidates.js';
+import { type Candidates, WithOversized, WithPacked } from './candidates.js';
 import { Cursor, KEY_OVERHEAD, type Reading, type Row, type Visit } from './reading.js';
 import { startOf, termIn, termSpan } from './row-names.js';
 import { tooLarge } from './stored-source.js';
@@ -59,9 +59,10 @@ export function* tagValues(reading: Reading, field: TagField): Task<string[]> {
     if (bytes > reading.mostBytes) throw tooLarge(reading.mostBytes);
     return true;
   };
+  reading.wants = (_, partial) => partial.tags(field).some((tag) => !tags.has(tag));
   const witnesses = new Witnesses(reading, startOf(field), tags);
   const candidates = reading.hasRows(field)
-    ? new WithPacked(reading, witnesses, [startOf(field)])
+    ? new WithOversized(reading, new WithPacked(reading, witnesses, [startOf(field)]), [field])
     : undefined;
   yield* new Walk(reading, visit).run(candidates, [witnesses.cursor.span]);
   return [...tags].sort();

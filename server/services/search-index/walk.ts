@@ -2,7 +2,7 @@ import { MANIFEST, SUMS, UNLISTED, UNSURE } from '../../../storage/records/index
 import { type Candidates, Listed, Scan } from './candidates.js';
 import { PACKED } from './packed-terms.js';
 import { KEY_OVERHEAD, READING, type Reading, type Visit } from './reading.js';
-import { type Span, spanOf } from './row-names.js';
+import { OVERSIZED, type Span, spanOf } from './row-names.js';
 import type { Task } from './task.js';
 
 /** With more spans than this, every written row counts as one of theirs. */
@@ -67,6 +67,7 @@ export class Walk {
     const isRelevant =
       name === UNSURE ||
       name[0] === PACKED ||
+      name[0] === OVERSIZED ||
       spans.length > COMPARED_SPANS ||
       spans.some(({ from, to }) => name >= from && name < to);
     if (isRelevant && !this.isFull) this.remember(this.moved, key);

@@ -1,4 +1,5 @@
 import type { Position } from '../../protocol/formats/index.js';
+import { Refusal } from '../../protocol/resp/index.js';
 import type { Budget, JsonPath, JsonValue } from '../json/index.js';
 import type { Field, GeoField, NumericField, TagField, TextField, VectorField } from './schema.js';
 
@@ -10,6 +11,8 @@ export interface HashFields extends Iterable<readonly [string, string]> {
 export interface JsonSource {
   /** A tree with at least the members that the schema names. */
   readonly json: JsonValue;
+  /** The fields whose members `json` lacks all the same, because they are too large. */
+  readonly leftOut?: ReadonlySet<Field>;
   /** With the stored text, a reply need not print the tree. */
   readonly text?: string;
   /** Returns a tree for a path outside the schema. A source without this method has its whole tree. */
@@ -39,9 +42,13 @@ export interface Document {
   readonly source: Source;
   /** The values of each field, before they are split. */
   readonly values: readonly (readonly Checked[])[];
+  /** The fields that are too large to be split by a write, with their bytes. They include the unread ones. */
+  readonly oversized: ReadonlyMap<Field, number>;
+  /** The fields whose values are unknown, with the error that their use throws. */
+  readonly unread: ReadonlyMap<Field, Unjudged>;
   /** The factor of the document's scores. */
   readonly score: number;
-  /** The number of words in all text fields, each counted with the weight of its field. */
+  /** The number of words in all text fields, each with its field's weight. Oversized ones are estimated. */
   readonly length: number;
   has(field: Field): boolean;
   terms(field: TextField): Terms;
@@ -52,6 +59,19 @@ export interface Document {
   /** The vectors, scaled to length 1 if the metric is COSINE. */
   vectors(field: VectorField): readonly Vector[];
   sortValue(field: Field): string | number | undefined;
+}
+
+/** Thrown by the use of a field that exceeds a limit. Other fields may still decide the query. */
+export class Unjudged extends Refusal {
+  constructor(readonly reason: string) {
+    super(`ERR ${reason}`);
+  }
+
+  static beyond(mostBytes: number): Unjudged {
+    return new Unjudged(
+      `its indexed fields need more than ${mostBytes} bytes of memory, see max-command-memory`,
+    );
+  }
 }
 
 /** The reason why a value does not fit the schema. As in Redis, no query finds such a key. */

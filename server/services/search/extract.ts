@@ -1,7 +1,7 @@
 // Makes a document of a hash or a JSON value. All fields are checked at once, but split only on demand.
 
 import { parseScore } from '../../protocol/formats/index.js';
-import { CommandError } from '../../protocol/resp/index.js';
+import { CommandError, Refusal } from '../../protocol/resp/index.js';
 import {
   isJsonNumber,
   type JsonPath,
@@ -18,6 +18,7 @@ import {
   type Point,
   type Source,
   type Terms,
+  Unjudged,
   type Vector,
 } from './document.js';
 import { parsePoint } from './geo.js';
@@ -38,25 +39,55 @@ import { shown } from './words.js';
 const NONE: readonly Checked[] = [];
 /** Towards `MAX_INDEXED_BYTES`, a number counts as this many bytes, and no value as fewer. */
 const VALUE_BYTES = 4;
+/** Splitting takes about this much memory for each byte, if most words differ. */
+const SPLIT_FACTOR = 20;
+/** The usual length of a word and its space. */
+const WORD_BYTES = 6;
+const NO_FIELDS: ReadonlyMap<Field, never> = new Map<Field, never>();
 const paths = new WeakMap<Field, JsonPath>();
 
-export function documentOf(definition: IndexDefinition, source: Source): Document | IndexingFailure {
+/** The document may take `mostBytes` of memory for splitting its oversized fields. */
+export function documentOf(
+  definition: IndexDefinition,
+  source: Source,
+  mostBytes = Infinity,
+): Document | IndexingFailure {
   const values: (readonly Checked[])[] = [];
+  let unread: Map<Field, Unjudged> | undefined;
   let bytes = 0;
   for (const field of definition.fields) {
     try {
+      if ('json' in source && source.leftOut?.has(field)) throw Unjudged.beyond(mostBytes);
       const own =
         !field.isIndexed && !field.isSortable ? lenientValuesOf(field, source) : valuesOf(field, source);
       if (field.isIndexed) for (const value of own) bytes += bytesOf(value);
       values.push(own);
     } catch (error) {
-      if (error instanceof CommandError) return new IndexingFailure(field, error.message);
-      throw error;
+      if (!(error instanceof CommandError)) throw error;
+      if (!(error instanceof Refusal)) return new IndexingFailure(field, error.message);
+      unread ??= new Map();
+      unread.set(field, new Unjudged(error.message.replace(/^ERR |;.*/g, '')));
+      values.push(NONE);
     }
-    if (bytes > MAX_INDEXED_BYTES)
-      return new IndexingFailure(field, `The indexed fields have more than ${MAX_INDEXED_BYTES} bytes`);
   }
-  return new LazyDocument(definition, source, values);
+  const oversized = bytes > MAX_INDEXED_BYTES || unread ? oversizedOf(definition, values, unread) : NO_FIELDS;
+  return new LazyDocument(definition, source, values, oversized, unread ?? NO_FIELDS, mostBytes);
+}
+
+/** The smallest fields get the room of `MAX_INDEXED_BYTES`. */
+function oversizedOf(
+  { fields }: IndexDefinition,
+  values: Document['values'],
+  unread?: Document['unread'],
+): Map<Field, number> {
+  const sizes = values.map((own) => own.reduce<number>((sum, value) => sum + bytesOf(value), 0));
+  const oversized = new Map<Field, number>();
+  let room = MAX_INDEXED_BYTES;
+  for (const field of fields.toSorted((a, b) => sizes[a.id] - sizes[b.id])) {
+    if (field.isIndexed) room -= sizes[field.id];
+    if (room < 0 || unread?.has(field)) oversized.set(field, sizes[field.id]);
+  }
+  return oversized;
 }
 
 function bytesOf(value: Checked): number {
@@ -123,11 +154,15 @@ class LazyDocument implements Document {
   private readonly tagLists: (string[] | undefined)[] = [];
   private readonly pointLists: (Point[] | undefined)[] = [];
   private readonly vectorLists: (Vector[] | undefined)[] = [];
+  private splitBytes = 0;
 
   constructor(
     private readonly definition: IndexDefinition,
     readonly source: Source,
     readonly values: readonly (readonly Checked[])[],
+    readonly oversized: Document['oversized'],
+    readonly unread: Document['unread'],
+    private readonly mostBytes: number,
   ) {}
 
   get score(): number {
@@ -143,13 +178,17 @@ class LazyDocument implements Document {
 
   get length(): number {
     let length = 0;
-    for (const field of this.definition.fields)
-      if (field.type === 'TEXT' && field.isIndexed) length += field.weight * this.text(field).wordCount;
+    for (const field of this.definition.fields) {
+      if (field.type !== 'TEXT' || !field.isIndexed) continue;
+      const bytes = this.oversized.get(field);
+      length +=
+        field.weight * (bytes === undefined ? this.text(field).wordCount : Math.ceil(bytes / WORD_BYTES));
+    }
     return length;
   }
 
   has(field: Field): boolean {
-    return this.values[field.id].length > 0;
+    return this.valuesOf(field).length > 0;
   }
 
   terms(field: TextField): Terms {
@@ -162,7 +201,7 @@ class LazyDocument implements Document {
   }
 
   numbers(field: NumericField): readonly number[] {
-    return this.values[field.id] as readonly number[];
+    return this.valuesOf(field) as readonly number[];
   }
 
   points(field: GeoField): readonly Point[] {
@@ -171,14 +210,14 @@ class LazyDocument implements Document {
   }
 
   vectors(field: VectorField): readonly Vector[] {
-    this.vectorLists[field.id] ??= this.values[field.id].map((value) =>
+    this.vectorLists[field.id] ??= this.valuesOf(field).map((value) =>
       vectorOf(field, value as Exclude<Checked, number>),
     );
     return this.vectorLists[field.id]!;
   }
 
   sortValue(field: Field): string | number | undefined {
-    const [value] = this.values[field.id];
+    const [value] = this.valuesOf(field);
     if (typeof value === 'object') return undefined;
     const keepsCase =
       !field.isSortable ||
@@ -193,7 +232,16 @@ class LazyDocument implements Document {
     return this.texts[field.id]!;
   }
 
+  /** Returns the values that are about to be split. */
   private strings(field: TextField | TagField | GeoField): readonly string[] {
-    return this.values[field.id] as readonly string[];
+    const bytes = this.splitBytes + (this.oversized.get(field) ?? 0) * SPLIT_FACTOR;
+    if (bytes > this.mostBytes) throw Unjudged.beyond(this.mostBytes);
+    this.splitBytes = bytes;
+    return this.valuesOf(field) as readonly string[];
+  }
+
+  private valuesOf(field: Field): readonly Checked[] {
+    if (this.unread.has(field)) throw this.unread.get(field);
+    return this.values[field.id];
   }
 }

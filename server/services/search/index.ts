@@ -3,7 +3,14 @@
 export { Best } from './best.js';
 export { allFields, fieldReader, MAX_PATHS_BYTES, numberText, valuesAt } from './content.js';
 export { createArguments, parseAlter, parseCreate } from './create.js';
-export { type Document, type HashFields, IndexingFailure, type Source, type Vector } from './document.js';
+export {
+  type Document,
+  type HashFields,
+  IndexingFailure,
+  type Source,
+  Unjudged,
+  type Vector,
+} from './document.js';
 export { documentOf, unlessRefused } from './extract.js';
 export { byDistance, hitMaker, hitOrder } from './hits.js';
 export { parseQuery } from './parse-query.js';

@@ -17,5 +17,5 @@ export const MAX_STEPS = 10_000_000;
 /** The offset and the count of LIMIT, as in Redis. */
 export const MAX_RESULTS = 1_000_000;
 
-/** A document with more bytes in its indexed fields is an indexing failure: it is split without a pause. */
+/** A write splits at most so many bytes of a document, without a pause. Searches split the other fields. */
 export const MAX_INDEXED_BYTES = 4 << 20;

@@ -1,7 +1,7 @@
 // Decides whether one document matches. An index only proposes candidates, so this file defines every result.
 
 import { distance } from '../../protocol/formats/index.js';
-import type { Document } from './document.js';
+import { type Document, Unjudged } from './document.js';
 import { Effort } from './effort.js';
 import type { AndNode, PatternNode, QueryNode, RangeNode, TermNode } from './query.js';
 import type { TextField } from './schema.js';
@@ -29,17 +29,21 @@ export function conditionOf(node: QueryNode, effort: Effort): Matcher {
     case 'and': {
       if (needsPositions(node)) {
         const locate = locatorOf(node, effort);
-        return (document) => locate(document) !== undefined;
+        const conditions = node.children
+          .filter((child) => costOf(child) === 0)
+          .map((child) => conditionOf(child, effort));
+        conditions.push((document) => locate(document) !== undefined);
+        return (document) => !anyGives(false, conditions, document);
       }
       // Conditions on text come last, because they make the document split its texts.
       const children = node.children
         .toSorted((a, b) => costOf(a) - costOf(b))
         .map((child) => conditionOf(child, effort));
-      return (document) => children.every((matches) => matches(document));
+      return (document) => !anyGives(false, children, document);
     }
     case 'or': {
       const children = node.children.map((child) => conditionOf(child, effort));
-      return (document) => children.some((matches) => matches(document));
+      return (document) => anyGives(true, children, document);
     }
     case 'not': {
       const matches = conditionOf(node.child, effort);
@@ -67,6 +71,21 @@ export function conditionOf(node: QueryNode, effort: Effort): Matcher {
         return (distanceTo(node, document) ?? NaN) <= node.radius;
       };
   }
+}
+
+/** A condition that cannot be judged matters only if no other one decides. */
+function anyGives(outcome: boolean, conditions: readonly Matcher[], document: Document): boolean {
+  let unjudged: Unjudged | undefined;
+  for (const matches of conditions) {
+    try {
+      if (matches(document) === outcome) return true;
+    } catch (error) {
+      if (!(error instanceof Unjudged)) throw error;
+      unjudged = error;
+    }
+  }
+  if (unjudged !== undefined) throw unjudged;
+  return false;
 }
 
 function costOf({ kind }: QueryNode): number {
