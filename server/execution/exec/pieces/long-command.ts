@@ -12,6 +12,7 @@ import { AT_ONCE, CommandPieces, splitKeys } from './pieces.js';
 const LONG_ARGUMENTS = 2048;
 /** The most arguments in one piece. */
 const MOST_ARGUMENTS = 512;
+/** A piece takes no further keys once its arguments have this many bytes. */
 const ENOUGH_BYTES = 512 * 1024;
 
 /**
