@@ -4,7 +4,7 @@ import { runInNewContext } from 'node:vm';
 
 /**
  * The size at which V8's young generation (both semi-spaces) stops growing. It equals the limit of Node.js
- * 20; Node.js 24 allows several times more on a large machine.
+ * 20; Node.js 24 allows several times more on a large machine. Raising it to 64 MB saves no CPU.
  */
 const YOUNG_BYTES = 32 << 20;
 

@@ -23,7 +23,7 @@ export interface RocksOptions {
   readonly blockCacheBytes: number;
   /**
    * The size of a memtable, in bytes. It bounds the log that is replayed after a crash, and so the startup
-   * time.
+   * time. A memtable of 4 MB instead of 32 MB saves no CPU.
    */
   readonly memtableBytes: number;
   /** The memory limit for the indexes and filters of open tables, in bytes. */
@@ -420,6 +420,7 @@ const PROPERTIES = [
 ];
 const NO_KEY = Buffer.alloc(0);
 
+/** Passes its rows to RocksDB in the order of their arrival. Sorting them by key saves no CPU. */
 class RocksBatch implements WriteBatch {
   length = 0;
 

@@ -61,6 +61,7 @@ export const GIVEN_UP = Failure.of(
 );
 /**
  * The target size of a proposal, in bytes. Once it is reached, further operations wait for the next round.
+ * Unsharded rounds of twice the size save no CPU.
  */
 export const PROPOSAL_BYTES = 1 << 20;
 /** The estimated overhead of one key in a proposal (dots, context and lengths), in bytes. */
