@@ -107,6 +107,17 @@ it.each([1 << 26, 1 << 20])(
   },
 );
 
+it('a text is split once, although its score waits for the count of a term', () => {
+  const bench = new IndexBench();
+  bench.define('SCHEMA a TEXT');
+  bench.write('doc', bench.hash({ a: 'hay needle' }));
+  bench.rest();
+  const read = vi.spyOn(String.prototype, 'toLowerCase');
+  onTestFinished(() => read.mockRestore());
+  expect(bench.search('needle').total).toBe(1);
+  expect(read.mock.results.filter(({ value }) => value === 'hay')).toHaveLength(1);
+});
+
 const wordsUpTo = (count: number): string => Array.from({ length: count }, (_, i) => `w${i}`).join(' ');
 
 it('a document with very many words has few rows, and only queries for its terms load it', () => {

@@ -87,6 +87,8 @@ export class Reading implements RowWatcher {
   private isBroken = false;
   /** The last commit that holds a record which the request has seen. */
   private seenSeq = 0;
+  /** The document whose visit is about to be repeated. Splitting its texts again could take seconds. */
+  private postponed: { readonly record: KeyRecord | null; readonly document: Document } | undefined;
 
   constructor(
     private readonly context: ReadContext,
@@ -220,10 +222,17 @@ export class Reading implements RowWatcher {
   private judge(key: string, record: KeyRecord | null, visit: Visit): ReturnType<Visit> {
     const { writers } = this.context.store;
     const mayMatch = (partial: Document): boolean => unlessRefused(() => this.wants(key, partial)) ?? true;
+    const known = this.postponed?.record === record ? this.postponed.document : undefined;
+    this.postponed = undefined;
     try {
-      const document = storedDocument(this.definition, record, this.now, writers, this.mostBytes, mayMatch);
+      const document =
+        known ?? storedDocument(this.definition, record, this.now, writers, this.mostBytes, mayMatch);
       if (document === undefined || document instanceof IndexingFailure) return true;
-      if (document.unread.size === 0) return visit(key, document);
+      if (document.unread.size === 0) {
+        const outcome = visit(key, document);
+        if (typeof outcome !== 'boolean') this.postponed = { record, document };
+        return outcome;
+      }
       // An unread field may not fit the schema, so no hit is certain.
       if (mayMatch(document)) throw [...document.unread.values()][0];
       return true;
