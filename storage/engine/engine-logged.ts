@@ -189,9 +189,15 @@ export class LoggedEngine implements StorageEngine {
   }
 
   iterate(range: Range): EngineIterator {
+    return this.iterateMany(range, 1)[0];
+  }
+
+  iterateMany(range: Range, count: number): EngineIterator[] {
     const rows = this.backlog.rowsIn(range);
-    const iterator = this.database.iterate(range);
-    return rows.length === 0 ? iterator : new MergedIterator(iterator, rows, range, this.clock);
+    return Array.from({ length: count }, () => {
+      const iterator = this.database.iterate(range);
+      return rows.length === 0 ? iterator : new MergedIterator(iterator, rows, range, this.clock);
+    });
   }
 
   stats(): EngineStats {

@@ -122,5 +122,7 @@ export interface StorageEngine {
   /** Like `getMany`, but blocks the thread until the values are read, and throws on an error. */
   getManyNow(keys: readonly Buffer[]): (Buffer | undefined)[];
   iterate(range: Range): EngineIterator;
+  /** Equals `count` calls of `iterate`. An engine has it if these calls can share work. */
+  iterateMany?(range: Range, count: number): EngineIterator[];
   stats(): EngineStats;
 }

@@ -22,7 +22,7 @@ export {
   UNLISTED,
   UNSURE,
 } from './derived/derived-set.js';
-export { SetView } from './derived/set-view.js';
+export { SetView, type ViewedRecords } from './derived/set-view.js';
 export {
   allDerived,
   allElements,

@@ -61,7 +61,6 @@ export class RowView implements RowReader {
  * it has read ahead.
  */
 export class RangeView {
-  private readonly iterator: EngineIterator;
   /** The current position. All rows from this key on come from `ahead`, and then from the iterator. */
   private at: Buffer;
   private ahead: Entry[] = [];
@@ -74,9 +73,13 @@ export class RangeView {
     store: RecordStore,
     readonly range: Range,
     private readonly rowsAtOnce = ROWS_AT_ONCE,
+    private readonly iterator = store.iterate({ ...range, seeks: true }),
   ) {
-    this.iterator = store.iterate({ ...range, seeks: true });
     this.at = range.from;
+  }
+
+  get bytesAhead(): number {
+    return this.ahead.reduce((sum, { value }) => sum + value.length, 0);
   }
 
   read(range: Range, done: RowsRead): void {

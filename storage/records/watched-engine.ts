@@ -45,7 +45,17 @@ export class WatchedEngine implements StorageEngine {
   }
 
   iterate(range: Range): EngineIterator {
-    const iterator = this.engine.iterate(range);
+    return this.watched(this.engine.iterate(range));
+  }
+
+  iterateMany(range: Range, count: number): EngineIterator[] {
+    const { engine } = this;
+    const all =
+      engine.iterateMany?.(range, count) ?? Array.from({ length: count }, () => engine.iterate(range));
+    return all.map((iterator) => this.watched(iterator));
+  }
+
+  private watched(iterator: EngineIterator): EngineIterator {
     return {
       next: (max, done) => iterator.next(max, this.tracked(done)),
       seek: (key) => iterator.seek(key),

@@ -143,6 +143,7 @@ export class Hits {
       hitOf = undefined;
       return corpus.count();
     };
+    reading.query = selection.query.root;
     reading.wants = (key, partial) => {
       const hit = hitMaker({ ...selection, scorer: undefined }, new IndexCorpus(reading))(key, partial);
       const { knn } = selection.query;

@@ -33,6 +33,8 @@ export class IndexBench extends StoreBench {
   mostSearchBytes = 1 << 26;
   hlc = 10;
   rowsRead = 0;
+  /** The time that passes with each look at the clock. */
+  msPerLook = 0;
   private elapsed = 0;
   private readonly due: (() => void)[] = [];
   private readonly upkeep: DerivedUpkeep;
@@ -48,7 +50,10 @@ export class IndexBench extends StoreBench {
     const later = (run: () => void): void => void this.due.push(run);
     const clock: Clock = {
       now: () => this.now,
-      elapsed: () => this.elapsed,
+      elapsed: () => {
+        this.elapsed += this.msPerLook;
+        return this.elapsed;
+      },
       defer: later,
       setTimer: (_, run) => later(run),
       clearTimer: () => {},

@@ -6,6 +6,7 @@ import { Refusal } from '../../protocol/resp/index.js';
 import { allFields, fieldReader } from '../search/index.js';
 import { IndexBench } from './index-bench.test-support.js';
 import { PACKING } from './packed-terms.js';
+import type { Found } from './search-index.js';
 
 /** Each object takes 3 bytes as text, and over 200 in a tree. */
 function withObjects(count: number, schema: string): IndexBench {
@@ -52,7 +53,7 @@ it.each([20_000, 200_000])('a tree of %d objects fails no search that a small fi
   expect(() => bench.search('@t:{x}')).toThrow(/'doc' .* 1048576 bytes/);
 });
 
-it('a text of over 4 MB is found or refused by name, and burdens no query of other fields', () => {
+it('a text of over 4 MB is found in little memory, and burdens no query of other fields', () => {
   const bench = new IndexBench();
   bench.define('SCHEMA a TEXT b TEXT t TAG');
   bench.write('doc', bench.hash({ a: `${`${'x'.repeat(99)} `.repeat(45_000)}needle`, b: 'title', t: 'red' }));
@@ -63,9 +64,27 @@ it('a text of over 4 MB is found or refused by name, and burdens no query of oth
   expect(totals('@t:{blue}', '@b:needle', 'needle @t:{blue}')).toEqual([0, 0, 0]);
   expect(bench.store.counters.lookups).toBe(lookups);
   expect(totals('*', '@t:{red}', '@b:title', 'needle -@t:{red}')).toEqual([1, 1, 1, 0]);
-  expect(() => totals('needle')).toThrow(/'doc' .* 67108864 bytes/);
-  bench.mostSearchBytes = 1 << 27;
-  expect(totals('needle', 'thread')).toEqual([1, 0]);
+  bench.mostSearchBytes = 10_000;
+  expect(totals('needle', 'need*', 'thread', 'thr*', 'xx* thread')).toEqual([1, 1, 0, 0, 0]);
+  expect(() => totals('xx*')).toThrow(/'doc' .* 10000 bytes/);
+});
+
+it('a search pauses within an oversized text, and goes on after an eviction', () => {
+  const bench = new IndexBench();
+  bench.define('SCHEMA a TEXT');
+  bench.write('doc', bench.hash({ a: `${`${'x'.repeat(99)} `.repeat(45_000)}needle` }));
+  bench.rest();
+  bench.msPerLook = 4;
+  let turns = 0;
+  const { total } = bench.ask<Found>(
+    (done) => bench.index.search(bench.request('needle', 'NOCONTENT'), 10_000, done),
+    () => {
+      expect(++turns).toBeLessThan(1000);
+      bench.evict();
+    },
+  );
+  expect(total).toBe(1);
+  expect(turns).toBeGreaterThan(200);
 });
 
 it('a search without the memory for a tree is refused, and does not miss the document', () => {

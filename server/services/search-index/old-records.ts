@@ -1,4 +1,11 @@
-import { type DerivedSet, largeSiblings, type RecordStore, SetView } from '../../../storage/records/index.js';
+import {
+  type DataKey,
+  type DerivedSet,
+  largeSiblings,
+  type RecordStore,
+  SetView,
+  type ViewedRecords,
+} from '../../../storage/records/index.js';
 import { fnv1a, type KeyRecord, memoryOf, UNKNOWN } from '../../../storage/values/index.js';
 
 /** The memory of a kept record, beyond its key and values. */
@@ -40,6 +47,15 @@ export class OldRecords {
   /** Whether the key's record must be read from `view`. */
   isInView(key: string): boolean {
     return this.marks?.[fnv1a(key) % MARKS] === 1 && !this.byKey.has(key);
+  }
+
+  /** Reads the first replaced keys from `view`, and the very next keys, which may be replaced meanwhile. */
+  readAhead(keys: readonly Omit<DataKey, 'hash'>[], done: (records: ViewedRecords) => void): void {
+    const view = this.view!;
+    const due = keys.filter(
+      ({ key }, i) => this.isInView(key) || (i < view.room / 2 && !this.byKey.has(key)),
+    );
+    view.read(due.slice(0, view.room), done);
   }
 
   keep(key: string, record: KeyRecord | null): void {

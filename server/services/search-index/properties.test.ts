@@ -14,6 +14,7 @@ import {
 } from '../../../storage/values/index.js';
 import { plainHits } from '../search/hits.js';
 import { type Document, type Hit, IndexingFailure, type TagField } from '../search/index.js';
+import { SPLITTING } from '../search/limits.js';
 import { blobOf, IndexBench } from './index-bench.test-support.js';
 import { PACKING } from './packed-terms.js';
 import { READING } from './reading.js';
@@ -27,7 +28,7 @@ const TAGS = ['aa', 'aab', 'bb', 'cc', `${LONG}a`, `${LONG}b`];
 const NUMBERS = [-1e300, -2.5, -1, 0, 1, 2, 255, 1e300];
 const { INDEX_RUNS = '15' } = process.env;
 
-const limits = [READING, DERIVING, UPKEEP_STEP, PACKING];
+const limits = [READING, DERIVING, UPKEEP_STEP, PACKING, SPLITTING];
 const usual = limits.map((limit) => ({ ...limit }));
 afterAll(() => {
   for (const [i, limit] of limits.entries()) Object.assign(limit, usual[i]);
@@ -62,6 +63,7 @@ class Play {
     });
     Object.assign(UPKEEP_STEP, { rows: this.one([3, 50]), bytes: 500 });
     PACKING.rows = this.one([5, Infinity]);
+    Object.assign(SPLITTING, { writeBytes: this.one([20, Infinity]), pieceBytes: 4 });
   }
 
   below(count: number): number {
@@ -281,6 +283,7 @@ it('scores and their order are those of the plain search', () => {
   forSeeds((play) => {
     Object.assign(DERIVING, usual[1]);
     PACKING.rows = Infinity;
+    SPLITTING.writeBytes = Infinity;
     play.isCalm = true;
     play.start();
     for (let round = 0; round < 15; round++) {

@@ -4,7 +4,6 @@ import { slotOf } from '../../../cluster/ring/index.js';
 import { isClosed, isCorruption, type RowsRead } from '../../../storage/engine/index.js';
 import {
   behindAll,
-  type DataKey,
   DERIVED_PREFIX_BYTES,
   type DerivedSet,
   type RecordEntry,
@@ -12,6 +11,7 @@ import {
   type RowWatcher,
   SUMS,
   UNSURE,
+  type ViewedRecords,
   visitRecords,
 } from '../../../storage/records/index.js';
 import type { KeyRecord } from '../../../storage/values/index.js';
@@ -21,9 +21,11 @@ import {
   type Field,
   type IndexDefinition,
   IndexingFailure,
+  type QueryNode,
+  Sieve,
   shown,
   Unjudged,
-  unlessRefused,
+  Unsifted,
 } from '../search/index.js';
 import { COUNTS } from './document-rows.js';
 import { OldRecords } from './old-records.js';
@@ -80,6 +82,8 @@ export class Reading implements RowWatcher {
   onRow: (name: string, key: string) => void = () => {};
   /** Returns false if the request has no use for a document. It may throw at an unread field. */
   wants: (key: string, partial: Document) => boolean = () => true;
+  /** Says which terms of oversized fields are kept. */
+  query: QueryNode | undefined;
   readonly old: OldRecords;
   /** The number of documents at the start, if the index's counts give it exactly. */
   total: number | undefined;
@@ -89,6 +93,8 @@ export class Reading implements RowWatcher {
   private seenSeq = 0;
   /** The document whose visit is about to be repeated. Splitting its texts again could take seconds. */
   private postponed: { readonly record: KeyRecord | null; readonly document: Document } | undefined;
+  /** The findings in that document. They stay valid if its record is evicted and loaded again. */
+  private sifted: { readonly key: string; readonly sieve: Sieve } | undefined;
 
   constructor(
     private readonly context: ReadContext,
@@ -179,17 +185,29 @@ export class Reading implements RowWatcher {
     const { store, clock } = this.context;
     const { db } = this.set.definition;
     let left = keys.map((key) => ({ db, slot: slotOf(key), key }));
+    let viewed: ViewedRecords = new Map();
     while (left.length > 0) {
-      const slice = { outcome: true as ReturnType<Visit>, error: undefined as unknown, ms: 0 };
-      let replaced: DataKey | undefined;
+      const slice = {
+        outcome: true as ReturnType<Visit>,
+        error: undefined as unknown,
+        ms: 0,
+        needsView: false,
+      };
       const visitEntry = (entry: RecordEntry): boolean => {
-        if (this.old.isInView(entry.key) && !entry.lost) {
-          replaced = entry;
+        const isReplaced = this.old.isInView(entry.key) && !entry.lost;
+        if (isReplaced && !viewed.has(entry.key)) {
+          slice.needsView = true;
           return false;
         }
         const start = clock.elapsed();
         try {
-          slice.outcome = this.judge(entry.key, this.recordOf(entry), visit);
+          const record = isReplaced ? viewed.get(entry.key) : this.recordOf(entry);
+          if (record === undefined) throw new CommandError(INTERRUPTED);
+          slice.outcome = this.judge(
+            entry.key,
+            isReplaced && record ? store.admit(db, record) : record,
+            visit,
+          );
         } catch (error) {
           slice.error = error;
           return false;
@@ -201,27 +219,17 @@ export class Reading implements RowWatcher {
         visitRecords(store, left, visitEntry, resume, true, LOADS_AT_ONCE, FIRST_LOADS),
       );
       if (slice.error !== undefined) throw slice.error;
-      if (replaced !== undefined) slice.outcome = yield* this.judgeFromView(replaced, visit);
       if (slice.outcome === false) return false;
-      left = left.slice(slice.outcome === true ? visited : visited - 1);
+      left = left.slice(slice.outcome === true && !slice.needsView ? visited : visited - 1);
+      if (slice.needsView) viewed = yield* wait<ViewedRecords>((resume) => this.old.readAhead(left, resume));
       yield* slice.outcome === true ? this.pause() : slice.outcome;
     }
     return true;
   }
 
-  private *judgeFromView(key: DataKey, visit: Visit): Task<boolean> {
-    const record = yield* wait<KeyRecord | null | undefined>((resume) => this.old.view!.read(key, resume));
-    if (record === undefined) throw new CommandError(INTERRUPTED);
-    for (;;) {
-      const outcome = this.judge(key.key, record && this.context.store.admit(key.db, record), visit);
-      if (typeof outcome === 'boolean') return outcome;
-      yield* outcome;
-    }
-  }
-
   private judge(key: string, record: KeyRecord | null, visit: Visit): ReturnType<Visit> {
     const { writers } = this.context.store;
-    const mayMatch = (partial: Document): boolean => unlessRefused(() => this.wants(key, partial)) ?? true;
+    const mayMatch = (partial: Document): boolean => this.mayMatch(key, partial);
     const known = this.postponed?.record === record ? this.postponed.document : undefined;
     this.postponed = undefined;
     try {
@@ -229,16 +237,45 @@ export class Reading implements RowWatcher {
         known ?? storedDocument(this.definition, record, this.now, writers, this.mostBytes, mayMatch);
       if (document === undefined || document instanceof IndexingFailure) return true;
       if (document.unread.size === 0) {
-        const outcome = visit(key, document);
-        if (typeof outcome !== 'boolean') this.postponed = { record, document };
+        this.postponed = { record, document };
+        const outcome = visit(key, this.withSieve(key, document));
+        if (typeof outcome === 'boolean') this.postponed = this.sifted = document.sieve = undefined;
         return outcome;
       }
       // An unread field may not fit the schema, so no hit is certain.
       if (mayMatch(document)) throw [...document.unread.values()][0];
       return true;
     } catch (error) {
+      if (error instanceof Unsifted) return this.inSlices(error.steps);
       if (!(error instanceof Unjudged)) throw error;
       throw new Refusal(`ERR the key '${shown(key)}' cannot be searched: ${error.reason}`);
+    }
+  }
+
+  private mayMatch(key: string, partial: Document): boolean {
+    try {
+      return this.wants(key, this.withSieve(key, partial));
+    } catch (error) {
+      if (error instanceof Unsifted || !(error instanceof CommandError)) throw error;
+      return true;
+    }
+  }
+
+  private withSieve(key: string, document: Document): Document {
+    if (document.oversized.size === 0) return document;
+    if (this.sifted?.key !== key)
+      this.sifted = { key, sieve: new Sieve(this.query, this.definition, this.mostBytes) };
+    document.sieve = this.sifted.sieve;
+    return document;
+  }
+
+  private *inSlices(steps: Iterable<void>): Task<void> {
+    const { clock } = this.context;
+    let end = 0;
+    for (const _ of steps) {
+      if (clock.elapsed() < end) continue;
+      yield* this.pause();
+      end = clock.elapsed() + SLICE_MS;
     }
   }
 

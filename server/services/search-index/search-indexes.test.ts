@@ -194,6 +194,23 @@ it.each([1e6, 2000])(
   },
 );
 
+it('replaced documents are read from the snapshot in batches', () => {
+  const bench = filled(400);
+  let [hits, turns, lookups] = [0, 0, 0];
+  bench.ask<void>(
+    (done) => {
+      bench.index.each(bench.request('-@t:{new}'), 1000, () => ++hits > 0, done);
+      bench.runDue();
+      for (let i = 0; i < 400; i++) bench.write(`doc:${i}`, bench.hash({ t: 'new' }));
+      ({ lookups } = bench.store.counters);
+    },
+    () => turns++,
+  );
+  expect(hits).toBe(400);
+  expect(turns).toBeLessThan(50);
+  expect(bench.store.counters.lookups - lookups).toBeLessThan(5000);
+});
+
 it('an abandoned search ends', () => {
   let visits = 0;
   const index = shared.indexes.get('0', () => visits > 0)!;

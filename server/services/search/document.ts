@@ -50,10 +50,13 @@ export interface Document {
   readonly score: number;
   /** The number of words in all text fields, each with its field's weight. Oversized ones are estimated. */
   readonly length: number;
+  /** Gives the terms and tags of oversized fields. Without it, they are split whole. */
+  sieve?: { terms(field: TextField | TagField, values: readonly string[], node?: object): Terms };
   has(field: Field): boolean;
-  terms(field: TextField): Terms;
+  /** With a query's node, `terms` and `tags` may leave out those that the node does not need. */
+  terms(field: TextField, node?: object): Terms;
   /** The distinct tags, in lower case unless the field is case-sensitive. */
-  tags(field: TagField): readonly string[];
+  tags(field: TagField, node?: object): readonly string[];
   numbers(field: NumericField): readonly number[];
   points(field: GeoField): readonly Point[];
   /** The vectors, scaled to length 1 if the metric is COSINE. */
@@ -71,6 +74,13 @@ export class Unjudged extends Refusal {
     return new Unjudged(
       `its indexed fields need more than ${mostBytes} bytes of memory, see max-command-memory`,
     );
+  }
+}
+
+/** Thrown by the use of an oversized field. The caller runs the short steps, and then tries again. */
+export class Unsifted extends Unjudged {
+  constructor(readonly steps: Iterable<void>) {
+    super('an oversized field has not been read yet');
   }
 }
 

@@ -22,7 +22,7 @@ import {
   type Vector,
 } from './document.js';
 import { parsePoint } from './geo.js';
-import { MAX_INDEXED_BYTES } from './limits.js';
+import { SPLITTING } from './limits.js';
 import type {
   Field,
   GeoField,
@@ -37,7 +37,7 @@ import { blobBytes, vectorOf } from './vectors.js';
 import { shown } from './words.js';
 
 const NONE: readonly Checked[] = [];
-/** Towards `MAX_INDEXED_BYTES`, a number counts as this many bytes, and no value as fewer. */
+/** Towards `SPLITTING.writeBytes`, a number counts as this many bytes, and no value as fewer. */
 const VALUE_BYTES = 4;
 /** Splitting takes about this much memory for each byte, if most words differ. */
 const SPLIT_FACTOR = 20;
@@ -70,11 +70,12 @@ export function documentOf(
       values.push(NONE);
     }
   }
-  const oversized = bytes > MAX_INDEXED_BYTES || unread ? oversizedOf(definition, values, unread) : NO_FIELDS;
+  const oversized =
+    bytes > SPLITTING.writeBytes || unread ? oversizedOf(definition, values, unread) : NO_FIELDS;
   return new LazyDocument(definition, source, values, oversized, unread ?? NO_FIELDS, mostBytes);
 }
 
-/** The smallest fields get the room of `MAX_INDEXED_BYTES`. */
+/** The smallest fields get the room of `SPLITTING.writeBytes`. */
 function oversizedOf(
   { fields }: IndexDefinition,
   values: Document['values'],
@@ -82,7 +83,7 @@ function oversizedOf(
 ): Map<Field, number> {
   const sizes = values.map((own) => own.reduce<number>((sum, value) => sum + bytesOf(value), 0));
   const oversized = new Map<Field, number>();
-  let room = MAX_INDEXED_BYTES;
+  let room = SPLITTING.writeBytes;
   for (const field of fields.toSorted((a, b) => sizes[a.id] - sizes[b.id])) {
     if (field.isIndexed) room -= sizes[field.id];
     if (room < 0 || unread?.has(field)) oversized.set(field, sizes[field.id]);
@@ -150,6 +151,7 @@ function checkedJson(field: Field, value: JsonValue): Checked {
 }
 
 class LazyDocument implements Document {
+  sieve: Document['sieve'];
   private readonly texts: (SplitText | undefined)[] = [];
   private readonly tagLists: (string[] | undefined)[] = [];
   private readonly pointLists: (Point[] | undefined)[] = [];
@@ -191,11 +193,13 @@ class LazyDocument implements Document {
     return this.valuesOf(field).length > 0;
   }
 
-  terms(field: TextField): Terms {
-    return this.text(field).terms;
+  terms(field: TextField, node?: object): Terms {
+    return this.sifted(field, node) ?? this.text(field).terms;
   }
 
-  tags(field: TagField): readonly string[] {
+  tags(field: TagField, node?: object): readonly string[] {
+    const sifted = this.sifted(field, node);
+    if (sifted !== undefined) return [...sifted.keys()];
     this.tagLists[field.id] ??= splitTags(field, this.strings(field));
     return this.tagLists[field.id]!;
   }
@@ -225,6 +229,11 @@ class LazyDocument implements Document {
       field.isUnnormalized ||
       (field.type === 'TAG' && field.isCaseSensitive);
     return typeof value === 'string' && !keepsCase ? foldCase(value) : value;
+  }
+
+  private sifted(field: TextField | TagField, node?: object): Terms | undefined {
+    if (!this.oversized.has(field)) return undefined;
+    return this.sieve?.terms(field, this.valuesOf(field) as readonly string[], node);
   }
 
   private text(field: TextField): SplitText {

@@ -9,6 +9,7 @@ export {
   IndexingFailure,
   type Source,
   Unjudged,
+  Unsifted,
   type Vector,
 } from './document.js';
 export { documentOf, unlessRefused } from './extract.js';
@@ -29,5 +30,6 @@ export { QueryOptions } from './query-options.js';
 export { writeSearchReply } from './reply.js';
 export type { Corpus, Hit, Rank, SearchRequest, Selection } from './request.js';
 export { coversKey, type Field, fieldNamed, type IndexDefinition, type TagField } from './schema.js';
+export { Sieve } from './sieve.js';
 export { ELEMENTS } from './vectors.js';
 export { badArguments, shown, unsupported, Words } from './words.js';

@@ -17,5 +17,10 @@ export const MAX_STEPS = 10_000_000;
 /** The offset and the count of LIMIT, as in Redis. */
 export const MAX_RESULTS = 1_000_000;
 
-/** A write splits at most so many bytes of a document, without a pause. Searches split the other fields. */
-export const MAX_INDEXED_BYTES = 4 << 20;
+/** Tests lower these limits. */
+export const SPLITTING = {
+  /** A write splits at most so many bytes of a document, without a pause. Searches sift the other fields. */
+  writeBytes: 4 << 20,
+  /** A search can pause after about so many bytes of such a field. */
+  pieceBytes: 16 << 10,
+};

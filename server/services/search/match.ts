@@ -1,10 +1,9 @@
 // Decides whether one document matches. An index only proposes candidates, so this file defines every result.
 
 import { distance } from '../../protocol/formats/index.js';
-import { type Document, Unjudged } from './document.js';
+import { type Document, type Terms, Unjudged, Unsifted } from './document.js';
 import { Effort } from './effort.js';
-import type { AndNode, PatternNode, QueryNode, RangeNode, TermNode } from './query.js';
-import type { TextField } from './schema.js';
+import type { AndNode, PatternNode, QueryNode, RangeNode, TagNode, TermNode } from './query.js';
 import { distanceTo } from './vectors.js';
 
 type Matcher = (document: Document) => boolean;
@@ -52,13 +51,17 @@ export function conditionOf(node: QueryNode, effort: Effort): Matcher {
     case 'missing':
       return (document) => !document.has(node.field);
     case 'term':
-    case 'pattern':
-      return (document) => node.fields.some((field) => termsFound(node, document, field, effort).length > 0);
+    case 'pattern': {
+      const fields = node.fields.map(
+        (field): Matcher =>
+          (document) =>
+            termsFound(node, document.terms(field, node), effort).length > 0,
+      );
+      return (document) => anyGives(true, fields, document);
+    }
     case 'tag': {
-      const tags = new Set(node.tags);
-      const isWanted = (tag: string): boolean =>
-        tags.has(tag) || node.patterns.some((pattern) => effort.fits(pattern, tag));
-      return (document) => effort.on(document.tags(node.field)).some(isWanted);
+      const test = tagTestOf(node);
+      return (document) => effort.on(document.tags(node.field, node)).some((tag) => test(tag, effort));
     }
     case 'range':
       return (document) => effort.on(document.numbers(node.field)).some((number) => isInRange(node, number));
@@ -81,7 +84,7 @@ function anyGives(outcome: boolean, conditions: readonly Matcher[], document: Do
       if (matches(document) === outcome) return true;
     } catch (error) {
       if (!(error instanceof Unjudged)) throw error;
-      unjudged = error;
+      if (!(unjudged instanceof Unsifted)) unjudged = error;
     }
   }
   if (unjudged !== undefined) throw unjudged;
@@ -100,14 +103,13 @@ export function needsPositions(node: AndNode): boolean {
   return node.slop !== undefined || node.isInOrder === true;
 }
 
+export function tagTestOf(node: TagNode): (tag: string, effort: Effort) => boolean {
+  const tags = new Set(node.tags);
+  return (tag, effort) => tags.has(tag) || node.patterns.some((pattern) => effort.fits(pattern, tag));
+}
+
 /** Returns those terms of a field that the node looks for. */
-export function termsFound(
-  node: TermNode | PatternNode,
-  document: Document,
-  field: TextField,
-  effort: Effort,
-): string[] {
-  const terms = document.terms(field);
+export function termsFound(node: TermNode | PatternNode, terms: Terms, effort: Effort): string[] {
   return node.kind === 'term'
     ? effort.on(node.terms).filter((term) => terms.has(term))
     : [...terms.keys()].filter((term) => effort.fits(node.pattern, term));
@@ -117,8 +119,10 @@ export function locatorOf(node: QueryNode, effort: Effort): Locator {
   if (node.kind === 'term' || node.kind === 'pattern')
     return (document) => {
       const lists = node.fields.flatMap((field) =>
-        termsFound(node, document, field, effort).map((term) =>
-          effort.on(document.terms(field).get(term)!).map((position) => field.id * FIELD_GAP + position),
+        termsFound(node, document.terms(field, node), effort).map((term) =>
+          effort
+            .on(document.terms(field, node).get(term)!)
+            .map((position) => field.id * FIELD_GAP + position),
         ),
       );
       return lists.length === 0 ? undefined : merged(lists);

@@ -109,10 +109,11 @@ class TermScores {
   private ofText(node: TermNode | PatternNode, document: Document): number | undefined {
     const frequencies = new Map<string, number>();
     for (const field of node.fields)
-      for (const term of termsFound(node, document, field, this.effort))
+      for (const term of termsFound(node, document.terms(field, node), this.effort))
         frequencies.set(
           term,
-          (frequencies.get(term) ?? 0) + weightOf(field, term) * document.terms(field).get(term)!.length,
+          (frequencies.get(term) ?? 0) +
+            weightOf(field, term) * document.terms(field, node).get(term)!.length,
         );
     const length = this.isStandard && frequencies.size > 0 ? document.length : 0;
     return this.union([...frequencies].map(([term, frequency]) => this.ofTerm(term, frequency, length)));

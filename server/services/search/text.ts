@@ -14,8 +14,9 @@ export const STEM_MARK = '\x01';
 const MIN_STEMMED_BYTES = 4;
 const MAX_STEMMED_BYTES = 64;
 /** The distance from the last word of one value to the first of the next, so that no phrase spans both. */
-const VALUE_GAP = 100;
+export const VALUE_GAP = 100;
 const NOT_ASCII = /[\x80-\xff]/;
+const BETWEEN_WORDS = /(?<!\\)[^\w\x80-\xff\\]/g;
 const BACKSLASH = 0x5c;
 const WHOLE_WORD = new RegExp(`^${WORD}$`);
 const BYTES = Array.from({ length: 256 }, (_, byte) => String.fromCharCode(byte));
@@ -59,7 +60,39 @@ export function unescaped(text: string): string {
 }
 
 export function foldWord(word: string): string {
-  return foldCase(word.includes('\\') ? word.replace(/\\(.)/gs, '$1') : word);
+  return foldCase(withoutEscapes(word));
+}
+
+function withoutEscapes(text: string): string {
+  return text.includes('\\') ? text.replace(/\\(.)/gs, '$1') : text;
+}
+
+/** Returns a text that contains each folded word or tag, or undefined if they must be folded one by one. */
+export function foldedWhole(field: TextField | TagField, text: string): string | undefined {
+  if (field.type === 'TAG' && field.isCaseSensitive) return text;
+  if (field.type === 'TAG' && NOT_ASCII.test(field.separator)) return undefined;
+  const plain = field.type === 'TAG' ? text : withoutEscapes(text);
+  return fromWire(plain) === undefined ? undefined : foldCase(plain);
+}
+
+/** Cuts values between words or tags, after at least `bytes`. Each piece has the index of its value. */
+export function* piecesOf(
+  field: TextField | TagField,
+  values: readonly string[],
+  bytes: number,
+): Generator<{ text: string; index: number }, undefined> {
+  const cutIn = (rest: string): number => {
+    if (field.type === 'TAG') return field.separator === '' ? -1 : rest.indexOf(field.separator, bytes);
+    BETWEEN_WORDS.lastIndex = bytes;
+    return BETWEEN_WORDS.exec(rest)?.index ?? -1;
+  };
+  for (let [index, rest] of values.entries()) {
+    for (let cut = cutIn(rest); cut >= 0; cut = cutIn(rest)) {
+      yield { text: rest.slice(0, cut), index };
+      rest = rest.slice(field.type === 'TAG' ? cut + 1 : cut);
+    }
+    yield { text: rest, index };
+  }
 }
 
 /** Returns the folded words of a text, without its stop words. */
@@ -92,6 +125,14 @@ export function formsOf(word: string): string[] {
   return root === word || root === '' ? [word, STEM_MARK + word] : [word, STEM_MARK + root, root];
 }
 
+/**
+ * Returns bytes that every folded word with this term contains. Only the end of a stem can differ from its
+ * word: dying gives die, skies sky, happy happi, hoping hope, and possibility possibl.
+ */
+export function traceOf(term: string): string {
+  return term[0] === STEM_MARK ? term.slice(1).replace(/(?:ie|(?<=b)le?|[eiy])$/, '') : term;
+}
+
 export interface SplitText {
   readonly terms: Terms;
   readonly wordCount: number;
@@ -101,6 +142,7 @@ export function splitText(
   field: TextField,
   values: readonly string[],
   stopWords: ReadonlySet<string>,
+  keeps?: (word: string) => boolean,
 ): SplitText {
   const terms = new Map<string, number[]>();
   let position = 0;
@@ -108,6 +150,10 @@ export function splitText(
   for (const value of values) {
     const words = value === '' && field.indexesEmpty ? [''] : wordsIn(value, stopWords);
     for (const word of words) {
+      if (keeps?.(word) === false) {
+        position++;
+        continue;
+      }
       const positions = terms.get(word);
       if (positions === undefined) terms.set(word, [position++]);
       else positions.push(position++);

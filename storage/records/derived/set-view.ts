@@ -1,4 +1,13 @@
-import { CORRUPT, decodeHead, decodeRecord, headOf, type KeyRecord, SLOTS } from '../../values/index.js';
+import {
+  CORRUPT,
+  decodeHead,
+  decodeRecord,
+  fnv1a,
+  headOf,
+  type KeyRecord,
+  payloadBytes,
+  SLOTS,
+} from '../../values/index.js';
 import { type BodyRead, fileOf, readWholeBody } from '../body-reads.js';
 import { type DataKey, dataKey, dataKeyFrom } from '../key-layout.js';
 import type { RecordStore } from '../record-store.js';
@@ -7,6 +16,12 @@ import { behindAll, type DerivedSet, MANIFEST, UNSURE } from './derived-set.js';
 
 /** The record is undefined if it is damaged or cannot be read. */
 type RecordRead = (record: KeyRecord | null | undefined) => void;
+export type ViewedRecords = ReadonlyMap<string, KeyRecord | null | undefined>;
+
+/** An iterator reads one key at a time, so a batch needs an iterator for each key. */
+const MOST_READS = 32;
+const FIRST_READS = 8;
+const BYTES_AT_ONCE = 1 << 20;
 
 /**
  * A snapshot of a set's keys and records, as they are in the log when it is created. It must be closed. Pages
@@ -15,20 +30,42 @@ type RecordRead = (record: KeyRecord | null | undefined) => void;
 export class SetView {
   /** The rows `MANIFEST` and `UNSURE`, which together list all keys. */
   readonly keys: RangeView;
-  private readonly records: RangeView;
+  /** The most keys in the next `read`. It follows the size of the records in the last one. */
+  room = FIRST_READS;
+  private readonly records: RangeView[];
 
   constructor(
     private readonly store: RecordStore,
     set: DerivedSet,
   ) {
     this.keys = new RangeView(store, set.range(MANIFEST, behindAll(UNSURE)));
-    this.records = new RangeView(store, { from: dataKeyFrom(0), to: dataKeyFrom(SLOTS), aheadBytes: 1 }, 1);
+    const range = { from: dataKeyFrom(0), to: dataKeyFrom(SLOTS), aheadBytes: 1, seeks: true };
+    this.records = store.engine
+      .iterateMany(range, MOST_READS)
+      .map((iterator) => new RangeView(store, range, 1, iterator));
   }
 
-  /** A large value may still have flushed elements, which `RecordStore.admit` removes. */
-  read({ db, slot, hash, key }: DataKey, done: RecordRead): void {
+  /**
+   * Reads from 1 to `room` keys at once. A large value may still have flushed elements, which
+   * `RecordStore.admit` removes.
+   */
+  read(keys: readonly Omit<DataKey, 'hash'>[], done: (records: ViewedRecords) => void): void {
+    const records = new Map<string, KeyRecord | null | undefined>();
+    let [left, bytes] = [keys.length, 1];
+    for (const [i, one] of keys.entries())
+      this.readOne(this.records[i], { ...one, hash: fnv1a(one.key) }, (record) => {
+        records.set(one.key, record);
+        // For an absent key, the iterator has read the next row instead.
+        bytes += record ? payloadBytes(record) : this.records[i].bytesAhead;
+        if (--left > 0) return;
+        this.room = Math.min(MOST_READS, 2 * this.room, Math.ceil((BYTES_AT_ONCE * keys.length) / bytes));
+        done(records);
+      });
+  }
+
+  private readOne(view: RangeView, { db, slot, hash, key }: DataKey, done: RecordRead): void {
     const from = dataKey(slot, db, hash, key);
-    this.records.read({ from, to: behindRow(from) }, (error, [row]) => {
+    view.read({ from, to: behindRow(from) }, (error, [row]) => {
       if (row === undefined) return done(error === null ? null : undefined);
       const record = decodeRecord(hash, this.store.writers, row.value, 0, row.value.length, true);
       if (record === CORRUPT) done(undefined);
@@ -38,7 +75,7 @@ export class SetView {
 
   close(): void {
     this.keys.close();
-    this.records.close();
+    for (const view of this.records) view.close();
   }
 
   private withBodies(key: DataKey, record: KeyRecord | null, done: RecordRead): void {

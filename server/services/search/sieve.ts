@@ -1,0 +1,159 @@
+// Splits oversized texts and tag lists piece by piece, and keeps only the terms that a query asks for.
+
+import { type Terms, Unjudged, Unsifted } from './document.js';
+import { Effort } from './effort.js';
+import { SPLITTING } from './limits.js';
+import { tagTestOf, termsFound } from './match.js';
+import { nodesOf, type PatternNode, type QueryNode, type TagNode, type TermNode } from './query.js';
+import type { IndexDefinition, TagField, TextField } from './schema.js';
+import { foldedWhole, piecesOf, splitTags, splitText, stopWordsOf, traceOf, VALUE_GAP } from './text.js';
+
+/** The memory of a kept term beyond its bytes, and of a position. */
+const TERM_BYTES = 120;
+const POSITION_BYTES = 8;
+/** With more traces than this, a scan for them is no quicker than a split. */
+const MOST_TRACES = 256;
+const TRACE_BYTES = 32;
+const ANYTHING = /(?:)/;
+
+type WordsNode = TermNode | PatternNode | TagNode;
+type Split = TextField | TagField;
+
+/** The terms that one condition finds in one field. Without a node, these are all terms. */
+interface Finding {
+  readonly node: WordsNode | undefined;
+  /** Undefined if they do not fit into memory. */
+  terms: Map<string, number[]> | undefined;
+  bytes: number;
+}
+
+/** One query's findings in the oversized fields of one document. */
+export class Sieve {
+  private readonly findings = new Map<Split, Map<Finding['node'], Finding>>();
+  private readonly stopWords: ReadonlySet<string>;
+  private bytes = 0;
+
+  constructor(
+    private readonly root: QueryNode | undefined,
+    definition: IndexDefinition,
+    private readonly mostBytes: number,
+  ) {
+    this.stopWords = stopWordsOf(definition);
+  }
+
+  /** Throws `Unsifted` at first. Its steps serve all of the query's conditions on the field. */
+  terms(field: Split, values: readonly string[], node?: WordsNode): Terms {
+    const finding = this.findings.get(field)?.get(node);
+    if (finding === undefined) throw new Unsifted(this.sift(field, values, node === undefined));
+    if (finding.terms === undefined) throw Unjudged.beyond(this.mostBytes);
+    return finding.terms;
+  }
+
+  private *sift(field: Split, values: readonly string[], keepsAll: boolean): Generator<void> {
+    const nodes = keepsAll ? [undefined] : nodesOf(this.root!).filter((node) => asksAbout(node, field));
+    const findings = nodes.map((node): Finding => ({ node, terms: new Map(), bytes: 0 }));
+    const traces = scanFor(nodes);
+    if (field.type === 'TAG') yield* this.siftTags(field, values, traces, findings);
+    else yield* this.siftText(field, values, traces, findings);
+    const known = this.findings.get(field) ?? new Map<Finding['node'], Finding>();
+    for (const finding of findings) known.set(finding.node, finding);
+    this.findings.set(field, known);
+  }
+
+  private *siftTags(
+    field: TagField,
+    values: readonly string[],
+    traces: RegExp,
+    findings: Finding[],
+  ): Generator<void> {
+    const tests = findings.map(({ node }) => (node?.kind === 'tag' ? tagTestOf(node) : undefined));
+    for (const { text } of piecesOf(field, values, SPLITTING.pieceBytes)) {
+      yield;
+      if (!mayHave(field, text, traces)) continue;
+      const tags = splitTags(field, [text]);
+      for (const [i, finding] of findings.entries()) {
+        const [test, effort] = [tests[i], new Effort()];
+        // One tag decides a condition.
+        for (const tag of tags)
+          if (!test || (finding.terms?.size === 0 && test(tag, effort))) this.keep(finding, tag, [], 0);
+        yield;
+      }
+    }
+  }
+
+  private *siftText(
+    field: TextField,
+    values: readonly string[],
+    traces: RegExp,
+    findings: Finding[],
+  ): Generator<void> {
+    // The words of a piece are counted only when a later piece needs its positions.
+    const behind = piecesOf(field, values, SPLITTING.pieceBytes);
+    let [skipped, words] = [0, 0];
+    for (const { text, index } of piecesOf(field, values, SPLITTING.pieceBytes)) {
+      yield;
+      const split = mayHave(field, text, traces)
+        ? splitText(field, [text], this.stopWords, (word) => traces.test(word))
+        : undefined;
+      if (!split?.terms.size) {
+        skipped++;
+        continue;
+      }
+      for (; skipped > 0; skipped--) {
+        words += splitText(field, [behind.next().value!.text], this.stopWords, () => false).wordCount;
+        yield;
+      }
+      const { terms, wordCount } = split;
+      for (const finding of findings) {
+        const { node } = finding;
+        for (const term of node && node.kind !== 'tag' ? termsFound(node, terms, new Effort()) : terms.keys())
+          this.keep(finding, term, terms.get(term)!, words + index * (VALUE_GAP - 1));
+        yield;
+      }
+      if (findings.every((finding) => finding.terms === undefined)) return;
+      behind.next();
+      words += wordCount;
+    }
+  }
+
+  private keep(finding: Finding, term: string, positions: readonly number[], offset: number): void {
+    if (finding.terms === undefined) return;
+    const kept = finding.terms.get(term);
+    if (kept === undefined)
+      finding.terms.set(
+        term,
+        positions.map((position) => position + offset),
+      );
+    else for (const position of positions) kept.push(position + offset);
+    const bytes = positions.length * POSITION_BYTES + (kept ? 0 : TERM_BYTES + term.length);
+    finding.bytes += bytes;
+    this.bytes += bytes;
+    if (this.bytes <= this.mostBytes) return;
+    // The other conditions may still decide the query.
+    finding.terms = undefined;
+    this.bytes -= finding.bytes;
+  }
+}
+
+function asksAbout(node: QueryNode, { id }: Split): node is WordsNode {
+  return node.kind === 'tag'
+    ? node.field.id === id
+    : 'fields' in node && node.fields.some((one) => one.id === id);
+}
+
+/** Returns an expression that matches within each folded word or tag that one of the nodes finds. */
+function scanFor(nodes: readonly Finding['node'][]): RegExp {
+  const traces = new Set(nodes.flatMap((node) => (node ? tracesOf(node) : '')));
+  if (traces.size > MOST_TRACES) return ANYTHING;
+  return new RegExp([...traces].map((trace) => trace.slice(0, TRACE_BYTES).replace(/\W/g, '\\$&')).join('|'));
+}
+
+function tracesOf(node: WordsNode): string[] {
+  if (node.kind === 'tag') return [...node.tags, ...node.patterns.map(({ prefix }) => prefix)];
+  return node.kind === 'term' ? node.terms.map(traceOf) : [node.pattern.prefix];
+}
+
+function mayHave(field: Split, text: string, traces: RegExp): boolean {
+  const folded = foldedWhole(field, text);
+  return folded === undefined || traces.test(folded);
+}
