@@ -20,8 +20,9 @@ export function loadLogged(
       done(failure);
     });
   };
+  const waiter = { loaded };
   for (const entry of entries) {
-    if (entry.record === undefined) store.loadWhole(entry, { loaded });
+    if (entry.record === undefined) store.loadWhole(entry, waiter);
     else loaded(entry);
   }
 }

@@ -33,6 +33,19 @@ export interface LoadHost {
   unpin(entry: RecordEntry): void;
 }
 
+/** Has a damaged record repaired before `waiter` hears of it. A closure for each key would be far larger. */
+export class MendingWaiter implements LoadWaiter {
+  constructor(
+    private readonly listener: { mend(entry: RecordEntry, done: () => void): void },
+    private readonly waiter: LoadWaiter,
+  ) {}
+
+  loaded(entry: RecordEntry): void {
+    if (entry.record !== undefined || !entry.corrupt) this.waiter.loaded(entry);
+    else this.listener.mend(entry, () => this.waiter.loaded(entry));
+  }
+}
+
 /**
  * Reads records from disk. Cache misses are collected and read in multi-gets, one multi-get at a time. For a
  * large value, the root pages and the journal are read next.
@@ -56,7 +69,9 @@ export class RecordLoads {
   /** Queues a read of the entry's record, and notifies `waiter` when it ends. See `RecordStore.load`. */
   load(entry: RecordEntry, waiter: LoadWaiter): void {
     if (entry.waiters !== null) {
-      entry.waiters.push(waiter);
+      // A first `push` reserves 17 more places, and each key of a large step has two waiters.
+      if (entry.waiters.length === 1) entry.waiters = [entry.waiters[0], waiter];
+      else entry.waiters.push(waiter);
       return;
     }
     entry.waiters = [waiter];

@@ -176,6 +176,17 @@ describe('a load', () => {
     expect(told).toBe(1200);
   });
 
+  it('evicts other records although its own stays pinned', () => {
+    const { store } = bench;
+    bench.cacheBytes = 10_000;
+    for (let i = 0; i < 40; i++) {
+      bench.put(`k${i}`, 'v'.repeat(750));
+      bench.settle();
+    }
+    for (let i = 0; i < 8; i++) store.loadNow(store.pin(0, 0, `k${i}`));
+    expect(store.cachedBytes).toBeLessThanOrEqual(bench.cacheBytes);
+  });
+
   it('that fails says why, once, and can be tried again', () => {
     bench.readFailure = new Error('bad sector');
     const { store } = bench;

@@ -19,7 +19,7 @@ import { type DataKey, INTERNAL_DB } from './key-layout.js';
 import { inChunks, inMemory } from './large-records.js';
 import { Reclaimer } from './reclaimer.js';
 import { type LoadWaiter, RecordCache, type RecordEntry } from './record-cache.js';
-import { RecordLoads } from './record-loads.js';
+import { MendingWaiter, RecordLoads } from './record-loads.js';
 import type { RecordStoreOptions } from './record-store-options.js';
 import { RowCache } from './row-cache.js';
 import type { RecordObserver } from './store-listener.js';
@@ -237,11 +237,7 @@ export class RecordStore implements CommitHost {
    * alone, because the damaged record may have held data that the caller does not know.
    */
   loadWhole(entry: RecordEntry, waiter: LoadWaiter): void {
-    const loaded = (): void => {
-      if (entry.record !== undefined || !entry.corrupt) waiter.loaded(entry);
-      else this.listener.mend(entry, () => waiter.loaded(entry));
-    };
-    this.load(entry, { loaded });
+    this.load(entry, new MendingWaiter(this.listener, waiter));
   }
 
   /**
@@ -502,6 +498,8 @@ export class RecordStore implements CommitHost {
     const left = record === null ? null : this.options.admit(entry.db, record);
     this.cache.replace(entry, left === null ? null : inMemory(left, this.writers));
     if (entry.body !== null) this.upkeep.changed(entry);
+    // A large request unpins nothing until it ends, so its records must displace others as they come.
+    if (entry.pins > 0) this.cache.trim();
   }
 
   private corrupt(entry: RecordEntry, bytes: Buffer | null): void {
