@@ -157,6 +157,12 @@ export class KeyPlace implements StoredKey {
     this.found = record;
   }
 
+  /** Lets go of the record, which neither the cache nor the ledger counts while the request waits anew. */
+  forget(): void {
+    this.entry = this.registerEntry = undefined;
+    this.found = null;
+  }
+
   /** The key's entry in this node's cache. It is undefined only for a quorum read, which writes nothing. */
   get cached(): RecordEntry | undefined {
     return this.entry ?? this.registerEntry;
@@ -426,8 +432,8 @@ export class Operation implements LoadWaiter, ReadOwner {
 
   /** Ends the operation and reports the outcome to its request. Null means success. */
   end(failure: Failure | null): void {
-    const { step } = this.request;
-    this.leave();
+    const { step, outgrowsStep } = this.request;
+    this.leave(outgrowsStep);
     this.request.finish(failure);
     step?.finished();
   }
@@ -450,13 +456,16 @@ export class Operation implements LoadWaiter, ReadOwner {
   move(failure: Failure, bounce?: Bounce): void {
     const { moved } = this.request;
     if (moved === undefined) return this.end(failure);
-    this.leave();
+    this.leave(true);
     moved(bounce);
   }
 
-  private leave(): void {
+  private leave(runsAnew = false): void {
     this.endSuspension();
     if (this.releases !== null) for (const release of this.releases) release();
     this.owner.ended(this);
+    if (!runsAnew) return;
+    this.obtain = null;
+    for (const place of this.places) place.forget();
   }
 }

@@ -1,6 +1,11 @@
+import { setImmediate } from 'node:timers/promises';
 import { expect, it, vi } from 'vitest';
 import { LargeTurns } from '../../../cluster/node/large-turns.js';
+import { Operation } from '../../../cluster/replication/index.js';
+import { shrinkHeap } from '../../../server/process/heap.js';
 import { ClientLink } from '../commands/client-link.js';
+import { LONG_SCRIPT } from '../commands/long-scripts.js';
+import { replace } from '../mutants/mutant.js';
 import { ThreeNodes } from '../unsharded/three-nodes.js';
 import type { SimNode } from '../world/sim-node.js';
 
@@ -102,6 +107,37 @@ it.each([0, 2, 4, 6, 8])(
     expect(replies()).toBe('1 2 2');
   },
 );
+
+it('a script that is sent on to the next leader leaves no drafts and no records in memory', async () => {
+  const scene = new ThreeNodes(1, { cacheBytes: 0 });
+  const { first, second, world } = scene;
+  scene.ask(first, 'SET n 0');
+  const used = new Map<string, WeakRef<object>>();
+  const undo = replace(
+    Operation.prototype,
+    'runOn',
+    (runOn) =>
+      function (this: Operation, overlay, work) {
+        used.set('drafts', new WeakRef(overlay)).set('record', new WeakRef(this.places[0].record!));
+        return runOn.call(this, overlay, work) as never;
+      },
+  );
+  const done = vi.fn();
+  new ClientLink(first).send([['EVAL', LONG_SCRIPT, '1', 'n', ...Array(300).fill('INCR n')]], done);
+  world.runFor(400);
+  undo();
+  scene.putFirst(second);
+  world.runFor(3000);
+  await setImmediate();
+  await shrinkHeap();
+  expect(done).not.toHaveBeenCalled();
+  expect([...used].map(([name, one]) => [name, one.deref() !== undefined])).toEqual([
+    ['drafts', false],
+    ['record', false],
+  ]);
+  world.runFor(20_000);
+  expect(scene.ask(second, 'GET n')).toBe('300');
+});
 
 it('a read of very many keys needs a turn only if their values are long', () => {
   const scene = new ThreeNodes(1);

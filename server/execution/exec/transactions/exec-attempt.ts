@@ -1,5 +1,5 @@
 import {
-  NotAtHand,
+  type NotAtHand,
   type Operation,
   Overlay,
   type Suspension,
@@ -143,17 +143,17 @@ export class ExecAttempt implements LongScript {
     if (this.trial === undefined) this.replies.push(reply);
   }
 
-  /** Makes this a long attempt, whose operation is suspended. Obtaining the result runs the further turns. */
-  pause(): NotAtHand {
+  /** Makes this a long attempt, whose operation is suspended. The returned function runs further turns. */
+  pause(): NotAtHand['obtain'] {
     this.sender = this.run.incoming?.from;
     this.run.needs.isLong = true;
     this.suspension = this.operation.suspension!;
     this.suspension.onEnd.push(() => this.stop());
-    return new NotAtHand((done) => {
+    return (done) => {
       this.done = done;
       this.run.executor.server.scripts.long.begin(this);
       this.wait();
-    });
+    };
   }
 
   get argv(): readonly string[] {

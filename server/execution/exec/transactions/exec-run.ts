@@ -57,7 +57,7 @@ export class ExecRun extends AtomicRun {
   private remoteReports: readonly ScriptReport[] | undefined;
   /** The number of keyless commands that have not replied yet, plus one for all commands with keys. */
   private unfinished = 1;
-  /** The attempt that the operation's suspension belongs to. */
+  /** The attempt of the operation's suspension. Its drafts may be large, so it goes when that ends. */
   private long: ExecAttempt | undefined;
 
   constructor(
@@ -151,7 +151,6 @@ export class ExecRun extends AtomicRun {
 
   run(operation: Operation): void {
     this.operation = operation;
-    if (operation.suspension === null) this.long = undefined;
     const { long, input } = this;
     // Run the commands, or commit the long attempt that has run them.
     const run = (): ExecOutcome | NotAtHand => (long ? this.conclude(long, long.end!) : this.runAnew());
@@ -166,12 +165,11 @@ export class ExecRun extends AtomicRun {
   }
 
   /**
-   * Keeps the run's place while it is suspended, and in the register's queue also while its missing data is
-   * fetched. So no later command of its connection overtakes it.
+   * Keeps the run's place in the register's queue while its missing data is fetched, as a suspended run does.
+   * So no later command of its connection overtakes it.
    */
   private waitInPlace(operation: Operation, lacks: NotAtHand): void {
-    if (operation.suspension !== null) operation.obtain = lacks.obtain;
-    else if (operation.mayWait && !this.leavesSlot && !this.outgrowsStep) {
+    if (operation.suspension === null && operation.mayWait && !this.leavesSlot && !this.outgrowsStep) {
       this.addWanted();
       operation.obtain = lacks.obtain;
     }
@@ -333,7 +331,11 @@ export class ExecRun extends AtomicRun {
     const end = operation.suspension === null ? attempt.goOn() : PAUSED;
     if (end !== PAUSED) return this.conclude(attempt, end);
     this.long = attempt;
-    return attempt.pause();
+    operation.suspension!.onEnd.push(() => {
+      this.long = undefined;
+    });
+    operation.obtain = attempt.pause();
+    return new NotAtHand();
   }
 
   /** Commits the overlay of an attempt that has its replies, or leaves it in the trial. */
@@ -345,7 +347,6 @@ export class ExecRun extends AtomicRun {
     if (end instanceof NotAtHand) {
       needs.misses++;
       if (pace !== undefined) needs.spentMs += scripts.long.elapsed() - pace.begunMs;
-      this.long = undefined;
       operation.endSuspension();
     }
     if (!Array.isArray(end)) return end;
