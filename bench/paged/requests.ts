@@ -16,6 +16,7 @@ const VALUES_MB = 56;
 const STRING_MB = 42;
 const INTO_LUA_MB = 18;
 const SET_MB = 127;
+const SHOWN_LOG_BYTES = 8000;
 const END = '$7\r\nthe end\r\n';
 
 type Words = readonly (string | Buffer)[];
@@ -113,6 +114,7 @@ async function trial(kinds: readonly string[]): Promise<void> {
   const run = async (name: string, port: number, pipeline: Buffer): Promise<void> => {
     const error = await send(port, pipeline);
     if (error !== undefined) errors.add(`${name}: ${error}`);
+    process.stderr.write(error === undefined ? '.' : '!');
   };
   await run(
     'filling',
@@ -129,8 +131,9 @@ async function trial(kinds: readonly string[]): Promise<void> {
   await Promise.all(Array.from({ length: options.clients }, client));
   const peaks = pids.map(peakOf);
   const shown = peaks.map((peak) => peak || 'dead').join(', ');
-  console.log(`${kinds}: ${Math.round((performance.now() - begunMs) / 1000)} s; peaks in MB: ${shown}`);
-  for (const node of nodes) if (/heap out of memory/.test(node.process.output)) errors.add('a heap was full');
+  console.log(`\n${kinds}: ${Math.round((performance.now() - begunMs) / 1000)} s; peaks in MB: ${shown}`);
+  for (const { process } of nodes)
+    if (!process.running) errors.add(`a node died:\n${process.output.slice(-SHOWN_LOG_BYTES)}`);
   for (const error of errors) console.log(`  ${error}`);
   // Under a cap the kernel judges. A peak also has the pages of the program, which other processes share.
   const isWithin = (peak: number): boolean => peak > 0 && (peak <= LIMIT_MB || options.cgroup !== undefined);
