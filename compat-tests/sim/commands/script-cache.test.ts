@@ -38,9 +38,30 @@ describe.each([
     expect(send(world, node, EVALSHA)).toEqual([3]);
   });
 
+  it('finds a script that only its node has while that node stops', () => {
+    const { world, node } = formed();
+    // A script without keys runs on the client's node, so no other node learns it.
+    const body = `if #KEYS > 0 then ${BODY} end`;
+    const known = ['EVALSHA', createHash('sha1').update(body).digest('hex'), '1', 'n'];
+    send(world, node, ['EVAL', body, '0']);
+    node.instance!.assembly.retire(() => {});
+    expect(String(send(world, node, EVALSHA, known, known))).toMatch(/NOSCRIPT.*,1,2$/);
+  });
+
   it('finds no script after SCRIPT FLUSH', () => {
     const { world, leader, node } = formed();
     send(world, leader, EVAL);
     expect(String(send(world, node, EVALSHA, ['SCRIPT', 'FLUSH'], EVALSHA))).toMatch(/^2,OK,.*NOSCRIPT/);
   });
+});
+
+it('the next leader runs the scripts of a stopping leader at once and in order', () => {
+  const world = cluster(1, 3, { sharding: 'auto' });
+  world.runFor(3000);
+  const [leader] = world.replicasOf('n');
+  send(world, leader, EVAL);
+  leader.instance!.assembly.retire(() => {});
+  const since = world.queue.now;
+  expect(send(world, leader, EVALSHA, EVALSHA, EVALSHA)).toEqual([2, 3, 4]);
+  expect(world.queue.now - since).toBeLessThan(1000);
 });

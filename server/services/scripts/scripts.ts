@@ -38,6 +38,8 @@ export interface ScriptPeers {
  */
 const MOST_TRIES = 20;
 
+type Answered = (answers: readonly (string | null)[]) => void;
+
 /** A script or a function, ready to run. */
 export interface Program {
   readonly flags: ReadonlySet<string> | null;
@@ -192,8 +194,12 @@ export class Scripts {
    */
   fetch(name: string, done: () => void, sender?: number, tries = 1): void {
     const { flushes } = this;
-    const senderAt = this.others.peers().indexOf(sender ?? -1);
-    this.askAll(GET + name.toLowerCase(), (answers) => {
+    const peers = [...this.others.peers()];
+    // A node that is stopping or has left counts as down, but still forwards its clients' requests. Ask such
+    // a sender only once, because each question to a silent node waits for its timeout.
+    if (sender !== undefined && tries === 1 && !peers.includes(sender)) peers.push(sender);
+    const senderAt = peers.indexOf(sender ?? -1);
+    this.askEach(peers, GET + name.toLowerCase(), (answers) => {
       const found = flushes === this.flushes ? answers.find((answer) => answer?.startsWith(YES)) : undefined;
       const script = found === undefined ? '' : readScript(found!.slice(1));
       if (typeof script !== 'string' && this.find(script.sha) === undefined) this.keepPassing(script);
@@ -290,9 +296,12 @@ export class Scripts {
     for (const engine of this.engines.all) engine.flush();
   }
 
+  private askAll(question: string, done: Answered): void {
+    this.askEach(this.others.peers(), question, done);
+  }
+
   /** `done` gets the answers in the order of `peers`. */
-  private askAll(question: string, done: (answers: readonly (string | null)[]) => void): void {
-    const peers = this.others.peers();
+  private askEach(peers: readonly number[], question: string, done: Answered): void {
     const answers: (string | null)[] = [];
     if (peers.length === 0) return done(answers);
     let left = peers.length;
