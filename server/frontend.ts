@@ -274,13 +274,11 @@ export class Frontend {
     const followed = new FollowedImport(saved.followed, cluster, clock.now);
     cluster.node.addPart(followed.fact);
     cluster.sweeper.isHeld = () => followed.isOn;
+    let wasOn = followed.isOn;
     followed.fact.onChange = () => {
-      log.info(
-        followed.state,
-        followed.isOn
-          ? 'an import with --follow is copying writes from a Redis'
-          : 'the import with --follow has ended',
-      );
+      if (followed.isOn) log.info(followed.state, 'an import with --follow is copying writes from a Redis');
+      else if (wasOn) log.info(followed.state, 'the import with --follow has ended');
+      wasOn = followed.isOn;
       // Disconnect the previous importer, so that its pending commands cannot run among the next importer's
       // writes.
       for (const client of this.listener.clients.values()) if (client.followRun !== 0) client.kill();

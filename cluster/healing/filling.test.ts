@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { membersOf, QUIET } from '../kit.test-support.js';
+import { membersOf, QUIET, ringOf, topologyIn } from '../kit.test-support.js';
 import type { MemberFacts } from '../membership/member-view.js';
 import { Topology } from '../ring/topology.js';
 import { Filling } from './filling.js';
@@ -72,6 +72,13 @@ describe('a node whose disk is new', () => {
     tick();
     for (const peer of [1, 2]) filling.compared(peer);
     expect(lines).toEqual([expect.stringContaining(text)]);
+  });
+
+  it('does not say that it has caught up while it joins', () => {
+    topology = topologyIn(ringOf('copying', [0, 1], [0, 1, 2]), 2, 3);
+    isWhole = true;
+    tick();
+    expect([filling.isFilling, lines]).toEqual([false, []]);
   });
 
   it('does not wait for members that are down, and answers while no other is up', () => {

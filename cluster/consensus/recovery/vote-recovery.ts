@@ -301,6 +301,8 @@ export class VoteRecovery {
       this.unsure.clear();
       this.knownEmpty = new Set(empty.filter((peer) => this.tellers.get(peer)?.isWhole === false));
       this.tellers.clear();
+      // A joining node has recovered nothing, and counts only once the ring change has brought its data.
+      if (this.isNew()) return;
       log.info(
         {},
         'this node has finished catching up, and counts towards the majority for linearizable commands (such as SET NX and scripts) on all its keys; no action is needed',
