@@ -11,6 +11,8 @@ const WITHOUT_TURN = 1 / 8;
 export interface ClusterTurn {
   /** True if this node has the turn, and another one waits for it. */
   readonly isWanted: boolean;
+  /** True if this node knows of a large request in the cluster. */
+  readonly isInUse: boolean;
   /** Returns whether this node has the turn. If not, it asks, and calls `letIn` when the turn has come. */
   take(): boolean;
   giveBack(): void;
@@ -64,7 +66,7 @@ export class MemoryLedger {
   longestBacklog = 0;
   /** Called when a large request has left its garbage, before its memory goes to the next one. */
   onGarbage: (bytes: number) => void = () => {};
-  turn: ClusterTurn = { isWanted: false, take: () => true, giveBack: () => {} };
+  turn: ClusterTurn = { isWanted: false, isInUse: false, take: () => true, giveBack: () => {} };
   private readonly withLines = [this.large, this.replies, this.reads, this.commands, this.input];
   /**
    * The waiter that `letIn` is retrying, the account whose line it leads, and what that account has answered.

@@ -61,6 +61,11 @@ export interface SlowMembersOptions extends NodeContext {
     readonly forwarder: Pick<Forwarder, 'changed'>;
   };
   readonly loads: PeerLoads;
+  /**
+   * Whether this node runs, stores or waits for a large request. That delays the leader's answers, and a new
+   * leader would start a second such request, for which no node has room.
+   */
+  readonly hasLargeWork: () => boolean;
   readonly heartbeatMs: number;
   readonly registers: () => Waiting;
   /** Sends the peer a probe. Its answer goes to `SlowMembers.answered`. */
@@ -97,7 +102,8 @@ interface Sign {
  */
 export class SlowMembers implements NodePart {
   private readonly health = new PeerHealth(
-    (peer) => this.options.loads.isBusy(peer) || this.options.progress.isBusy(peer),
+    (peer) =>
+      this.options.loads.isBusy(peer) || this.options.progress.isBusy(peer) || this.options.hasLargeWork(),
   );
   /** The latest probe sent to each peer. */
   private readonly signs = new Map<PeerId, Sign>();

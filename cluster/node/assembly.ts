@@ -275,6 +275,7 @@ export class Assembly {
       ...this.context,
       node: this.node,
       loads: this.peerLoads,
+      hasLargeWork: () => this.node.coordinator.ledger.turn.isInUse,
       heartbeatMs: this.inputs.settings.heartbeatInterval,
       registers: () => this.registers,
       ask: (peer, number) => this.gossip.probe(peer, number),

@@ -45,6 +45,12 @@ export class LargeTurns implements NodePart, ClusterTurn {
     ledger.turn = this;
   }
 
+  /** Whether this node stores a large request of any node, has the turn, or waits for it. */
+  get isInUse(): boolean {
+    const isInLine = this.isGranted || this.question !== null || this.line.size > 0;
+    return this.context.topology().hasSteps && (isInLine || this.ledger.needsTurn || this.isStoring());
+  }
+
   take(): boolean {
     if (this.isGranted || !this.node.ready || !this.context.topology().hasSteps) return true;
     this.ask();

@@ -220,3 +220,17 @@ it('the next turn begins only when a slow disk has stored the last long proposal
   world.runFor(3000);
   expect(run.mock.calls).toEqual([[undefined]]);
 });
+
+it('a leader that answers late during a large request keeps the lead until that has ended', () => {
+  const scene = smallNodes();
+  const { first, third, world } = scene;
+  const release = occupy(scene);
+  const isAnySlow = (): boolean => {
+    for (let i = 0; i < 20; i++) scene.ask(third, 'INCR n');
+    return world.nodes.some(({ instance }) => instance!.node.topology.anySlow);
+  };
+  world.network.lag(first.address, third.address, 150);
+  expect(isAnySlow()).toBe(false);
+  release();
+  expect(isAnySlow()).toBe(true);
+});
