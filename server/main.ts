@@ -5,7 +5,7 @@ import { runCommandLine } from './process/cli.js';
 // Each command loads only what it needs: probes run `ringkv health` every few seconds.
 const actions: Actions = {
   server: async (flags) => {
-    (await import('./process/malloc.js')).restartWithMallocVariables();
+    (await import('./process/memory-cap.js')).restartToFitCap();
     // The thread starts while the rest is loaded.
     (await import('../storage/engine/rocks-thread.js')).rocksThread();
     return (await import('./run-server.js')).runServer(flags);

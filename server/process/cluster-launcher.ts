@@ -14,7 +14,7 @@ import {
   memoryLimitOf,
 } from '../settings/config/index.js';
 import { EXIT_FAILED, EXIT_SETTINGS } from './exit-codes.js';
-import { lackingMallocVariables } from './malloc.js';
+import { lackingMallocVariables } from './memory-cap.js';
 
 export interface ClusterOptions {
   readonly nodes: number;

@@ -24,7 +24,7 @@ const MACHINE_BYTES = Math.min(totalmem(), cgroupLimit());
  * V8's heap limit, at which it aborts the process. It is fixed at startup: by default about half of the
  * memory, and at most 4 GB.
  */
-const HEAP_BYTES = heapLimit();
+export const HEAP_BYTES = heapLimit();
 /** The part of the heap that is reserved for the program and its requests, and not for the record cache. */
 const BASE_HEAP_BYTES = 64 * MB;
 
@@ -66,6 +66,11 @@ function heapLimit(): number {
   const flags = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ');
   const given = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1];
   return Math.min(getHeapStatistics().heap_size_limit, Number(given) * MB || Number.POSITIVE_INFINITY);
+}
+
+/** Returns the heap that a node needs within this limit, since its cache and all requests may lie there. */
+export function heapNeededWithin(limit: number): number {
+  return limit - BASE_BYTES + BASE_HEAP_BYTES;
 }
 
 /** Returns `memory-limit` in bytes. `auto` means the memory of the machine or container. */

@@ -1,13 +1,13 @@
 import { expect, it, vi } from 'vitest';
-import { mallocNote, type Program, restartWithMallocVariables } from './malloc.js';
+import { mallocNote, type Program, restartToFitCap } from './memory-cap.js';
 
 const CAP = 512 << 20;
 
-function restartsOf(differences: Partial<Program>, capBytes = CAP): unknown[][] {
+function restartsOf(differences: Partial<Program>, capBytes = CAP, heapBytes = CAP): unknown[][] {
   const execve = vi.fn();
   const argv = ['node', 'main.js', 'server'];
   const program = { execPath: '/node', execArgv: ['--flag'], argv, env: { OWN: 'kept' }, execve };
-  restartWithMallocVariables({ ...program, ...differences }, capBytes);
+  restartToFitCap({ ...program, ...differences }, capBytes, heapBytes);
   return execve.mock.calls;
 }
 
@@ -19,6 +19,15 @@ it('a node under a tight cap restarts once, with its arguments and the variables
   const stripped = Object.fromEntries(Object.entries(env).filter(([name]) => !name.startsWith('MALLOC_')));
   expect(restartsOf({ env: stripped })).toEqual([]);
   expect(mallocNote(stripped, CAP)).toContain('MALLOC_TRIM_THRESHOLD_=4194304');
+});
+
+it("a node under a tight cap gets a heap for its whole budget, unless its size is the operator's choice", () => {
+  const env = { MALLOC_MMAP_THRESHOLD_: '262144' };
+  const [[, args]] = restartsOf({ env }, CAP, CAP / 2);
+  expect(args).toEqual(['/node', '--flag', '--max-old-space-size=320', 'main.js', 'server']);
+  const own = '--max-old-space-size=200';
+  expect(restartsOf({ env: { ...env, NODE_OPTIONS: own } }, CAP, CAP / 2)).toEqual([]);
+  expect(restartsOf({ env, execArgv: [own] }, CAP, CAP / 2)).toEqual([]);
 });
 
 it.each<[string, Partial<Program>, number?]>([

@@ -1,7 +1,7 @@
-// By default glibc keeps the freed buffers of long values, up to 200 MB of them. Only the environment in
-// which a process starts can change that.
+// Two defaults do not fit a tight cap of memory, and only the start of a process can change them. glibc keeps
+// up to 200 MB of freed buffers. Node.js limits its heap to half the cap, which is less than a node's budget.
 
-import { cgroupLimit } from '../settings/config/index.js';
+import { cgroupLimit, HEAP_BYTES, heapNeededWithin } from '../settings/config/index.js';
 
 const THRESHOLDS = { MALLOC_MMAP_THRESHOLD_: '262144', MALLOC_TRIM_THRESHOLD_: '4194304' };
 /** Each of glibc's arenas keeps free memory of its own, and there may be eight for each processor. */
@@ -29,17 +29,30 @@ export function lackingMallocVariables(env = process.env, capBytes = cgroupLimit
     : { ...THRESHOLDS, MALLOC_ARENA_MAX: env['MALLOC_ARENA_MAX'] ?? ARENAS };
 }
 
+/** The flag for a heap that has room for the cache and the ledger. An operator's own choice is kept. */
+function lackingFlags({ env, execArgv }: Program, capBytes: number, heapBytes: number): string[] {
+  const isChosen = /--max[-_](old[-_]space|heap)[-_]size/.test(`${env['NODE_OPTIONS']} ${execArgv}`);
+  const needed = heapNeededWithin(capBytes);
+  if (isChosen || capBytes >= TIGHT_BYTES || heapBytes >= needed) return [];
+  return [`--max-old-space-size=${Math.floor(needed / 2 ** 20)}`];
+}
+
 /**
- * Replaces this process with the same program, under the same process id, if it lacks the variables. Call
- * this before any input is read. Does nothing if that would close an inherited channel or file.
+ * Replaces this process with the same program, under the same process id, if it lacks variables or flags.
+ * Call this before any input is read. Does nothing if that would close an inherited channel or file.
  */
-export function restartWithMallocVariables(program: Program = process, capBytes = cgroupLimit()): void {
+export function restartToFitCap(
+  program: Program = process,
+  capBytes = cgroupLimit(),
+  heapBytes = HEAP_BYTES,
+): void {
   const { execPath, execArgv, argv, env } = program;
   const lacking = lackingMallocVariables(env, capBytes);
-  if (Object.keys(lacking).length === 0 || RESTARTED in env) return;
+  const flags = lackingFlags(program, capBytes, heapBytes);
+  if (Object.keys(lacking).length + flags.length === 0 || RESTARTED in env) return;
   const namesOpenFile = [...argv, ...Object.values(env)].some((text) => /\/fd\/\d/.test(text ?? ''));
   if (program.channel !== undefined || namesOpenFile) return;
-  const args = [execPath, ...execArgv, ...argv.slice(1)];
+  const args = [execPath, ...execArgv, ...flags, ...argv.slice(1)];
   program.execve?.(execPath, args, { ...env, ...lacking, [RESTARTED]: 'yes' });
 }
 
