@@ -113,13 +113,13 @@ it('a script that is sent on to the next leader leaves no drafts and no records 
   const { first, second, world } = scene;
   scene.ask(first, 'SET n 0');
   const used = new Map<string, WeakRef<object>>();
-  const undo = replace(
+  const undo = replace<Operation, [object, unknown], unknown>(
     Operation.prototype,
     'runOn',
     (runOn) =>
-      function (this: Operation, overlay, work) {
+      function (overlay, work) {
         used.set('drafts', new WeakRef(overlay)).set('record', new WeakRef(this.places[0].record!));
-        return runOn.call(this, overlay, work) as never;
+        return runOn.call(this, overlay, work);
       },
   );
   const done = vi.fn();
