@@ -193,8 +193,10 @@ export class StoreBench {
 
   /** The payload after the disk was asked, if need be. */
   read(key: string): string | null | undefined {
-    this.store.unpin(this.pinLoaded(key));
-    return this.seen(key);
+    const entry = this.pinLoaded(key);
+    const payload = this.seen(key);
+    this.store.unpin(entry);
+    return payload;
   }
 
   private watched(engine: MemoryEngine): StorageEngine {
