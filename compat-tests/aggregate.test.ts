@@ -29,7 +29,8 @@ beforeAll(async () => {
     { length: DOCUMENTS },
     (_, n) => `HSET sale:${n} n ${n} note ${'x'.repeat(2500)}`,
   );
-  await ask(nodes[1], 'FT.CREATE sales PREFIX 1 sale: SCHEMA n NUMERIC', ...writes);
+  // So many writes through another node would move the lead there.
+  await ask(nodes[0], 'FT.CREATE sales PREFIX 1 sale: SCHEMA n NUMERIC', ...writes);
 });
 afterAll(() => cluster.stop());
 

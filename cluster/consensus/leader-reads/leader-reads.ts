@@ -1,6 +1,7 @@
 import type { NodePart } from '../../node-part.js';
 import { NOBODY, ONLY_GROUP, QUORUM, servesLevel } from '../../ring/index.js';
 import { lacksWriters, MAX_WAIT_MS, type PeerId } from '../../rpc/index.js';
+import { otherReplicas } from '../leader/round-time.js';
 import { Asked, LEADER_READ_QUERY, type ReadJobs, type ReadsWorld, Told } from './read-jobs.js';
 
 const NO_MAJORITY =
@@ -16,6 +17,11 @@ interface LeaderRead {
   readonly isRepeatable: boolean;
   /** True if a script or transaction waits for the read. Neither it nor those behind it may time out. */
   readonly isEnclosed: boolean;
+  /**
+   * Set if the read is of something that stays on a former leader, such as a cursor. Returns true for the
+   * result of a node that lacks it. The replicas are then asked one by one.
+   */
+  readonly isMiss?: ((result: string) => boolean) | undefined;
   /** Returns false once the client has left. */
   isWanted(): boolean;
   done(failure: string | null, result: string): void;
@@ -23,11 +29,14 @@ interface LeaderRead {
 
 interface Asking {
   readonly read: LeaderRead;
+  /** The read's name, a space and the request. */
   readonly question: string;
   readonly sinceMs: number;
   /** When this node last had a majority during the read. */
   majorityMs: number;
   tries: number;
+  /** Set after a miss on the leader: its result, and the replicas that have yet to be asked. */
+  miss?: { readonly result: string; readonly unasked: PeerId[] };
 }
 
 /**
@@ -49,7 +58,7 @@ export class LeaderReads implements NodePart {
 
   start(read: LeaderRead): void {
     const { clock, requests } = this.world;
-    const question = `${Asked.Directly}${this.process}.${requests.next()} ${read.request}`;
+    const question = `${this.process}.${requests.next()} ${read.request}`;
     const sinceMs = clock.elapsed();
     this.ask({ read, question, sinceMs, majorityMs: sinceMs, tries: 0 });
   }
@@ -66,7 +75,8 @@ export class LeaderReads implements NodePart {
 
   private ask(asking: Asking, member = this.memberFor(asking)): void {
     const { node } = this.world;
-    const { read, question } = asking;
+    const { read, miss } = asking;
+    const question = (miss === undefined ? Asked.Directly : Asked.AsFormerLeader) + asking.question;
     const take = (answer: string): void => this.take(asking, member, answer);
     if (member === NOBODY) take(Told.NotBegun);
     else if (member === node.topology.self) this.jobs.answer(question, take);
@@ -81,12 +91,24 @@ export class LeaderReads implements NodePart {
     const { read } = asking;
     const { slow, firstLive } = this.world.node.topology;
     if (read.isEnclosed && this.hasMajority && !answer.startsWith(Told.Done)) this.world.progress.made();
-    const isStuck = slow[member] === 1 && firstLive[ONLY_GROUP] !== member;
-    if (answer[0] === Told.Done) read.done(null, answer.slice(1));
+    const isStuck = slow[member] === 1 && firstLive[ONLY_GROUP] !== member && asking.miss === undefined;
+    if (answer[0] === Told.Done && read.isMiss?.(answer.slice(1)))
+      this.askNextReplica(asking, answer.slice(1));
+    else if (answer[0] === Told.Done) read.done(null, answer.slice(1));
+    else if (answer === Told.NotBegun && asking.miss) this.askNextReplica(asking, asking.miss.result);
     else if (answer === Told.Lost && !read.isRepeatable) read.done(REPLY_LOST, '');
     // A read that has passed its barrier may finish where it is, even if another node takes the lead.
     else if (answer === Told.Running && read.isWanted() && !isStuck) this.ask(asking, member);
     else this.paused.push(asking);
+  }
+
+  private askNextReplica(asking: Asking, result: string): void {
+    const { topology } = this.world.node;
+    const own = topology.isReplica[ONLY_GROUP] === 1 ? [topology.self] : [];
+    asking.miss ??= { result, unasked: [...own, ...otherReplicas(topology, ONLY_GROUP)] };
+    const member = asking.miss.unasked.shift();
+    if (member === undefined) asking.read.done(null, result);
+    else this.ask(asking, member);
   }
 
   /** Every second try goes through a peer, which may reach a leader that this node takes for dead. */

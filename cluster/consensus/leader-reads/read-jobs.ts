@@ -6,8 +6,11 @@ import type { ReadBarrier } from './read-barrier.js';
 /** The query that starts a read on the leader, or asks for its result. The number must never change. */
 export const LEADER_READ_QUERY = 33;
 
-/** The first character of a question. The read's name, a space and the request follow. */
-export const Asked = { Directly: 'd', ThroughPeer: 'p' } as const;
+/**
+ * The first character of a question. The read's name, a space and the request follow. `AsFormerLeader` runs
+ * the read at once, without a barrier. Unless it leads, 0.24.0 answers that with `NotBegun`.
+ */
+export const Asked = { Directly: 'd', ThroughPeer: 'p', AsFormerLeader: 'f' } as const;
 /** The first character of an answer. The result follows `Done`. `Lost` means that the read may have run. */
 export const Told = { Done: 'D', Running: 'R', NotBegun: 'N', Lost: 'L' } as const;
 
@@ -61,12 +64,14 @@ export class ReadJobs {
     const known = this.jobs.get(name);
     const { self } = this.world.node.topology;
     const hasBegun = known !== undefined && !this.waiting.has(known);
-    if (!hasBegun && this.barrier.leader !== self) return this.passOn(question, reply);
+    const needsLead = question[0] !== Asked.AsFormerLeader;
+    if (!hasBegun && needsLead && this.barrier.leader !== self) return this.passOn(question, reply);
     const job = known ?? this.add(name, question.slice(name.length + 2));
     job.reply?.(Told.NotBegun);
     job.reply = reply;
     job.askedMs = this.world.clock.elapsed();
-    if (!hasBegun) this.check();
+    if (!hasBegun && needsLead) this.check();
+    else if (!hasBegun) this.begin(job);
     else if (job.state !== Told.Running) this.deliver(job);
   }
 
@@ -123,13 +128,15 @@ export class ReadJobs {
     this.barrier.check((isPassed) => {
       this.checkingUntilMs = 0;
       if (!isPassed) return;
-      for (const job of covered) {
-        if (!this.waiting.delete(job)) continue;
-        job.state = Told.Running;
-        this.run(job);
-      }
+      for (const job of covered) this.begin(job);
       this.check();
     });
+  }
+
+  private begin(job: Job): void {
+    if (!this.waiting.delete(job)) return;
+    job.state = Told.Running;
+    this.run(job);
   }
 
   private deliver(job: Job): void {

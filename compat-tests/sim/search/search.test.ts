@@ -111,6 +111,23 @@ it.each(SEARCHES)('%s is answered although both followers restart before it has 
   expect(reply()).toBe(due);
 });
 
+it.each(['first', 'second', 'third'] as const)(
+  'a cursor outlives a handover, through the %s node',
+  (which) => {
+    const scene = new SearchScene(1).indexed();
+    scene.ask(scene.first, 'HSET doc:2 color red', 'HSET doc:3 color red');
+    const opened = scene.ask(
+      scene[which],
+      'FT.AGGREGATE idx * LOAD 1 @__key SORTBY 1 @__key WITHCURSOR COUNT 1',
+    );
+    const [id] = /\d+(?=]$)/.exec(opened)!;
+    scene.putFirst(scene.second);
+    expect(scene.ask(scene[which], `FT.CURSOR READ idx ${id}`)).toBe(`[[3 [__key doc:2]] ${id}]`);
+    expect(scene.ask(scene[which], `FT.CURSOR DEL idx ${id}`)).toBe('OK');
+    expect(scene.ask(scene[which], `FT.CURSOR READ idx ${id}`)).toBe(`Cursor not found, id: ${id}`);
+  },
+);
+
 it('a node without a majority refuses to search and to create an index', () => {
   const scene = new SearchScene(1).indexed();
   scene.isolate(scene.first);

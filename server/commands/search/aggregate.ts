@@ -1,3 +1,4 @@
+import { NO_CURSOR } from '../../services/aggregate/index.js';
 import type { ServerCommandSpec } from '../../services/call/index.js';
 import { shown } from '../../services/search/index.js';
 import { indexRead } from './index-read.js';
@@ -18,7 +19,7 @@ const cursor: ServerCommandSpec = {
   arity: -2,
   flags: ['readonly', 'module'],
   summary: 'Reads or deletes the cursor of an aggregation',
-  note: 'A cursor works through any node, and is lost when the leader changes',
+  note: 'A cursor works through any node, and is lost when the node that led at its start stops',
   complexity: 'That of the subcommand',
   syntax: 'FT.CURSOR subcommand index cursor',
   run: (call) => call.reply.error(`ERR unknown subcommand '${shown(call.argv[1])}'`),
@@ -31,6 +32,7 @@ const cursor: ServerCommandSpec = {
       syntax: 'FT.CURSOR READ index cursor [COUNT count] [MAXIDLE milliseconds]',
       indexAt: 2,
       isRepeatable: false,
+      noCursor: NO_CURSOR.toRead,
       answer: (read) => read.server.aggregator.readCursor(read),
     }),
     indexRead({
@@ -41,6 +43,7 @@ const cursor: ServerCommandSpec = {
       syntax: 'FT.CURSOR DEL index cursor',
       indexAt: 2,
       isRepeatable: false,
+      noCursor: NO_CURSOR.toDelete,
       isLight: true,
       answer: (read) => read.server.aggregator.deleteCursor(read),
     }),

@@ -41,6 +41,8 @@ export interface Reading {
   readonly unknown?: string;
   /** False if a second run would give another reply. */
   readonly isRepeatable?: false;
+  /** The start of the error of a node that lacks the command's cursor. A former leader may still have it. */
+  readonly noCursor?: string;
   /** True if the command reads no documents, and so waits neither for a fill nor for a turn. */
   readonly isLight?: true;
   answer(read: IndexRead): void;
@@ -63,6 +65,7 @@ export function indexRead(
 export function askLeader(call: ServerCall, argv: readonly string[], done: (reply: string) => void): void {
   const { server, client, rights, isInner } = call;
   const spec = call.row.spec as ReadingSpec;
+  const { noCursor } = spec;
   const isRepeatable = spec.isRepeatable !== false;
   const topology = server.topology();
   if (topology !== null && (!topology.unsharded || topology.clusterLevel < ClusterLevel.Modules))
@@ -76,6 +79,7 @@ export function askLeader(call: ServerCall, argv: readonly string[], done: (repl
       request,
       isRepeatable,
       isEnclosed: isInner,
+      isMiss: noCursor === undefined ? undefined : (reply) => reply.startsWith(`-${noCursor}`),
       // A client that has only closed its sending side still reads its replies.
       isWanted: () => !client.hasLeft || server.clients.has(client.id),
       done: (failure, reply) => {

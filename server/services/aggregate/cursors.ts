@@ -6,6 +6,8 @@ import type { Page, Result } from './result.js';
 
 /** A further cursor on the same index is refused. */
 export const CURSORS_PER_INDEX = 128;
+/** The errors for an unknown cursor. */
+export const NO_CURSOR = { toRead: 'Cursor not found', toDelete: 'Cursor does not exist' } as const;
 /** The estimated memory of a cursor and its timer, without its rows. */
 const CURSOR_BYTES = 1024;
 /** Ids are random, so that a new leader does not take a former leader's cursor for one of its own. */
@@ -62,7 +64,7 @@ export class Cursors {
   /** `words` may change the cursor's options. */
   next(index: string, id: number, words: Words): Page {
     const cursor = this.open.get(id);
-    if (cursor?.index !== index) throw new CommandError(`Cursor not found, id: ${id}`);
+    if (cursor?.index !== index) throw new CommandError(`${NO_CURSOR.toRead}, id: ${id}`);
     const options = { ...cursor.options };
     readCursorOptions(words, options);
     if (!words.isDone) throw words.unknown();
@@ -75,7 +77,7 @@ export class Cursors {
 
   delete(index: string, id: number): void {
     const cursor = this.open.get(id);
-    if (cursor?.index !== index) throw new CommandError('Cursor does not exist');
+    if (cursor?.index !== index) throw new CommandError(NO_CURSOR.toDelete);
     this.clock.clearTimer(cursor.timer);
     this.bytes -= cursor.result.bytes + CURSOR_BYTES;
     this.open.delete(id);

@@ -1,3 +1,4 @@
 // The pipeline of FT.AGGREGATE, and its cursors. It is fed with hits, and knows no storage.
 
 export { Aggregator } from './aggregator.js';
+export { NO_CURSOR } from './cursors.js';
