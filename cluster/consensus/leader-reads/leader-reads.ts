@@ -37,6 +37,8 @@ interface Asking {
   tries: number;
   /** Set after a miss on the leader: its result, and the replicas that have yet to be asked. */
   miss?: { readonly result: string; readonly unasked: PeerId[] };
+  /** True if one of those replicas has not answered, and so may have run the read. */
+  isInDoubt?: boolean;
 }
 
 /**
@@ -95,8 +97,10 @@ export class LeaderReads implements NodePart {
     if (answer[0] === Told.Done && read.isMiss?.(answer.slice(1)))
       this.askNextReplica(asking, answer.slice(1));
     else if (answer[0] === Told.Done) read.done(null, answer.slice(1));
-    else if (answer === Told.NotBegun && asking.miss) this.askNextReplica(asking, asking.miss.result);
-    else if (answer === Told.Lost && !read.isRepeatable) read.done(REPLY_LOST, '');
+    else if (answer !== Told.Running && asking.miss) {
+      asking.isInDoubt ||= answer === Told.Lost;
+      this.askNextReplica(asking, asking.miss.result);
+    } else if (answer === Told.Lost && !read.isRepeatable) read.done(REPLY_LOST, '');
     // A read that has passed its barrier may finish where it is, even if another node takes the lead.
     else if (answer === Told.Running && read.isWanted() && !isStuck) this.ask(asking, member);
     else this.paused.push(asking);
@@ -107,8 +111,9 @@ export class LeaderReads implements NodePart {
     const own = topology.isReplica[ONLY_GROUP] === 1 ? [topology.self] : [];
     asking.miss ??= { result, unasked: [...own, ...otherReplicas(topology, ONLY_GROUP)] };
     const member = asking.miss.unasked.shift();
-    if (member === undefined) asking.read.done(null, result);
-    else this.ask(asking, member);
+    if (member !== undefined) this.ask(asking, member);
+    else if (asking.isInDoubt) asking.read.done(REPLY_LOST, '');
+    else asking.read.done(null, result);
   }
 
   /** Every second try goes through a peer, which may reach a leader that this node takes for dead. */

@@ -128,6 +128,22 @@ it.each(['first', 'second', 'third'] as const)(
   },
 );
 
+it.each([
+  ['first', /^\[\[2 \[__key doc:2]] 0]$/],
+  ['third', /^NOQUORUM the reply .* was lost/],
+] as const)('the cursor of the third node is sought while the %s node is silent', (silent, due) => {
+  const scene = new SearchScene(1).indexed();
+  const { second, third } = scene;
+  scene.ask(second, 'HSET doc:2 color red');
+  scene.putFirst(third);
+  const opened = scene.ask(second, 'FT.AGGREGATE idx * LOAD 1 @__key SORTBY 1 @__key WITHCURSOR COUNT 1');
+  const [id] = /\d+(?=]$)/.exec(opened)!;
+  scene.putFirst(second);
+  scene.ask(second, COUNT);
+  scene[silent].freeze();
+  expect(scene.ask(second, `FT.CURSOR READ idx ${id}`)).toMatch(due);
+});
+
 it('a node without a majority refuses to search and to create an index', () => {
   const scene = new SearchScene(1).indexed();
   scene.isolate(scene.first);
