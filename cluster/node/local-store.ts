@@ -85,6 +85,7 @@ export class LocalStore {
         isExact: () => this.recounter.isRight && this.isUnharmed,
         hasFailed: () => this.store.writeError !== null,
         newLap: newNumber,
+        hasRow: (key) => inputs.engine.getManyNow([key])[0] !== undefined,
       },
       saved.summaries?.journal,
     );

@@ -1,6 +1,7 @@
 import type { WriteBatch } from '../engine/index.js';
 import { type CommitJournal, DATABASES, jsonRow, type RecordEntry } from '../records/index.js';
 import { SLOTS } from '../values/index.js';
+import { LaneTail } from './lane-tail.js';
 import { LEAVES, leafOf } from './slot-trees.js';
 import type { JournalPlace, Summaries, SummaryListener } from './summaries.js';
 import { COUNTS_ROW, type JournalHead, SummaryRowWriter, summaryRowKey } from './summary-rows.js';
@@ -28,6 +29,8 @@ export interface SummaryJournalWorld {
   readonly hasFailed: () => boolean;
   /** Returns a random number below 2^48. */
   readonly newLap: () => number;
+  /** Whether the disk has this row. It may block, and throws if the disk cannot be read. */
+  readonly hasRow: (key: Buffer) => boolean;
 }
 
 /**
@@ -44,6 +47,7 @@ export class SummaryJournal implements CommitJournal, SummaryListener {
   private readonly leaves = new ChangedLeaves();
   private readonly flushed: number[] = [];
   private readonly row = new SummaryRowWriter();
+  private readonly tails = [0, 1].map((lane) => new LaneTail(lane, (key) => this.world.hasRow(key)));
   /** Where the row of the commit that is being filled goes. Undefined if it has none. */
   private filling: JournalPlace | undefined;
   private hasHead: boolean;
@@ -60,10 +64,11 @@ export class SummaryJournal implements CommitJournal, SummaryListener {
     this.hasHead = place !== undefined;
   }
 
-  /** Whether a commit is needed to complete or withdraw the journal, even if no record changes. */
+  /** Whether a commit is needed to complete, trim or withdraw the journal, even if no record changes. */
   get wantsCommit(): boolean {
     if (this.world.hasFailed()) return false;
-    return this.world.isExact() ? !this.hasHead || this.place === undefined : this.hasHead;
+    if (!this.world.isExact()) return this.hasHead;
+    return !this.hasHead || this.place === undefined || this.tails.some(({ isDue }) => isDue);
   }
 
   changed(db: number, slot: number, leaf: number): void {
@@ -106,9 +111,12 @@ export class SummaryJournal implements CommitJournal, SummaryListener {
   }
 
   addTo(batch: WriteBatch): void {
-    const { filling } = this;
     if (this.dropsHead) batch.del(COUNTS_ROW);
-    if (filling === undefined) return;
+    if (this.filling !== undefined) this.addRow(batch, this.filling);
+    if (this.hasHead) for (const tail of this.tails) tail.trim(batch);
+  }
+
+  private addRow(batch: WriteBatch, filling: JournalPlace): void {
     const { lane, lap } = filling;
     const { isMeasured, mayBeTooHigh } = this.summaries.counts;
     const isCurrent = filling === this.place;
@@ -116,10 +124,12 @@ export class SummaryJournal implements CommitJournal, SummaryListener {
       summaryRowKey(lane, filling.index++),
       this.row.take(filling, isCurrent && isMeasured && !mayBeTooHigh),
     );
+    this.tails[lane].wrote(filling);
     if (filling.cursor < END || !isCurrent) return;
     const head: JournalHead = { lane, lap, rows: filling.index, nextLap: this.world.newLap() };
     batch.put(COUNTS_ROW, jsonRow(head));
     this.hasHead = true;
+    this.tails[lane].lapEnded(head);
     this.place = { lane: 1 - lane, lap: head.nextLap, index: 0, cursor: 0 };
   }
 
