@@ -80,6 +80,8 @@ export class Sweeper {
    * have renewed them.
    */
   isHeld: () => boolean = () => false;
+  /** Whether the disk may still have values that were flushed. A flush of an empty database leaves none. */
+  hasFlushedValues = false;
   /** The row at which the next sweep for flushed records starts; null if none is scheduled. */
   private flushFrom: Buffer | null = null;
   /**
@@ -129,7 +131,7 @@ export class Sweeper {
    * stopped.
    */
   start(flushing: readonly number[]): void {
-    if (flushing.length > 0) this.flushed(flushing);
+    if (flushing.length > 0) this.flushed(flushing, 0, false);
     this.planSweep();
   }
 
@@ -162,8 +164,10 @@ export class Sweeper {
 
   /**
    * Reports that these databases were flushed, and starts a pass over the whole disk to delete their records.
+   * Unless `isCounted`, they may have had more than `keys` keys.
    */
-  flushed(dbs: readonly number[], keys = 0): void {
+  flushed(dbs: readonly number[], keys = 0, isCounted = true): void {
+    this.hasFlushedValues ||= keys > 0 || !isCounted;
     this.unswept += keys;
     for (const db of dbs) this.flushedDbs.add(db);
     this.store.putRow(FLUSHING_ROW, jsonRow([...this.flushedDbs]));
@@ -325,6 +329,7 @@ export class Sweeper {
   private allFlushed(): void {
     this.flushedDbs.clear();
     this.unswept = 0;
+    this.hasFlushedValues = false;
     this.store.putRow(FLUSHING_ROW, null);
   }
 

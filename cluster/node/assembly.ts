@@ -393,6 +393,7 @@ export class Assembly {
     return new AntiEntropy(this.context, this.records.summaries, this.records.hlc, {
       ready: () => this.records.recounter.known,
       exact: () => this.records.isUnharmed,
+      hasFlushedValues: () => this.sweeper.hasFlushedValues,
       handedOver: (peer) => this.hints.countOf(topology().members[peer].name) === 0,
       interval: repairInterval,
       throttle: () => repairThrottle(this.pace.isIdle),
@@ -446,7 +447,7 @@ export class Assembly {
     const { settings, shownByPolicy } = this.inputs;
     const listener = {
       flushed: (dbs: readonly number[]) => {
-        this.sweeper.flushed(dbs, this.records.counts.takeCleared());
+        this.sweeper.flushed(dbs, this.records.counts.takeCleared(), this.records.recounter.known);
         this.changes.flushed();
       },
       unreadable: (error: Error) => this.filling.unreadable(error),

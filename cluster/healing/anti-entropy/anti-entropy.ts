@@ -24,6 +24,11 @@ export interface AntiEntropyOptions {
    */
   readonly exact: () => boolean;
   /**
+   * Whether flushed values may still be on disk. They are in no leaf, and only a load of their row frees
+   * their pages.
+   */
+  readonly hasFlushedValues?: () => boolean;
+  /**
    * Whether this node has no hints left for the peer. Anything that the peer still lacks is then left to
    * repair.
    */
@@ -150,7 +155,7 @@ export class AntiEntropy {
       peerTime: this.peerTime,
       ready: options.ready,
       isIdle: () => options.pace.isIdle === true,
-      exact: () => options.ready() && options.exact(),
+      exact: () => options.ready() && options.exact() && options.hasFlushedValues?.() !== true,
       past: new TreeSnapshots(summaries.trees, () => options.ready() && options.exact()),
       shared: (peer: PeerId) => this.shared(peer),
       isReplica: (slot: number) => topology().isReplica[slot] === 1,

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { andIfLong } from '../../harness/long.js';
+import { COMMANDS_DB } from '../commands/sim-server.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import { crashedSummaries } from './crashed-summaries.js';
 import { Growth } from './growth.js';
@@ -29,6 +30,34 @@ it('a refill waits for a disk that stalls', () => {
 
 it('a refill keeps the writers of records and the members of a large collection', () => {
   expect(refillOfLocalNumbers(1)).toEqual([]);
+});
+
+it('a copy over flushed rows that are not swept yet frees their pages', () => {
+  const scene = new ThreeNodes(1, { cacheBytes: 0, hintWindowSeconds: 1, maxHintsBytes: 0 });
+  const { world, first, third } = scene;
+  const names = (count: number, each: (i: number) => string): string =>
+    Array.from({ length: count }, (_, i) => each(i)).join(' ');
+  const pages = (): number => third.disk.rowsOfKind('e'.charCodeAt(0)).length;
+  const addLarge = `SADD {a}large ${names(2500, (i) => `member${i}`)}`;
+  // The sweep meets the keys of `{b}` first, and needs some seconds for them.
+  for (let part = 0; part < 12; part++) scene.ask(first, `MSET ${names(1000, (i) => `{b}${part}.${i} v`)}`);
+  scene.ask(first, addLarge);
+  world.runFor(NOTICED_MS);
+  expect(pages()).toBeGreaterThan(0);
+  third.crash();
+  world.runFor(NOTICED_MS);
+  expect(scene.ask(first, 'FLUSHDB', addLarge)).toBe('OK 2500');
+  world.runFor(NOTICED_MS);
+  third.start();
+  world.runUntil(() => third.instance?.assembly.sweeper.isFlushDone === false);
+  world.runUntil(() => world.whole);
+  scene.ask(third, 'KV.REPAIR');
+  world.runUntil(() => third.instance!.assembly.records.counts.total(COMMANDS_DB) === 1);
+  expect(third.instance!.assembly.sweeper.isFlushDone).toBe(false);
+  world.runFor(NOTICED_MS);
+  expect(scene.ask(first, 'DEL {a}large')).toBe('1');
+  world.runFor(40_000);
+  expect(pages()).toBe(0);
 });
 
 function grown(scene = new ThreeNodes(1), supportedLevel?: number): ThreeNodes {
