@@ -140,8 +140,8 @@ export class Bodies implements PageDisk {
    */
   wrote: BodyFormat | undefined;
   /**
-   * Counts the disk reads with which loads of large values have continued after their first one. While it
-   * rises, a long load is advancing.
+   * Counts the disk reads with which loads have continued after their first one: in a large value, or in a
+   * damaged table. While it rises, a long load is advancing.
    */
   continuedLoads = 0;
   /**

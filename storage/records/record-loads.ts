@@ -127,6 +127,7 @@ export class RecordLoads {
         // At least one row is damaged. Read each half of the keys separately, so that the other rows still
         // load.
         const half = entries.length >> 1;
+        this.stored.continuedLoads++;
         return this.readAll(entries.slice(0, half), () => this.readAll(entries.slice(half), done));
       }
       for (let i = 0; i < entries.length; i++) this.end(entries[i], error, error ? undefined : values[i]);

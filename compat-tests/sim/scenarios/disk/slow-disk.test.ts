@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { judge } from '../../checks/judgement.js';
+import { NOTICED_MS, ThreeNodes } from '../../unsharded/three-nodes.js';
 import type { Outcome } from '../../world/sim-call.js';
 import type { SimNode } from '../../world/sim-node.js';
 import { SimWorld } from '../../world/sim-world.js';
@@ -62,4 +63,16 @@ it('a node with a disk backlog delays forwarded writes, and still answers reads'
   coordinator.disk.delay = () => 1;
   world.runUntil(() => outcomes.length > 0, 2 * STUCK_MS);
   expect(outcomes).toMatchObject([{ failure: null }]);
+});
+
+it('a read waits while a slow disk reads the rows of a damaged table one by one', () => {
+  const scene = new ThreeNodes(1, { cacheBytes: 0 });
+  const keys = Array.from({ length: 400 }, (_, i) => `key${i}`);
+  scene.ask(scene.first, `MSET ${keys.join(' v ')} v`);
+  scene.world.runFor(NOTICED_MS);
+  const { engine } = scene.third.instance!.assembly.store;
+  const getMany = engine.getMany.bind(engine);
+  engine.getMany = (rows, done) => getMany(rows, (_, values) => done(new Error('Corruption: block'), values));
+  scene.third.disk.delay = () => 10;
+  expect(scene.ask(scene.third, 'KV.CONSISTENCY READ ONE', `EXISTS ${keys.join(' ')}`)).toBe('OK 400');
 });
