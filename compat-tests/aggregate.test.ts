@@ -1,6 +1,6 @@
 // FT.AGGREGATE and its cursors on three nodes. `server/services/aggregate` tests the pipeline itself.
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { asked, leaderFirst } from './harness/cluster-sight.js';
+import { asked, leaderFirst, leaderOf, MOVE_MS, until } from './harness/cluster-sight.js';
 import { parseReply, type Reply } from './harness/replies.js';
 import { RingCluster, type RingNode } from './harness/servers.js';
 
@@ -92,6 +92,18 @@ it('a cursor needs the rights to the index that it was opened on', async () => {
   expect(await ask(leader, 'FT.ALTER all SCHEMA ADD more TAG', `FT.CURSOR DEL all ${id}`)).toBe('OK');
   await ask(leader, 'FT.DROPINDEX all', `FT.CREATE all ${own}`);
   expect(await asGuest(`FT.CURSOR READ all ${other}`)).toMatch(/^-Cursor not found/);
+});
+
+it('a cursor outlives a lead that follows the writers', async () => {
+  const id = await openCursor('sales');
+  const [, writer, reader] = nodes;
+  const hasMoved = async (): Promise<boolean> => {
+    await ask(writer, ...Array(200).fill('INCR writes'));
+    return (await leaderOf([reader, ...nodes])) === writer;
+  };
+  await until('the lead has moved', hasMoved, MOVE_MS);
+  expect(await ask(reader, `FT.CURSOR READ sales ${id}`)).toEqual([[DOCUMENTS, ['n', '1']], 0]);
+  nodes = await leaderFirst([reader, ...nodes.slice(0, 2)]);
 });
 
 it('a new leader aggregates all documents, and says that a cursor is gone', async () => {

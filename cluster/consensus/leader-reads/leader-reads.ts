@@ -35,10 +35,16 @@ interface Asking {
   /** When this node last had a majority during the read. */
   majorityMs: number;
   tries: number;
-  /** Set after a miss on the leader: its result, and the replicas that have yet to be asked. */
-  miss?: { readonly result: string; readonly unasked: PeerId[] };
-  /** True if one of those replicas has not answered, and so may have run the read. */
-  isInDoubt?: boolean;
+  miss?: Miss;
+}
+
+/** The search among the replicas for something that the leader lacks. */
+interface Miss {
+  /** The leader's result, which stands if no replica has a better one. */
+  readonly result: string;
+  readonly unasked: PeerId[];
+  /** True if a replica has not answered, and so may have run the read. */
+  isInDoubt: boolean;
 }
 
 /**
@@ -90,29 +96,37 @@ export class LeaderReads implements NodePart {
   }
 
   private take(asking: Asking, member: PeerId, answer: string): void {
-    const { read } = asking;
-    const { slow, firstLive } = this.world.node.topology;
-    if (read.isEnclosed && this.hasMajority && !answer.startsWith(Told.Done)) this.world.progress.made();
-    const isStuck = slow[member] === 1 && firstLive[ONLY_GROUP] !== member && asking.miss === undefined;
-    if (answer[0] === Told.Done && read.isMiss?.(answer.slice(1)))
-      this.askNextReplica(asking, answer.slice(1));
-    else if (answer[0] === Told.Done) read.done(null, answer.slice(1));
-    else if (answer !== Told.Running && asking.miss) {
-      asking.isInDoubt ||= answer === Told.Lost;
-      this.askNextReplica(asking, asking.miss.result);
+    const { read, miss } = asking;
+    if (answer[0] === Told.Done) return this.takeResult(asking, answer.slice(1));
+    if (read.isEnclosed && this.hasMajority) this.world.progress.made();
+    if (answer === Told.Running) this.keepWaiting(asking, member);
+    else if (miss !== undefined) {
+      miss.isInDoubt ||= answer === Told.Lost;
+      this.askNextReplica(asking, miss);
     } else if (answer === Told.Lost && !read.isRepeatable) read.done(REPLY_LOST, '');
-    // A read that has passed its barrier may finish where it is, even if another node takes the lead.
-    else if (answer === Told.Running && read.isWanted() && !isStuck) this.ask(asking, member);
     else this.paused.push(asking);
   }
 
-  private askNextReplica(asking: Asking, result: string): void {
+  private takeResult(asking: Asking, result: string): void {
+    if (!asking.read.isMiss?.(result)) return asking.read.done(null, result);
     const { topology } = this.world.node;
     const own = topology.isReplica[ONLY_GROUP] === 1 ? [topology.self] : [];
-    asking.miss ??= { result, unasked: [...own, ...otherReplicas(topology, ONLY_GROUP)] };
-    const member = asking.miss.unasked.shift();
+    asking.miss ??= { result, unasked: [...own, ...otherReplicas(topology, ONLY_GROUP)], isInDoubt: false };
+    this.askNextReplica(asking, asking.miss);
+  }
+
+  /** A read that has passed its barrier may finish where it is, even if another node takes the lead. */
+  private keepWaiting(asking: Asking, member: PeerId): void {
+    const { slow, firstLive } = this.world.node.topology;
+    const isStuck = slow[member] === 1 && firstLive[ONLY_GROUP] !== member && asking.miss === undefined;
+    if (asking.read.isWanted() && !isStuck) this.ask(asking, member);
+    else this.paused.push(asking);
+  }
+
+  private askNextReplica(asking: Asking, { result, unasked, isInDoubt }: Miss): void {
+    const member = unasked.shift();
     if (member !== undefined) this.ask(asking, member);
-    else if (asking.isInDoubt) asking.read.done(REPLY_LOST, '');
+    else if (isInDoubt) asking.read.done(REPLY_LOST, '');
     else asking.read.done(null, result);
   }
 
