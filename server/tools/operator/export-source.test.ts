@@ -19,3 +19,14 @@ it.each([
   );
   expect(notes).toEqual([expect.stringMatching(`^${due} .*idx.* are left out`)]);
 });
+
+it.each([
+  ["ERR unknown command 'FT._LIST', with args beginning with: ", 0],
+  ["NOPERM this user has no permissions to run the 'ft._list' command", 1],
+])('an export warns only if the server may have indexes that it cannot list: %s', async (line, warnings) => {
+  const callBuffer = vi.fn().mockRejectedValue(new ReplyError(line));
+  const [lacks, warn] = [vi.fn(), vi.fn()];
+  expect(await searchCommands({ callBuffer } as unknown as Redis, lacks, warn)).toEqual([]);
+  expect(lacks).not.toHaveBeenCalled();
+  expect(warn).toHaveBeenCalledTimes(warnings);
+});

@@ -71,7 +71,7 @@ export async function libraryCommands(
 
 /**
  * Returns the commands that create RingKV's search indexes, in forms that are safe to repeat. Calls `warn`
- * for those of a Redis, which shows no such commands.
+ * for those of a Redis, which shows no such commands, and if the user may not list indexes.
  */
 export async function searchCommands(
   redis: Redis,
@@ -79,6 +79,8 @@ export async function searchCommands(
   warn: (what: string) => void,
 ): Promise<readonly Buffer[]> {
   const names = await replyOrRefusal(() => redis.callBuffer('FT._LIST'));
+  if (names instanceof Error && names.message.startsWith('NOPERM'))
+    warn(`search indexes, if there are any, are left out: ${names.message}`);
   if (!Array.isArray(names) || names.length === 0) return [];
   const commands = await replyOrRefusal(() => redis.callBuffer('KV.INDEXES'));
   if (commands instanceof Error) {
