@@ -271,6 +271,7 @@ describe('a wrong setting', () => {
     for (const [line, text] of [
       ['databases 999', "databases is '999' in"],
       ['nonsense 1', "unknown setting 'nonsense' in"],
+      ['search.reader-threads 4', "unknown setting 'search.reader-threads' in"],
     ]) {
       writeFileSync(config, `# a comment\n\n${line}\n`);
       const { code, said } = await startWith({ config });

@@ -24,7 +24,8 @@ export interface ConfigLine {
 export function parseLine(text: string, source: string): ConfigLine | undefined {
   const line = text.trim();
   if (line === '' || line.startsWith('#')) return undefined;
-  const parts = /^([\w-]+)\s*(.*)$/s.exec(line);
+  // Valkey names a module's setting with a dot, as in `search.reader-threads`.
+  const parts = /^([\w-]+(?:\.[\w-]+(?=\s))?)\s*(.*)$/s.exec(line);
   if (parts === null)
     throw new Error(`${source} cannot be read: write it as a setting name followed by its value`);
   const [, name, rest] = parts;
