@@ -61,7 +61,7 @@ export function addImportCommands(program: Command, wholeNumber: (text: string) 
     .description(
       'finish `import --follow`: pause writes on the source, wait until the last ones are copied, and compare source and target',
     )
-    .option('--timeout <seconds>', 'give up after this time, and unpause the source', wholeNumber, 30)
+    .option('--timeout <seconds>', 'give up if a stage takes longer, and unpause the source', wholeNumber, 30)
     .option(
       '--pause <seconds>',
       'how long writes stay paused on the source after a successful switch',

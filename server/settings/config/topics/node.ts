@@ -71,7 +71,7 @@ export const NODE = {
   rebuild: row(
     yesNo(),
     'no',
-    'If the database is damaged or does not open, move it aside (`db.broken-1` in the data folder) and refill it from the other nodes.',
+    'If the database does not open, or the node has found it damaged, move it aside (`db.broken-1` in the data folder) and refill it from the other nodes.',
   ),
   config: row(text(), '', 'Config file with lines `name value`.'),
   'log-level': row(
