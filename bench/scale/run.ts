@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';
 import { Redis } from 'ioredis';
+import { leaderOf } from '../../compat-tests/harness/cluster-sight.js';
 import { RingCluster } from '../../compat-tests/harness/servers.js';
 import { filledKey } from '../fill.js';
 import { Kvrocks } from '../kvrocks.js';
@@ -105,13 +106,18 @@ function load(): Promise<void> {
   return copiesUnderLoad(report, sizes[0] / 2, VALUE_BYTES);
 }
 
+async function fillForScan(port: number): Promise<void> {
+  await fillRandomly(port, SCANNED.many, VALUE_BYTES);
+  const client = new Redis(port, '127.0.0.1', { db: 1 });
+  await client.mset(Array.from({ length: SCANNED.few }, (_, i) => [filledKey(i), 'v']).flat());
+  client.disconnect();
+}
+
 /** Returns the best of three times for the large database, and for the small one beside it. */
 async function scanSeconds(port: number): Promise<number[]> {
-  const clients = [0, 1].map((db) => new Redis(port, '127.0.0.1', { db }));
-  await fillRandomly(port, SCANNED.many, VALUE_BYTES);
-  await clients[1].mset(Array.from({ length: SCANNED.few }, (_, i) => [filledKey(i), 'v']).flat());
   const best: number[] = [];
-  for (const client of clients) {
+  for (const db of [0, 1]) {
+    const client = new Redis(port, '127.0.0.1', { db });
     const once = (): Promise<number> =>
       secondsOf(() => client.scanStream({ count: SCANNED.count }).toArray());
     best.push(Math.min(await once(), await once(), await once()));
@@ -121,9 +127,16 @@ async function scanSeconds(port: number): Promise<number[]> {
 }
 
 async function scan(): Promise<void> {
-  const systems = [await ringkv(3), await redis()];
+  const systems = [await ringkv(3), await redis()] as const;
+  const [{ nodes }, peer] = systems;
   try {
-    const [ours, theirs] = [await scanSeconds(systems[0].ports[0]), await scanSeconds(systems[1].ports[0])];
+    for (const { ports } of systems) await fillForScan(ports[0]);
+    // A small database is scanned from the cache only until the node rests. After a restart it never is.
+    for (const node of nodes) await node.process.stop('SIGTERM');
+    await Promise.all(nodes.map((node) => node.start()));
+    for (const { port } of nodes) await says(port, /^\+OK/, 'SET', filledKey(0), 'v');
+    const leader = await leaderOf(nodes);
+    const [ours, theirs] = [await scanSeconds(leader.port), await scanSeconds(peer.ports[0])];
     const [many, few] = ours.map(
       (seconds, i) => `${whole(1000 * seconds)} ms (${(seconds / theirs[i]).toFixed(1)} times Redis)`,
     );
