@@ -1,12 +1,13 @@
 /**
  * The measured costs of a request, a key and a node, on which the capacity planner is based. The CPU times
- * are totals over all nodes, from the rows `GET` and `SET, forwarded` for three sharded nodes of
- * `npm run bench -- main`. A test keeps those of an unsharded cluster within 25 % of `bench/RESULTS.md`.
+ * are totals over all nodes, from the rows `GET` and `SET on all nodes` of
+ * `npm run bench -- work --sharding yes`. A test keeps those of an unsharded cluster, and the rate of a join,
+ * within 25 % of `bench/RESULTS.md`.
  */
 export const MEASURED = {
   /** The CPU time for reading a 100-byte value, in µs. `writeUs` is the time for writing one. */
-  readUs: 35,
-  writeUs: 174,
+  readUs: 64,
+  writeUs: 190,
   /**
    * The extra CPU time of a read per further KB of value, in µs (`redis-benchmark -d 4000` against `-d 100`).
    */
@@ -26,9 +27,9 @@ export const MEASURED = {
   /** The memory that RocksDB's index needs per key. */
   indexBytes: 1.5,
   /** The CPU times of a read and a write on three unsharded nodes, whose leader bears most of them. */
-  unsharded: { readUs: 53, writeUs: 156 },
+  unsharded: { readUs: 57, writeUs: 244 },
   /** The keys a second that a new node receives, from `npm run bench -- scale`. */
-  fillKeysPerSecond: 35_000,
+  fillKeysPerSecond: 20_000,
   /** The default of `stream-throttle`, which bounds that rate for long values. */
   fillBytesPerSecond: 24 * 1024 ** 2,
   /** The largest number of nodes for which a placement has been computed. No such cluster has run. */

@@ -73,14 +73,16 @@ describe('the plan', () => {
 
   it('uses the figures of bench/RESULTS.md', () => {
     const results = readFileSync(new URL('../../../bench/RESULTS.md', import.meta.url), 'utf8');
-    const costOf = (load: string): number =>
-      Number(new RegExp(`^\\| ${load} \\|(?:[^|]+\\|){3} ([\\d.]+) `, 'm').exec(results)![1]);
+    /** The number in a row, so many cells after its title. */
+    const cell = (title: string, column: number): number =>
+      Number(new RegExp(`^\\| ${title} \\|(?:[^|]+\\|){${column - 1}} ([\\d.]+) `, 'm').exec(results)![1]);
     // Later runs differ a little, and need not change the plan.
-    for (const [load, cost] of [
-      ['GET', MEASURED.unsharded.readUs],
-      ['SET', MEASURED.unsharded.writeUs],
-    ] as const)
-      expect(Math.abs(cost / costOf(load) - 1)).toBeLessThan(0.25);
+    for (const [assumed, measured] of [
+      [MEASURED.unsharded.readUs, cell('GET', 4)],
+      [MEASURED.unsharded.writeUs, cell('SET', 4)],
+      [MEASURED.fillKeysPerSecond, 20_000_000 / cell('RingKV, 20,000,000', 2)],
+    ])
+      expect(Math.abs(assumed / measured - 1), `${assumed} against ${measured}`).toBeLessThan(0.25);
   });
 });
 
