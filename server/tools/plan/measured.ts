@@ -8,11 +8,9 @@ export const MEASURED = {
   /** The CPU time for reading a 100-byte value, in µs. `writeUs` is the time for writing one. */
   readUs: 64,
   writeUs: 190,
-  /**
-   * The extra CPU time of a read per further KB of value, in µs (`redis-benchmark -d 4000` against `-d 100`).
-   */
-  readUsPerKb: 3,
-  writeUsPerKb: 50,
+  /** The extra CPU time of a read per further KB of value, in µs, from the rows for 100 KB. */
+  readUsPerKb: 1,
+  writeUsPerKb: 64,
   /**
    * The factor by which a request's CPU time grows if the contacted node has no copy of the key. It was
    * measured by going from three nodes to six.
@@ -27,7 +25,7 @@ export const MEASURED = {
   /** The memory that RocksDB's index needs per key. */
   indexBytes: 1.5,
   /** The CPU times of a read and a write on three unsharded nodes, whose leader bears most of them. */
-  unsharded: { readUs: 57, writeUs: 244 },
+  unsharded: { readUs: 57, writeUs: 244, readUsPerKb: 2, writeUsPerKb: 175 },
   /** The keys a second that a new node receives, from `npm run bench -- scale`. */
   fillKeysPerSecond: 20_000,
   /** The default of `stream-throttle`, which bounds that rate for long values. */

@@ -74,12 +74,16 @@ describe('the plan', () => {
   it('uses the figures of bench/RESULTS.md', () => {
     const results = readFileSync(new URL('../../../bench/RESULTS.md', import.meta.url), 'utf8');
     /** The number in a row, so many cells after its title. */
-    const cell = (title: string, column: number): number =>
-      Number(new RegExp(`^\\| ${title} \\|(?:[^|]+\\|){${column - 1}} ([\\d.]+) `, 'm').exec(results)![1]);
+    const cell = (title: string, column: number): number => {
+      const row = results.split('\n').find((line) => line.startsWith(`| ${title} |`))!;
+      return Number(row.split('|')[column + 1].replaceAll(',', ''));
+    };
     // Later runs differ a little, and need not change the plan.
     for (const [assumed, measured] of [
       [MEASURED.unsharded.readUs, cell('GET', 4)],
       [MEASURED.unsharded.writeUs, cell('SET', 4)],
+      [MEASURED.unsharded.readUsPerKb, (cell('GET of 100 KB', 4) - cell('GET', 4)) / 100],
+      [MEASURED.unsharded.writeUsPerKb, (cell('SET of 100 KB', 4) - cell('SET', 4)) / 100],
       [MEASURED.fillKeysPerSecond, 20_000_000 / cell('RingKV, 20,000,000', 2)],
     ])
       expect(Math.abs(assumed / measured - 1), `${assumed} against ${measured}`).toBeLessThan(0.25);
@@ -91,7 +95,9 @@ it('an unsharded plan has one machine for each copy, or names what is too small'
     plan: { machines: 3, nodesEach: 1 },
   });
   expect(planned({ reads: '100k', cores: '64' }, true)).toMatch(/overloaded \(processor \d+ %\)/);
-  expect(planned({ reads: '1k', data: '2TB', hot: '0%' }, true)).toMatch(/overloaded \(disk \d+ %\)/);
+  expect(planned({ reads: '1k', writes: '100', data: '2TB', hot: '0%' }, true)).toMatch(
+    /overloaded \(disk \d+ %\)/,
+  );
 });
 
 it('the number of keys bounds the replacement of a machine with short values', () => {

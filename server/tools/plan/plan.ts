@@ -165,11 +165,11 @@ const recordBytes = ({ keyBytes, valueBytes }: Work): number => keyBytes + value
 const isWithin = (loads: Loads): boolean => RESOURCES.every((one) => loads[one] <= LIMITS[one]);
 
 function costUs({ valueBytes, unsharded }: Work): { read: number; write: number } {
-  const { readUs, writeUs } = unsharded ? MEASURED.unsharded : MEASURED;
+  const { readUs, writeUs, readUsPerKb, writeUsPerKb } = unsharded ? MEASURED.unsharded : MEASURED;
   const more = Math.max(0, valueBytes - 100) / 1024;
   return {
-    read: readUs + more * MEASURED.readUsPerKb,
-    write: writeUs + more * MEASURED.writeUsPerKb,
+    read: readUs + more * readUsPerKb,
+    write: writeUs + more * writeUsPerKb,
   };
 }
 
