@@ -237,6 +237,7 @@ function parseFacts(text: string): MemberFacts | undefined {
       ...(typeof policies === 'string' && { policies }),
       ...(typeof release === 'string' && { release }),
       ...(diskFails === true && { diskFails }),
+      ...(said.hasLargeWork === true && { hasLargeWork: true }),
       ...(Number.isInteger(said.tlsPort) && { tlsPort: said.tlsPort }),
       ...(said.sentinel && { sentinel: sentinelOf(said.sentinel) }),
       ...(Array.isArray(slow) && { slow: slow.map(String) }),

@@ -18,6 +18,8 @@ export interface MemberFacts {
   readonly sentinel?: SentinelFacts | undefined;
   /** True if the member's disk refuses writes, or did so within the last few seconds. */
   readonly diskFails?: boolean | undefined;
+  /** True while the member runs, stores or waits for a large request, which delays its answers. */
+  readonly hasLargeWork?: boolean | undefined;
   /**
    * The names of the members that this member finds slow, possibly including itself. The list may be cut
    * short (see `slow-members.ts`).

@@ -72,7 +72,7 @@ export interface SlowMembersOptions extends NodeContext {
   readonly ask: (peer: PeerId, number: number) => void;
   /** Returns the facts that the member last gossiped about itself. */
   readonly factsOf: (member: PeerId) => MemberFacts | undefined;
-  /** Gossips at once, after this node has changed the list of members that it finds slow. */
+  /** Gossips at once, after a change of `accused`, `isDiskFailing` or `hasLargeWork`. */
   readonly tell: () => void;
 }
 
@@ -101,15 +101,14 @@ interface Sign {
  * copying a huge collection, where commands would wait for minutes.
  */
 export class SlowMembers implements NodePart {
-  private readonly health = new PeerHealth(
-    (peer) =>
-      this.options.loads.isBusy(peer) || this.options.progress.isBusy(peer) || this.options.hasLargeWork(),
-  );
+  private readonly health = new PeerHealth((peer) => this.isBusy(peer));
   /** The latest probe sent to each peer. */
   private readonly signs = new Map<PeerId, Sign>();
   /** The peers that this node's own measurements show to be slow. */
   private found: readonly PeerId[] = [];
   isDiskFailing = false;
+  /** Gossiped, because a third node sees nothing of a large read but the leader's late answers. */
+  hasLargeWork = false;
   private isCopying = false;
   /**
    * Set while this node's disk counts as slow because it delayed a round or a read. `committedSeq` is the
@@ -152,6 +151,7 @@ export class SlowMembers implements NodePart {
   tick(_: number, elapsedMs: number): void {
     const { transport, topology, loads } = this.options;
     loads.tick();
+    this.checkLargeWork();
     const isLate = elapsedMs - this.tickedMs > LATE_TICK_MS;
     this.tickedMs = elapsedMs;
     const waits = new Map<PeerId, number>();
@@ -164,6 +164,18 @@ export class SlowMembers implements NodePart {
     this.checkCopies();
     this.avoidSlowMembers(this.accusations(topology()), topology());
     if (topology().anySlow) this.abandonSilentPeers(topology(), elapsedMs);
+  }
+
+  private isBusy(peer: PeerId): boolean {
+    const { loads, progress, factsOf } = this.options;
+    const hasLargeWork = this.hasLargeWork || factsOf(peer)?.hasLargeWork === true;
+    return hasLargeWork || loads.isBusy(peer) || progress.isBusy(peer);
+  }
+
+  private checkLargeWork(): void {
+    if (this.options.hasLargeWork() === this.hasLargeWork) return;
+    this.hasLargeWork = !this.hasLargeWork;
+    this.options.tell();
   }
 
   private checkDisk({ alone }: Topology, now: number): void {

@@ -258,6 +258,7 @@ export class Assembly {
         ...this.inputs.ports?.(),
         crossSlot: this.crossSlotUses.all.length > 0 ? this.crossSlotUses.all : undefined,
         diskFails: this.slowMembers.isDiskFailing || undefined,
+        hasLargeWork: this.slowMembers.hasLargeWork || undefined,
         slow: this.slowMembers.accused.length > 0 ? this.slowMembers.accused : undefined,
       }),
       heartbeatMs: settings.heartbeatInterval,

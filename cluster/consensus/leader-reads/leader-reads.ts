@@ -35,6 +35,8 @@ interface Asking {
   /** When this node last had a majority during the read. */
   majorityMs: number;
   tries: number;
+  /** The first member that the read has left because that member was slow. */
+  slowMember?: PeerId;
   miss?: Miss;
 }
 
@@ -115,10 +117,15 @@ export class LeaderReads implements NodePart {
     this.askNextReplica(asking, asking.miss);
   }
 
-  /** A read that has passed its barrier may finish where it is, even if another node takes the lead. */
+  /**
+   * A read that has passed its barrier may finish where it is, even if another node takes the lead. It leaves
+   * a second slow member only if that member reports a fault itself, because the read may be the cause.
+   */
   private keepWaiting(asking: Asking, member: PeerId): void {
-    const { slow, firstLive } = this.world.node.topology;
-    const isStuck = slow[member] === 1 && firstLive[ONLY_GROUP] !== member && asking.miss === undefined;
+    const { slow, unable, firstLive } = this.world.node.topology;
+    const isAvoided = slow[member] === 1 && firstLive[ONLY_GROUP] !== member && asking.miss === undefined;
+    if (isAvoided) asking.slowMember ??= member;
+    const isStuck = isAvoided && (member === asking.slowMember || unable.includes(member));
     if (asking.read.isWanted() && !isStuck) this.ask(asking, member);
     else this.paused.push(asking);
   }

@@ -221,15 +221,18 @@ it('the next turn begins only when a slow disk has stored the last long proposal
   expect(run.mock.calls).toEqual([[undefined]]);
 });
 
-it('a leader that answers late during a large request keeps the lead until that has ended', () => {
+it.each([
+  ['the node with a large request', 'third'],
+  ["a bystander of another node's large request", 'second'],
+] as const)('%s finds a late leader slow only after that request', (_, place) => {
   const scene = smallNodes();
-  const { first, third, world } = scene;
+  const { first, world } = scene;
   const release = occupy(scene);
   const isAnySlow = (): boolean => {
-    for (let i = 0; i < 20; i++) scene.ask(third, 'INCR n');
+    for (let i = 0; i < 20; i++) scene.ask(scene[place], 'INCR n');
     return world.nodes.some(({ instance }) => instance!.node.topology.anySlow);
   };
-  world.network.lag(first.address, third.address, 150);
+  world.network.lag(first.address, scene[place].address, 150);
   expect(isAnySlow()).toBe(false);
   release();
   expect(isAnySlow()).toBe(true);

@@ -192,3 +192,22 @@ it('a flush of a sharded cluster asks no node for its indexes', () => {
   expect(scene.ask(scene.third, 'FLUSHALL')).toBe('OK');
   expect(refresh).not.toHaveBeenCalled();
 });
+
+it('a search that makes each leader answer late changes its node only once', () => {
+  const scene = new SearchScene(1).indexed();
+  const { world } = scene;
+  let runs = 0;
+  for (const node of world.nodes) {
+    const { jobs } = node.instance!.assembly.leaderReads;
+    const { run } = jobs;
+    jobs.run = (job) => {
+      runs++;
+      for (const from of world.nodes)
+        for (const to of world.nodes) world.network.lag(from.address, to.address, from === node ? 150 : 0);
+      node.clock!.setTimer(8000, () => run(job));
+    };
+  }
+  const reply = scene.send(scene.third, COUNT);
+  world.runFor(30_000);
+  expect([reply(), runs]).toEqual(['[1]', 2]);
+});
