@@ -159,7 +159,7 @@ export class Membership {
     const found: string[] = [];
     if (rack !== '' && rack !== placed.rack)
       found.push(
-        `rack is ${rack}, but in the ring this node is in rack '${placed.rack}': the setting is ignored after joining, so to change it let the node leave, and join again with an empty folder`,
+        `rack is ${rack}, but in the ring this node is in rack '${placed.rack}': the setting is ignored after joining, so correct it, or let the node leave and join again with an empty folder`,
       );
     // A weight of 1 is the default, so it may not have been set at all, and causes no warning.
     if (weight !== 1 && weight !== placed.weight)
