@@ -65,7 +65,7 @@ describe('a node whose disk is new', () => {
   });
 
   it.each([
-    [[1], 'has caught up'],
+    [[1], 'has copied its data'],
     [[1, 2], 'found no complete replica'],
   ])('says whether it had a source of data, if the peers %j are new too', (newPeers, text) => {
     for (const peer of newPeers) facts[peer] = factsOf(topology.members[peer].nodeId, true);
@@ -74,7 +74,7 @@ describe('a node whose disk is new', () => {
     expect(lines).toEqual([expect.stringContaining(text)]);
   });
 
-  it('does not say that it has caught up while it joins', () => {
+  it('does not say that it has copied its data while it joins', () => {
     topology = topologyIn(ringOf('copying', [0, 1], [0, 1, 2]), 2, 3);
     isWhole = true;
     tick();

@@ -120,7 +120,10 @@ export class Filling {
     const { ring, members, self } = this.world.topology();
     // A joining node has lost nothing. Its data is still to come, with the ring change.
     if (!ring.current.some(({ name }) => name === members[self].name)) return;
-    this.world.log.info({}, lacksSource ? NO_SOURCE : 'this node has caught up with the other replicas');
+    this.world.log.info(
+      {},
+      lacksSource ? NO_SOURCE : 'this node has copied its data from the other replicas',
+    );
   }
 
   private updateSelf(): void {
