@@ -195,6 +195,19 @@ describe.each([1, 3])('the commands of search on %i nodes', (count) => {
     expect(found).toMatch(/^\{.*total_results 1/);
   });
 
+  it('DD names a key that it lacks the memory to judge, and succeeds without that key', async () => {
+    const [, , refusal, ...rest] = await ask(
+      cluster.nodes[0],
+      'FT.CREATE deep ON JSON SCHEMA $..t AS t TAG',
+      `JSON.SET tree $ [${Array(100_000).fill('{}')}]`,
+      'FT.DROPINDEX deep DD',
+      'DEL tree',
+      'FT.DROPINDEX deep DD',
+    );
+    expect(refusal).toMatch(/^-ERR the key 'tree' .*: delete that key, and repeat the command$/);
+    expect(rest).toEqual(['1', 'OK']);
+  });
+
   it('a long reply arrives, and one beyond max-command-memory is refused', async () => {
     await fill(cluster.nodes[0], 180, ` text ${'x'.repeat(100_000)}`);
     for (const node of cluster.nodes) {

@@ -5,6 +5,7 @@ import { READ, WRITE } from '../../services/acl/index.js';
 import type { ServerCall } from '../../services/call/index.js';
 import { parseSearch } from '../../services/search/index.js';
 import type { Catalog, ListedIndex } from '../../services/search-catalog/index.js';
+import { UNSEARCHABLE } from '../../services/search-index/index.js';
 import { CHANGE_ROW, replicated } from './definitions.js';
 import { askLeader, type IndexRead, type ReadingSpec } from './index-read.js';
 import { checkRights, joined, replyInOrder, statusReply } from './search-row.js';
@@ -54,8 +55,7 @@ function drop(call: ServerCall, excused?: string): void {
 /** Deletes the documents first, so that the command can be repeated after a failure. */
 function dropWithDocuments(call: ServerCall, index: ListedIndex, done: Done): void {
   const { server, client } = call;
-  const end: Done = (failure) =>
-    done(failure && `${failure.split(';')[0]}; some documents may have been deleted: repeat the command`);
+  const end: Done = (failure) => done(failure && withAdvice(failure));
   const dropIndex = (): void => server.search.change((catalog) => catalog.without(index.id), end);
   askLeader(call, [call.argv[0], index.definition.name, index.id], (page) => {
     if (page === statusReply(UNKNOWN)) return dropIndex();
@@ -68,6 +68,12 @@ function dropWithDocuments(call: ServerCall, index: ListedIndex, done: Done): vo
       else dropIndex();
     });
   });
+}
+
+/** A key that cannot be judged is kept, because it may not fit the schema and so be no document. */
+function withAdvice(failure: string): string {
+  const first = failure.includes(UNSEARCHABLE) ? 'delete that key, and ' : '';
+  return `${failure.split(';')[0]}; some documents may have been deleted: ${first}repeat the command`;
 }
 
 /** Answers with a page of the index's keys, unless another index has taken its name. */

@@ -4,7 +4,7 @@ export { canonicalJson } from './canonical.js';
 export { isSameJson } from './compare.js';
 export { hotDocuments, type JsonDocument, parseArgument } from './documents.js';
 export { Draft, outerFirst } from './draft.js';
-export { Budget, expectDocumentBytes, MAX_JSON_DEPTH } from './limits.js';
+export { Budget, expectDocumentBytes, MAX_JSON_DEPTH, UNMETERED_BYTES } from './limits.js';
 export { countShallowCopy, merged } from './members.js';
 export { type JsonPath, onlyKeyOf, parsePath } from './path.js';
 export { type Layout, printJson } from './print.js';

@@ -11,7 +11,7 @@ const MAX_STEPS = 20_000_000;
 /** Comparing or copying this many bytes of text counts as a step. */
 const STEP_BYTES = 64;
 /** The memory that matches and copies may take if no request's meter bounds them. */
-const UNMETERED_BYTES = 64 << 20;
+export const UNMETERED_BYTES = 64 << 20;
 /** The meter is asked whenever this much more memory is held. */
 const UNCHECKED_BYTES = 64 << 10;
 

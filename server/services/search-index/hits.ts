@@ -61,9 +61,10 @@ class KeptHits {
     }
     if (this.needed === null) kept.document = this.first;
     else {
-      kept.bytes += detach(document.source, this.needed);
+      const { source, bytes } = detach(document.source, this.needed);
+      kept.bytes += bytes;
       // The checked document holds its split texts, which are many times as large.
-      kept.document = documentOf(this.reading.definition, document.source) as Document;
+      kept.document = documentOf(this.reading.definition, source) as Document;
     }
     const more = kept.bytes - (dropped?.bytes ?? 0);
     this.bytes += more;

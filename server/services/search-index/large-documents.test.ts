@@ -180,3 +180,26 @@ it('a document is read twice at most, however many of its words a prefix finds',
   expect(bench.search('w*').total).toBe(1);
   expect(bench.store.counters.lookups - lookups).toBe(2);
 });
+
+it('the matches of an indexed path may take the memory of the search', () => {
+  const bench = new IndexBench();
+  bench.define('ON JSON SCHEMA $.a[*] AS x NUMERIC');
+  bench.write('doc', bench.version(JSON_DOCUMENT, `{"a":[${Array(700_000).fill(1)},5]}`));
+  bench.rest();
+  bench.mostSearchBytes = 256 << 20;
+  expect(['@x:[5 5]', '@x:[6 6]'].map((query) => bench.search(query, 'NOCONTENT').total)).toEqual([1, 0]);
+  bench.mostSearchBytes = 64 << 20;
+  expect(() => bench.search('*', 'NOCONTENT')).toThrow(/'doc' .* max-command-memory/);
+});
+
+it('the hits of a search keep only those fields of a small hash that it needs', () => {
+  const bench = new IndexBench();
+  bench.define('SCHEMA n NUMERIC');
+  for (let n = 0; n < 50; n++)
+    bench.write(`doc${n}`, bench.hash({ n: `${n}`, name: `name ${n}`, pad: 'x'.repeat(3000) }));
+  bench.rest();
+  bench.mostSearchBytes = 50_000;
+  const { page } = bench.search('*', 'RETURN', '1', 'name', 'SORTBY', 'n', 'LIMIT', '0', '50');
+  expect(fieldReader(bench.index.definition, 'name', 2)(page[49].document)).toBe('name 49');
+  expect(() => bench.search('*', 'LIMIT', '0', '50')).toThrow(Refusal);
+});

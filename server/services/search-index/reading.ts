@@ -57,6 +57,7 @@ const USUAL_ROW_BYTES = 24;
 export const KEY_OVERHEAD = 100;
 
 export const ABANDONED = 'ERR the search was abandoned';
+export const UNSEARCHABLE = 'cannot be searched';
 const INTERRUPTED = 'TRYAGAIN the index was dropped or begun anew, or the disk failed, during the search';
 
 export interface ReadContext {
@@ -248,7 +249,7 @@ export class Reading implements RowWatcher {
     } catch (error) {
       if (error instanceof Unsifted) return this.inSlices(error.steps);
       if (!(error instanceof Unjudged)) throw error;
-      throw new Refusal(`ERR the key '${shown(key)}' cannot be searched: ${error.reason}`);
+      throw new Refusal(`ERR the key '${shown(key)}' ${UNSEARCHABLE}: ${error.reason}`);
     }
   }
 

@@ -1,5 +1,6 @@
 import {
   collectionOf,
+  copyOf,
   type ElementMap,
   HASH,
   JSON_DOCUMENT,
@@ -48,10 +49,16 @@ const MOST_SIFTED_BYTES = 256 << 20;
 
 const schemaReaches = new WeakMap<IndexDefinition, Reach>();
 
+/** A source that needs no pages, and its memory. */
+interface Detached {
+  readonly source: Source;
+  readonly bytes: number;
+}
+
 /** The fields of a stored hash. Those of a large one are read from its pages when they are asked for. */
 class StoredHash implements HashFields {
   constructor(
-    private elements: ElementMap,
+    private readonly elements: ElementMap,
     private readonly bytes: number,
     private readonly mostBytes: number,
   ) {}
@@ -62,26 +69,23 @@ class StoredHash implements HashFields {
   }
 
   *[Symbol.iterator](): Iterator<[string, string]> {
-    for (const [field, element] of this.all()) yield [field, textOf(element)!];
-  }
-
-  private all(): ElementMap {
     if (this.bytes > this.mostBytes) throw tooLarge(this.mostBytes);
-    return this.elements;
+    for (const [field, element] of this.elements) yield [field, textOf(element)!];
   }
 
-  detach(fields: readonly string[] | undefined): number {
-    if (!(this.elements instanceof LargeElements)) return this.bytes + this.elements.size * FIELD_OVERHEAD;
-    const kept = new Map(fields === undefined ? this.all() : []);
+  detach(fields: readonly string[] | undefined): Detached {
+    const isSmall = !(this.elements instanceof LargeElements);
+    if (isSmall && fields === undefined)
+      return { source: { hash: this }, bytes: this.bytes + this.elements.size * FIELD_OVERHEAD };
+    const hash = new Map(fields === undefined ? this : []);
     for (const field of fields ?? []) {
-      const element = this.elements.get(field);
-      if (element !== undefined) kept.set(field, element);
+      const text = this.get(field);
+      // A part of a small hash would keep the whole hash in memory.
+      if (text !== undefined) hash.set(field, isSmall ? copyOf(text) : text);
     }
-    this.elements = kept;
-    return [...kept].reduce(
-      (sum, [field, one]) => sum + field.length + one.payload.length + FIELD_OVERHEAD,
-      0,
-    );
+    let bytes = 0;
+    for (const [field, text] of hash) bytes += field.length + text.length + FIELD_OVERHEAD;
+    return { source: { hash }, bytes };
   }
 }
 
@@ -92,7 +96,7 @@ class LongJson {
   constructor(
     public text: string,
     indexed: string,
-    private readonly treeBytes: number,
+    readonly treeBytes: number,
     private readonly mostBytes: number,
   ) {
     this.json = parseStored(indexed);
@@ -153,7 +157,8 @@ export function storedDocument(
     );
   }
   const text = version.payload;
-  if (text.length <= SHORT_JSON_BYTES) return documentOf(definition, { json: parseStored(text), text });
+  if (text.length <= SHORT_JSON_BYTES)
+    return documentOf(definition, { json: parseStored(text), text }, mostBytes);
   const indexed = prunedText(text, schemaReach(definition));
   const treeBytes = treeBytesOf(indexed);
   const room = Math.min(MOST_TREE_BYTES, mostBytes);
@@ -177,14 +182,11 @@ function smallMembers({ fields }: IndexDefinition, text: string, room: number): 
   return { json, leftOut: new Set(fields.filter((field) => !small.includes(field))) };
 }
 
-/**
- * Reads these fields of a source, or all, because pages stay readable only for a while. Returns the memory
- * that the source then takes.
- */
-export function detach(source: Source, fields: readonly string[] | undefined): number {
+/** Reads these fields of a source, or all, because pages stay readable only for a while. */
+export function detach(source: Source, fields: readonly string[] | undefined): Detached {
   if ('hash' in source) return (source.hash as StoredHash).detach(fields);
-  if (source instanceof LongJson) return source.detach(fields);
-  return source.text!.length + treeBytesOf(source.text!);
+  if (source instanceof LongJson) return { source, bytes: source.detach(fields) };
+  return { source, bytes: source.text!.length + treeBytesOf(source.text!) };
 }
 
 export function tooLarge(mostBytes: number): Refusal {

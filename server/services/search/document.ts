@@ -11,6 +11,8 @@ export interface HashFields extends Iterable<readonly [string, string]> {
 export interface JsonSource {
   /** A tree with at least the members that the schema names. */
   readonly json: JsonValue;
+  /** The memory of `json`, if the document is long. */
+  readonly treeBytes?: number;
   /** The fields whose members `json` lacks all the same, because they are too large. */
   readonly leftOut?: ReadonlySet<Field>;
   /** With the stored text, a reply need not print the tree. */

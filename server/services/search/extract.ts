@@ -3,6 +3,7 @@
 import { parseScore } from '../../protocol/formats/index.js';
 import { CommandError, Refusal } from '../../protocol/resp/index.js';
 import {
+  Budget,
   isJsonNumber,
   type JsonPath,
   type JsonValue,
@@ -10,11 +11,13 @@ import {
   numberOf,
   parsePath,
   selectValues,
+  UNMETERED_BYTES,
 } from '../json/index.js';
 import {
   type Checked,
   type Document,
   IndexingFailure,
+  type JsonSource,
   type Point,
   type Source,
   type Terms,
@@ -46,7 +49,7 @@ const WORD_BYTES = 6;
 const NO_FIELDS: ReadonlyMap<Field, never> = new Map<Field, never>();
 const paths = new WeakMap<Field, JsonPath>();
 
-/** The document may take `mostBytes` of memory for splitting its oversized fields. */
+/** The document may take `mostBytes` of memory for a path's matches, and for splitting oversized fields. */
 export function documentOf(
   definition: IndexDefinition,
   source: Source,
@@ -59,7 +62,9 @@ export function documentOf(
     try {
       if ('json' in source && source.leftOut?.has(field)) throw Unjudged.beyond(mostBytes);
       const own =
-        !field.isIndexed && !field.isSortable ? lenientValuesOf(field, source) : valuesOf(field, source);
+        !field.isIndexed && !field.isSortable
+          ? lenientValuesOf(field, source)
+          : valuesOf(field, source, mostBytes);
       if (field.isIndexed) for (const value of own) bytes += bytesOf(value);
       values.push(own);
     } catch (error) {
@@ -110,13 +115,23 @@ function lenientValuesOf(field: Field, source: Source): readonly Checked[] {
   return unlessRefused(() => valuesOf(field, source)) ?? NONE;
 }
 
-function valuesOf(field: Field, source: Source): readonly Checked[] {
+/** A write has no `mostBytes`. Its budget is fixed, because rows must depend on the record alone. */
+function matchBudget({ treeBytes = 0 }: JsonSource, mostBytes: number): Budget {
+  if (mostBytes === Infinity) return new Budget();
+  return new Budget({
+    expect: (bytes) => {
+      if (bytes > UNMETERED_BYTES && treeBytes + bytes > mostBytes) throw Unjudged.beyond(mostBytes);
+    },
+  });
+}
+
+function valuesOf(field: Field, source: Source, mostBytes = Infinity): readonly Checked[] {
   if ('hash' in source) {
     const text = source.hash.get(field.identifier);
     return text === undefined ? NONE : [checkedText(field, text)];
   }
   if (!paths.has(field)) paths.set(field, parsePath(field.identifier));
-  const matches = selectValues(paths.get(field)!, source.json);
+  const matches = selectValues(paths.get(field)!, source.json, matchBudget(source, mostBytes));
   const [first] = matches;
   const isList = field.type !== 'VECTOR' && matches.length === 1 && Array.isArray(first);
   return (isList ? first : matches)
