@@ -6,6 +6,8 @@ const REQUESTS_PER_TURN = 16;
 const KEPT_WHEN_FULL = 1 / 8;
 /** Up to this part of their share, a node's large requests need no turn in the cluster. */
 const WITHOUT_TURN = 1 / 8;
+/** One unread reply above this part of that share counts as a large request. A search may have one. */
+const LARGE_REPLY = 1 / 2;
 
 /** This node's turn to run large requests, which take memory on the other nodes too. */
 export interface ClusterTurn {
@@ -103,6 +105,18 @@ export class MemoryLedger {
     return this.backlog.bytes - this.longestBacklog >= this.backlog.share;
   }
 
+  /** Whether a request of this node or another one waits for `large`. */
+  get isLargeWanted(): boolean {
+    return this.large.line.size > 0 || this.turn.isWanted;
+  }
+
+  /** Returns the account for a client's unread `bytes`. A large reply stays large until it fits `backlog`. */
+  accountOfUnread(bytes: number, before: { bytes: number; account: Account | null }): Account {
+    const { large, backlog } = this;
+    const isLarge = before.account === large || bytes - before.bytes > large.share * LARGE_REPLY;
+    return isLarge && bytes > backlog.share ? large : backlog;
+  }
+
   /** Whether the account takes another request. The last one may exceed the share. */
   hasRoom({ bytes, share }: Account): boolean {
     return bytes <= share * KEPT_WHEN_FULL || (bytes < share && this.bytes < this.capacity);
@@ -153,7 +167,7 @@ export class MemoryLedger {
     const { share } = large;
     const waiter: Waiter = {
       retry: () => {
-        if (!this.admits(waiter, large, this.fits(share, 0))) return;
+        if (!this.admits(waiter, large, !this.isBackedUp && this.fits(share, 0))) return;
         large.bytes += share;
         run(() => this.releaseLater(large, share));
       },

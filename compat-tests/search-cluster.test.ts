@@ -208,6 +208,18 @@ describe.each([1, 3])('the commands of search on %i nodes', (count) => {
     expect(rest).toEqual(['1', 'OK']);
   });
 
+  it('a script whose search turns out large takes effect once', async () => {
+    await fill(cluster.nodes[0], 15, ` text ${'x'.repeat(100_000)}`);
+    const length = "#redis.call('ft.search','idx','*','limit',0,15)";
+    for (const node of cluster.nodes)
+      await talk(
+        node,
+        `EVAL return{redis.call('incr','n'),${length}} 1 n -> [1 31]
+        EVAL_RO return${length} 0 -> 31
+        GETDEL n -> 1`,
+      );
+  });
+
   it('a long reply arrives, and one beyond max-command-memory is refused', async () => {
     await fill(cluster.nodes[0], 180, ` text ${'x'.repeat(100_000)}`);
     for (const node of cluster.nodes) {

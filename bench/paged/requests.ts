@@ -16,6 +16,8 @@ const VALUES_MB = 56;
 const STRING_MB = 42;
 const INTO_LUA_MB = 18;
 const SET_MB = 127;
+const DOCUMENT_MB = 30;
+const FOUND_MB = 140;
 const SHOWN_LOG_BYTES = 8000;
 const END = '$7\r\nthe end\r\n';
 
@@ -36,10 +38,20 @@ const names = (count: number, prefix: string): string[] =>
 const PART = text(0.1);
 const STORED = names(VALUES_MB * 10, '{a}stored');
 const isAlone = options.nodes === 1;
+const isSharded = options.nodes > 3;
 const multi = (keys: string[], value: Buffer | string): Words[] => [
   ['MULTI'],
   ...keys.map((key) => ['SET', key, value]),
   ['EXEC'],
+];
+
+const SEARCHES = {
+  search: (): Words[] => [['FT.SEARCH', 'index', '*', 'LIMIT', '0', `${FOUND_MB * 10}`]],
+  aggregate: (): Words[] => [['FT.AGGREGATE', 'index', `@n:[1 ${FOUND_MB * 5}]`, 'LOAD', '1', 'text']],
+};
+const INDEXED: Words[] = [
+  ['FT.CREATE', 'index', 'PREFIX', '1', 'found', 'SCHEMA', 'n', 'NUMERIC'],
+  ...names(FOUND_MB * 10, 'found').map((key, n) => ['HSET', key, 'n', `${n}`, 'text', PART]),
 ];
 
 const KINDS: Readonly<Record<string, () => Words[]>> = {
@@ -74,6 +86,12 @@ const KINDS: Readonly<Record<string, () => Words[]>> = {
       PART,
     ],
   ],
+  json: () => [
+    ['JSON.SET', 'json', '$', `{"n":0,"text":"${text(DOCUMENT_MB)}"}`],
+    ['JSON.NUMINCRBY', 'json', '$.n', '10'],
+  ],
+  bloom: () => [['BF.INSERT', 'bloom', 'CAPACITY', '300000000', 'ITEMS', ...names(3000, '')]],
+  ...(isSharded ? {} : SEARCHES),
 };
 
 const pipelineOf = (commands: Words[]): Buffer =>
@@ -105,7 +123,7 @@ function peakOf(pid: number): number {
 }
 
 async function trial(kinds: readonly string[]): Promise<void> {
-  const sharding = options.nodes > 3 ? 'yes' : 'no';
+  const sharding = isSharded ? 'yes' : 'no';
   const { nodes, ports, pids, stop } = await ringkv(options.nodes, {
     'memory-limit': `${LIMIT_MB}mb`,
     sharding,
@@ -121,6 +139,7 @@ async function trial(kinds: readonly string[]): Promise<void> {
     ports[0],
     pipelineOf([['SET', 'long', text(STRING_MB)], ...STORED.map((key) => ['SET', key, PART])]),
   );
+  if (kinds.some((kind) => kind in SEARCHES)) await run('indexing', ports[0], pipelineOf(INDEXED));
   const pipelines = kinds.map((kind) => pipelineOf(KINDS[kind]()));
   const begunMs = performance.now();
   // Each client begins with another kind.

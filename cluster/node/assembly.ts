@@ -368,7 +368,7 @@ export class Assembly {
     const world = { ...this.context, node: this.node, requestTimeout: settings.requestTimeout };
     const proposer = proposerName(nodeId, startNumber);
     const barrier = new ReadBarrier(this.node, this.registers, proposer, this.searchIndexes);
-    return new LeaderReads(world, new ReadJobs(world, barrier), `${nodeId}.${startNumber}`);
+    return new LeaderReads(world, new ReadJobs(world, barrier, `${nodeId}.${startNumber}`));
   }
 
   private makeForgetting(): ForgettingParts {

@@ -24,7 +24,7 @@ interface LeaderRead {
   readonly isMiss?: ((result: string) => boolean) | undefined;
   /** Returns false once the client has left. */
   isWanted(): boolean;
-  done(failure: string | null, result: string): void;
+  done(failure: string | null, result: string | string[]): void;
 }
 
 interface Asking {
@@ -59,17 +59,14 @@ export class LeaderReads implements NodePart {
   /** The reads that ask again at the next tick. */
   private readonly paused: Asking[] = [];
 
-  /** `process` is a name without spaces that is unique in the cluster. */
   constructor(
     private readonly world: ReadsWorld,
     readonly jobs: ReadJobs,
-    private readonly process: string,
   ) {}
 
   start(read: LeaderRead): void {
-    const { clock, requests } = this.world;
-    const question = `${this.process}.${requests.next()} ${read.request}`;
-    const sinceMs = clock.elapsed();
+    const question = `${this.jobs.newName()} ${read.request}`;
+    const sinceMs = this.world.clock.elapsed();
     this.ask({ read, question, sinceMs, majorityMs: sinceMs, tries: 0 });
   }
 
@@ -84,10 +81,12 @@ export class LeaderReads implements NodePart {
   }
 
   private ask(asking: Asking, member = this.memberFor(asking)): void {
+    this.send(asking, member, asking.question, (answer) => this.take(asking, member, answer));
+  }
+
+  private send({ read, miss }: Asking, member: PeerId, text: string, take: (answer: string) => void): void {
     const { node } = this.world;
-    const { read, miss } = asking;
-    const question = (miss === undefined ? Asked.Directly : Asked.AsFormerLeader) + asking.question;
-    const take = (answer: string): void => this.take(asking, member, answer);
+    const question = (miss === undefined ? Asked.Directly : Asked.AsFormerLeader) + text;
     if (member === NOBODY) take(Told.NotBegun);
     else if (member === node.topology.self) this.jobs.answer(question, take);
     else
@@ -100,6 +99,7 @@ export class LeaderReads implements NodePart {
   private take(asking: Asking, member: PeerId, answer: string): void {
     const { read, miss } = asking;
     if (answer[0] === Told.Done) return this.takeResult(asking, answer.slice(1));
+    if (answer[0] === Told.Piece) return this.takePiece(asking, member, answer, []);
     if (read.isEnclosed && this.hasMajority) this.world.progress.made();
     if (answer === Told.Running) this.keepWaiting(asking, member);
     else if (miss !== undefined) {
@@ -107,6 +107,20 @@ export class LeaderReads implements NodePart {
       this.askNextReplica(asking, miss);
     } else if (answer === Told.Lost && !read.isRepeatable) read.done(REPLY_LOST, '');
     else this.paused.push(asking);
+  }
+
+  private takePiece(asking: Asking, member: PeerId, answer: string, pieces: string[]): void {
+    if (answer[0] !== Told.Piece) return this.take(asking, member, Told.Lost);
+    const { clock, progress } = this.world;
+    const end = answer.indexOf(' ');
+    const next = answer.slice(1, end);
+    pieces.push(answer.slice(end + 1));
+    if (next === '') return asking.read.done(null, pieces);
+    progress.made();
+    // This node's own answers come at once, and would leave no time for other work.
+    clock.defer(() =>
+      this.send(asking, member, `${next} `, (more) => this.takePiece(asking, member, more, pieces)),
+    );
   }
 
   private takeResult(asking: Asking, result: string): void {

@@ -1,18 +1,24 @@
+import { lengthOfParts, type TextParts } from '../../../storage/values/index.js';
 import type { NodeContext } from '../../node-part.js';
 import { NOBODY, ONLY_GROUP } from '../../ring/index.js';
 import type { Peers } from '../../rpc/index.js';
 import type { ReadBarrier } from './read-barrier.js';
+import { cutPiece, PIECE_BYTES, TAKES_PIECES } from './result-pieces.js';
 
 /** The query that starts a read on the leader, or asks for its result. The number must never change. */
 export const LEADER_READ_QUERY = 33;
 
 /**
  * The first character of a question. The read's name, a space and the request follow. `AsFormerLeader` runs
- * the read at once, without a barrier. Unless it leads, 0.24.0 answers that with `NotBegun`.
+ * the read at once, without a barrier. Unless it leads, 0.24.0 answers that with `NotBegun`. The question for
+ * a further piece has an empty request.
  */
 export const Asked = { Directly: 'd', ThroughPeer: 'p', AsFormerLeader: 'f' } as const;
-/** The first character of an answer. The result follows `Done`. `Lost` means that the read may have run. */
-export const Told = { Done: 'D', Running: 'R', NotBegun: 'N', Lost: 'L' } as const;
+/**
+ * The first character of an answer. The result follows `Done`. `Piece` is followed by the name of the next
+ * piece if there is one, a space and the piece. `Lost` means that the read may have run.
+ */
+export const Told = { Done: 'D', Piece: 'P', Running: 'R', NotBegun: 'N', Lost: 'L' } as const;
 
 /** A question without a result is answered after this many ms, so that its sender does not time out. */
 const HOLD_MS = 250;
@@ -29,14 +35,18 @@ export interface ReadJob {
   readonly request: string;
   /** True once no node waits for the result. */
   readonly isAbandoned: boolean;
-  done(result: string): void;
+  /** Calls `freed` once this node holds no more than a piece of the result. */
+  done(result: TextParts, freed?: () => void): void;
 }
 
 interface Job extends ReadJob {
-  readonly name: string;
+  name: string;
   isAbandoned: boolean;
   /** The answer that the sender would get at present. */
   state: string;
+  /** The unsent parts of a long result. */
+  rest: string[];
+  freed?: (() => void) | undefined;
   askedMs: number;
   /** Answers the question that is being held. */
   reply: ((answer: string) => void) | undefined;
@@ -57,7 +67,13 @@ export class ReadJobs {
   constructor(
     private readonly world: ReadsWorld,
     readonly barrier: ReadBarrier,
+    /** A name without spaces that is unique in the cluster. */
+    private readonly process: string,
   ) {}
+
+  newName(): string {
+    return `${this.process}.${this.world.requests.next()}${TAKES_PIECES}`;
+  }
 
   answer(question: string, reply: (answer: string) => void): void {
     const name = question.slice(1, question.indexOf(' '));
@@ -66,7 +82,9 @@ export class ReadJobs {
     const hasBegun = known !== undefined && !this.waiting.has(known);
     const needsLead = question[0] !== Asked.AsFormerLeader;
     if (!hasBegun && needsLead && this.barrier.leader !== self) return this.passOn(question, reply);
-    const job = known ?? this.add(name, question.slice(name.length + 2));
+    const request = question.slice(name.length + 2);
+    if (known === undefined && request === '') return reply(Told.Lost);
+    const job = known ?? this.add(name, request);
     job.reply?.(Told.NotBegun);
     job.reply = reply;
     job.askedMs = this.world.clock.elapsed();
@@ -103,14 +121,10 @@ export class ReadJobs {
       request,
       isAbandoned: false,
       state: Told.NotBegun,
+      rest: [],
       askedMs: 0,
       reply: undefined,
-      done: (result) => {
-        // A node that has stopped being a replica may have dropped rows during the read.
-        const isWhole = this.world.node.topology.isReplica[ONLY_GROUP] === 1;
-        job.state = isWhole ? Told.Done + result : Told.Lost;
-        if (job.reply !== undefined) this.deliver(job);
-      },
+      done: (result, freed) => this.finish(job, result, freed),
     };
     this.jobs.set(name, job);
     this.waiting.add(job);
@@ -139,20 +153,47 @@ export class ReadJobs {
     this.run(job);
   }
 
+  private finish(job: Job, result: TextParts, freed?: () => void): void {
+    if (job.isAbandoned) return freed?.();
+    // A node that has stopped being a replica may have dropped rows during the read.
+    const isWhole = this.world.node.topology.isReplica[ONLY_GROUP] === 1;
+    if (isWhole && lengthOfParts(result) > PIECE_BYTES && job.name.endsWith(TAKES_PIECES)) {
+      job.state = Told.Piece;
+      job.rest = [result].flat();
+      job.freed = freed;
+    } else job.state = isWhole ? [Told.Done, result].flat().join('') : Told.Lost;
+    if (job.reply !== undefined) this.deliver(job);
+    if (job.state !== Told.Piece) freed?.();
+  }
+
   private deliver(job: Job): void {
+    if (job.state === Told.Piece) return this.deliverPiece(job);
     this.forget(job);
     this.tell(job);
   }
 
-  private tell(job: Job): void {
+  private deliverPiece(job: Job): void {
+    const piece = cutPiece(job.rest);
+    const next = job.rest.length === 0 ? '' : this.newName();
+    if (next === '') this.forget(job);
+    else {
+      this.jobs.delete(job.name);
+      this.jobs.set(next, job);
+      job.name = next;
+    }
+    this.tell(job, `${Told.Piece}${next} ${piece}`);
+  }
+
+  private tell(job: Job, answer = job.state): void {
     const { reply } = job;
     job.reply = undefined;
-    reply?.(job.state);
+    reply?.(answer);
   }
 
   private forget(job: Job): void {
     job.isAbandoned = true;
     this.jobs.delete(job.name);
     this.waiting.delete(job);
+    job.freed?.();
   }
 }

@@ -1,6 +1,6 @@
 import { QUORUM } from '../../../cluster/ring/index.js';
 import { packStrings, unpackStrings } from '../../../storage/values/index.js';
-import { CommandError, Errors, isError } from '../../protocol/resp/index.js';
+import { CommandError, Errors, isError, joined } from '../../protocol/resp/index.js';
 import { READ, WRITE } from '../../services/acl/index.js';
 import type { ServerCall } from '../../services/call/index.js';
 import { parseSearch } from '../../services/search/index.js';
@@ -8,7 +8,7 @@ import type { Catalog, ListedIndex } from '../../services/search-catalog/index.j
 import { UNSEARCHABLE } from '../../services/search-index/index.js';
 import { CHANGE_ROW, replicated } from './definitions.js';
 import { askLeader, type IndexRead, type ReadingSpec } from './index-read.js';
-import { checkRights, joined, replyInOrder, statusReply } from './search-row.js';
+import { checkRights, replyInOrder, statusReply } from './search-row.js';
 
 /** redis-om compares this text, with its capital letter. */
 const UNKNOWN = 'Unknown Index name';
@@ -57,7 +57,8 @@ function dropWithDocuments(call: ServerCall, index: ListedIndex, done: Done): vo
   const { server, client } = call;
   const end: Done = (failure) => done(failure && withAdvice(failure));
   const dropIndex = (): void => server.search.change((catalog) => catalog.without(index.id), end);
-  askLeader(call, [call.argv[0], index.definition.name, index.id], (page) => {
+  askLeader(call, [call.argv[0], index.definition.name, index.id], (answer) => {
+    const page = joined(answer);
     if (page === statusReply(UNKNOWN)) return dropIndex();
     if (isError(page)) return end(page.slice(1, -2));
     const keys = unpackStrings(page.slice(1)) ?? [];

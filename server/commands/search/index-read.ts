@@ -3,22 +3,19 @@
 import type { ReadJob } from '../../../cluster/consensus/index.js';
 import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { packStrings, unpackStrings } from '../../../storage/values/index.js';
-import { CommandError, Refusal, ReplyWriter } from '../../protocol/resp/index.js';
+import { CommandError, Refusal, type ReplyBytes, ReplyWriter } from '../../protocol/resp/index.js';
 import { rightsFrom } from '../../services/acl/index.js';
 import type { ServerCall, ServerCommandSpec, ServerContext } from '../../services/call/index.js';
-import { READS_AT_ONCE } from '../../services/search-catalog/index.js';
 import type { SearchIndex } from '../../services/search-index/index.js';
-import { commandBytes } from '../../settings/config/index.js';
-import { checkRights, joined, replyInOrder, SEARCH_ROW, statusReply } from './search-row.js';
+import { askWithRoom, bytesOfSize, OUTGROWN, type Size, type Told } from './read-sizes.js';
+import { checkRights, replyInOrder, SEARCH_ROW, statusReply } from './search-row.js';
 
 /** A read with more bytes of arguments is refused, because it may be sent several times a second. */
 const MOST_REQUEST_BYTES = 16 << 20;
-/** A longer reply is refused, whatever `max-command-memory` allows. It must fit into one message. */
+/** A longer reply is refused, whatever `max-command-memory` allows. 0.24.0 gets it in one message. */
 const MOST_REPLY_BYTES = 256 << 20;
 /** A read that a dropped index or a failed disk write has interrupted runs again this often. */
 const MOST_RETRIES = 3;
-/** The leader's result for a read that must come again as a large request. No reply is empty. */
-const OUTGROWN = '';
 
 /** One run of a command on the leader. It ends with one call of `done` or `fail`. */
 export interface IndexRead {
@@ -62,7 +59,7 @@ export function indexRead(
 }
 
 /** Has the leader run the `answer` of the call's row with these arguments. */
-export function askLeader(call: ServerCall, argv: readonly string[], done: (reply: string) => void): void {
+export function askLeader(call: ServerCall, argv: readonly string[], done: Told): void {
   const { server, client, rights, isInner } = call;
   const spec = call.row.spec as ReadingSpec;
   const { noCursor } = spec;
@@ -71,7 +68,7 @@ export function askLeader(call: ServerCall, argv: readonly string[], done: (repl
   if (topology !== null && (!topology.unsharded || topology.clusterLevel < ClusterLevel.Modules))
     return done(statusReply(unknownIndex(spec, argv)));
   let retries = isRepeatable ? MOST_RETRIES : 0;
-  const ask = (size: 'small' | 'large', told: (reply: string) => void): void => {
+  const ask = (size: Size, told: Told): void => {
     const request = packStrings([spec.name, String(call.reply.resp), size, rights.text, ...argv]);
     if (request === undefined || request.length > MOST_REQUEST_BYTES)
       return told(statusReply(`ERR the arguments of a search are longer than ${MOST_REQUEST_BYTES} bytes`));
@@ -84,22 +81,12 @@ export function askLeader(call: ServerCall, argv: readonly string[], done: (repl
       isWanted: () => !client.hasLeft || server.clients.has(client.id),
       done: (failure, reply) => {
         if (failure !== null) told(statusReply(failure));
-        else if (reply.startsWith('-TRYAGAIN') && retries-- > 0) ask(size, told);
+        else if (typeof reply === 'string' && reply.startsWith('-TRYAGAIN') && retries-- > 0) ask(size, told);
         else told(reply);
       },
     });
   };
-  ask(isRepeatable ? 'small' : 'large', (reply) => {
-    if (reply !== OUTGROWN) return done(reply);
-    // A script or transaction may hold the memory or the keys that other large requests are waiting for.
-    if (isInner) return ask('large', done);
-    server.search.ledger.reserveAll((release) =>
-      ask('large', (longReply) => {
-        release();
-        done(longReply);
-      }),
-    );
-  });
+  askWithRoom(call, isRepeatable ? 'small' : 'large', ask, done);
 }
 
 /** Runs a request of `askLeader` on this node, which has caught up. */
@@ -110,17 +97,13 @@ export function runIndexRead(server: ServerContext, job: ReadJob): void {
     return job.done(statusReply(`ERR the leader runs a version of RingKV without ${name}`));
   const spec = row.spec as ReadingSpec;
   const { search } = server;
-  const isLarge = size === 'large';
   const indexName = argv[spec.indexAt ?? 1];
   let endTurn: (() => void) | undefined;
   const leave = (): void => {
     endTurn?.();
     endTurn = undefined;
   };
-  const read = new RunningRead(server, argv, isLarge, (result) => {
-    job.done(result);
-    leave();
-  });
+  const read = new RunningRead(server, argv, size as Size, (result) => job.done(result, leave));
   read.reply.resp = resp === '3' ? 3 : 2;
   // After each wait, the name may stand for another index.
   const advance = (): void => {
@@ -135,7 +118,7 @@ export function runIndexRead(server: ServerContext, job: ReadJob): void {
       return read.index.afterWait(() => read.guard(advance));
     }
     if (endTurn !== undefined) return spec.answer(read);
-    search.turns.take(listed.id, isLarge, (end) => {
+    search.turns.take(listed.id, size !== 'small', (end) => {
       endTurn = end;
       read.guard(advance);
     });
@@ -156,22 +139,22 @@ class RunningRead implements IndexRead {
   constructor(
     readonly server: ServerContext,
     readonly argv: readonly string[],
-    private readonly isLarge: boolean,
-    private readonly ended: (result: string) => void,
+    private readonly size: Size,
+    private readonly ended: (result: ReplyBytes) => void,
   ) {
-    this.mostBytes = Math.floor(commandBytes(server.settings.values) / (isLarge ? 1 : READS_AT_ONCE));
+    this.mostBytes = bytesOfSize(size, server.settings.values);
   }
 
   readonly done = (): void => {
     const most = Math.min(this.mostBytes, MOST_REPLY_BYTES);
-    if (this.reply.length <= most) return this.end(joined(this.reply.take()));
+    if (this.reply.length <= most) return this.end(this.reply.take());
     this.fail(
       new Refusal(`ERR the reply is longer than ${most} bytes: ask for less, or see max-command-memory`),
     );
   };
 
   readonly fail = (error: Error): void => {
-    if (error instanceof Refusal && !this.isLarge) return this.end(OUTGROWN);
+    if (error instanceof Refusal && this.size !== 'large') return this.end(OUTGROWN);
     if (error instanceof CommandError) return this.end(statusReply(error.message));
     const name = this.argv[0].toLowerCase();
     this.server.failed(name, error);
@@ -194,7 +177,7 @@ class RunningRead implements IndexRead {
     }
   }
 
-  private end(result: string): void {
+  private end(result: ReplyBytes): void {
     this.hasEnded = true;
     this.ended(result);
   }

@@ -1,4 +1,4 @@
-import { CommandError, type ReplyBytes, ReplyWriter } from '../../protocol/resp/index.js';
+import { CommandError, joined, type ReplyBytes, ReplyWriter } from '../../protocol/resp/index.js';
 import { READ, type Rights } from '../../services/acl/index.js';
 import type { ServerCall } from '../../services/call/index.js';
 import type { ListedIndex } from '../../services/search-catalog/index.js';
@@ -37,8 +37,4 @@ export function statusReply(failure: string | null): string {
   if (failure === null) reply.ok();
   else reply.error(failure);
   return joined(reply.take());
-}
-
-export function joined(reply: ReplyBytes): string {
-  return typeof reply === 'string' ? reply : reply.join('');
 }

@@ -133,6 +133,20 @@ describe('unread replies', () => {
     expect([ledger.isBackedUp, states(clients)]).toEqual([false, 'closed read']);
   });
 
+  it('count as a large request from one very long reply until most of it is read', () => {
+    const client = new Client();
+    const fits = [140, 60, 30].map((left) => client.isOwed(left, true) && ledger.fits(160 * MB, 0));
+    expect([fits, ledger.backlog.bytes]).toEqual([[false, false, true], 30 * MB]);
+  });
+
+  it.each([[[140]], [[45, 50]]])('of %j MB keep a large search waiting until a client is closed', (sizes) => {
+    const [client] = sizes.map((size) => new Client().isOwed(size));
+    const seen: string[] = [];
+    ledger.reserveAll(() => seen.push(client.state));
+    tick(400);
+    expect(seen).toEqual(['closed']);
+  });
+
   it('of one client leave room for the largest request', () => {
     new Client().isOwed(80);
     expect(ledger.fits(160 * MB, 0)).toBe(true);

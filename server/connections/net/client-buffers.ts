@@ -70,9 +70,9 @@ export class ClientBuffers {
     const { ledger } = this;
     if (bytes < BEHIND_BYTES) return this.end(output);
     if (hasRead || bytes < output.bytes) output.ticks = 0;
-    if (output.bytes === ledger.longestBacklog || bytes > ledger.longestBacklog)
-      ledger.longestBacklog = bytes;
-    this.book(output, ledger.backlog, bytes);
+    const isLongest = output.bytes === ledger.longestBacklog || bytes > ledger.longestBacklog;
+    this.book(output, ledger.accountOfUnread(bytes, output), bytes);
+    if (isLongest && output.account === ledger.backlog) ledger.longestBacklog = bytes;
   }
 
   /** Whether more of an unfinished command may be read. If not, the connection waits for its turn. */
@@ -138,8 +138,8 @@ export class ClientBuffers {
 
   private findLongest(): void {
     let longest = 0;
-    for (const { bytes, direction } of this.counted)
-      if (direction === 'output') longest = Math.max(longest, bytes);
+    for (const { bytes, direction, account } of this.counted)
+      if (direction === 'output' && account === this.ledger.backlog) longest = Math.max(longest, bytes);
     this.ledger.longestBacklog = longest;
   }
 
@@ -151,12 +151,13 @@ export class ClientBuffers {
   }
 
   private readerStalled(output: ClientBuffer): void {
-    const { backlog, longestBacklog, capacity, isBackedUp } = this.ledger;
-    const { connection, ticks } = output;
+    const { backlog, longestBacklog, capacity, isBackedUp, isLargeWanted } = this.ledger;
+    const { connection, ticks, account } = output;
+    const isWanted = account === backlog ? isBackedUp : isLargeWanted;
     // Replies from other nodes arrive without asking. Subscribers share the memory of their messages.
     const isUrgent =
       backlog.bytes - longestBacklog > capacity * UNASKED_SHARE && !connection.client.subscribed;
-    if (isUrgent || (isBackedUp && ticks >= LAST_TICKS)) this.close(output);
+    if (isUrgent || (isWanted && ticks >= LAST_TICKS)) this.close(output);
     else connection.wake();
   }
 

@@ -177,6 +177,7 @@ export abstract class AtomicRun extends Routable implements Whole {
   private applySettings(frame: CommandCall, { row, db, isOfScript }: QueuedCommand, resp: RespVersion): void {
     const { client, settings, caller } = this.input;
     frame.db = db;
+    frame.isOfScript = isOfScript === true;
     frame.writeLevel = settings.writeLevel;
     frame.noTouch = client.noTouch || settings.noTouch === true;
     frame.isFollower = this.isFollower;

@@ -48,7 +48,7 @@ import {
 } from '../../../storage/values/index.js';
 import { wrongType } from '../../protocol/resp/index.js';
 import type { Rights } from '../../services/acl/index.js';
-import { allowed, MARKS_DB, type ServerContext } from '../../services/call/index.js';
+import { allowed, MARKS_DB, type ServerContext, type WholeRequest } from '../../services/call/index.js';
 import { type ConflictPolicy, isLive } from '../../services/policies/index.js';
 import {
   CollectionView,
@@ -86,7 +86,7 @@ type ContentOf = (record: KeyRecord | null, dot: NewDot) => Content;
  * The atomic unit that a command runs in: its transaction or script (an `AtomicRun`), or else the command
  * itself.
  */
-export interface Whole {
+export interface Whole extends WholeRequest {
   readonly input?: { readonly caller?: { readonly rights: Rights } | undefined };
   /**
    * True if a trial run has passed the size limits. They are not checked again, because other parts of the
@@ -119,7 +119,8 @@ export abstract class KeyAccess extends Routable implements Whole {
   protected operation: Operation | null = null;
   /** The record of the command's only key, for a read that runs without an operation. */
   protected found: KeyRecord | null = null;
-  protected whole: Whole = this;
+  whole: Whole = this;
+  isOfScript = false;
   /**
    * For a command inside a transaction or script: the indexes of its keys in the shared operation. Otherwise
    * null.

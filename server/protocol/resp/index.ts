@@ -5,5 +5,5 @@ export { ProtocolError, RequestDecoder, SkippedCommand } from './decoder.js';
 export { beforeNul, Errors, wrongType } from './errors.js';
 export { splitArguments } from './inline.js';
 export { freeArgumentUpTo, sliceOfArgument } from './pieced-argument.js';
-export { isError, type ReplyBytes, ReplyWriter, type RespVersion } from './reply.js';
+export { isError, joined, type ReplyBytes, ReplyWriter, type RespVersion } from './reply.js';
 export { fromWire, toWire } from './wire-text.js';

@@ -27,6 +27,11 @@ export function isError(reply: ReplyBytes): boolean {
   return typeof reply === 'string' && reply.charCodeAt(0) === MINUS;
 }
 
+/** Returns the reply as one string. Its chunks are copied only when that string is read. */
+export function joined(reply: ReplyBytes): string {
+  return typeof reply === 'string' ? reply : reply.reduce((all, chunk) => all + chunk, '');
+}
+
 const SMALL_INTEGERS = Array.from({ length: 1024 }, (_, n) => `:${n}\r\n`);
 const SMALL_BULK_HEADERS = Array.from({ length: 1024 }, (_, n) => `$${n}\r\n`);
 

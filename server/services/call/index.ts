@@ -32,6 +32,7 @@ export {
   type ServerCall,
   type ServerCommandSpec,
   type ServerContext,
+  type WholeRequest,
 } from './server-call.js';
 export { EVENTS_ROW, type EventsSetting, SharedEvents, TELL_EVENTS } from './shared-events.js';
 export { SYNC_LOG, SyncedCopies } from './synced-copies.js';

@@ -46,6 +46,14 @@ export interface LateReply {
   done(): void;
 }
 
+/** The request that a command belongs to. Only a transaction or script has these members. */
+export interface WholeRequest {
+  /** True if its scripts lack the memory of a large request, and can get it by starting again. */
+  readonly mayRestartLarge?: boolean;
+  /** Waits for the memory of a large request, and keeps it until the reply. */
+  makeRoom?(done: () => void): void;
+}
+
 /** A `Call` with access to the client and the server, for connection, server and keyspace commands. */
 export interface ServerCall extends Call {
   /** Writes one piece of a long value to a key of the internal database, and renews that key's expiry. */
@@ -54,6 +62,9 @@ export interface ServerCall extends Call {
   readonly isInStep: boolean;
   /** True if the command runs inside a transaction or script. */
   readonly isInner: boolean;
+  /** True if such a command was called by a script. */
+  readonly isOfScript: boolean;
+  readonly whole: WholeRequest;
   /** True if the command was replicated from a Redis that `ringkv import --follow` follows. */
   readonly isFollower: boolean;
   /** The client's write level. In a forwarded command, `client` is a stand-in that lacks it. */

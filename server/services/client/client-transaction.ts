@@ -8,7 +8,7 @@ export interface QueuedCommand {
   readonly row: CommandRow;
   readonly db: number;
   /** Set if a script calls the command, or if the command applies an effect of a long script. */
-  readonly isOfScript?: true;
+  readonly isOfScript?: boolean;
 }
 
 export interface WatchedKey extends KeyRef {

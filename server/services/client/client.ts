@@ -72,7 +72,7 @@ export class ClientState {
   /** Commands queued by MULTI, -1 outside a transaction (as CLIENT LIST prints it). */
   queued = -1;
   watching = 0;
-  /** The number of this client's scripts and transactions that have begun and have no reply yet. */
+  /** The number of this client's scripts, transactions and searches in progress. Each may turn out large. */
   scriptsUnderWay = 0;
   /** The number of its commands in progress that are in the ledger's account of large requests. */
   largeCalls = 0;

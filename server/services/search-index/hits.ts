@@ -93,7 +93,7 @@ export class Hits {
     const wanted = limit === 0 ? 0 : offset + limit;
     if (request.query.knn !== undefined) {
       const hits = yield* this.nearest(request, neededBy(request));
-      return { total: hits.length, page: hits.sort(hitOrder(request)).slice(offset, wanted) };
+      return { total: hits.length, page: hits.sort(hitOrder(request)).splice(offset, limit) };
     }
     const kept = new KeptHits(this.reading, wanted, hitOrder(request), neededBy(request));
     let total = 0;
@@ -105,7 +105,7 @@ export class Hits {
       total = Math.max(total, known);
       return false;
     });
-    return { total, page: kept.best.sorted().slice(offset) };
+    return { total, page: kept.best.takeAll().splice(offset) };
   }
 
   /** Returns the number of hits if it is that of the documents, and the first keys make the page. */
@@ -123,7 +123,7 @@ export class Hits {
       return true;
     };
     yield* this.matches(selection, add, () => kept.best.worst?.distances.get(knn.alias));
-    return kept.best.sorted();
+    return kept.best.takeAll();
   }
 
   private *matches(

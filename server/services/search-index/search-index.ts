@@ -13,7 +13,7 @@ export type Answer<Result> = (error: Error | null, result: Result) => void;
 export interface Found {
   readonly total: number;
   /** The hits that the request's offset and limit select, in order. */
-  readonly page: readonly Hit[];
+  readonly page: Hit[];
 }
 
 export interface IndexStatistics {

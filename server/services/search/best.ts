@@ -25,8 +25,9 @@ export class Best<T> {
     return worst;
   }
 
-  sorted(): T[] {
-    return this.items.toSorted(this.order);
+  /** Removes all items, and returns them with the best first. */
+  takeAll(): T[] {
+    return this.items.splice(0).sort(this.order);
   }
 
   takeWorst(): T | undefined {

@@ -90,8 +90,10 @@ test('Best keeps the first items and hands back all others', () => {
       const best = new Best(count, order);
       const dropped = items.flatMap((item) => best.add(item) ?? []);
       items.sort(order);
-      expect([best.sorted(), dropped.sort(order)]).toEqual([items.slice(0, count), items.slice(count)]);
-      for (const item of [...best.sorted().reverse(), undefined]) expect(best.takeWorst()).toBe(item);
+      const kept = best.takeAll();
+      expect([kept, dropped.sort(order)]).toEqual([items.slice(0, count), items.slice(count)]);
+      for (const item of kept) expect(best.add(item)).toBeUndefined();
+      for (const item of [...kept.reverse(), undefined]) expect(best.takeWorst()).toBe(item);
     }),
   );
 });

@@ -12,19 +12,26 @@ const FIELD_BYTES = 64;
 
 /**
  * Writes the reply for the hits that LIMIT leaves. RETURN can repeat a value under many names, so its fields
- * are bounded by `mostBytes`. A refusal comes before anything is written.
+ * are bounded by `mostBytes`. A refusal comes before anything is written. This empties `page`, so that each
+ * document is freed as its copy is made.
  */
 export function writeSearchReply(
   reply: ReplyWriter,
   request: SearchRequest,
   total: number,
-  page: readonly Hit[],
+  page: Hit[],
   mostBytes = Infinity,
 ): void {
   const { hasContent, withScores, withSortKeys } = request;
   if (hasContent && page.length * (request.returned?.length ?? 0) > MAX_STEPS)
     throw new Refusal(`ERR the reply reads more than ${MAX_STEPS} fields: lower LIMIT or RETURN less`);
-  const contents = hasContent ? page.map(contentReader(request, mostBytes)) : [];
+  const contentOf = hasContent ? contentReader(request, mostBytes) : undefined;
+  const rows = Array.from(drain(page), (hit) => ({
+    key: hit.key,
+    score: hit.score,
+    sortKey: withSortKeys ? sortKeyOf(request, hit) : undefined,
+    content: contentOf?.(hit),
+  }));
   const parts = 1 + Number(withScores) + Number(withSortKeys) + Number(hasContent);
   const isMap = reply.resp === 3;
   const named = (name: string): ReplyWriter => {
@@ -36,19 +43,19 @@ export function writeSearchReply(
     named('attributes').array(0);
     named('total_results').integer(total);
     named('format').simple('STRING');
-    named('results').array(page.length);
+    named('results').array(rows.length);
   } else {
-    reply.array(1 + page.length * parts);
+    reply.array(1 + rows.length * parts);
     reply.integer(total);
   }
-  for (const [i, hit] of page.entries()) {
+  for (const { key, score, sortKey, content } of drain(rows)) {
     if (isMap) reply.map(parts + 1);
-    named('id').bulk(hit.key);
-    if (withScores) named('score').double(scoreText(hit.score));
-    if (withSortKeys) named('sortkey').bulk(sortKeyOf(request, hit));
-    if (hasContent) {
-      named('extra_attributes').map(contents[i].size);
-      for (const [name, value] of contents[i]) {
+    named('id').bulk(key);
+    if (withScores) named('score').double(scoreText(score));
+    if (withSortKeys) named('sortkey').bulk(sortKey);
+    if (content !== undefined) {
+      named('extra_attributes').map(content.size);
+      for (const [name, value] of content) {
         reply.bulk(name);
         reply.bulk(value);
       }
@@ -56,6 +63,11 @@ export function writeSearchReply(
     if (isMap) named('values').array(0);
   }
   if (isMap) named('warning').array(0);
+}
+
+function* drain<T>(items: T[]): Iterable<T> {
+  items.reverse();
+  while (items.length > 0) yield items.pop()!;
 }
 
 /** As in Redis, the distances come first, and then the field of SORTBY. */

@@ -1,8 +1,9 @@
 import { NotAtHand } from '../../../../cluster/replication/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
-import { checkSearchInScript, denialOf } from '../../../commands/index.js';
+import { checkSearchInScript, denialOf, SEARCH_NEEDS_ROOM } from '../../../commands/index.js';
 import { globMatch, parseInt64 } from '../../../protocol/formats/index.js';
-import { CommandError, Errors, Refusal, type ReplyBytes, ReplyWriter } from '../../../protocol/resp/index.js';
+import type { ReplyBytes } from '../../../protocol/resp/index.js';
+import { CommandError, Errors, joined, Refusal, ReplyWriter } from '../../../protocol/resp/index.js';
 import { type Denial, denialLine } from '../../../services/acl/index.js';
 import { hasPeers, NO_REPLICAS, type ServerContext } from '../../../services/call/index.js';
 import { Kind, type QueuedCommand } from '../../../services/client/index.js';
@@ -217,7 +218,7 @@ export class ScriptRun implements ScriptCalls {
     if (row.spec.publishes) return this.publish(argv, row);
     try {
       const command = { argv, row, db: this.db, isOfScript: true } as const;
-      if (row.hasKeys) return asText(this.atomic.runCommand(command, this.resp));
+      if (row.hasKeys) return joined(this.atomic.runCommand(command, this.resp));
       if (row.spec.group === 'search') return this.search(argv, row);
       const { name } = row.spec;
       const reply = name === 'scan' ? this.scan(argv, row) : this.runWithoutKeys(argv, row);
@@ -284,6 +285,8 @@ export class ScriptRun implements ScriptCalls {
     // A short script waits at the head of the register's queue, where it would hold up all other writes.
     if (operation.mayWait && !needs.isLong) throw this.atomic.restartAsLong();
     const reply = this.runWithoutKeys(argv, row);
+    // Check the length first, because the pattern makes V8 copy the reply.
+    this.atomic.workingSet.expectValues(reply.length);
     if (SEARCH_REFUSED.test(reply)) throw refusalOf(reply);
     return reply;
   }
@@ -294,7 +297,7 @@ export class ScriptRun implements ScriptCalls {
     const page = needs.scans.find(db, argv);
     if (page !== undefined) return page;
     const ask = (asked: readonly string[], tell: (reply: string) => void): void =>
-      void atomic.startCall({ argv: asked, row, db }, 2, (reply) => tell(asText(reply)));
+      void atomic.startCall({ argv: asked, row, db }, 2, (reply) => tell(joined(reply)));
     throw new NotAtHand((done) => needs.scans.read(db, argv, ask, done));
   }
 
@@ -308,26 +311,23 @@ export class ScriptRun implements ScriptCalls {
     const known = answers.get(question);
     // A long script does not run anew for the next answer, and may be waiting for this one to change.
     if (this.atomic.needs.isLong) answers.delete(question);
-    if (known !== undefined) return known;
+    if (known === SEARCH_NEEDS_ROOM) this.atomic.expectRoom(Number.POSITIVE_INFINITY);
+    else if (known !== undefined) return known;
     if (this.atomic.operation!.isAhead && LOOKS_AT_ALL.has(row.spec.name)) throw new NotAtHand();
     // Restore the client's database afterwards, because a SELECT in a script applies only to that script.
     const { client } = this.atomic.input;
     const { db } = client;
     client.db = this.db;
-    const call = this.atomic.startCall({ argv, row, db: this.db }, this.resp);
+    const call = this.atomic.startCall({ argv, row, db: this.db, isOfScript: true }, this.resp);
     this.db = client.db;
     client.db = db;
-    if (call.done) return asText(call.reply.take());
+    if (call.done && call.reply.short !== SEARCH_NEEDS_ROOM) return joined(call.reply.take());
     throw new NotAtHand((done) => {
       call.owner = replyingTo((reply) => {
-        answers.set(question, asText(reply));
+        answers.set(question, joined(reply));
         done();
       });
       if (call.done) call.owner.finished(call);
     });
   }
-}
-
-function asText(reply: ReplyBytes): string {
-  return typeof reply === 'string' ? reply : reply.join('');
 }

@@ -203,21 +203,21 @@ export class ExecRun extends AtomicRun {
   }
 
   expectRoom(moreBytes: number): void {
-    const { needs, executor, workingSet, input } = this;
+    const { executor, workingSet, input } = this;
     const excess =
       workingSet.scriptBytes * COPIES.value + moreBytes - executor.coordinator.ledger.bytesWithoutTurn;
-    if (excess <= 0 || needs.hasRoom || !this.hasTurns) return;
-    if (this.operation!.mayWait ? this.step === undefined : input.call === undefined) return;
+    if (excess <= 0 || !this.mayRestartLarge) return;
     // Admission has counted the arguments.
     this.sentBytes ??= input.queued.reduce((sum, { argv }) => sum + argumentBytes(argv), 0);
     if (excess > this.sentBytes * COPIES.argument) throw new NeedsRoom((done) => this.makeRoom(done));
   }
 
-  /** Whether large requests take turns on all nodes that this one could reach. */
-  private get hasTurns(): boolean {
+  /** Whether the run can start again as a large request. Those must take turns on all nodes in its reach. */
+  get mayRestartLarge(): boolean {
+    if (this.operation!.mayWait ? this.step === undefined : this.input.call === undefined) return false;
     const topology = this.executor.server.topology();
     if (topology === null || topology.clusterLevel < ClusterLevel.OutgrownSteps) return false;
-    return (topology.alone || topology.unsharded) && !this.isTrial && !this.isTried;
+    return (topology.alone || topology.unsharded) && !this.isTrial && !this.isTried && !this.needs.hasRoom;
   }
 
   get outgrowsStep(): boolean {
@@ -233,8 +233,9 @@ export class ExecRun extends AtomicRun {
    */
   override makeRoom(done: (isWanted: boolean) => void): void {
     const { executor, needs, input } = this;
-    if (needs.hasRoom) return done(true);
-    const { client, server, startedAt } = input.call!;
+    // A piece of a long transaction has no call. It holds keys, so it must not wait.
+    if (needs.hasRoom || input.call === undefined) return done(true);
+    const { client, server, startedAt } = input.call;
     const goOn = (): void => {
       const isWanted =
         !client.hasLeft || server.preciseNow() - startedAt < server.settings.values.requestTimeout;

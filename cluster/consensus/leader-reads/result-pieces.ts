@@ -1,0 +1,20 @@
+// A long result travels in pieces, so that no node holds it twice. The sender fetches each piece by a name
+// that it has from the piece before. So it never joins the pieces of two runs, and notices a lost one.
+
+/** A longer result travels in pieces of this size. */
+export const PIECE_BYTES = 2 << 20;
+/** The end of a read's name if its sender can fetch pieces. 0.24.0 cannot. */
+export const TAKES_PIECES = '+';
+
+/** Removes the next piece from the consecutive `parts` of a result. */
+export function cutPiece(parts: string[]): string {
+  let count = 0;
+  let room = PIECE_BYTES;
+  while (count < parts.length && parts[count].length <= room) room -= parts[count++].length;
+  const piece = parts.splice(0, count);
+  if (parts.length > 0) {
+    piece.push(parts[0].slice(0, room));
+    parts[0] = parts[0].slice(room);
+  }
+  return piece.join('');
+}

@@ -1,0 +1,78 @@
+// A read of an index first runs in little memory. If that is not enough, it runs again as a large request.
+
+import { lengthOfParts } from '../../../storage/values/index.js';
+import type { ReplyBytes } from '../../protocol/resp/index.js';
+import type { ServerCall } from '../../services/call/index.js';
+import { READS_AT_ONCE } from '../../services/search-catalog/index.js';
+import { commandBytes, heapRoomBytes, requestBytes } from '../../settings/config/index.js';
+import { statusReply } from './search-row.js';
+
+/** The leader's result for a read that needs more memory than its size allows. No reply is empty. */
+export const OUTGROWN = '';
+/** The reply to a script that must give up its keys, and start again as a large request. */
+export const SEARCH_NEEDS_ROOM: string = statusReply('TRYAGAIN the search must wait for memory');
+const NO_ROOM = statusReply(
+  'ERR the searches of this transaction need more memory than memory-limit leaves for one request: send them separately',
+);
+
+/** The memory of a read: a share of `max-command-memory`, all of it, or so many bytes. */
+export type Size = 'small' | 'large' | `${number}`;
+export type Told = (reply: ReplyBytes) => void;
+type Ask = (size: Size, told: Told) => void;
+
+/** The length of the search replies that each transaction holds until its end. */
+const heldBytes = new WeakMap<object, number>();
+
+export function bytesOfSize(size: Size, values: Parameters<typeof commandBytes>[0]): number {
+  const all = commandBytes(values);
+  if (size === 'small') return Math.floor(all / READS_AT_ONCE);
+  return size === 'large' ? all : Math.min(all, Number(size));
+}
+
+/** Runs a read with the `first` size, and if need be again, once the ledger has room for it. */
+export function askWithRoom(call: ServerCall, first: Size, ask: Ask, done: Told): void {
+  const way = !call.isInner ? askAlone : call.isOfScript ? askInScript : askInTransaction;
+  way(call, first, ask, done);
+}
+
+function askAlone({ client, server }: ServerCall, first: Size, ask: Ask, done: Told): void {
+  const end: Told = (reply) => {
+    client.scriptsUnderWay--;
+    done(reply);
+  };
+  client.scriptsUnderWay++;
+  ask(first, (reply) => {
+    if (reply !== OUTGROWN) return end(reply);
+    server.search.ledger.reserveAll((release) =>
+      ask('large', (longReply) => {
+        release();
+        end(longReply);
+      }),
+    );
+  });
+}
+
+/** A script cannot wait, because the request that has the turn may need its keys. */
+function askInScript({ whole: { mayRestartLarge } }: ServerCall, first: Size, ask: Ask, done: Told): void {
+  ask(first, (reply) => {
+    if (reply !== OUTGROWN) done(reply);
+    else if (mayRestartLarge) done(SEARCH_NEEDS_ROOM);
+    else ask('large', done);
+  });
+}
+
+/** The searches of a transaction run after its other commands, and share the memory of one request. */
+function askInTransaction({ whole, server }: ServerCall, first: Size, ask: Ask, done: Told): void {
+  const { values } = server.settings;
+  const held = heldBytes.get(whole) ?? 0;
+  const room = held === 0 ? Infinity : Math.min(requestBytes(values), heapRoomBytes(values)) - held;
+  const end: Told = (reply) => {
+    heldBytes.set(whole, held + lengthOfParts(reply));
+    done(reply === OUTGROWN ? NO_ROOM : reply);
+  };
+  const askLarge = (): void =>
+    whole.makeRoom!(() => ask(room < commandBytes(values) ? `${room}` : 'large', end));
+  if (room <= 0) done(NO_ROOM);
+  else if (held > bytesOfSize('small', values)) askLarge();
+  else ask(first, (reply) => (reply === OUTGROWN ? askLarge() : end(reply)));
+}
