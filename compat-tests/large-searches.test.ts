@@ -1,5 +1,6 @@
 // Searches whose replies take nearly all the memory of one request. The heap has no room for a second copy.
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+import { leaderOf } from './harness/cluster-sight.js';
 import { RingCluster } from './harness/servers.js';
 
 const SLOW = { timeout: 240_000 };
@@ -47,15 +48,26 @@ it('the searches of a transaction share the memory of one request', SLOW, async 
   expect(replies[4].includes('-ERR the searches of this transaction need more memory')).toBe(true);
 });
 
-it(
-  'a long command that follows a large search in its pipeline does not keep that search waiting',
-  SLOW,
-  async () => {
-    const [found, written] = await ask(0, ...Array(5).fill(search(150)), [
-      'SET',
-      'long',
-      'v'.repeat(30e6),
-    ]).then((all) => all.slice(-2));
-    expect([hitsIn(found), written]).toEqual([150, '+OK\r\n']);
-  },
-);
+it('a long upload behind a large search does not take the memory that the search needs', SLOW, async () => {
+  const leader = await leaderOf(cluster.nodes);
+  const client = await cluster.nodes.find((node) => node !== leader)!.connect();
+  onTestFinished(() => client.close());
+  // The leader answers late, so the upload asks for memory first.
+  process.kill(leader.process.pid, 'SIGSTOP');
+  const replies = client.pipeline([search(150), ['SET', 'long', 'v'.repeat(30e6)]]);
+  setTimeout(() => process.kill(leader.process.pid, 'SIGCONT'), 500);
+  const [found, written] = await replies;
+  expect([hitsIn(found), written]).toEqual([150, '+OK\r\n']);
+});
+
+it('4 MB of different words are indexed beside a full cache, in the heap of 512 MB', SLOW, async () => {
+  vi.stubEnv('NODE_OPTIONS', '--max-old-space-size=320');
+  const single = await RingCluster.start(1, { 'memory-limit': '512mb' }).finally(vi.unstubAllEnvs);
+  onTestFinished(() => single.stop());
+  const client = await single.nodes[0].connect();
+  const words = Array.from({ length: 838_000 }, (_, i) => (50_000 + i).toString(36));
+  await client.command('FT.CREATE', 'words', 'SCHEMA', 'text', 'TEXT');
+  await client.pipeline(Array.from({ length: 1000 }, (_, i) => ['SET', `key${i}`, TEXT]));
+  await client.command('HSET', 'words', 'text', words.join(' '));
+  expect(await client.command('FT.SEARCH', 'words', words.at(-1)!, 'LIMIT', '0', '0')).toBe('*1\r\n:1\r\n');
+});

@@ -34,6 +34,18 @@ export function rowsOfRecord(
   writers: WriterTable,
   old?: Derivation,
 ): Derivation | undefined {
+  const plain = plainRows(definition, record, writers, old);
+  // The split texts are garbage by this point, and packing needs about as much memory.
+  if (plain === undefined || plain === old || plain.rows.size <= PACKING.rows) return plain;
+  return { ...plain, rows: packed(plain.rows) };
+}
+
+function plainRows(
+  definition: IndexDefinition,
+  record: KeyRecord,
+  writers: WriterTable,
+  old?: Derivation,
+): Derivation | undefined {
   const { siblings } = record;
   if (!siblings.some(({ type }) => type === typeOf(definition))) return undefined;
   const expires = siblings.some((version) => version.expireAt !== 0 || expiriesOf(version).length > 0);
@@ -59,7 +71,7 @@ export function rowsOfRecord(
   const isPacked = rows.size > PACKING.rows;
   const { oversized, unread } = document;
   if (isPacked || oversized.size > 0) counts.push(Number(isPacked), oversized.size, unread.size);
-  return { rows: isPacked ? packed(rows) : rows, counts, digest };
+  return { rows, counts, digest };
 }
 
 /** Identifies all that the rows of a long document depend on. */
