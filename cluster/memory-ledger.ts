@@ -58,7 +58,7 @@ export class MemoryLedger {
   readonly reads = new Account();
   /** Requests that exceed the shares above. Its own share is what one request may take. */
   readonly large = new Account();
-  /** Replies that were built whole from large values, until their connections have them. */
+  /** Long replies that were built whole, until their connections have them. */
   readonly replies = new Account();
   /** Bytes that wait for clients: unread replies, and commands whose rest does not come. */
   readonly backlog = new Account();

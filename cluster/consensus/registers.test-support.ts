@@ -102,7 +102,7 @@ export class RegistersBench {
       diskLags: () => {},
       currentHold: () => null,
       isLeased: () => false,
-      replyRoom: { hasRoomFor: () => true, ran: () => {} },
+      replyRoom: { holdsBackInRegister: () => false, ran: () => {} },
       ping: (_, done) => done(true),
       leaseVersion: () => this.topology.membershipVersion,
       requestTimeout: () => 2000,

@@ -208,6 +208,7 @@ export class Coordinator extends Versioning {
     const { db, slot, key } = keys.at(0);
     if (topology.needed(slot, request.readLevel, this.options.readQuorum()) !== 1) return false;
     if (!topology.answersAlone(slot) || this.holds.current !== null) return false;
+    if (request.mayBuildLongReply?.(false)) return false;
     const record = this.store.logged(db, key);
     if (record === undefined || awaitsSweep(record, request.now)) return false;
     this.counters.localReads++;

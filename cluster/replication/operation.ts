@@ -75,12 +75,12 @@ export interface Request extends Route {
    */
   readonly elementNames?: readonly string[] | undefined;
   /**
-   * True if the request may build a whole reply from a large value. It then waits for room
+   * True if the request may build a long reply whole. It then waits for room
    * (`large/reply-room.ts`), and also while `isAheadOfClient` says that its client has much left to read.
    */
-  readonly mayBuildLongReply?: boolean;
+  mayBuildLongReply?(hasLargeValue: boolean): boolean;
   readonly isAheadOfClient?: boolean;
-  /** After `run`, the memory that the request has taken for what it read from large values. */
+  /** After `run`, the memory that the request has taken for its reply. */
   readonly builtBytes?: number;
   /** After `run`, true if the step has had no effect, and must go back to its sender as `OUTGROWN`. */
   readonly outgrowsStep?: boolean;

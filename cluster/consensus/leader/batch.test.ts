@@ -78,7 +78,7 @@ beforeEach(() => {
     topology: () => ({ unsharded: false }),
     progress: { cutoff: () => Number.POSITIVE_INFINITY },
     elapsedMs: () => elapsed,
-    replyRoom: { hasRoomFor: () => true, ran: () => {} },
+    replyRoom: { holdsBackInRegister: () => false, ran: () => {} },
     runs: (_: Batch, operation: Operation) => {
       running = operation;
       operation.request.run(operation);

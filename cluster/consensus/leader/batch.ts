@@ -268,9 +268,9 @@ export abstract class Batch {
    * run before does not wait, because the tasks behind it may hold the room.
    */
   protected waitsForRoom({ operation, entries, hasRun }: Task): boolean {
-    if (hasRun || operation.suspension !== null || !entries.some(holdsLargeValue)) return false;
-    const { request } = operation;
-    const waits = !this.world.replyRoom.hasRoomFor(request) && request.mayBuildLongReply === true;
+    const { request, suspension } = operation;
+    if (hasRun || suspension !== null) return false;
+    const waits = this.world.replyRoom.holdsBackInRegister(request, entries.some(holdsLargeValue));
     this.lacksRoom ||= waits;
     return waits;
   }

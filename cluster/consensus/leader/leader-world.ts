@@ -26,7 +26,7 @@ export interface LeaderContext extends Pick<NodeContext, 'store' | 'progress' | 
   diskLags(): void;
   /** Whether the read lease covers this request, so that no majority need confirm what it has read. */
   isLeased(request: Request): boolean;
-  readonly replyRoom: Pick<ReplyRoom, 'hasRoomFor' | 'ran'>;
+  readonly replyRoom: Pick<ReplyRoom, 'holdsBackInRegister' | 'ran'>;
   /** Returns the locks of the long script that runs on this node, or null. */
   currentHold(): Hold | null;
   /** Pings the peer and reports whether it answered (see `Calls`). */

@@ -59,7 +59,7 @@ export class LeasedReads implements NodePart {
     const { keys, serial } = request;
     if (!serial && request !== this.resumed) this.traffic.countRead();
     if (!this.lease.isHeld()) return false;
-    if (keys.count > 1) return this.serveSeveral(request);
+    if (keys.count > 1 || request.mayBuildLongReply?.(false)) return this.serveAsOperation(request);
     const record = this.recordFor(request, keys.at(0));
     if (record === undefined) return !serial && request !== this.resumed && this.loadFor(request);
     this.count(request);
@@ -82,7 +82,9 @@ export class LeasedReads implements NodePart {
     return level !== ALL && topology.needed(ONLY_GROUP, level, level) === topology.majorityOf(ONLY_GROUP);
   }
 
-  private serveSeveral(request: Request): boolean {
+  private serveAsOperation(request: Request): boolean {
+    const { replyRoom } = this.coordinator;
+    if (replyRoom.holdsBack(request, false)) return false;
     const operation = new Operation(request, this.coordinator);
     for (const place of operation.places) {
       const record = this.recordFor(request, place);
@@ -91,6 +93,8 @@ export class LeasedReads implements NodePart {
     }
     this.count(request);
     request.run(operation);
+    replyRoom.ran(operation);
+    replyRoom.ended(operation);
     request.finish(null);
     return true;
   }

@@ -21,7 +21,11 @@ it('builds the next long reply only when the last has been handed over, and skip
   ledger.replies.share = 40 * MB;
   const record = { siblings: [Object.create(LargeVersion.prototype)] };
   const operations = [false, true, false, false].map((isAheadOfClient) => {
-    const request = { mayBuildLongReply: true, builtBytes: 50 * MB, isAheadOfClient };
+    const request = {
+      mayBuildLongReply: (hasLarge: boolean) => hasLarge,
+      builtBytes: 50 * MB,
+      isAheadOfClient,
+    };
     return { request, places: [{ record }] } as unknown as Operation;
   });
   operations.forEach(run);
@@ -51,7 +55,11 @@ it.each([
     const room = new ReplyRoom(context, ledger, { requestTimeout: () => 1000 }, (one) =>
       resumed.push(one.failure),
     );
-    const request = { mayBuildLongReply: true, isWrite: true, incoming: { from: 1 } };
+    const request = {
+      mayBuildLongReply: (hasLarge: boolean) => hasLarge,
+      isWrite: true,
+      incoming: { from: 1 },
+    };
     const places = [{ record: { siblings: [Object.create(LargeVersion.prototype)] } }];
     room.delays({ request, places, deadline } as never);
     ledger.letIn();

@@ -4,7 +4,7 @@ import { Effect, Failure } from '../../rpc/index.js';
 import type { CoordinatorContext } from '../coordinator-options.js';
 import type { Operation, Request } from '../operation.js';
 
-/** A request that has read no more than this many bytes of large values is not counted. */
+/** A request that has built no more than this many bytes is not counted. */
 const FEW_BYTES = 1 << 20;
 const TIMED_OUT = 'NOQUORUM the command timed out behind long replies to another node: try again';
 
@@ -16,7 +16,7 @@ export function hasLargeValue(record: KeyRecord | null | undefined): boolean {
 const isLarge = ({ record }: Operation['places'][number]): boolean => hasLargeValue(record);
 
 /**
- * Keeps the ledger's account of replies that are built whole from large values. Admission cannot do that,
+ * Keeps the ledger's account of long replies that are built whole. Admission cannot do that,
  * because a request does not show how long its values are.
  *
  * A reply counts here until its connection has it, and from then on as that client's backlog. Neither depends
@@ -38,14 +38,18 @@ export class ReplyRoom {
     private readonly resume: (operation: Operation) => void,
   ) {}
 
+  /** Whether the request may build a long reply, and there is no room for one. */
+  holdsBack(request: Request, hasLarge: boolean): boolean {
+    if (request.mayBuildLongReply?.(hasLarge) !== true) return false;
+    return this.ledger.replies.line.size > 0 || !this.hasRoomFor(request) || this.isBehind(request);
+  }
+
   /** Called before a plain operation runs. Returns true if it must wait; it is then resumed later. */
   delays(operation: Operation): boolean {
     const { request, places } = operation;
     // A long command's locks would keep others waiting.
-    if (operation === this.current || !places.some(isLarge) || operation.hold !== undefined) return false;
-    if (this.ledger.replies.line.size === 0 && this.hasRoomFor(request) && !this.isBehind(request))
-      return false;
-    if (request.mayBuildLongReply !== true) return false;
+    if (operation === this.current || operation.hold !== undefined) return false;
+    if (!this.holdsBack(request, places.some(isLarge))) return false;
     const releases = places.filter(isLarge).map(({ record }) => this.context.store.bodies.hold(record));
     const waiter: Waiter = {
       retry: () => {
@@ -80,10 +84,19 @@ export class ReplyRoom {
   }
 
   /**
-   * Whether another long reply may be built for the request. Slow clients do not count here, because other
-   * nodes' requests would time out behind them.
+   * Like `holdsBack`, for an operation of a register. Slow clients hold back only this node's own requests
+   * that magnify their values, for which admission has reserved nothing.
    */
-  hasRoomFor({ incoming }: Request): boolean {
+  holdsBackInRegister(request: Request, hasLarge: boolean): boolean {
+    if (!this.hasRoomFor(request)) return request.mayBuildLongReply?.(hasLarge) === true;
+    if (!this.ledger.isBackedUp || request.incoming !== undefined) return false;
+    const waits = request.mayBuildLongReply?.(false) === true;
+    // The request must not time out. Its wait ends, because a client that stops reading is disconnected.
+    if (waits) this.context.progress.made();
+    return waits;
+  }
+
+  private hasRoomFor({ incoming }: Request): boolean {
     const { replies } = this.ledger;
     const queued = incoming === undefined ? 0 : this.context.transport.queuedBytes(incoming.from);
     return replies.bytes + queued <= Math.max(FEW_BYTES, replies.share);

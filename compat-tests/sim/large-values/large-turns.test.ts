@@ -237,3 +237,50 @@ it.each([
   release();
   expect(isAnySlow()).toBe(true);
 });
+
+it('a script with a long reply waits for a turn, and takes effect once', () => {
+  const scene = smallNodes();
+  const release = occupy(scene);
+  const reply = scene.send(scene.second, "EVAL return(tostring(redis.call('incr','n')):rep(9000)) 1 n");
+  scene.world.runFor(1000);
+  expect(scene.ask(scene.third, 'INCR n')).toBe('1');
+  release();
+  expect(reply()).toBe('2'.repeat(9000));
+});
+
+it.each([
+  ['SADD', 'k m', 'SRANDMEMBER k -101'],
+  ['ZADD', 'k 1 m', 'ZRANDMEMBER k -101'],
+  ['HSET', 'k m v', 'HRANDFIELD k -101'],
+  ['JSON.SET', 'k $ ["m"]', 'JSON.GET k $[0,0]'],
+])('a read that magnifies the value of %s waits behind unread replies, alone', (write, words, read) => {
+  const scene = new ThreeNodes(1);
+  const { first, world } = scene;
+  const { backlog } = ledgerOf(first);
+  scene.ask(first, `${write} ${words}`);
+  const due = scene.ask(first, read);
+  backlog.bytes = backlog.share;
+  const replies = scene.send(first, 'INCR n', read, 'INCR n');
+  world.runFor(15_000);
+  expect(world.nodes.map((node) => scene.ask(node, 'INCR n', 'EXISTS k'))).toEqual(['2 1', '3 1', '4 1']);
+  backlog.bytes = 0;
+  expect(replies()).toBe(`1 ${due} 5`);
+});
+
+it.each([
+  ['HMGET', `hash${' f'.repeat(100)}`],
+  ['HGETEX', `hash FIELDS 100${' f'.repeat(100)}`],
+  ['SORT', `set ALPHA${' GET #'.repeat(100)}`],
+])('%s that names one element many times waits for room for its reply', (name, words) => {
+  const scene = new ThreeNodes(1);
+  const { replies } = ledgerOf(scene.first);
+  scene.ask(scene.first, 'HSET hash f old', 'SADD set old');
+  replies.bytes = 2 * replies.share;
+  const reply = scene.send(scene.first, `${name} ${words}`);
+  scene.world.runFor(500);
+  scene.ask(scene.second, 'HSET hash f new', 'DEL set', 'SADD set new');
+  const waiting = replies.line.size;
+  replies.bytes = 0;
+  // A plain read waits in the ledger's line, with its record. A step reads its record after the wait.
+  expect(reply()).toMatch(waiting === 1 ? /^\[(old ?){100}]$/ : /^\[(new ?){100}]$/);
+});

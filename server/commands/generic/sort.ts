@@ -3,6 +3,7 @@ import { parseScore } from '../../protocol/formats/index.js';
 import { wrongType } from '../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
 import { ONE_KEY, storeKeyOf } from '../../services/table/index.js';
+import { namesMany } from '../collections/repeats.js';
 import { membersIn } from '../sorted-sets/members.js';
 import type { KeyPattern } from './key-pattern.js';
 import { ELSEWHERE, parseSort, type SortOptions } from './sort-options.js';
@@ -130,6 +131,7 @@ const COMMON = {
   group: 'generic',
   notInGroup: true,
   reaches: true,
+  magnifies: namesMany,
   extraCategories: ['@set', '@sortedset', '@list', '@dangerous'],
   complexity: 'O(N*log(N)) for N elements',
 } as const;

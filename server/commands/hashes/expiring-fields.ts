@@ -1,6 +1,7 @@
 import { HASH } from '../../../storage/values/index.js';
 import { beforeNul, Errors } from '../../protocol/resp/index.js';
 import { type CommandSpec, KEEP_EXPIRY, ONE_KEY } from '../../services/table/index.js';
+import { namesMany } from '../collections/repeats.js';
 import {
   FIELDS_TWICE,
   parseFieldCount,
@@ -103,6 +104,7 @@ export const expiringFieldCommands: readonly CommandSpec[] = [
     arity: -5,
     returnsValues: true,
     expiryPlaces: (argv) => expiryPlaces(argv, GETEX),
+    magnifies: namesMany,
     flags: ['write', 'fast'],
     keys: ONE_KEY,
     since: '8.0.0',

@@ -3,6 +3,7 @@ import { Errors } from '../../protocol/resp/index.js';
 import { type CommandSpec, ONE_KEY } from '../../services/table/index.js';
 import { elementScanRow } from '../collections/element-scan.js';
 import { chosen, parseRandomCount } from '../collections/random-elements.js';
+import { picksMany } from '../collections/repeats.js';
 import { expireFieldCommands } from './expire-fields.js';
 import { expiringFieldCommands } from './expiring-fields.js';
 import { incrementFieldCommands } from './increment-fields.js';
@@ -14,6 +15,7 @@ const hrandfield: CommandSpec = {
   arity: -2,
   flags: ['readonly'],
   keys: ONE_KEY,
+  magnifies: picksMany,
   since: '6.2.0',
   group: 'hash',
   summary: 'Picks fields of a hash at random',

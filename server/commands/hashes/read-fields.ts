@@ -8,6 +8,7 @@ import {
   walk,
 } from '../../services/table/index.js';
 import { replyEach } from '../collections/many-elements.js';
+import { namesMany } from '../collections/repeats.js';
 
 const WHOLE = 'O(N) for a hash of N fields';
 
@@ -16,7 +17,7 @@ function readRow(
   name: string,
   facts: Pick<
     CommandSpec,
-    'arity' | 'since' | 'summary' | 'complexity' | 'syntax' | 'elementAt' | 'elementStride'
+    'arity' | 'since' | 'summary' | 'complexity' | 'syntax' | 'elementAt' | 'elementStride' | 'magnifies'
   >,
   answer: (hash: Elements, call: Call) => void,
 ): CommandSpec {
@@ -54,6 +55,7 @@ export const readFieldCommands: readonly CommandSpec[] = [
       summary: 'Reads several fields of a hash',
       complexity: 'O(N) for N named fields',
       syntax: 'HMGET key field [field ...]',
+      magnifies: namesMany,
     },
     (hash, call) => {
       const names = call.argv.slice(2);

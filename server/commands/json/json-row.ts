@@ -9,6 +9,11 @@ const FLAGS = {
   writes: ['write', 'module'],
 } as const;
 
+/** Several paths, a union and a descent can return a value many times, and a layout can pad it. */
+function magnifies(argv: readonly string[]): boolean {
+  return argv.length > 3 || /,|\.\./.test(argv[2] ?? '');
+}
+
 /** Builds the row of a JSON command, whose name is the first word of its syntax. */
 export function jsonRow(access: keyof typeof FLAGS, fields: Fields): ServerCommandSpec {
   return {
@@ -18,6 +23,7 @@ export function jsonRow(access: keyof typeof FLAGS, fields: Fields): ServerComma
     since: '1.0.0',
     group: 'json',
     complexity: 'O(N) for N bytes of JSON',
+    ...(access === 'reads' && { magnifies }),
     ...fields,
   };
 }

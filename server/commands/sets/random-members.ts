@@ -4,6 +4,7 @@ import { Errors } from '../../protocol/resp/index.js';
 import { type Call, type CommandSpec, type Elements, ONE_KEY, walk } from '../../services/table/index.js';
 import { keepsFew, namesOf, replyEach } from '../collections/many-elements.js';
 import { chosen, parseRandomCount } from '../collections/random-elements.js';
+import { picksMany } from '../collections/repeats.js';
 import { removeMembers } from './members.js';
 
 /**
@@ -51,6 +52,7 @@ export const randomMemberCommands: readonly CommandSpec[] = [
     arity: -2,
     flags: ['readonly'],
     keys: ONE_KEY,
+    magnifies: picksMany,
     since: '1.0.0',
     group: 'set',
     summary: 'Picks members of a set at random',

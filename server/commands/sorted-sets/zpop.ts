@@ -4,6 +4,7 @@ import { Errors } from '../../protocol/resp/index.js';
 import { type Call, type CommandSpec, NO_KEYS, ONE_KEY } from '../../services/table/index.js';
 import { type PopOptions, parsePopOptions } from '../collections/pop-options.js';
 import { chosen, parseRandomCount } from '../collections/random-elements.js';
+import { picksMany } from '../collections/repeats.js';
 import { type Members, membersIn } from './members.js';
 import { membersOf, removeScored, writeMembers } from './sorted-set.js';
 
@@ -104,6 +105,7 @@ const zrandmember: CommandSpec = {
   arity: -2,
   flags: ['readonly'],
   keys: ONE_KEY,
+  magnifies: picksMany,
   since: '6.2.0',
   group: 'sorted-set',
   summary: 'Picks members of a sorted set at random',

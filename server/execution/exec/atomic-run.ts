@@ -78,8 +78,8 @@ export abstract class AtomicRun extends Routable implements Whole {
     );
   }
 
-  get mayBuildLongReply(): boolean {
-    return this.withKeys.some(({ row, argv }) => row.mayReplyAtLength(argv));
+  mayBuildLongReply(hasLarge: boolean): boolean {
+    return this.withKeys.some(({ row, argv }) => row.mayReplyAtLength(argv, hasLarge));
   }
 
   get builtBytes(): number {

@@ -309,8 +309,8 @@ export class CommandCall extends KeyAccess implements ServerCall {
     return this.mayReplyInSlices && !this.isWrite && !this.serial;
   }
 
-  get mayBuildLongReply(): boolean {
-    return !(this.maySlice && this.keys.count === 1) && this.row.mayReplyAtLength(this.argv);
+  mayBuildLongReply(hasLarge: boolean): boolean {
+    return this.row.mayReplyAtLength(this.argv, hasLarge && !(this.maySlice && this.keys.count === 1));
   }
 
   get isAheadOfClient(): boolean {
@@ -318,7 +318,7 @@ export class CommandCall extends KeyAccess implements ServerCall {
   }
 
   get builtBytes(): number {
-    return this.ownWorkingSet?.builtFor(this.reply.length) ?? 0;
+    return this.ownWorkingSet?.builtFor(this.reply.length) ?? this.reply.length;
   }
 
   get outgrowsStep(): boolean {

@@ -131,11 +131,11 @@ export class WorkingSet {
   }
 
   /**
-   * Returns the memory that replies of this length have taken, as far as they were built from large values. A
+   * Returns the memory that replies of this length have taken, with what was read for them from pages. A
    * command that reads much and replies with little keeps nothing.
    */
   builtFor(replyBytes = this.replyBytes): number {
-    return Math.min(this.everRead, COPIES.value * replyBytes);
+    return Math.max(replyBytes, Math.min(this.everRead, COPIES.value * replyBytes));
   }
 
   /** An upper bound for the values that scripts have loaded by undeclared keys, written or published. */

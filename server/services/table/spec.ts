@@ -325,6 +325,8 @@ export interface CommandSpec<C extends Call = Call> {
   readonly script?: 'writes' | 'reads';
   /** Set if the reply may be long although the command writes or has `hasShortReply`. */
   readonly returnsValues?: true | ((argv: readonly string[]) => boolean);
+  /** Returns true if the reply may be far longer than the key's value, because it repeats or pads parts. */
+  readonly magnifies?: (argv: readonly string[]) => boolean;
   /** Set if the command can create a long string from short arguments, by padding it. */
   readonly pads?: true;
   /** Set if the command runs others: those in its transaction's queue, or the one in its arguments. */

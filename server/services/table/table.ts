@@ -136,9 +136,10 @@ export class CommandRow {
     return refs;
   }
 
-  /** Whether the command's reply may be long if one of its keys has a large value. */
-  mayReplyAtLength(argv: readonly string[]): boolean {
-    const { returnsValues, hasShortReply } = this.spec;
+  /** Whether the command's reply may be long. */
+  mayReplyAtLength(argv: readonly string[], hasLargeValue = true): boolean {
+    const { returnsValues, hasShortReply, magnifies } = this.spec;
+    if (!hasLargeValue) return magnifies?.(argv) === true;
     if (returnsValues !== undefined) return returnsValues === true || returnsValues(argv);
     return (!this.isWrite || this.reaches) && !hasShortReply;
   }

@@ -57,7 +57,7 @@ export const LIMITS = {
     ],
     ['`reads`: room for the values of short reads', share('reads'), 'reads take turns; pipelines get half'],
     ['`large`: long requests, those with very many keys, and `KEYS`', share('large'), 'they take turns'],
-    ['`replies`: built whole from large values', share('replies'), 'the next such reply waits'],
+    ['`replies`: long ones that are built whole', share('replies'), 'the next such reply waits'],
     [
       '`backlog`: unread replies, and commands whose rest does not come',
       share('backlog'),

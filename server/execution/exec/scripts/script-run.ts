@@ -153,6 +153,7 @@ export class ScriptRun implements ScriptCalls {
     // Redis would not have given an error of RingKV, so a script that does not catch it leaves nothing.
     if (error !== undefined && CATCHABLE.test(error)) throw refusalOf(withLuaLimit(error, this.server));
     if (error !== undefined) this.trace.counts.endedWith(error);
+    this.atomic.expectRoom(this.reply.length * COPIES.value);
     return this.reply.take();
   }
 

@@ -156,11 +156,10 @@ export class ExecRun extends AtomicRun {
     const run = (): ExecOutcome | NotAtHand => (long ? this.conclude(long, long.end!) : this.runAnew());
     // CLIENT TRACKING treats the writes of scripts differently from a client's own writes.
     const isScripted = input.client.tracking !== null && input.queued.some(({ row }) => row.isScript);
-    const outcome = isScripted ? this.executor.server.tracking.scripted(run) : run();
-    this.outcome = outcome;
-    if (outcome instanceof NotAtHand) return this.waitInPlace(operation, outcome);
+    this.outcome = isScripted ? this.executor.server.tracking.scripted(run) : run();
+    if (this.outcome instanceof NotAtHand) return this.waitInPlace(operation, this.outcome);
     this.executor.server.crossSlot.step(this);
-    this.hasRun?.(outcome === null);
+    this.hasRun?.(this.outcome === null);
     if (!this.serial && this.input.call?.row.reaches) this.input.call.markRun();
   }
 
