@@ -1,6 +1,5 @@
 // Searches whose replies take nearly all the memory of one request. The heap has no room for a second copy.
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
-import { leaderOf } from './harness/cluster-sight.js';
 import { RingCluster } from './harness/servers.js';
 
 const SLOW = { timeout: 240_000 };
@@ -46,18 +45,6 @@ it('the searches of a transaction share the memory of one request', SLOW, async 
   const replies = await ask(1, ['MULTI'], search(DOCUMENTS), search(DOCUMENTS), search(3), ['EXEC']);
   expect(hitsIn(replies[4])).toBe(DOCUMENTS + 3);
   expect(replies[4].includes('-ERR the searches of this transaction need more memory')).toBe(true);
-});
-
-it('a long upload behind a large search does not take the memory that the search needs', SLOW, async () => {
-  const leader = await leaderOf(cluster.nodes);
-  const client = await cluster.nodes.find((node) => node !== leader)!.connect();
-  onTestFinished(() => client.close());
-  // The leader answers late, so the upload asks for memory first.
-  process.kill(leader.process.pid, 'SIGSTOP');
-  const replies = client.pipeline([search(150), ['SET', 'long', 'v'.repeat(30e6)]]);
-  setTimeout(() => process.kill(leader.process.pid, 'SIGCONT'), 500);
-  const [found, written] = await replies;
-  expect([hitsIn(found), written]).toEqual([150, '+OK\r\n']);
 });
 
 it('4 MB of different words are indexed beside a full cache, in the heap of 512 MB', SLOW, async () => {

@@ -94,3 +94,18 @@ it.each(
   world.runFor(200);
   expect(world.nodes.map((node) => ledgerOf(node).bytes)).toEqual([0, 0, 0]);
 });
+
+it('a long upload behind a search does not take the memory that the search turns out to need', () => {
+  const scene = withLargeSearches();
+  const ledger = ledgerOf(scene.second);
+  const replies: Buffer[] = [];
+  const socket = scene.second.instance!.server!.connect((bytes) => replies.push(bytes));
+  // Other clients have filled the room for input, and there is none to set the upload aside.
+  ledger.input.bytes = ledger.input.share;
+  ledger.backlog.share = 1 << 20;
+  const half = 'v'.repeat(2 << 20);
+  for (const chunk of [`${COUNT}\r\n*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$${4 << 20}\r\n${half}`, `${half}\r\n`])
+    socket.emit('data', Buffer.from(chunk));
+  scene.world.runFor(5000);
+  expect(replies.join('')).toBe('*1\r\n:1\r\n+OK\r\n');
+});
