@@ -33,6 +33,7 @@ function start(unanswered: number, answer: string): { run(): string; fetch(): vo
     rights: ALL_RIGHTS,
     executor: { server },
     traces: [],
+    expectRoom: () => {},
   } as unknown as AtomicRun;
   let lacks: NotAtHand | undefined;
   return {
