@@ -85,6 +85,8 @@ export interface ClusterSettings {
    * per second; 0 disables such handovers.
    */
   readonly handoverMinWrites: () => number;
+  /** This node's rank in the choice of a leader (`ring/priorities.ts`). */
+  readonly replicaPriority: () => number;
   /** Whether the leader of an unsharded cluster answers reads alone, under a lease. */
   readonly readLease: () => boolean;
   /** The share of a busy node's time that rebalancing or a snapshot can use, in percent. */

@@ -42,6 +42,7 @@ export interface FollowSettings {
    * preferred coordinator give its slots back.
    */
   readonly handoverMinWrites: () => number;
+  readonly replicaPriority: () => number;
   /** The `request-timeout` setting, in ms. */
   readonly requestTimeout: () => number;
 }
@@ -81,7 +82,7 @@ export class FollowTraffic implements NodePart {
   ) {
     this.node = parts.node;
     this.traffic = parts.node.traffic;
-    this.succession = new Succession(context, parts.node);
+    this.succession = new Succession(context, parts.node, settings.replicaPriority);
     this.leaderCatchUp = new LeaderCatchUp(parts);
     this.handover = new Handover(context, parts.node, settings.requestTimeout);
   }

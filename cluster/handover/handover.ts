@@ -94,19 +94,29 @@ export class Handover {
 
   /**
    * Whether this node may become the preferred coordinator: the ring is not changing, this node's disk takes
-   * writes, and no member is unreachable, slow, or still filling a new disk.
+   * writes, its priority allows it, and no member is unreachable, slow, or still filling a new disk.
    */
   get mayTake(): boolean {
     const { ring, peers, alive, anySlow, anyFilling } = this.context.topology();
     if (ring.phase !== 'stable' || anySlow || anyFilling || this.context.store.writeError !== null)
       return false;
-    return peers.every((peer) => alive[peer] === 1);
+    return peers.every((peer) => alive[peer] === 1) && !this.isOutranked;
+  }
+
+  /** Whether this node, as the preferred coordinator, takes a slot from a member with a better priority. */
+  private get isOutranked(): boolean {
+    const { self, peers, priorities, masters, isReplica } = this.context.topology();
+    const better = peers.filter((peer) => priorities.bestFirst(peer, self) < 0);
+    return (
+      better.length > 0 && masters.some((master, slot) => isReplica[slot] === 1 && better.includes(master))
+    );
   }
 
   /**
    * Stops being the preferred coordinator if this node's disk fails, since all writes to its slots would
    * fail. Does the same if the node is slow or cut off, since on its return it would take all slots back
-   * without a handover. The preference also ends once it is needless (see `leadByLine`).
+   * without a handover. The preference also ends once it is needless (see `leadByLine`), or goes against
+   * the priorities.
    */
   tick(): void {
     const { slow, self, alive, peers, unsharded, line } = this.context.topology();
@@ -115,7 +125,7 @@ export class Handover {
     if (!this.isAnnounced) return;
     if (isFirst && !this.isUnderWay) return this.leadByLine();
     const isDoneWithout = slow[self] === 1 || peers.every((peer) => alive[peer] === 0);
-    if (isDoneWithout || this.context.store.writeError !== null) this.resign();
+    if (isDoneWithout || this.isOutranked || this.context.store.writeError !== null) this.resign();
   }
 
   /**

@@ -26,10 +26,23 @@ function hasLine({ unsharded, clusterLevel }: Topology): boolean {
   return unsharded && clusterLevel >= ClusterLevel.Line;
 }
 
+function isRefilling({ filling, voteless }: Topology, member: number): boolean {
+  return filling[member] === 1 || voteless.has(member);
+}
+
+/** Sorts members by priority, and keeps the order of equals. A member with a new disk overtakes nobody. */
+function byPriority(topology: Topology, members: readonly PeerId[]): PeerId[] {
+  const { bestFirst } = topology.priorities;
+  const worst = members.toSorted(bestFirst)[members.length - 1];
+  const ranksAs = (member: PeerId): PeerId => (isRefilling(topology, member) ? worst : member);
+  return members.toSorted((a, b) => bestFirst(ranksAs(a), ranksAs(b)));
+}
+
 /**
  * Keeps the line of succession (the order in which members take over as leader) current while this node leads
- * an unsharded cluster. The leader puts itself first, and returning members last. It needs the consent of a
- * majority, so a node that is cut off cannot change the line.
+ * an unsharded cluster. The leader puts itself first, and the others by their priority. Among equals,
+ * returning members come last. The leader needs the consent of a majority, so a node that is cut off cannot
+ * change the line.
  */
 export class Succession {
   private formedMs: number | undefined;
@@ -38,13 +51,17 @@ export class Succession {
   constructor(
     private readonly context: NodeContext,
     private readonly node: SuccessionNode,
-  ) {}
+    private readonly ownPriority: () => number,
+  ) {
+    node.members.line.setPriority(ownPriority());
+  }
 
   answer(peer: PeerId): string {
     return this.context.topology().firstLive[ONLY_GROUP] === peer ? YES : NO;
   }
 
   tick(elapsedMs: number): void {
+    this.node.members.line.setPriority(this.ownPriority());
     this.formedMs ??= elapsedMs;
     if (elapsedMs < this.notBeforeMs || this.dueLine() === null) return;
     const news = this.node.members.line;
@@ -60,16 +77,16 @@ export class Succession {
   }
 
   /**
-   * Gives the lead to the next healthy member, and moves this node to the end of the line. Returns false if
-   * this node does not lead, or there is no such member.
+   * Gives the lead to the healthy member with the best priority, and moves this node to the end of the line.
+   * Returns false if this node does not lead, or no other healthy member has a priority above 0.
    */
   stepDown(): boolean {
     const topology = this.context.topology();
     if (!hasLine(topology) || !topology.coordinates(ONLY_GROUP)) return false;
-    const { self, alive, slow, filling, voteless } = topology;
+    const { self, alive, slow, priorities } = topology;
     const others = [...topology.successors(ONLY_GROUP)].filter((one) => one !== self && alive[one] === 1);
-    const next = others.find((one) => slow[one] === 0 && filling[one] === 0 && !voteless.has(one));
-    if (next === undefined) return false;
+    const next = byPriority(topology, others).find((one) => slow[one] === 0 && !isRefilling(topology, one));
+    if (next === undefined || priorities.isLastResort(next)) return false;
     this.node.members.line.announce(this.nextTerm(), [next, ...others.filter((one) => one !== next), self]);
     return true;
   }
@@ -104,7 +121,7 @@ export class Succession {
     if (place === -1) return null;
     const passedOver = live.slice(0, place).filter((member) => slow[member] === 1);
     const others = live.filter((member) => member !== self && !passedOver.includes(member));
-    const due = [self, ...others, ...passedOver];
+    const due = [self, ...byPriority(topology, [...others, ...passedOver])];
     return due.join() === line.join() ? null : due;
   }
 

@@ -67,6 +67,8 @@ export interface Greeting {
    * knows.
    */
   readonly line?: Line;
+  /** The sender's `replica-priority`. It is omitted if it is the default. */
+  readonly priority?: number | undefined;
   /** True if the sender's data folder is new, and has Redis files that have yet to be loaded. */
   readonly loads?: boolean | undefined;
   /** The epoch of the ring that the sender uses; 0 if it has no ring yet. */
@@ -119,6 +121,7 @@ export function parseGreeting(text: string): Greeting | undefined {
   if (typeof value.formed !== 'boolean' || !Number.isSafeInteger(value.epoch)) return undefined;
   if (!isWeight(value.weight)) return undefined;
   if (value.line !== undefined && !isLine(value.line)) return undefined;
+  if (value.priority !== undefined && !Number.isSafeInteger(value.priority)) return undefined;
   if (!Array.isArray(value.addresses) || value.addresses.some((one) => typeof one !== 'string'))
     return undefined;
   if (typeof value.shared !== 'object' || value.shared === null) return undefined;

@@ -1,4 +1,4 @@
-import { isNewerLine, type Line, NO_LINE, type Topology } from '../ring/index.js';
+import { ClusterLevel, isNewerLine, type Line, NO_LINE, Priorities, type Topology } from '../ring/index.js';
 import { type PeerId, SELF } from '../rpc/index.js';
 import type { Greeting } from './greeting.js';
 import type { Membership } from './membership.js';
@@ -6,7 +6,7 @@ import type { Membership } from './membership.js';
 /**
  * Passes on to all peers the newest line of succession, the order in which members take over as coordinator.
  * The line names each process by its boot number, a random number chosen at its start. This class translates
- * those into member numbers.
+ * those into member numbers. It also gives the topology the priorities from the members' greetings.
  */
 export class LineNews {
   constructor(
@@ -26,6 +26,14 @@ export class LineNews {
     this.update({ term, boots: members.flatMap((member) => boots[member] ?? []) });
   }
 
+  /** Sets this node's `replica-priority`, and tells the peers if it has changed. */
+  setPriority(priority: number): void {
+    if (priority === this.membership.priority) return;
+    this.membership.priority = priority;
+    this.tellAll();
+    this.update();
+  }
+
   /**
    * Adopts this line of succession if it is newer, and updates the topology. It must be called after every
    * greeting, because the sender may have restarted with another boot number.
@@ -35,10 +43,20 @@ export class LineNews {
       this.membership.line = line;
       this.tellAll();
     }
-    if (this.current === NO_LINE) return;
-    const boots = this.boots();
+    const boots = this.current === NO_LINE ? [] : this.boots();
     const members = this.current.boots.map((boot) => boots.indexOf(boot));
-    this.topology()?.setLine(members.filter((member) => member !== -1));
+    this.topology()?.setLine(
+      members.filter((member) => member !== -1),
+      this.priorities(),
+    );
+  }
+
+  /** Priorities count only once all members obey them, or the members would disagree on the coordinators. */
+  private priorities(): Priorities {
+    if (this.membership.clusterLevel < ClusterLevel.Priorities) return Priorities.EQUAL;
+    const byMember = this.greetings.map((greeting) => greeting?.priority);
+    byMember[SELF] = this.membership.priority;
+    return new Priorities(byMember);
   }
 
   private boots(): (number | undefined)[] {

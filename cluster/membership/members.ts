@@ -513,6 +513,7 @@ export class Members implements RingHost {
     this.tellAll();
     if (this.topology === undefined) return;
     this.topology.clusterLevel = membership.clusterLevel;
+    this.line.update();
     context.log.info(
       { clusterLevel: membership.clusterLevel },
       "all members run a newer release, so the cluster level was raised: that release's features are on, and nodes of older releases can no longer join; no action is needed",

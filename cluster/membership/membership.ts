@@ -1,6 +1,7 @@
 import {
   beginsUnsharded,
   clusterLevelObjection,
+  DEFAULT_PRIORITY,
   everybody,
   firstRing,
   type LastingShape,
@@ -66,10 +67,11 @@ export class Membership {
   private settling = false;
   private stopping = false;
   private readonly isNew: boolean;
-  /** This and the next two fields are copied into this node's `Greeting`, which explains them. */
+  /** This and the next three fields are copied into this node's `Greeting`, which explains them. */
   preferred = false;
   lacks: Greeting['lacks'];
   line: Line = NO_LINE;
+  priority = DEFAULT_PRIORITY;
   /**
    * Why the founders' `sharding` settings keep them from forming a cluster although all have met; null
    * otherwise.
@@ -272,6 +274,7 @@ export class Membership {
       ...(this.preferred ? { preferred: true } : {}),
       ...(this.lacks && { lacks: this.lacks }),
       ...(this.line === NO_LINE ? {} : { line: this.line }),
+      ...(this.priority !== DEFAULT_PRIORITY && { priority: this.priority }),
       ...(this.ringNow?.replicas && { hasReplicas: true }),
       epoch: this.ringNow?.epoch ?? 0,
       cluster: this.clusterName,

@@ -28,6 +28,7 @@ export {
 } from './levels.js';
 export { isLine, isNewerLine, type Line, NO_LINE } from './line.js';
 export { mastersOf } from './masters.js';
+export { DEFAULT_PRIORITY, Priorities } from './priorities.js';
 export type { RingHost } from './ring-host.js';
 export { parseRing, ringOf, ringText, sameRing } from './ring-json.js';
 export { planChange, type RingChange } from './ring-plan.js';

@@ -1,4 +1,5 @@
 import type { ReplicaList } from './placement.js';
+import type { Priorities } from './priorities.js';
 
 /**
  * The line of succession of an unsharded cluster: the first healthy replica in it leads. Every node keeps the
@@ -29,11 +30,23 @@ export function isNewerLine(line: Line, than: Line): boolean {
 }
 
 /**
- * Returns the replicas in the order of `line`, followed by those that it does not name. During a ring change,
- * members that are replicas both before and after the change come first.
+ * Returns the replicas in the order of `line`, followed by those that it does not name, the best priority
+ * first. Slots that keep no line pass null, and stay in the order of the ring, which spreads the load. In
+ * both cases, members with priority 0 come last. During a ring change, members that are replicas both before
+ * and after the change come first.
  */
-export function inLine({ replicas, shared }: ReplicaList, line: readonly number[]): Uint16Array {
-  const place = (member: number): number => (line.includes(member) ? line.indexOf(member) : line.length);
-  const sorted = (part: Uint16Array): number[] => [...part].sort((a, b) => place(a) - place(b));
+export function inLine(
+  { replicas, shared }: ReplicaList,
+  line: readonly number[] | null,
+  { anyLastResort, lastResortsLast, bestFirst }: Priorities,
+): Uint16Array {
+  if (line === null && !anyLastResort) return replicas;
+  const order = (a: number, b: number): number =>
+    lastResortsLast(a, b) || (line === null ? 0 : placeIn(line, a) - placeIn(line, b) || bestFirst(a, b));
+  const sorted = (part: Uint16Array): number[] => [...part].sort(order);
   return Uint16Array.of(...sorted(replicas.subarray(0, shared)), ...sorted(replicas.subarray(shared)));
+}
+
+function placeIn(line: readonly number[], member: number): number {
+  return line.includes(member) ? line.indexOf(member) : line.length;
 }

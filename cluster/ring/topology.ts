@@ -14,6 +14,7 @@ import {
   samePlaces,
   slotsIn,
 } from './placement.js';
+import { Priorities } from './priorities.js';
 import { type Fallback, type ReplicaSet, ReplicaSets } from './replica-sets.js';
 import { everybody, firstRing, isJoint, type RingState, replicasOf, staying } from './ring-state.js';
 
@@ -58,7 +59,9 @@ export class Topology {
   readonly preferred: Uint8Array;
   /** The member numbers of the line of succession, in order (see `line.ts`). */
   line: readonly number[] = [];
-  private lined: Uint16Array | undefined;
+  priorities = Priorities.EQUAL;
+  /** The `successors` of each list of the placement. */
+  private lined: readonly Uint16Array[] = [];
   /** By slot, 1 if this node is a replica. */
   readonly isReplica: Uint8Array;
   /** By slot, 1 if this node is a replica before, during or after the current ring change. */
@@ -165,7 +168,7 @@ export class Topology {
       this.alive.set(before.alive.map((alive, member) => alive & this.inRing[member]));
       this.slow.set(before.slow.map((slow, member) => slow & this.inRing[member]));
       this.filling.set(before.filling);
-      this.failingDisks = before.failingDisks;
+      [this.failingDisks, this.priorities] = [before.failingDisks, before.priorities];
       this.membershipVersion = before.membershipVersion + 1;
       [this.slowSince, this.unable, this.voteless] = [before.slowSince, before.unable, before.voteless];
       [this.retired, this.line, this.empty] = [before.retired, before.line, before.empty];
@@ -398,12 +401,12 @@ export class Topology {
     return true;
   }
 
-  setLine(line: readonly number[]): void {
-    if (line.join() === this.line.join()) return;
-    const leader = this.firstLive[ONLY_GROUP];
-    this.line = line;
+  setLine(line: readonly number[], priorities = this.priorities): void {
+    if (line.join() === this.line.join() && priorities.equals(this.priorities)) return;
+    const before = this.firstLive.slice();
+    [this.line, this.priorities] = [line, priorities];
     this.refresh();
-    if (this.firstLive[ONLY_GROUP] !== leader) this.membershipVersion++;
+    if (this.firstLive.some((member, slot) => member !== before[slot])) this.membershipVersion++;
   }
 
   /**
@@ -411,7 +414,7 @@ export class Topology {
    * or slow.
    */
   successors(slot: number): Uint16Array {
-    return this.lined ?? this.replicas(slot);
+    return this.lined[this.placement.listOf[slot]];
   }
 
   /** Returns the coordinator that each slot would have if the member's preferred mark were `isPreferred`. */
@@ -540,19 +543,20 @@ export class Topology {
 
   private refresh(): void {
     this.sets.refresh(this.alive);
-    if (this.unsharded) this.lined = inLine(this.listOf(ONLY_GROUP), this.line);
+    const line = this.unsharded ? this.line : null;
+    this.lined = this.placement.lists.map((list) => inLine(list, line, this.priorities));
     this.fillWithFirst(this.firstLive, this.preferred);
     if (this.preferred.includes(1)) this.fillWithFirst(this.masters, new Uint8Array(this.members.length));
     else this.masters.set(this.firstLive);
   }
 
   private fillWithFirst(bySlot: Uint16Array, preferred: Uint8Array): Uint16Array {
-    const first = this.placement.lists.map((list) => {
+    const first = this.placement.lists.map((list, index) => {
       const { order, replicas, majority } = list;
       if (this.isNeeded(replicas, order, majority)) return this.self;
       const chosen = this.firstPreferred(list, preferred);
       if (chosen !== NOBODY) return chosen;
-      const replica = this.firstLiveOf(this.lined ?? replicas);
+      const replica = this.firstLiveOf(this.lined[index]);
       return replica !== NOBODY
         ? replica
         : this.firstLiveOf(order.filter((member) => this.standing[member] === 1));

@@ -54,6 +54,7 @@ export function clusterSettings(
     streamThrottle: (isIdle) =>
       isIdle && settings.isDefault('stream-throttle') ? IDLE_THROTTLE : values.streamThrottle,
     readLease: () => values.readLease,
+    replicaPriority: () => values.replicaPriority,
     handoverMinWrites: () => values.handoverMinWrites,
     streamShare: () => values.streamShare,
     eviction: values,

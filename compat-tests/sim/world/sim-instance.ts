@@ -130,6 +130,7 @@ const NOBODY_TAKEN: Outcome = { failure: null, dots: [], sights: [], members: []
 export interface ProcessParts {
   readonly settings: SimSettings;
   readonly setup: Setup;
+  readonly priority: () => number;
   readonly eviction: EvictionSettings;
   readonly incarnation: number;
   readonly startNumber: number;
@@ -214,6 +215,7 @@ export class SimInstance {
         streamThrottle: () => settings.streamThrottle,
         readLease: () => settings.readLease,
         handoverMinWrites: () => settings.handoverMinWrites,
+        replicaPriority: parts.priority,
         streamShare: () => 40,
         eviction: parts.eviction,
       },

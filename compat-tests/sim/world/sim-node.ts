@@ -1,7 +1,7 @@
 import type { Log } from '../../../cluster/environment.js';
 import type { Outlived } from '../../../cluster/membership/process-starts.js';
 import { forgetFacts } from '../../../cluster/node/saved-facts.js';
-import { OLDEST_CLUSTER_LEVEL } from '../../../cluster/ring/index.js';
+import { DEFAULT_PRIORITY, OLDEST_CLUSTER_LEVEL } from '../../../cluster/ring/index.js';
 import type { EvictionSettings } from '../../../cluster/settings.js';
 import { isLoss } from '../../../storage/engine/dropped-log.js';
 import type { StorageEngine } from '../../../storage/engine/engine.js';
@@ -68,6 +68,8 @@ export class SimNode {
   /** The running process, or undefined while the node is down or still starting. */
   instance: SimInstance | undefined;
   skewMs = 0;
+  /** The setting `replica-priority`. Tests may change it while the node runs. */
+  priority = DEFAULT_PRIORITY;
   /** The eviction settings. Tests may change them while the node runs. */
   readonly eviction: { -readonly [Name in keyof EvictionSettings]: EvictionSettings[Name] } = {
     maxmemory: 0,
@@ -151,6 +153,7 @@ export class SimNode {
         {
           settings,
           setup: this.setup,
+          priority: () => this.priority,
           eviction: this.eviction,
           random,
           log,

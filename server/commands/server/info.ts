@@ -56,5 +56,8 @@ function seenBy({ server, client, argv }: ServerCall, title: string, fields: Inf
   if (title !== 'Replication') return fields;
   // The health checks of load balancers name a section, and the ready checks of libraries name none.
   const role = server.roles.tell(client, argv.length > 1);
-  return { ...roleFields(role, server.availability.outageMs), ...fields };
+  return {
+    ...roleFields(role, server.availability.outageMs, server.settings.values.replicaPriority),
+    ...fields,
+  };
 }

@@ -47,7 +47,7 @@ export function replicaFields({ primary }: View, replica: Instance): Fields {
     'master-link-status': replica.isUp ? 'ok' : 'err',
     'master-host': primary.host,
     'master-port': primary.port,
-    'slave-priority': 100,
+    'slave-priority': replica.priority,
     'slave-repl-offset': 0,
     'replica-announced': 1,
   };

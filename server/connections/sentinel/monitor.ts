@@ -5,7 +5,7 @@ import type { NodePart } from '../../../cluster/node-part.js';
 import { isLoopback } from '../../../cluster/transport/index.js';
 import { Question } from '../../execution/node/index.js';
 import type { ServerContext } from '../../services/call/index.js';
-import { instancesOf, otherSentinelsIn, primaryOf, type View } from './view.js';
+import { instancesOf, otherSentinelsIn, primaryOf, replicasIn, type View } from './view.js';
 
 // The words of the queries and answers between members' Sentinel ports.
 const STEP_DOWN = 'step-down';
@@ -22,7 +22,7 @@ export class Monitor implements NodePart {
   view: View | undefined;
   /**
    * Since when this node has served without interruption, in Unix ms, or 0 while it does not serve. Stepping
-   * down resets it. See `SentinelFacts`.
+   * down resets it, and so does making way for a better priority. See `SentinelFacts`.
    */
   private since = 0;
   isRetired = false;
@@ -39,7 +39,18 @@ export class Monitor implements NodePart {
   }
 
   tick(): void {
-    this.refresh();
+    const view = this.refresh();
+    if (view !== undefined && this.isAheadOfBetter(view)) this.serveSince(this.latestSince());
+  }
+
+  /** Whether this node would become the primary of a sharded cluster before one with a better priority. */
+  private isAheadOfBetter(view: View): boolean {
+    const { node, gossip } = this.cluster;
+    const { unsharded, self, priorities } = node.topology;
+    if (unsharded || view.isDown || view.primary.member === self) return false;
+    return replicasIn(view)
+      .filter(({ member, isUp }) => isUp && priorities.bestFirst(member, self) < 0)
+      .some(({ member }) => (gossip.views()[member].facts?.sentinel?.since ?? 0) >= this.since);
   }
 
   /** Marks this node as down in its own view, because it is about to stop. */

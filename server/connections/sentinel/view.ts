@@ -14,6 +14,7 @@ export interface Instance {
   readonly tlsPort: number;
   readonly sentinelPort: number | undefined;
   readonly isUp: boolean;
+  readonly priority: number;
 }
 
 export interface View {
@@ -38,6 +39,7 @@ export function instancesOf(topology: Topology, views: readonly MemberView[], is
       tlsPort: facts?.tlsPort ?? port,
       sentinelPort: facts?.sentinel?.port,
       isUp,
+      priority: topology.priorities.of(member),
     };
   });
 }
@@ -45,7 +47,7 @@ export function instancesOf(topology: Topology, views: readonly MemberView[], is
 /**
  * Chooses the member to report as primary. In an unsharded cluster it is the leader, or the first live
  * replica while there is no leader. In a sharded cluster it is the live member that has served longest,
- * preferring members that are not leaving.
+ * preferring members that are not leaving, and whose priority is not 0.
  */
 export function primaryOf(
   topology: Topology,
@@ -62,7 +64,12 @@ export function primaryOf(
   const since = ({ member }: Instance): number =>
     (staying.has(member) && views[member].facts?.sentinel?.since) || Number.MAX_SAFE_INTEGER;
   const live = instances.filter(({ isUp }) => isUp);
-  return live.sort((a, b) => since(a) - since(b) || (a.id < b.id ? -1 : 1))[0] ?? self;
+  const { lastResortsLast } = topology.priorities;
+  return (
+    live.sort(
+      (a, b) => lastResortsLast(a.member, b.member) || since(a) - since(b) || (a.id < b.id ? -1 : 1),
+    )[0] ?? self
+  );
 }
 
 /**

@@ -4,7 +4,7 @@ import type { Role, ServerContext } from '../call/index.js';
 import type { InfoFields } from './info-fields.js';
 
 /** Returns the fields that begin the section. `outageMs` is infinite if the node has never served. */
-export function roleFields(role: Role, outageMs: number): InfoFields {
+export function roleFields(role: Role, outageMs: number, priority: number): InfoFields {
   if (role.name === 'master') {
     const lines = role.replicas.map(({ host, port, isSyncing, lagSeconds }, i) => [
       `slave${i}`,
@@ -25,7 +25,7 @@ export function roleFields(role: Role, outageMs: number): InfoFields {
     slave_read_repl_offset: 0,
     slave_repl_offset: 0,
     ...(!isLinkUp && { master_link_down_since_seconds: downSeconds }),
-    slave_priority: 100,
+    slave_priority: priority,
     slave_read_only: 0,
     replica_announced: 1,
     connected_slaves: 0,

@@ -57,7 +57,7 @@ const MUTABLE: readonly Family[] = [
     `auto-aof-rewrite-percentage=100 cluster-migration-barrier=1
      cluster-replica-validity-factor|cluster-slave-validity-factor=10 hz=10
      list-compress-depth=0 repl-diskless-sync-delay=5 repl-diskless-sync-max-replicas=0
-     replica-priority|slave-priority=100 tls-session-cache-size=20480 tls-session-cache-timeout=300`,
+     tls-session-cache-size=20480 tls-session-cache-timeout=300`,
   ],
   [count(1, INT), 'lookahead=16 repl-ping-replica-period|repl-ping-slave-period=10 repl-timeout=60'],
   [count(-INT - 1n, INT), 'list-max-listpack-size|list-max-ziplist-size=-2'],

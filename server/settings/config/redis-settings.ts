@@ -111,6 +111,7 @@ export const REDIS_SETTINGS: Readonly<Record<string, RedisSetting>> = {
   ),
   'min-slaves-to-write': oldName('min-replicas-to-write'),
   'min-slaves-max-lag': oldName('min-replicas-max-lag'),
+  'slave-priority': oldName('replica-priority'),
   sentinel: refused(
     'every RingKV node has a built-in Sentinel: remove this setting, and set sentinel-port and sentinel-name instead',
     () => false,

@@ -94,6 +94,12 @@ export const CLUSTER = {
     "Share of a busy node's time that rebalancing or a backup may use, in percent. Rebalancing also uses idle time, and moves at least 5000 records a second. 100 = no limit, so clients may have to wait.",
     mutable,
   ),
+  'replica-priority': row(
+    integer(0, 2_147_483_647),
+    '100',
+    'When the leader changes, the node with the lowest number takes over. A node with 0 leads only if no other can.',
+    mutable,
+  ),
   'handover-min-writes': row(
     integer(0, 1_000_000_000),
     '100',
