@@ -39,6 +39,7 @@ export async function runServer(
   const log = makeLogger(values);
   crashOnBugs(log);
   for (const note of settings.notes) log.warn(note);
+  settings.warn = (text) => log.warn(text);
   const ofMalloc = mallocNote();
   if (ofMalloc !== undefined) log.warn(ofMalloc);
   // Redis would load what lies in the folder in which it is started.

@@ -1,4 +1,5 @@
 import { brokenPromise } from './broken-promises.js';
+import { adviceFor, idleWarning } from './idle-advice.js';
 import { IDLE_SETTINGS } from './idle-settings.js';
 import { REDIS_SETTINGS } from './redis-settings.js';
 import type { GivenSetting } from './settings-file.js';
@@ -59,10 +60,9 @@ export class IdleValues {
         notes.push(`${name} in ${source} is ignored: ${(error as Error).message}`);
       }
     }
-    if (this.get('save') !== '')
-      notes.push(
-        'the setting save has no effect: RingKV logs every write to disk, and takes no snapshots. For periodic RDB backups, set backup-interval',
-      );
+    for (const [name, text] of this.texts)
+      if (text !== IDLE_SETTINGS.get(name)!.byDefault && adviceFor(name) !== undefined)
+        notes.push(idleWarning(name));
     return notes;
   }
 }

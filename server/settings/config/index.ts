@@ -5,6 +5,7 @@ export { cgroupLimit } from './cgroup-limit.js';
 export { ConfigReader, STANDARD_INPUT } from './config-file.js';
 export { hasTcpPort, quorumsOf } from './conflicts.js';
 export { type EventClass, parseClasses } from './event-classes.js';
+export { IDLE_ADVICE } from './idle-advice.js';
 export { IDLE_SETTINGS, ONLY_IN_FILES } from './idle-settings.js';
 export { YES_NO } from './kinds.js';
 export { LIMITS, type LimitRow } from './limits.js';

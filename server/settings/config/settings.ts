@@ -4,6 +4,7 @@ import { beforeNul } from '../../protocol/resp/index.js';
 import { rewriteConfigFile } from './config-file.js';
 import { type ConfigLine, printLine } from './config-line.js';
 import { conflictsIn, unprotectedHosts } from './conflicts.js';
+import { idleWarning } from './idle-advice.js';
 import { IDLE_SETTINGS } from './idle-settings.js';
 import { IdleValues } from './idle-values.js';
 import { defaultsWithin, memoryLimitOf, overBudget } from './memory-budget.js';
@@ -53,6 +54,8 @@ export class Settings {
   private isProtected = false;
   /** Warnings from loading the settings, for the log. */
   readonly notes: string[] = [];
+  /** Receives a warning at the first CONFIG SET of each setting that has no effect. */
+  warn: (text: string) => void = () => {};
 
   private constructor(private readonly inputs: SettingInputs) {
     this.values = {} as SettingValues;
@@ -254,6 +257,7 @@ export class Settings {
       return wrong;
     }
     for (const name of names) {
+      if (ROWS[name] === undefined && !this.changed.has(name)) this.warn(idleWarning(name));
       this.changed.add(name);
       for (const listener of this.listeners.get(name) ?? []) listener();
     }

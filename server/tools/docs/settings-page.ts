@@ -1,6 +1,7 @@
 import {
   BROKEN_PROMISES,
   envName,
+  IDLE_ADVICE,
   IDLE_SETTINGS,
   ONLY_IN_FILES,
   REDIS_SETTINGS,
@@ -126,11 +127,17 @@ function ofRedis(): string[] {
     '|---|---|',
     ...Object.entries(BROKEN_PROMISES).map(([name, { reason }]) => tableRow([`\`${name}\``, reason])),
     '',
-    'These have no effect, and the log names them at the start. `CONFIG SET` checks their values as Redis does, `CONFIG GET`',
-    'shows them, and `CONFIG REWRITE` saves them. Writes are logged whatever `appendonly` says, and `save` makes no snapshots.',
+    'These have no effect, and the log names them in a warning at the start, or at their first `CONFIG SET`. That command',
+    'checks their values as Redis does, `CONFIG GET` shows them, and `CONFIG REWRITE` saves them.',
     '',
     ...block(
       [...IDLE_SETTINGS.keys()].filter((name) => !(name in REDIS_SETTINGS || name in BROKEN_PROMISES)),
+    ),
+    '',
+    '| if you rely on | advice |',
+    '|---|---|',
+    ...Object.entries(IDLE_ADVICE).map(([names, advice]) =>
+      tableRow([`\`${names.replaceAll(' ', '`, `')}\``, advice]),
     ),
     '',
     'These are ignored in a file, and unknown to `CONFIG`:',
