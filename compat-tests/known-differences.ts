@@ -306,9 +306,9 @@ export const knownDifferences: readonly KnownDifference[] = [
     ringkv: /^\*2\r\n\$(9|1\d)\r\n/,
   },
   {
-    what: 'DBSIZE counts what has expired for a second at most',
+    what: 'DBSIZE does not count a key that has just expired',
     reason:
-      'Redis counts an expired key until somebody looks at it or its cycle comes by; here it is swept a second after its time',
+      'Redis counts an expired key until somebody looks at it or its cycle comes by; here it stops counting at its time',
     script: 'MULTI\nSET k 1 PXAT 1\nDBSIZE\nEXEC',
     redis: /\+OK\r\n:1/,
     ringkv: /\+OK\r\n:0/,

@@ -100,6 +100,8 @@ export class Sweeper {
    * would take 50 ms.
    */
   private nothingBefore = 0;
+  /** The time of the expiry index at which the latest sweep started. */
+  private sweepingFrom = 0;
   private foundExpired = false;
   private sweeps = 0;
   private flushing = false;
@@ -145,6 +147,12 @@ export class Sweeper {
    */
   expects(expireAt: number): void {
     if (expireAt < this.nothingBefore) this.nothingBefore = expireAt;
+  }
+
+  /** No version that waits to be swept expires before this time (Unix ms). None waits while `isHeld`. */
+  get unsweptFrom(): number {
+    if (this.isHeld()) return Number.POSITIVE_INFINITY;
+    return this.expiring ? Math.min(this.sweepingFrom, this.nothingBefore) : this.nothingBefore;
   }
 
   stop(): void {
@@ -200,6 +208,7 @@ export class Sweeper {
     if (until < this.nothingBefore) return;
     const horizon = this.foundExpired ? until : until + LOOK_AHEAD_MS;
     const { from, to } = expiryRange(horizon, this.nothingBefore);
+    this.sweepingFrom = this.nothingBefore;
     // `expects` lowers this again for new writes with an earlier expiry, and for rows that this sweep has to
     // leave.
     this.nothingBefore = horizon;

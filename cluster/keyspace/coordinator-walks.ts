@@ -1,6 +1,7 @@
 import { SLOTS, type VersionType } from '../../storage/values/index.js';
 import { NOBODY, ONLY_GROUP } from '../ring/index.js';
 import { type Peers, SELF } from '../rpc/index.js';
+import type { BrokenLinks } from './broken-links.js';
 import { foundText, numbers, parse, parseFound, Query } from './keyspace-questions.js';
 import { HASHES, type LocalKeyspace } from './local-keyspace.js';
 
@@ -14,11 +15,14 @@ export class CoordinatorWalks {
     private readonly node: Peers,
     private readonly local: LocalKeyspace,
     private readonly isCaughtUp: () => boolean,
+    private readonly links: BrokenLinks,
   ) {}
 
-  /** True if the cluster is unsharded and its live coordinator is another node. */
+  /** True if the cluster is unsharded and its live coordinator is another node that no writes bypass. */
   get isElsewhere(): boolean {
-    return this.node.topology.hasSteps && this.coordinator !== SELF && this.coordinator !== NOBODY;
+    const { coordinator, node } = this;
+    if (!node.topology.hasSteps || coordinator === SELF || coordinator === NOBODY) return false;
+    return this.links.bestLinked(node.topology, ONLY_GROUP, coordinator) === coordinator;
   }
 
   scan(

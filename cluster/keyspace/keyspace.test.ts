@@ -41,7 +41,11 @@ function keyspaceOf(
         clock,
         testProgress(() => 0),
       ),
-      isCaughtUp: () => false,
+      parts: {
+        registers: { isCaughtUp: false, whenCurrent: (run) => run() },
+        gossip: { cutFrom: () => [] },
+        sweeper: { unsweptFrom: 0 },
+      },
     },
     { clock, random: { next: () => 0 }, progress: testProgress(() => clock.elapsed()) },
     listener,

@@ -6,7 +6,9 @@ import type { WritePause } from '../replication/index.js';
 import { NOBODY, slotOf, type Topology } from '../ring/index.js';
 import { type CallDone, type Peers, SELF } from '../rpc/index.js';
 import type { FlushMarks, HybridClock } from '../versions/index.js';
+import { BrokenLinks } from './broken-links.js';
 import { CoordinatorWalks } from './coordinator-walks.js';
+import { ExpiredKeys } from './expired-keys.js';
 import { Flushing } from './flushing.js';
 import {
   askAgain,
@@ -50,8 +52,14 @@ export interface KeyspaceRecords {
   readonly hlc: HybridClock;
   readonly recounter: Counted;
   readonly pause: WritePause;
-  /** Returns true if this node leads an unsharded cluster and its rows contain every chosen write. */
-  readonly isCaughtUp: () => boolean;
+  readonly parts: KeyspaceParts;
+}
+
+/** The other parts of the node that know how current its records are. */
+interface KeyspaceParts {
+  readonly registers: { readonly isCaughtUp: boolean; whenCurrent(run: () => void): void };
+  readonly gossip: { cutFrom(member: number): readonly number[] };
+  readonly sweeper: { readonly unsweptFrom: number };
 }
 
 /** Receives the events of keyspace operations that other parts of the node must handle. */
@@ -65,27 +73,32 @@ export interface KeyspaceListener {
 /**
  * Scans, counts and flushes the keys of the whole cluster from any node. Each slot is read locally if this
  * node is a replica, and otherwise from its first live replica. A replica that is still filling a new disk
- * (`healing/filling.ts`) is the last resort. Consistency levels do not apply, so the result misses keys that
- * the chosen replica lacks. An unsharded cluster asks its coordinator first.
+ * (`healing/filling.ts`) is the last resort. The result misses keys that the chosen replica lacks, so a
+ * replica with a broken link is passed over. An unsharded cluster asks its coordinator first.
  */
 export class ClusterKeyspace implements NodePart {
   private readonly flushing: Flushing;
   private readonly local: LocalKeyspace;
   private readonly walks: CoordinatorWalks;
+  private readonly links: BrokenLinks;
+  private readonly parts: KeyspaceParts;
 
   constructor(
     private readonly node: Peers,
-    { store, counts, marks, hlc, recounter, pause, isCaughtUp }: KeyspaceRecords,
+    { store, counts, marks, hlc, recounter, pause, parts }: KeyspaceRecords,
     private readonly context: Pick<NodeContext, 'clock' | 'random' | 'progress'>,
     listener: KeyspaceListener,
     databases: number,
     byPolicy?: ShownByPolicy,
   ) {
     const { clock } = context;
-    this.local = new LocalKeyspace(store, counts, recounter, clock, byPolicy, (error) =>
+    const expired = new ExpiredKeys(store, counts, () => parts.sweeper.unsweptFrom);
+    this.links = new BrokenLinks((member) => parts.gossip.cutFrom(member));
+    this.parts = parts;
+    this.local = new LocalKeyspace(store, counts, recounter, expired, clock, byPolicy, (error) =>
       listener.unreadable(error),
     );
-    this.walks = new CoordinatorWalks(node, this.local, isCaughtUp);
+    this.walks = new CoordinatorWalks(node, this.local, () => parts.registers.isCaughtUp, this.links);
     const flushed = (dbs: readonly number[]): void => listener.flushed(dbs);
     this.flushing = new Flushing(node, store, marks, clock, hlc, databases, pause, flushed);
   }
@@ -331,6 +344,14 @@ export class ClusterKeyspace implements NodePart {
 
   /** Answers a keyspace query from another node. */
   answer(kind: number, payload: string, reply: (answer: string) => void): void {
+    const run = (): void => this.answerNow(kind, payload, reply);
+    // A follower's rows lack an acknowledged write until it learns that the proposal was chosen.
+    if (this.node.ready && (kind === Query.Scan || kind === Query.Size))
+      this.parts.registers.whenCurrent(run);
+    else run();
+  }
+
+  private answerNow(kind: number, payload: string, reply: (answer: string) => void): void {
     if (kind === Query.Scan || kind === Query.ScanAnyway) {
       const question = numbers(payload);
       if (question.length < 5) return reply('');
@@ -387,6 +408,7 @@ export class ClusterKeyspace implements NodePart {
   }
 
   tick(_: number, elapsedMs: number): void {
+    this.links.refresh(this.node.topology);
     this.flushing.spreader.tick(elapsedMs);
   }
 
@@ -433,7 +455,8 @@ export class ClusterKeyspace implements NodePart {
 
   private serverOf(slot: number): number {
     const { topology } = this.node;
-    const server = topology.isSource(slot) ? SELF : topology.firstLiveSource(slot);
+    const usual = topology.isSource(slot) ? SELF : topology.firstLiveSource(slot);
+    const server = this.links.bestLinked(topology, slot, usual);
     // Do not ask a node with an empty disk while another replica is down: it would report no keys, although
     // that replica might have many.
     return topology.empty.has(server) && topology.missesReplica(slot) ? NOBODY : server;

@@ -4,6 +4,7 @@ import { type KeyRecord, presence, SLOTS, STRING, type VersionType } from '../..
 import type { Clock } from '../environment.js';
 import { ENOUGH_BYTES, type IsThere, type ScanPlace, scanLocal } from '../healing/index.js';
 import { LongWork } from '../long-work.js';
+import type { ExpiredKeys } from './expired-keys.js';
 
 /**
  * The number of key hashes per slot. A scan cursor is the position of the next key: `slot * HASHES + hash`.
@@ -46,6 +47,7 @@ export class LocalKeyspace {
     private readonly store: RecordStore,
     private readonly counts: LiveCounts,
     private readonly counted: Counted,
+    private readonly expired: ExpiredKeys,
     private readonly clock: Clock,
     private readonly byPolicy: ShownByPolicy | undefined,
     /** Called when a scan of the rows fails with a disk error. */
@@ -174,10 +176,10 @@ export class LocalKeyspace {
 
   size(db: number, slots: readonly number[], done: (keys: number) => void): void {
     this.counted.whenCounted(() => {
-      if (slots.length === SLOTS) return done(this.counts.total(db));
       let keys = 0;
-      for (const slot of slots) keys += this.counts.slot(db, slot);
-      done(keys);
+      if (slots.length === SLOTS) keys = this.counts.total(db);
+      else for (const slot of slots) keys += this.counts.slot(db, slot);
+      this.expired.count(db, slots, this.clock.now(), (expired) => done(Math.max(0, keys - expired)));
     });
   }
 

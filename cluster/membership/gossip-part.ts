@@ -15,6 +15,9 @@ import type {
 } from './member-view.js';
 import type { PeerLoads } from './peer-loads.js';
 
+/** The most suspects that a member gossips. Its broken links to further members stay unknown. */
+const MAX_SUSPECTS = 4;
+
 export interface GossipPartOptions extends NodeContext {
   readonly facts: () => MemberFacts;
   readonly clocks: ClockGuard;
@@ -109,6 +112,16 @@ export class GossipPart implements NodePart, Names {
     return known.facts;
   }
 
+  /**
+   * Returns the members with which this member has a broken link: both run, and each suspects the other. One
+   * side's word is not enough, because a dead member is a suspect too for a moment.
+   */
+  cutFrom(member: PeerId): PeerId[] {
+    const suspectsOf = (one: PeerId): PeerId[] =>
+      this.factsOf(one)?.suspects?.flatMap((name) => this.memberOf(name) ?? []) ?? [];
+    return suspectsOf(member).filter((other) => suspectsOf(other).includes(member));
+  }
+
   probe(peer: PeerId, number: number): void {
     this.gossip?.probe(peer, number);
   }
@@ -198,7 +211,11 @@ export class GossipPart implements NodePart, Names {
   }
 
   private ownFacts(): string {
-    return Buffer.from(JSON.stringify(this.options.facts())).latin1Slice();
+    const suspects = [...this.byName.keys()]
+      .filter((name) => this.stateOf(name) === 'suspect')
+      .slice(0, MAX_SUSPECTS);
+    const facts = { ...this.options.facts(), ...(suspects.length > 0 && { suspects }) };
+    return Buffer.from(JSON.stringify(facts)).latin1Slice();
   }
 
   private tell(peer: PeerId, usable: boolean): void {
@@ -241,6 +258,7 @@ function parseFacts(text: string): MemberFacts | undefined {
       ...(Number.isInteger(said.tlsPort) && { tlsPort: said.tlsPort }),
       ...(said.sentinel && { sentinel: sentinelOf(said.sentinel) }),
       ...(Array.isArray(slow) && { slow: slow.map(String) }),
+      ...(Array.isArray(said.suspects) && { suspects: said.suspects.map(String) }),
       ...(Array.isArray(crossSlot) && { crossSlot: crossSlot.map(useOf) }),
     };
     return ring === undefined ? facts : { ...facts, ring: progressOf(ring) };

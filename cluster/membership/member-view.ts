@@ -25,6 +25,8 @@ export interface MemberFacts {
    * short (see `slow-members.ts`).
    */
   readonly slow?: readonly string[];
+  /** The names of the members that are `suspect` to this member. The list may be cut short. */
+  readonly suspects?: readonly string[];
   /**
    * Identifies the rules by which the member merges concurrent versions; undefined if it does not report
    * them.

@@ -455,7 +455,7 @@ export class Assembly {
     };
     return new ClusterKeyspace(
       this.node,
-      { ...this.records, pause: this.node.coordinator.pause, isCaughtUp: () => this.registers.isCaughtUp },
+      { ...this.records, pause: this.node.coordinator.pause, parts: this },
       this.context,
       listener,
       settings.databases,

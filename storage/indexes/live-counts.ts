@@ -41,6 +41,8 @@ export class LiveCounts implements RecordObserver {
    * new version, or undefined for a deletion.
    */
   onLife: ((key: DataKey, born: Version | undefined) => void) | null = null;
+  /** Each of these is called when a key changes, with the record that was counted until then. */
+  readonly watchers = new Set<(key: DataKey, before: KeyRecord | null) => void>();
   private readonly sizes = new Float64Array(DATABASES);
   private readonly totals: number[] = [];
   private clearedKeys = 0;
@@ -69,6 +71,7 @@ export class LiveCounts implements RecordObserver {
     after: KeyRecord | null,
     key: string,
   ): void {
+    if (this.watchers.size > 0) for (const tell of this.watchers) tell({ db, slot, hash, key }, before);
     const old = standing(before, this.writers);
     const now = standing(after, this.writers);
     const was = alive(old);

@@ -1,7 +1,7 @@
 import { SLOTS, slotOf } from '../../../cluster/ring/index.js';
 import { parseInt64 } from '../../protocol/formats/index.js';
 import { Errors } from '../../protocol/resp/index.js';
-import type { ServerCommandSpec } from '../../services/call/index.js';
+import { type ServerCommandSpec, walksOf } from '../../services/call/index.js';
 import { clusterRow } from './cluster-row.js';
 
 export const clusterKeySlot: ServerCommandSpec = clusterRow(
@@ -31,7 +31,7 @@ export const clusterCountKeys: ServerCommandSpec = clusterRow(
     if (slot === undefined) return call.reply.error(Errors.notInteger);
     if (!isSlot(slot)) return call.reply.error('ERR Invalid slot');
     const { reply, done } = call.later();
-    call.server.keyspace.slotSize(call.db, Number(slot), (error, keys) => {
+    walksOf(call).slotSize(call.db, Number(slot), (error, keys) => {
       if (error !== null) reply.error(error);
       else reply.integer(keys);
       done();
@@ -54,7 +54,7 @@ export const clusterGetKeys: ServerCommandSpec = clusterRow(
     if (slot === undefined || count === undefined) return call.reply.error(Errors.notInteger);
     if (!isSlot(slot) || count < 0) return call.reply.error('ERR Invalid slot or number of keys');
     const { reply, done } = call.later();
-    call.server.keyspace.slotKeys(call.db, Number(slot), Number(count), (error, keys) => {
+    walksOf(call).slotKeys(call.db, Number(slot), Number(count), (error, keys) => {
       if (error !== null) {
         reply.error(error);
       } else {

@@ -1,6 +1,6 @@
 import { parseInt32 } from '../../protocol/formats/index.js';
 import { Errors } from '../../protocol/resp/index.js';
-import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import { type ServerCall, type ServerCommandSpec, walksOf } from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 import { DB_RANGE, isDb } from './db-index.js';
 
@@ -22,7 +22,7 @@ export const databaseCommands: readonly ServerCommandSpec[] = [
     syntax: 'DBSIZE',
     run(call) {
       const { reply, done } = call.later();
-      call.server.keyspace.size(call.db, (error, keys) => {
+      walksOf(call).size(call.db, (error, keys) => {
         if (error !== null) reply.error(error);
         else reply.integer(keys);
         done();
@@ -41,7 +41,7 @@ export const databaseCommands: readonly ServerCommandSpec[] = [
     syntax: 'RANDOMKEY',
     run(call) {
       const { reply, done } = call.later();
-      call.server.keyspace.randomKey(call.db, (error, key) => {
+      walksOf(call).randomKey(call.db, (error, key) => {
         if (error !== null) reply.error(error);
         else reply.bulk(key);
         done();

@@ -1,4 +1,4 @@
-import type { Keyspace, ServerCommandSpec } from '../../services/call/index.js';
+import { type ServerCommandSpec, type Walks, walksOf } from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 import { FoundKeys } from './found-keys.js';
 
@@ -20,7 +20,8 @@ export const keysCommand: ServerCommandSpec = {
   syntax: 'KEYS pattern',
   run(call) {
     const { reply, done } = call.later();
-    const { keyspace, settings } = call.server;
+    const { settings } = call.server;
+    const keyspace = walksOf(call);
     const { db } = call;
     const [, pattern] = call.argv;
     const tell = (error: string | null, found: FoundKeys): void => {
@@ -37,12 +38,7 @@ export const keysCommand: ServerCommandSpec = {
   },
 };
 
-function scanAll(
-  keyspace: Keyspace,
-  db: number,
-  found: FoundKeys,
-  done: (error: string | null) => void,
-): void {
+function scanAll(keyspace: Walks, db: number, found: FoundKeys, done: (error: string | null) => void): void {
   let cursor = 0;
   let running = false;
   let goOn = true;

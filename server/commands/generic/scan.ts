@@ -1,7 +1,7 @@
 import { typeNamed } from '../../../storage/values/index.js';
 import { globMatch, parseInt64 } from '../../protocol/formats/index.js';
 import { beforeNul, Errors, type ReplyWriter } from '../../protocol/resp/index.js';
-import type { ScanItem, ServerCommandSpec } from '../../services/call/index.js';
+import { type ScanItem, type ServerCommandSpec, walksOf } from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 import { FoundKeys } from './found-keys.js';
 
@@ -44,7 +44,8 @@ export const scanCommand: ServerCommandSpec = {
       done();
     };
     const { db } = call;
-    const { keyspace, settings } = call.server;
+    const { settings } = call.server;
+    const keyspace = walksOf(call);
     const step = (): void => keyspace.scan(db, cursor, options.count, tell, type);
     if (options.askedFor === undefined || cursor !== 0 || type !== undefined) return step();
     // A COUNT above the cap asks for many keys at once. If the cache has all keys and COUNT covers them,

@@ -178,6 +178,7 @@ export abstract class AtomicRun extends Routable implements Whole {
     const { client, settings, caller } = this.input;
     frame.db = db;
     frame.isOfScript = isOfScript === true;
+    frame.readLevel = settings.readLevel;
     frame.writeLevel = settings.writeLevel;
     frame.noTouch = client.noTouch || settings.noTouch === true;
     frame.isFollower = this.isFollower;

@@ -36,3 +36,4 @@ export {
 } from './server-call.js';
 export { EVENTS_ROW, type EventsSetting, SharedEvents, TELL_EVENTS } from './shared-events.js';
 export { SYNC_LOG, SyncedCopies } from './synced-copies.js';
+export { type Walks, walksOf } from './walk-quorum.js';

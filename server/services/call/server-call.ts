@@ -67,7 +67,8 @@ export interface ServerCall extends Call {
   readonly whole: WholeRequest;
   /** True if the command was replicated from a Redis that `ringkv import --follow` follows. */
   readonly isFollower: boolean;
-  /** The client's write level. In a forwarded command, `client` is a stand-in that lacks it. */
+  /** The client's levels. In a forwarded command, `client` is a stand-in that lacks them. */
+  readonly readLevel: Level;
   readonly writeLevel: Level;
   /** The user's rights. In a forwarded script, `client` lacks them too. */
   readonly rights: Rights;

@@ -1,0 +1,34 @@
+import { NOBODY, type Topology } from '../ring/index.js';
+import type { PeerId } from '../rpc/index.js';
+
+/**
+ * Steers walks around broken links. Two replicas that cannot reach each other miss each other's writes for
+ * as long as that lasts. A replica that reaches both gets them all.
+ */
+export class BrokenLinks {
+  /** For each member that has broken links, the members at their other ends. */
+  private readonly cuts = new Map<PeerId, readonly PeerId[]>();
+
+  constructor(private readonly cutFrom: (member: PeerId) => readonly PeerId[]) {}
+
+  refresh({ self, peers }: Topology): void {
+    this.cuts.clear();
+    for (const member of [self, ...peers]) {
+      const others = this.cutFrom(member);
+      if (others.length > 0) this.cuts.set(member, others);
+    }
+  }
+
+  /** Returns `usual`, unless a live and complete replica of the slot reaches more of the other replicas. */
+  bestLinked(topology: Topology, slot: number, usual: PeerId): PeerId {
+    if (usual === NOBODY || !this.cuts.has(usual)) return usual;
+    const sources = topology.sources(slot);
+    const missed = (member: PeerId): number =>
+      this.cuts.get(member)?.filter((other) => sources.includes(other)).length ?? 0;
+    let best = usual;
+    for (const member of sources)
+      if (topology.alive[member] === 1 && topology.filling[member] === 0 && missed(member) < missed(best))
+        best = member;
+    return best;
+  }
+}

@@ -1,0 +1,47 @@
+import { DEFAULT, ONLY_GROUP, parseLevel } from '../../../cluster/ring/index.js';
+import { SLOTS } from '../../../storage/values/index.js';
+import type { Keyspace } from './keyspace.js';
+import type { ServerCall } from './server-call.js';
+
+export type Walks = Pick<Keyspace, 'scan' | 'eachCached' | 'size' | 'slotSize' | 'slotKeys' | 'randomKey'>;
+
+/**
+ * Returns the walks of the keyspace for this call. They fail if this node reaches too few replicas for the
+ * call's read level. That is checked when the result is there, because a walk may have waited for a node
+ * that has turned out to be unreachable.
+ */
+export function walksOf(call: ServerCall): Walks {
+  const { keyspace } = call.server;
+  const checked =
+    <Result extends unknown[]>(done: (error: string | null, ...result: Result) => void, slot?: number) =>
+    (error: string | null, ...result: Result): void =>
+      done(error ?? refusalOf(call, slot), ...result);
+  return {
+    scan: (db, cursor, count, done, type) => keyspace.scan(db, cursor, count, checked(done), type),
+    eachCached: (db, most, visit, done) =>
+      keyspace.eachCached(db, most, visit, (isAll) => done(isAll && refusalOf(call) === null)),
+    size: (db, done) => keyspace.size(db, checked(done)),
+    slotSize: (db, slot, done) => keyspace.slotSize(db, slot, checked(done, slot)),
+    slotKeys: (db, slot, count, done) => keyspace.slotKeys(db, slot, count, checked(done, slot)),
+    randomKey: (db, done) => keyspace.randomKey(db, checked(done)),
+  };
+}
+
+/**
+ * Returns the error for a walk of one slot or of all, or null if enough replicas are up. No level needs more
+ * than a majority. A cluster that an operator has sharded needs one replica, as does a READONLY client.
+ */
+function refusalOf({ server, client, readLevel }: ServerCall, onlySlot?: number): string | null {
+  const topology = server.topology();
+  if (topology === null || !(topology.hasSteps || topology.hasSerialWrites)) return null;
+  if (topology.peers.every((peer) => topology.alive[peer] === 1)) return null;
+  if (client.readonlyMode && readLevel === DEFAULT) return null;
+  const byDefault = parseLevel(server.settings.values.readQuorum)!;
+  const only = topology.unsharded ? ONLY_GROUP : onlySlot;
+  for (let slot = only ?? 0; slot <= (only ?? SLOTS - 1); slot++) {
+    const live = topology.liveReplicas(slot);
+    if (live < topology.majorityOf(slot) && live < topology.needed(slot, readLevel, byDefault))
+      return `NOQUORUM only ${live} of ${topology.sizeOf(slot)} replicas can be reached, so the keys may be outdated: ask another node, or read at level ONE; nothing was read`;
+  }
+  return null;
+}
