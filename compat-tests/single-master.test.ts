@@ -1,5 +1,6 @@
 // @module-tag redis
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { agreedPrimary, askSentinel } from './harness/sentinel-group.js';
 import { RedisServer, type RingNode } from './harness/servers.js';
 import { becomes, settles, until } from './harness/waiting.js';
 import { WiredCluster } from './harness/wired-cluster.js';
@@ -78,6 +79,10 @@ describe.each(['auto', 'yes'])('single-master with sharding %s', (sharding) => {
     );
     await until(() => asker.closed);
     expect(await master.command(...REPLICATION)).toMatch(/role:slave.*master_link_status:down/s);
+    if (sharding === 'auto')
+      for (const line of ['DBSIZE', 'CLUSTER COUNTKEYSINSLOT 1', 'CLUSTER GETKEYSINSLOT 1 1'])
+        expect(await master.command(...line.split(' '))).toMatch(/^-NOQUORUM/);
+    expect(await (await connectionAfter(master, 'READONLY')).command('DBSIZE')).toMatch(/^:/);
     await byRole(others);
   });
 
@@ -96,4 +101,56 @@ describe.each(['auto', 'yes'])('single-master with sharding %s', (sharding) => {
     await until(() => told.every(({ closed }) => closed));
     expect([untold, ...ofReplica].filter(({ closed }) => closed)).toEqual([]);
   });
+});
+
+describe.each(['auto', 'yes'])('a planned change of master with sharding %s', (sharding) => {
+  let ring: WiredCluster;
+  beforeAll(async () => {
+    ring = await WiredCluster.start(3, { sharding, 'single-master': 'yes', 'sentinel-port': '0' });
+  });
+  afterAll(() => ring.stop());
+
+  const failOver = (node: RingNode) =>
+    settles(
+      () => askSentinel(node, 'SENTINEL FAILOVER mymaster'),
+      (reply) => reply === 'OK',
+    );
+
+  it('goes by replica-priority', async () => {
+    const [first, second, third] = await byRole(ring.nodes);
+    await agreedPrimary(ring.nodes);
+    const rank = async (priority: string, ...nodes: RingNode[]) => {
+      for (const node of nodes) {
+        await node.command('CONFIG', 'SET', 'replica-priority', priority);
+        expect(await node.command(...REPLICATION)).toContain(`slave_priority:${priority}\r`);
+      }
+      const listed = async () => String(await askSentinel(first, 'SENTINEL REPLICAS mymaster'));
+      await settles(listed, (text) => text.split(`slave-priority,${priority},`).length > nodes.length);
+    };
+    await rank('0', second, third);
+    expect(String(await askSentinel(first, 'SENTINEL FAILOVER mymaster'))).toContain('NOGOODSLAVE');
+    await rank('10', third);
+    await failOver(second);
+    await becomes(third, ['ROLE'], /master/);
+  });
+
+  it.each(['SENTINEL FAILOVER', 'SIGTERM'])(
+    'by %s ends the connections of StackExchange.Redis before another node says master',
+    async (cause) => {
+      const [master, ...others] = await byRole(ring.nodes);
+      const named = await connectionAfter(master, 'CLIENT SETINFO lib-name SE.Redis');
+      await named.command('HELLO');
+      const nameless = await Promise.all(
+        ['INFO replication', 'ROLE'].map((line) => connectionAfter(master, line)),
+      );
+      const apps = [named, ...nameless];
+      // A client in a transaction never pauses, so waiting for a pause would take seconds.
+      for (const app of apps) await app.command('MULTI');
+      const changed = cause === 'SIGTERM' ? master.process.stop(cause) : failOver(others[0]);
+      const roles = () => Promise.all(others.map((node) => node.command('ROLE')));
+      await settles(roles, (texts) => texts.join().includes('master'));
+      expect(apps.map(({ closed }) => closed)).toEqual([true, true, true]);
+      await changed;
+    },
+  );
 });

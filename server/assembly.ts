@@ -117,7 +117,8 @@ export class ServerAssembly {
       (call) => remote.run(call),
       (question, payload, reply) => {
         if (question !== Question.Sentinel) return answered(server, question, payload, reply);
-        reply(this.sentinel?.monitor.answer(payload) ?? '');
+        if (this.sentinel === undefined) reply('');
+        else this.sentinel.monitor.answer(payload, reply);
         return true;
       },
     );
@@ -165,10 +166,11 @@ export class ServerAssembly {
 
   /** Shuts down gracefully: finishes the requests in progress, syncs the data, and closes the database. */
   async stop(): Promise<void> {
-    const { cluster, opened } = this;
+    const { cluster, opened, monitor } = this;
     const { folder, engine } = opened.database;
     const { node, store } = cluster;
     this.firstLoad?.stop();
+    if (monitor !== undefined) await new Promise<void>((resolve) => monitor.vacate(resolve));
     // Tell the peers first, so that they send no new work while this node finishes its own clients' requests.
     this.frontend.blocking.stop();
     const backupsEnded = this.frontend.backups.stop();
@@ -178,7 +180,7 @@ export class ServerAssembly {
     this.frontend.listener.wakeAll();
     const retired = new Promise<void>((resolve) => cluster.retire(resolve));
     // Announce the next master to Sentinel clients before this node closes their connections.
-    this.monitor?.retire();
+    monitor?.retire();
     const elsewhere = (): string | null =>
       node.ready ? otherNode(node.topology, systemRandom.next()) : null;
     const patienceMs = opened.settings.values.shutdownTimeout * 1000;

@@ -1,6 +1,7 @@
 import type { State } from '../../../cluster/membership/index.js';
 import { Errors } from '../../protocol/resp/index.js';
 import type { ServerCall } from '../../services/call/index.js';
+import { isStackExchange } from '../../services/client/index.js';
 import { serverMode } from '../../settings/config/index.js';
 import { type Cluster, nodeRow, topologyRow } from './cluster-row.js';
 import { slotMapOf } from './slot-map.js';
@@ -26,10 +27,10 @@ function nodeLines({ topology, members, views, nodes }: Cluster): string {
 /**
  * StackExchange.Redis sends CLUSTER NODES on each connection. If it gets a list and may not run CONFIG, it
  * turns to cluster mode, and refuses databases and commands that span slots. So it gets the list only where
- * cluster mode is of use. Versions that send no library name put it into their default client name.
+ * cluster mode is of use.
  */
 function wouldBeMisled({ client, server: { settings } }: ServerCall, { topology }: Cluster): boolean {
-  if (!client.libName.startsWith('SE.Redis') && !client.name.includes('(SE.Redis-')) return false;
+  if (!isStackExchange(client)) return false;
   if (serverMode(settings) === 'cluster') return false;
   return topology.alone || topology.unsharded || settings.values.singleMaster;
 }

@@ -22,6 +22,9 @@ export interface ListenerHost extends Omit<SessionHost, 'admission' | 'wake'> {
  * A dismissed connection that still has commands in progress after this many ms is closed without replies.
  */
 const DISMISS_MS = 10_000;
+/** How long `expel` waits for connections to close, and how often it looks, in ms. */
+const EXPEL_MS = 500;
+const EXPEL_CHECK_MS = 2;
 
 /** Accepts clients and gives each a session. */
 export class Listener {
@@ -94,6 +97,24 @@ export class Listener {
       return leaving;
     };
     new Draining(this.drainingClock, sweep, DISMISS_MS).run();
+  }
+
+  /**
+   * Closes the chosen clients' connections without waiting for a pause. They take no further command, and
+   * close once the accepted ones are answered. Calls `done` when they are gone, or after `EXPEL_MS`.
+   */
+  expel(isChosen: (client: ClientState) => boolean, done?: () => void): void {
+    const { preciseNow, setTimer } = this.drainingClock;
+    const deadline = preciseNow() + EXPEL_MS;
+    const chosen = [...this.connections.values()].filter(({ client }) => isChosen(client));
+    for (const connection of chosen) connection.finish();
+    const check = (): void => {
+      const open = chosen.filter(({ session }) => this.connections.has(session));
+      for (const { client } of open) if (client.blocked?.isBlocked) client.blocked.end('stopping');
+      if (open.length === 0 || preciseNow() >= deadline) done?.();
+      else setTimer(EXPEL_CHECK_MS, check);
+    };
+    check();
   }
 
   /**

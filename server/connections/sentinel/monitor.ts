@@ -18,6 +18,8 @@ export class Monitor implements NodePart {
   /** The number of changes of primary that this process has seen. */
   epoch = 0;
   onChange: (before: View, after: View) => void = () => {};
+  /** Prepares this node's clients for a planned change of primary, and then calls `moveLead`. */
+  vacate: (moveLead: () => void) => void = (moveLead) => moveLead();
   /** The result of the last `refresh`. */
   view: View | undefined;
   /**
@@ -96,29 +98,36 @@ export class Monitor implements NodePart {
    */
   expectReplicaClient(view: View, host: string): void {
     const question = [EXPECT, host, ...(isLoopback(host) ? [view.self.host] : [])].join(' ');
-    this.answer(question);
+    this.answer(question, () => {});
     for (const { member, isUp } of otherSentinelsIn(view))
       if (isUp) this.cluster.node.query(member, Question.Sentinel, question, () => {});
   }
 
   /** Asks the primary to step down in favour of another member. `isMoved` is true if it did. */
   failOver({ self, primary }: View, done: (isMoved: boolean) => void): void {
-    if (primary.member === self.member) done(this.stepDown());
+    if (primary.member === self.member) this.stepDown(done);
     else if (primary.sentinelPort === undefined) done(false);
     else
       this.cluster.node.query(primary.member, Question.Sentinel, STEP_DOWN, (answer) => done(answer === YES));
   }
 
-  answer(question: string): string {
+  answer(question: string, reply: (answer: string) => void): void {
     const [kind, ...hosts] = question.split(' ');
     if (kind === EXPECT)
       for (const host of hosts) this.server.roles.expectReplicaClient(host, this.server.nowMs());
-    return kind === STEP_DOWN && this.stepDown() ? YES : '';
+    if (kind === STEP_DOWN) this.stepDown((isMoved) => reply(isMoved ? YES : ''));
+    else reply('');
   }
 
-  private stepDown(): boolean {
-    const { node, followTraffic } = this.cluster;
+  private stepDown(done: (isMoved: boolean) => void): void {
     this.markUsed();
+    const view = this.refresh();
+    if (!view || !replicasIn(view).some(({ isUp, priority }) => isUp && priority > 0)) done(false);
+    else this.vacate(() => done(this.moveLead()));
+  }
+
+  private moveLead(): boolean {
+    const { node, followTraffic } = this.cluster;
     if (node.topology.unsharded) return followTraffic.succession.stepDown();
     this.serveSince(this.latestSince());
     return this.refresh()?.primary.member !== node.topology.self;

@@ -16,7 +16,7 @@ it("a replica's lag is the age of its oldest hint or missing vote", () => {
     registers: { waitsFor: (member: number) => (member === 2 ? 2500 : 0) },
   };
   const monitor = { markUsed: () => {}, refresh: () => view };
-  const listener = { clients: new Map(), dismiss: () => {} };
+  const listener = { clients: new Map(), dismiss: () => {}, expel: () => {} };
   const roles = new SingleMaster(monitor as never, cluster as never, listener, () => 10_000);
   expect(roles.tell({ localAddress: 'h:0' } as never)).toMatchObject({
     replicas: [{ lagSeconds: 7, isSyncing: false }, { lagSeconds: 2 }, { lagSeconds: 0, isSyncing: true }],

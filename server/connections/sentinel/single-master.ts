@@ -1,7 +1,7 @@
 import type { Assembly } from '../../../cluster/node/index.js';
 import type { NodePart } from '../../../cluster/node-part.js';
 import { endpoint, plainHost, type ReplicaLink, type Role, STRANDED } from '../../services/call/index.js';
-import type { ClientState } from '../../services/client/index.js';
+import { type ClientState, isStackExchange } from '../../services/client/index.js';
 import type { Listener } from '../net/index.js';
 import type { Monitor } from './monitor.js';
 import { type Instance, replicasIn, seenBy, type View } from './view.js';
@@ -15,22 +15,27 @@ export class SingleMaster implements NodePart {
   private role: Role['name'] = 'slave';
   /** The clients that were told an earlier role, and are dismissed at the next tick. */
   private readonly outdated = new Set<ClientState>();
+  /** The number of calls of `vacate` that are under way. */
+  private vacating = 0;
 
   constructor(
     private readonly monitor: Monitor,
     private readonly cluster: Assembly,
-    private readonly listener: Pick<Listener, 'clients' | 'dismiss'>,
+    private readonly listener: Pick<Listener, 'clients' | 'dismiss' | 'expel'>,
     private readonly nowMs: () => number,
   ) {
     monitor.markUsed();
+    monitor.vacate = (moveLead) => this.vacate(moveLead);
     cluster.node.addPart(this);
   }
 
-  tell(client: ClientState): Role {
+  tell(client: ClientState, isAsked = false): Role {
     const current = this.monitor.refresh();
     this.follow(current);
-    client.toldRole = this.role;
-    if (current === undefined) return STRANDED;
+    client.hasAskedRole ||= isAsked;
+    const isKeptOff = this.vacating > 0 && mindsTwoMasters(client);
+    client.toldRole = isKeptOff ? 'slave' : this.role;
+    if (current === undefined || isKeptOff) return STRANDED;
     const view = seenBy(current, client.via === 'tls-port', plainHost(endpoint(client.localAddress).host));
     const { self, primary, isDown } = view;
     if (this.role === 'master') return { name: 'master', replicas: this.liveReplicas(view) };
@@ -42,9 +47,26 @@ export class SingleMaster implements NodePart {
     const { monitor, outdated } = this;
     this.follow(monitor.view);
     if (outdated.size === 0) return;
+    if (this.role === 'slave')
+      this.listener.expel((client) => outdated.has(client) && mindsTwoMasters(client));
     // A stopping node closes all connections anyway.
     if (!monitor.isRetired) this.listener.dismiss((client) => outdated.has(client));
     outdated.clear();
+  }
+
+  /** Calls `moveLead` once no client that `mindsTwoMasters` is connected to this node as its master. */
+  private vacate(moveLead: () => void): void {
+    const view = this.monitor.refresh();
+    this.follow(view);
+    if (this.role !== 'master' || !replicasIn(view!).some(({ isUp }) => isUp)) return moveLead();
+    this.vacating++;
+    this.listener.expel(mindsTwoMasters, () => {
+      this.vacating--;
+      moveLead();
+      // The lead may have stayed here, so the clients that were kept off meanwhile must ask again.
+      for (const client of this.listener.clients.values())
+        if (this.role === 'master' && client.toldRole === 'slave') this.outdated.add(client);
+    });
   }
 
   private follow(view: View | undefined): void {
@@ -79,4 +101,13 @@ export class SingleMaster implements NodePart {
 /** False for the node's own connections, imports and backups, which work alike in every role. */
 function isApplication({ via, isImporting, syncOptions }: ClientState): boolean {
   return via !== 'process' && !isImporting && syncOptions === null;
+}
+
+/**
+ * Whether the client may be StackExchange.Redis, which can stop writing for good if it meets a second master
+ * while its connection to the first still answers. A user without the right to CLIENT names no library.
+ * Other libraries fare better if they hear of the switch first, and are closed in a pause.
+ */
+function mindsTwoMasters(client: ClientState): boolean {
+  return isApplication(client) && (isStackExchange(client) || (client.hasAskedRole && client.libName === ''));
 }

@@ -82,6 +82,8 @@ export class ClientState {
    * With `single-master`, the role that this node last reported to the client, or null if it reported none.
    */
   toldRole: 'master' | 'slave' | null = null;
+  /** With `single-master`, true once the client has asked for the role itself, not just in a ready check. */
+  hasAskedRole = false;
   closeAfterReply = false;
   /** True once the connection has ended, or the client has closed its sending side. */
   hasLeft = false;
@@ -169,4 +171,9 @@ export class ClientState {
   get subscribed(): boolean {
     return this.subscriptions !== null && this.subscriptions.size > 0;
   }
+}
+
+/** Versions of StackExchange.Redis that send no library name put it into their default client name. */
+export function isStackExchange({ libName, name }: ClientState): boolean {
+  return libName.startsWith('SE.Redis') || name.includes('(SE.Redis-');
 }
