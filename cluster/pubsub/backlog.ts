@@ -39,6 +39,8 @@ export class Backlog {
   /** The messages that were dropped or never added, because the peer had announced no subscriber for them. */
   readonly skipped = new DroppedChannels();
   private held: (Publication | undefined)[] = [];
+  /** The held messages' channels, by kind: the newest number of each, and up to which they are obsolete. */
+  private readonly channels: Map<string, { last: number; obsoleteUpTo: number }>[] = [];
   private head = 0;
   private bytes = 0;
 
@@ -57,6 +59,27 @@ export class Backlog {
   add(publication: Publication): void {
     this.held.push(publication);
     this.bytes += bytesOf(publication);
+    const { kind, channel } = publication;
+    this.channels[kind] ??= new Map();
+    const known = this.channels[kind].get(channel);
+    if (known === undefined) this.channels[kind].set(channel, { last: this.last, obsoleteUpTo: 0 });
+    else known.last = this.last;
+  }
+
+  /** Records a message that is not added, because the peer has no subscriber for it. */
+  skip(kind: ChannelKind, channel: string, now: number): void {
+    this.skipped.add(kind, channel, this.last, now);
+    const known = this.channels[kind]?.get(channel);
+    if (known !== undefined) known.obsoleteUpTo = known.last;
+  }
+
+  /**
+   * Whether a later message of this one's channel was skipped. Its subscribers have then left, and a new one
+   * would see a gap behind it.
+   */
+  isObsolete(number: number): boolean {
+    const { kind, channel } = this.get(number);
+    return number <= this.channels[kind].get(channel)!.obsoleteUpTo;
   }
 
   /** Fills this new backlog with the messages and losses of another. */
@@ -88,6 +111,8 @@ export class Backlog {
     const oldest = this.held[this.head]!;
     this.held[this.head++] = undefined;
     this.gone++;
+    const channels = this.channels[oldest.kind];
+    if (channels.get(oldest.channel)!.last === this.gone) channels.delete(oldest.channel);
     this.bytes -= bytesOf(oldest);
     if (2 * this.head >= this.held.length) {
       this.held = this.held.slice(this.head);

@@ -2,6 +2,7 @@ import { type FrameReader, Message, type PeerId, type Transport } from '../rpc/i
 import type { Audience } from './audience.js';
 import { readDropped } from './dropped-channels.js';
 import { Kind } from './listeners.js';
+import type { UnheardSubscriptions } from './unheard-subscriptions.js';
 
 /**
  * Receives the messages of one peer's `Outbox`, each once and in order. It passes over a number only after it
@@ -21,6 +22,7 @@ export class Inbox {
     private readonly peer: PeerId,
     private readonly audience: Audience,
     private readonly transport: Transport,
+    private readonly unheard: UnheardSubscriptions,
   ) {}
 
   onPublished(body: FrameReader, now: number): boolean {
@@ -67,8 +69,9 @@ export class Inbox {
       this.owesAck = true;
     }
     this.servedFrom = Math.max(this.servedFrom, at);
-    if (kind === Kind.Channel || kind === Kind.ShardChannel)
-      this.audience.deliver(kind, channel, message, this.servedFrom);
+    if (kind !== Kind.Channel && kind !== Kind.ShardChannel) return true;
+    if (number !== undefined) this.unheard.delivered(number);
+    this.audience.deliver(kind, channel, message, this.servedFrom, this.unheard.servedUpTo);
     return true;
   }
 

@@ -9,6 +9,8 @@ import { writeDropped } from './dropped-channels.js';
 const RESERVE_BYTES = 32 * 1024 * 1024;
 /** A peer that has confirmed nothing for this many ms is asked what it has received. */
 const ASK_AFTER_MS = 1000;
+/** The kind, on the wire, of a message that only fills its number. An `Inbox` delivers no unknown kind. */
+const FOR_NOBODY = 254;
 
 /** Sends published messages to one peer's `Inbox` in their order, and again if they did not arrive. */
 export class Outbox {
@@ -104,7 +106,7 @@ export class Outbox {
     out.f64(this.stream);
     out.f64(number);
     out.f64(now - publication.at);
-    if (this.end(out, publication)) this.sent = number;
+    if (this.end(out, publication, backlog.isObsolete(number))) this.sent = number;
     else backlog.dropUpTo(number);
     return true;
   }
@@ -133,11 +135,11 @@ export class Outbox {
   }
 
   /** Returns false if the publication is too long for a message between nodes. */
-  private end(out: FrameWriter, publication: Publication): boolean {
+  private end(out: FrameWriter, publication: Publication, isObsolete = false): boolean {
     if (this.transport.isFull(this.peer)) this.reserveUsed += bytesOf(publication);
-    out.u8(publication.kind);
+    out.u8(isObsolete ? FOR_NOBODY : publication.kind);
     out.latin1(publication.channel);
-    out.latin1(publication.message);
+    out.latin1(isObsolete ? '' : publication.message);
     return out.end();
   }
 }

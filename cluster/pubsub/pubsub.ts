@@ -98,7 +98,7 @@ export class PubSub implements NodePart {
       const isPresent = isUsable(id);
       if (!isPresent && !isForAbsent) continue;
       if (isPresent && listeners.isKnown && listeners.current!.reached(kind, channel, matches) === 0) {
-        outbox.backlog.skipped.add(kind, channel, 0, now);
+        outbox.backlog.skip(kind, channel, now);
         continue;
       }
       publication ??= publicationOf(kind, channel, message, now);
@@ -228,6 +228,6 @@ export class PubSub implements NodePart {
     const unheard = new UnheardSubscriptions(id, audience, transport);
     unheard.promised(this.promised, Number.NEGATIVE_INFINITY);
     const outbox = new Outbox(id, options.boot + this.outboxCount++, backlog, transport);
-    return { id, listeners, outbox, inbox: new Inbox(id, audience, transport), unheard };
+    return { id, listeners, outbox, inbox: new Inbox(id, audience, transport, unheard), unheard };
   }
 }

@@ -13,6 +13,8 @@ export class UnheardSubscriptions {
   private heardUpTo = 0;
   /** The changes above `after` and up to `upTo` are in doubt. The first was promised at the time `since`. */
   private doubt: { readonly after: number; readonly since: number; upTo: number; askAt: number } | undefined;
+  /** The number of the first message that was delivered before the peer had heard of the changes in doubt. */
+  private firstDelivered = Number.POSITIVE_INFINITY;
 
   constructor(
     private readonly peer: PeerId,
@@ -20,9 +22,22 @@ export class UnheardSubscriptions {
     private readonly transport: Transport,
   ) {}
 
+  /**
+   * The last change whose subscription gets the peer's messages. A message that arrives before the peer has
+   * heard of a subscription was sent for other subscribers, and the peer may have skipped the next one.
+   */
+  get servedUpTo(): number {
+    return Math.max(this.heardUpTo, this.doubt?.upTo ?? 0);
+  }
+
+  delivered(number: number): void {
+    if (this.heardUpTo < this.servedUpTo) this.firstDelivered = Math.min(this.firstDelivered, number);
+  }
+
   /** Records that clients rely on the subscriptions up to this change. */
   promised(change: number, now: number): void {
     if (change <= this.heardUpTo) return;
+    if (this.doubt === undefined) this.firstDelivered = Number.POSITIVE_INFINITY;
     this.doubt ??= { after: this.heardUpTo, since: now, upTo: change, askAt: now };
     this.doubt.upTo = Math.max(this.doubt.upTo, change);
   }
@@ -55,12 +70,14 @@ export class UnheardSubscriptions {
     if (this.doubt?.upTo !== upTo) return true;
     const { after, since } = this.doubt;
     this.doubt = undefined;
-    for (const dropped of skipped)
-      if (dropped.at >= since)
+    for (const dropped of skipped) {
+      const isGap = dropped.number >= this.firstDelivered;
+      if (isGap || dropped.at >= since)
         this.audience.disconnect(
           dropped,
-          ({ change, at }) => change > after && change <= upTo && at <= dropped.at,
+          ({ change, at }) => change > after && change <= upTo && (isGap || at <= dropped.at),
         );
+    }
     return true;
   }
 }

@@ -162,6 +162,65 @@ describe('a loss disconnects only the subscribers that have missed something', (
   });
 });
 
+describe('a subscriber that comes just as the last one leaves misses nothing after its first message', () => {
+  it.each(['SUBSCRIBE news', 'PSUBSCRIBE n*', 'SSUBSCRIBE news'])('%s', (line) => {
+    const scene = new Scene(1);
+    const publisher = new ClientLink(scene.first);
+    for (let pause = 0; pause < 12; pause++) {
+      const [leaving, coming] = [scene.subscriber(scene.second, line), new Subscriber(scene.second)];
+      const counted: string[] = [];
+      for (const i of numbers(50)) {
+        if (i === '10') leaving.close();
+        if (i === `${10 + pause}`) coming.send([line.split(' ')], () => {});
+        publisher.send([[line.startsWith('SS') ? 'SPUBLISH' : 'PUBLISH', 'news', i]], ([count]) => {
+          if (count === 0) counted.length = 0;
+          else counted.push(i);
+        });
+        scene.world.runFor(0.25);
+      }
+      scene.world.runFor(100);
+      expect(coming.state).toEqual(['open', numbers(50).slice(-coming.heard.length)]);
+      if (counted.length < 50) expect(coming.heard).toEqual(counted);
+      coming.close();
+    }
+  });
+
+  it('when an earlier message is sent again after a break', () => {
+    const scene = new Scene(1);
+    const { world, first, second } = scene;
+    const leaving = scene.subscriber(second);
+    world.network.cut(first.address, second.address);
+    scene.ask(first, 'PUBLISH news 51');
+    leaving.close();
+    world.runFor(10);
+    expect(scene.ask(first, 'PUBLISH news 52')).toBe('0');
+    world.runFor(10);
+    const coming = scene.subscriber(second);
+    world.runFor(BREAK_MS);
+    scene.heal();
+    scene.ask(first, 'PUBLISH news 53');
+    world.runFor(100);
+    expect(coming.state).toEqual(['open', ['53']]);
+  });
+
+  it('or is disconnected, if its subscription was confirmed without the publishing node', () => {
+    const scene = new Scene(1);
+    const { world, first, second } = scene;
+    const leaving = scene.subscriber(second);
+    world.network.cut(first.address, second.address);
+    scene.ask(first, 'PUBLISH news 51');
+    leaving.close();
+    world.runFor(10);
+    scene.ask(first, 'PUBLISH news 52');
+    world.runFor(10);
+    const coming = scene.subscriber(second);
+    scene.heal();
+    scene.ask(first, 'PUBLISH news 53');
+    world.runFor(100);
+    expect(coming.state).toEqual(['closed', ['51']]);
+  });
+});
+
 it('a death and a restart disconnect nobody, and repeat no old messages', () => {
   const scene = new Scene(1);
   const { world, first, second } = scene;

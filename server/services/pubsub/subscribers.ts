@@ -112,16 +112,16 @@ export class Subscribers implements Audience {
 
   /** Sends a message to its subscribers in the whole cluster. See `PubSub.publish` for `isForAbsent`. */
   publish(kind: ChannelKind, channel: string, message: string, isForAbsent = true): void {
-    this.deliver(kind, channel, message, Number.POSITIVE_INFINITY);
+    this.deliver(kind, channel, message, Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY);
     this.cluster.publish(kind, channel, message, isForAbsent);
   }
 
-  deliver(kind: ChannelKind, channel: string, message: string, at: number): void {
+  deliver(kind: ChannelKind, channel: string, message: string, at: number, change: number): void {
     const type = kind === Kind.ShardChannel ? 'smessage' : 'message';
-    tell(this.clients[kind].get(channel), [type, channel, message], at);
+    tell(this.clients[kind].get(channel), [type, channel, message], at, change);
     if (kind !== Kind.Channel) return;
     for (const [pattern, clients] of this.clients[Kind.Pattern])
-      if (globMatch(pattern, channel)) tell(clients, ['pmessage', pattern, channel, message], at);
+      if (globMatch(pattern, channel)) tell(clients, ['pmessage', pattern, channel, message], at, change);
   }
 
   disconnect(dropped: Dropped, hasMissed: (subscription: Subscription) => boolean): void {
@@ -147,12 +147,12 @@ export class Subscribers implements Audience {
   }
 }
 
-/** Sends a message to those of the clients that had subscribed by the time `at`. */
-function tell(clients: Clients | undefined, words: readonly string[], at: number): void {
+/** Sends a message to those of the clients that had subscribed by the time `at` and this `change`. */
+function tell(clients: Clients | undefined, words: readonly string[], at: number, change: number): void {
   if (clients === undefined) return;
   const written: Partial<Record<RespVersion, ReplyBytes>> = {};
   for (const [client, subscription] of clients) {
-    if (subscription.at > at) continue;
+    if (subscription.at > at || subscription.change > change) continue;
     written[client.resp] ??= pushed(client.resp, words);
     client.push(written[client.resp]!, NO_SLOTS);
   }
