@@ -184,7 +184,8 @@ export const knownDifferences: readonly KnownDifference[] = [
   },
   {
     what: 'WAITAOF, CLUSTER MYSHARDID and CLUSTER SLOT-STATS',
-    reason: 'as in Redis 7.2 and 8.2; WAITAOF answers after one round of syncs, also with fewer copies',
+    reason:
+      'as in Redis 7.2 and 8.2; without a timeout, WAITAOF does not wait for more replicas than there are',
     script: 'SET k 1\nWAITAOF 1 5 0',
     redis: UNKNOWN,
     ringkv: /^\*2\r\n:1/,
@@ -426,14 +427,6 @@ export const knownDifferences: readonly KnownDifference[] = [
     script: 'SWAPDB 0 1',
     redis: /^\+OK/,
     ringkv: /^-ERR SWAPDB is not allowed in cluster mode/,
-    only: 'clusters',
-  },
-  {
-    what: 'WAIT answers at once',
-    reason: 'an acknowledged write has already reached its quorum',
-    script: 'SET k 1\nWAIT 1 1',
-    redis: /^:0/,
-    ringkv: /^:1/,
     only: 'clusters',
   },
 ];

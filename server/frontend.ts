@@ -359,7 +359,7 @@ export class Frontend {
       memberViews: () => cluster.gossip.views(),
       links: host.links,
       writeReplicas: (level) => this.executor.writeReplicas(level),
-      syncedCopies: new SyncedCopies(node, cluster.store, settings.values, clock.elapsed),
+      syncedCopies: new SyncedCopies(node, cluster.store, cluster.deliveries, settings.values, clock),
       keysHere: (db, slot) => records.counts.slot(keyspace.physical[db], slot),
       shutdown: host.shutdown,
     };

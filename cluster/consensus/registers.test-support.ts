@@ -99,6 +99,7 @@ export class RegistersBench {
       proposer: proposerName('0'.repeat(32), 1),
       copies: { pull: () => {}, offer: () => {} },
       reads: () => ({ start: () => {} }),
+      missedBy: () => {},
       diskLags: () => {},
       currentHold: () => null,
       isLeased: () => false,

@@ -59,6 +59,7 @@ import { type CallHandlers, Progress, RequestNumbers } from '../rpc/index.js';
 import { SNAPSHOT_QUERY, Snapshots } from '../snapshot/index.js';
 import { OwnClock, serialWriterId } from '../versions/index.js';
 import { Availability } from './availability.js';
+import { DELIVERIES_QUERY, Deliveries } from './deliveries.js';
 import { ForgettingParts } from './forgetting-parts.js';
 import { LargeTurns, TURN_QUERY } from './large-turns.js';
 import { LocalStore } from './local-store.js';
@@ -89,6 +90,7 @@ export class Assembly {
   readonly pace: StreamPace;
   readonly repair: AntiEntropy;
   readonly keyspace: ClusterKeyspace;
+  readonly deliveries: Deliveries;
   readonly loads: Loads;
   private readonly names: SerialNames;
   private readonly ownClock: OwnClock;
@@ -189,8 +191,7 @@ export class Assembly {
     this.regrouping = this.add(this.makeRegrouping());
     this.node.objection = () => this.regrouping.refusal;
     this.migrationTasks = this.add(this.makeMigrationTasks());
-    const planChanges = turn.addOnDemand('disk', () => this.changes.flush());
-    this.changes = this.add(new ChangeFeed(this.context, planChanges));
+    this.changes = this.add(this.makeChanges());
     this.keyspace = this.add(this.makeKeyspace());
     this.leasedReads = this.add(this.makeLeasedReads());
     this.leaderReads = this.add(this.makeLeaderReads());
@@ -198,12 +199,18 @@ export class Assembly {
     this.eviction = this.add(new Eviction(this.context, this.node, counts, settings));
     turn.addStage('disk', () => this.eviction.enforce());
     this.snapshots = this.add(new Snapshots(this.context, this, settings.streamShare));
+    this.deliveries = this.add(new Deliveries(this.context, this));
     this.loads = new Loads(this.node, counts, engine);
   }
 
   private add<Part extends NodePart>(part: Part): Part {
     this.node.addPart(part);
     return part;
+  }
+
+  private makeChanges(): ChangeFeed {
+    const plan = this.inputs.turn.addOnDemand('disk', () => this.changes.flush());
+    return new ChangeFeed(this.context, plan);
   }
 
   private makeDamaged(): DamagedRecords {
@@ -342,6 +349,7 @@ export class Assembly {
       fetchFrom: (peer, entry, done) => this.node.replica.bases.ask(peer, entry, done),
       copies: this.urgentCopies,
       reads: () => this.node.coordinator.reads,
+      missedBy: (replicas) => this.node.coordinator.shipments.missedBy(replicas),
       diskLags: () => this.slowMembers.diskLags(),
       currentHold: () => this.node.coordinator.holds.current,
       isLeased: (request) => this.leasedReads.covers(request),
@@ -485,6 +493,7 @@ export class Assembly {
         else if (kind === FOLLOWS_QUERY) reply(this.leaderReads.jobs.barrier.answer(payload));
         else if (kind === LEADER_READ_QUERY) this.leaderReads.jobs.answer(payload, reply);
         else if (kind === EVICT_QUERY) this.eviction.deletes.answer(payload, reply);
+        else if (kind === DELIVERIES_QUERY) reply(this.deliveries.answer(payload));
         else if (kind === TURN_QUERY) largeTurns.answer(from, payload, reply);
         else if (kind === HANDOVER_QUERY) this.followTraffic.answer(from, payload, reply);
         else if (kind === CATCH_UP_QUERY) this.urgentCopies.answer(from, payload, reply);

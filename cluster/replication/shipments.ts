@@ -38,6 +38,8 @@ const MAX_AHEAD_COLLECTION_BYTES = 64 * 1024;
  * stores hints for it, unless there is no room for more hints or the replica has been away too long.
  */
 export class Shipments {
+  /** For each member, when it last missed a write that this node has coordinated, by `Clock.elapsed`. */
+  readonly missedMs: number[] = [];
   private gathering = new Map<object, Shipment>();
   private sent = new Map<number, Shipment>();
   private readonly deferred: DeferredShipments;
@@ -194,6 +196,7 @@ export class Shipments {
     if (shipments === undefined) return;
     const { self } = this.context.topology();
     for (const shipment of shipments) {
+      if (error !== null) this.missedBy([self]);
       if (shipment.countsSelf) shipment.answer(self, error === null, error);
       if (error === null && shipment.isSent)
         shipment.answerAhead((call, answer) => this.sendAnswer(shipment, call, answer));
@@ -245,6 +248,19 @@ export class Shipments {
     return 0;
   }
 
+  /** Like `waitsFor`, but also for deferred shipments, and for this node's own disk. */
+  owedFor(member: number): number {
+    const isSelf = member === this.context.topology().self;
+    for (const shipment of this.sent.values())
+      if ((isSelf ? shipment.countsSelf : takesPart(shipment, member)) && !shipment.acks.hasAnswered(member))
+        return this.elapsedMs() - shipment.sentMs;
+    return 0;
+  }
+
+  missedBy(members: Iterable<number>): void {
+    for (const member of members) this.missedMs[member] = this.elapsedMs();
+  }
+
   /** Counts a member that is down as having refused all shipments that it has not answered. */
   peerDown(peer: number): void {
     for (const shipment of [...this.sent.values()])
@@ -270,6 +286,8 @@ export class Shipments {
       if (shipment.sentMs + timeoutMs > (shipment.waiting > 0 ? cutoff : now)) continue;
       this.sent.delete(shipment.id);
       late += shipment.waiting;
+      const { self } = this.context.topology();
+      if (shipment.countsSelf && !shipment.acks.hasAnswered(self)) this.missedBy([self]);
       shipment.expire();
       for (const peer of participants(shipment)) {
         if (shipment.acks.hasAnswered(peer)) continue;
@@ -347,6 +365,8 @@ export class Shipments {
 
   private sendEnds(shipment: Shipment): void {
     const { self } = this.context.topology();
+    this.missedBy(shipment.set.missing);
+    for (const { replica } of shipment.set.fallbacks) this.missedBy([replica]);
     shipment.isSent = true;
     shipment.sentMs = this.elapsedMs();
     this.sent.set(shipment.id, shipment);
@@ -430,6 +450,7 @@ export class Shipments {
 
   private missed(shipment: Shipment, peer: number): void {
     const replica = shipment.replicaBehind(peer);
+    this.missedBy([replica]);
     for (const entry of shipment.entries) this.hints.keep(replica, entry);
   }
 

@@ -63,6 +63,8 @@ export const ClusterLevel = {
   Modules: 15,
   /** From this level, `replica-priority` has a say in which member coordinates (`priorities.ts`). */
   Priorities: 16,
+  /** From this level, members tell which replicas have their writes (`node/deliveries.ts`). */
+  Deliveries: 16,
 } as const;
 
 /**

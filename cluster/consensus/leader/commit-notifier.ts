@@ -82,10 +82,17 @@ export class CommitNotifier {
     // the proposal would start a round to learn its outcome.
     for (const replica of told) world.sendSettled(replica, proposal, isNextNear);
     if (told.length + 1 < world.topology().sizeOf(slot) || failed.size > 0) {
+      world.missedBy(
+        world
+          .topology()
+          .replicas(slot)
+          .filter((replica) => !yes.has(replica)),
+      );
       world.over(id);
       this.missedMs = world.elapsedMs();
       return false;
     }
+    if (!yes.has(world.topology().self)) world.missedBy([world.topology().self]);
     const late = new Set(told.filter((replica) => !yes.has(replica)));
     if (late.size === 0) world.over(id);
     else this.rounds.set(id, { proposal, bytes, late, sinceMs: this.chosenMs });
@@ -148,7 +155,8 @@ export class CommitNotifier {
   }
 
   private spread(id: number): void {
-    const { proposal } = this.rounds.get(id)!;
+    const { proposal, late } = this.rounds.get(id)!;
+    this.world.missedBy(late);
     this.end(id);
     this.missedMs = this.world.elapsedMs();
     this.world.spread(proposal);

@@ -24,6 +24,8 @@ export interface LeaderContext extends Pick<NodeContext, 'store' | 'progress' | 
   requestTimeout(): number;
   /** Reports that this node's disk is holding up a round, so that another replica should lead. */
   diskLags(): void;
+  /** Reports that these replicas may lack a chosen proposal, so that WAIT does not count them. */
+  missedBy(replicas: Iterable<number>): void;
   /** Whether the read lease covers this request, so that no majority need confirm what it has read. */
   isLeased(request: Request): boolean;
   readonly replyRoom: Pick<ReplyRoom, 'holdsBackInRegister' | 'ran'>;

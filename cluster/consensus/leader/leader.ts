@@ -480,6 +480,7 @@ export abstract class Leader {
     this.inherited.clear();
     this.keep([]);
     if (round !== null) {
+      world.missedBy(world.topology().replicas(this.slot));
       this.doubts.add(round);
       this.wanted = true;
     }

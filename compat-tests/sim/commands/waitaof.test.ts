@@ -35,12 +35,18 @@ class Scene {
   }
 
   ask(...commands: Command[]): Reply {
+    const reply = this.send(...commands);
+    expect(this.world.runUntil(() => reply() !== undefined)).toBe(true);
+    return reply()!;
+  }
+
+  /** The returned function gives the last reply, once it has come. */
+  send(...commands: Command[]): () => Reply | undefined {
     let last: Reply | undefined;
     this.link.send(commands, (replies) => {
       last = replies.at(-1);
     });
-    expect(this.world.runUntil(() => last !== undefined)).toBe(true);
-    return last!;
+    return () => last;
   }
 
   /** All machines lose power, and start again without a network: how many have the key. */
@@ -50,9 +56,11 @@ class Scene {
     for (const a of nodes) for (const b of nodes) if (a !== b) network.cutBoth(a.address, b.address);
     for (const node of nodes) node.start();
     this.world.runFor(NOTICED_MS);
-    return nodes.filter(
-      ({ instance }) => instance!.assembly.records.counts.slot(COMMANDS_DB, slotOf(KEY)) > 0,
-    ).length;
+    return nodes.filter(({ instance }) => {
+      const { records, store } = instance!.assembly;
+      // A synced vote is a copy too. Without a network its proposal stays pending.
+      return records.counts.slot(COMMANDS_DB, slotOf(KEY)) > 0 || store.peek(COMMANDS_DB, KEY)?.unsettled;
+    }).length;
   }
 }
 
@@ -137,6 +145,76 @@ describe('WAITAOF', () => {
     expect(scene.ask(['MULTI'], SET, WAIT, ['EXEC'])).toEqual(['OK', [0, 0]]);
     expect(scene.ask(['EVAL', script, '1', KEY])).toEqual([0, 0]);
   });
+});
+
+describe.each<[string, number, Partial<SimSettings>]>([
+  ['three nodes', 3, { sharding: 'auto' }],
+  ['five sharded nodes', 5, { sloppy: true }],
+])('a wait for more copies than the level guarantees, on %s,', (_, nodes, settings) => {
+  const FOR_ALL = ['WAITAOF', '1', '2', '0'];
+  const repairs = ({ world }: Scene): number =>
+    world.nodes.reduce((sum, { instance }) => sum + (instance?.assembly.repair.totals().rounds ?? 0), 0);
+
+  it('counts all replicas after every kind of write, without a repair', () => {
+    const scene = new Scene(nodes, settings);
+    scene.ask(SET);
+    scene.world.runFor(NOTICED_MS);
+    const before = repairs(scene);
+    const script = "EVAL return(redis.call('rpush',KEYS[1],1)) 1 jobs";
+    for (const line of ['FLUSHDB', script, 'BLPOP jobs 1', 'MSET a 1 b 2', `KV.AT ONE SET ${KEY} 1`]) {
+      expect(scene.ask(line.split(' '), ['WAIT', '2', '200']), line).toBe(2);
+      expect(scene.ask(['WAITAOF', '1', '2', '200']), line).toEqual([1, 2]);
+    }
+    expect(repairs(scene)).toBe(before);
+    expect(scene.copiesAfterBlackout()).toBe(3);
+  });
+
+  it('counts the live replica while one is dead, and waits for the return of the other', () => {
+    const scene = new Scene(nodes, settings);
+    const jobs = `{${KEY}}jobs`;
+    scene.ask(['FLUSHDB']);
+    scene.replicas[0].crash();
+    scene.world.runFor(NOTICED_MS);
+    expect(scene.ask(['RPUSH', jobs, '1'], ['BLPOP', jobs, '1'], SET, ['WAITAOF', '1', '1', '200'])).toEqual([
+      1, 1,
+    ]);
+    const before = scene.world.queue.now;
+    expect(scene.ask(['WAIT', '2', '500'])).toBe(1);
+    expect(scene.world.queue.now - before).toBeGreaterThan(490);
+    const reply = scene.send(FOR_ALL);
+    scene.world.runFor(NOTICED_MS);
+    expect(reply()).toBeUndefined();
+    scene.replicas[0].start();
+    scene.world.runUntil(() => reply() !== undefined);
+    expect(reply()).toEqual([1, 2]);
+    expect(scene.copiesAfterBlackout()).toBeGreaterThanOrEqual(3);
+  });
+
+  it.each([0, NOTICED_MS])(
+    'counts a replica that is cut from the coordinator for %i ms only with the write',
+    (ms) => {
+      const scene = new Scene(nodes, { ...settings, sloppy: false });
+      const { world } = scene;
+      scene.ask(['SET', 'other', '1'], FOR_ALL);
+      const { topology } = scene.replicas[2].instance!.node;
+      expect(topology.coordinates(slotOf(KEY))).toBe(false);
+      world.network.cutBoth(scene.replicas[0].address, scene.replicas[1].address);
+      world.runFor(ms);
+      expect(scene.ask(SET, FOR_ALL)).toEqual([1, 2]);
+      expect(scene.copiesAfterBlackout()).toBe(3);
+    },
+  );
+});
+
+it('WAIT blocks on one node until its timeout or CLIENT UNBLOCK', () => {
+  const scene = new Scene(1);
+  const id = String(scene.ask(['CLIENT', 'ID']));
+  const reply = scene.send(SET, ['WAIT', '1', '100000']);
+  scene.world.runFor(NOTICED_MS);
+  expect(reply()).toBeUndefined();
+  new ClientLink(scene.replicas[0]).send([['CLIENT', 'UNBLOCK', id]], () => {});
+  scene.world.runFor(100);
+  expect([reply(), scene.ask(['WAIT', '1', '50']), scene.ask(['WAIT', '1', '0'])]).toEqual([0, 0, 0]);
 });
 
 it.each(['ONE', 'QUORUM', 'ALL'].map((level, others) => ({ level, others })))(

@@ -1,7 +1,7 @@
 import type { MemberFacts, MemberView } from '../../../cluster/membership/index.js';
 import { type Member, slotOf } from '../../../cluster/ring/index.js';
 import { type ReplyWriter, toWire } from '../../protocol/resp/index.js';
-import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import { CopiesWait, type ServerCall, type ServerCommandSpec } from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 
 /**
@@ -80,7 +80,7 @@ const where: ServerCommandSpec = {
   },
 };
 
-/** WAIT replies at once, because every acknowledged write has already reached its quorum. */
+/** WAIT counts all copies but one, which stands for Redis's primary. */
 const wait: ServerCommandSpec = {
   name: 'wait',
   arity: 3,
@@ -88,9 +88,9 @@ const wait: ServerCommandSpec = {
   keys: NO_KEYS,
   since: '3.0.0',
   group: 'generic',
-  summary: 'Tells how many other replicas have the writes of this connection',
-  note: "It answers at once, with the replicas that the connection's write level guarantees",
-  complexity: 'O(1)',
+  summary: 'Waits until so many other replicas have the writes of this connection',
+  note: 'In a transaction or script it answers with the replicas that the write level guarantees. See [waiting for replicas](clients.md#waiting-for-replicas)',
+  complexity: 'O(N) for N members',
   syntax: 'WAIT numreplicas timeout',
   extraCategories: ['@connection'],
   notInGroup: true,
@@ -100,7 +100,13 @@ const wait: ServerCommandSpec = {
     if (!/^-?(0|[1-9]\d{0,17})$/.test(call.argv[2]))
       return call.reply.error('ERR timeout is not an integer or out of range');
     if (call.argv[2].startsWith('-')) return call.reply.error('ERR timeout is negative');
-    call.reply.integer(otherReplicas(call));
+    if (call.isInner || call.server.topology() === null) return call.reply.integer(otherReplicas(call));
+    new CopiesWait(call, {
+      copies: Number(call.argv[1]) + 1,
+      isSynced: false,
+      timeoutMs: Number(call.argv[2]),
+      write: (reply, copies) => reply.integer(Math.max(copies - 1, 0)),
+    }).start();
   },
 };
 

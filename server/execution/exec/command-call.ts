@@ -4,7 +4,7 @@ import {
   type Operation,
   type WriteOrder,
 } from '../../../cluster/replication/index.js';
-import { ONE, SERIAL } from '../../../cluster/ring/index.js';
+import { SERIAL } from '../../../cluster/ring/index.js';
 import { Failure, type Lanes, TOO_LONG } from '../../../cluster/rpc/index.js';
 import { largeOf } from '../../../storage/records/index.js';
 import type { KeyRecord } from '../../../storage/values/index.js';
@@ -441,11 +441,10 @@ export class CommandCall extends KeyAccess implements ServerCall {
       else this.reply.error(failure.ofRead().line);
     }
     if (this.isWrite) this.server.hotReads.written(this.keys);
-    if (this.isWrite && failure === null && this.inStats && !this.isInner) {
-      // `syncedCopies` tracks how many copies the client's writes have. A write without keys counts as ONE.
-      const level = !this.row.hasKeys ? ONE : this.serial ? SERIAL : this.writeLevel;
-      this.server.syncedCopies.wrote(this.client, level, this.startedAt);
-    }
+    // A blocking command's attempts are its writes.
+    const isItself = this.keys.count > 0 || this.row.fetchesKeys || !this.row.hasKeys;
+    if (this.isWrite && failure === null && this.inStats && isItself && !this.isInner)
+      this.server.syncedCopies.wrote(this.client, this.row.hasKeys ? this : null, this.startedAt);
     const notices = failure === null ? this.notices : null;
     this.onFinish?.();
     this.onFinish = undefined;

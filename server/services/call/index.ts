@@ -7,6 +7,7 @@ export {
   allowed,
   quoted,
 } from './collection-bounds.js';
+export { CopiesWait } from './copies-wait.js';
 export {
   FollowedImport,
   IMPORT_ROW,

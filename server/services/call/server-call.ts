@@ -65,6 +65,8 @@ export interface ServerCall extends Call {
   /** True if such a command was called by a script. */
   readonly isOfScript: boolean;
   readonly whole: WholeRequest;
+  /** When the command began, by `preciseNow`. A command that waits sets it anew, for the slow log. */
+  startedAt: number;
   /** True if the command was replicated from a Redis that `ringkv import --follow` follows. */
   readonly isFollower: boolean;
   /** The client's levels. In a forwarded command, `client` is a stand-in that lacks them. */
@@ -284,6 +286,8 @@ export interface Reading extends Omit<Awaited, 'timeoutMs'> {
 export interface BlockingCalls {
   /** The cluster's wait queues, which decide which blocked client is served next. */
   readonly blocking: Blocking;
+  /** True once the node is stopping, so that no client may begin to wait. */
+  readonly isStopping: boolean;
   start(call: ServerCall, awaited: Awaited): void;
   /** Runs `XREAD` or `XREADGROUP`. With `BLOCK`, it waits if the streams have no new entries. */
   read(call: ServerCall, reading: Reading): void;

@@ -1,8 +1,18 @@
-import type { Node } from '../../../cluster/node/index.js';
-import { DEFAULT, type Level, parseLevel, replicasNeeded, SERIAL } from '../../../cluster/ring/index.js';
+import type { Clock } from '../../../cluster/environment.js';
+import type { Deliveries, Node } from '../../../cluster/node/index.js';
+import type { Request } from '../../../cluster/replication/index.js';
+import {
+  DEFAULT,
+  type Level,
+  parseLevel,
+  replicasNeeded,
+  SERIAL,
+  SLOTS,
+  type Topology,
+} from '../../../cluster/ring/index.js';
 import type { RecordStore } from '../../../storage/records/index.js';
 import type { SettingValues } from '../../settings/config/index.js';
-import type { ClientState } from '../client/index.js';
+import { type ClientState, WriteSpan } from '../client/index.js';
 
 /**
  * The number of the query that asks a peer to sync its log. It must not change. The answer is the peer's
@@ -10,67 +20,80 @@ import type { ClientState } from '../client/index.js';
  */
 export const SYNC_LOG = 80;
 
-/**
- * Counts for WAITAOF how many copies of a connection's writes would survive a power loss.
- *
- * The count is never too high. It is known that W members have logged a write, but not which. So all members
- * are asked to sync, and each that does not confirm is assumed to be one of the W. So is a member that has
- * restarted since the write, because it may have lost power.
- */
+/** Stands for the level of a write without keys, such as a flush, which all live members confirm. */
+const ALL_LIVE: Level = -100;
+
+type Write = Pick<Request, 'keys' | 'serial' | 'writeLevel'>;
+
+/** Records the writes of each connection for WAIT and WAITAOF, and has the members sync them. */
 export class SyncedCopies {
   private readonly startedAt: number;
+  /** One slot for each set of replicas. */
+  private readonly samples = new WeakMap<Topology, readonly number[]>();
 
   constructor(
-    private readonly node: Node,
+    readonly node: Node,
     private readonly store: RecordStore,
+    readonly deliveries: Deliveries,
     private readonly values: SettingValues,
-    private readonly elapsed: () => number,
+    readonly clock: Clock,
   ) {
-    this.startedAt = elapsed();
+    this.startedAt = clock.elapsed();
   }
 
-  /** Records an acknowledged write of this client. `level` is SERIAL if it went through a register. */
-  wrote({ writes }: ClientState, level: Level, startedAt: number): void {
-    if (writes.knows(level) || !this.node.ready) return;
+  /** Records an acknowledged write of this client. `write` is null for a command without keys. */
+  wrote({ writes }: ClientState, write: Write | null, startedAt: number): void {
+    if (!this.node.ready) return;
     const { alone, epoch } = this.node.topology;
-    writes.add(level, this.copiesAt(level), level === SERIAL && !alone, startedAt, epoch);
+    const level = write === null ? ALL_LIVE : write.serial ? SERIAL : write.writeLevel;
+    let span = writes.openAt(level);
+    if (span === undefined) {
+      span = new WriteSpan(level, this.copiesAt(level), level === SERIAL && !alone, startedAt, epoch);
+      writes.open(span, this.replicas);
+    }
+    if (startedAt < span.sinceMs) span.sinceMs = startedAt;
+    if (write === null) span.copies = Math.min(span.copies, this.copiesAt(level));
+    if (write === null || write.keys.count === 0 || alone) span.slots = null;
+    else
+      for (let i = 0; span.slots !== null && i < write.keys.count; i++) span.addSlot(write.keys.at(i).slot);
   }
 
-  /**
-   * Asks all members to sync. Calls `progress` with the number of copies known to be synced, at once and
-   * after each answer.
-   */
-  sync({ writes, writeLevel }: ClientState, progress: (copies: number, isFinal: boolean) => void): void {
-    const { node } = this;
-    const { peers, epoch } = node.topology;
-    const { period, sinceMs } = writes;
-    if (period === 0) return progress(this.copiesAt(writeLevel), true);
-    writes.reported();
-    // After a ring change, count only one copy. The change keeps every acknowledged write, but perhaps not
-    // all its copies.
-    const most = epoch === writes.epoch ? Number.POSITIVE_INFINITY : 1;
-    const synced = Math.min(writes.synced, most);
-    if (writes.logged === Number.POSITIVE_INFINITY) return progress(synced, true);
-    const copies = Math.min(writes.logged, most);
-    let unconfirmed = peers.length + 1;
-    let unanswered = unconfirmed;
-    const tell = (): void => progress(Math.max(0, Math.min(synced, copies - unconfirmed)), unanswered === 0);
-    const take = (isSynced: boolean): void => {
-      unanswered--;
-      if (isSynced && --unconfirmed === 0) writes.confirmed(period);
-      tell();
-    };
-    tell();
-    this.syncHere(take);
-    for (const peer of peers) {
-      if (!node.isUp(peer)) take(false);
-      else
-        node.query(peer, SYNC_LOG, '', (ranMs) => take(!!ranMs && Number(ranMs) >= this.elapsed() - sinceMs));
+  /** The number of replicas of each slot. During a ring change it is the smaller of the old and the new. */
+  get replicas(): number {
+    const { topology } = this.node;
+    return Math.min(topology.sources(0).length, topology.targets(0).length);
+  }
+
+  copiesAt(level: Level): number {
+    const { node, replicas } = this;
+    if (level !== ALL_LIVE)
+      return replicasNeeded(level, replicas, parseLevel(this.values.writeQuorum) ?? DEFAULT);
+    return Math.max(1, replicas - node.topology.peers.filter((peer) => !node.isUp(peer)).length);
+  }
+
+  /** Returns the smallest count among these slots, or all if null. It must depend on the replicas alone. */
+  leastOf(slots: Iterable<number> | null, count: (slot: number) => number): number {
+    const { topology } = this.node;
+    if (slots === null && !this.samples.has(topology)) {
+      const all = Array.from({ length: SLOTS }, (_, slot) => [topology.replicas(slot).join(), slot] as const);
+      this.samples.set(topology, [...new Map(all).values()]);
     }
+    let least = this.replicas;
+    for (const slot of slots ?? this.samples.get(topology)!) least = Math.min(least, count(slot));
+    return least;
+  }
+
+  /** Has a member sync its log. `done` gets a time since which its process runs, or null after a failure. */
+  sync(member: number, done: (startedMs: number | null) => void): void {
+    const { node, clock } = this;
+    if (member === node.topology.self)
+      this.syncHere((isSynced) => done(isSynced ? Number.NEGATIVE_INFINITY : null));
+    else if (!node.isUp(member)) done(null);
+    else node.query(member, SYNC_LOG, '', (ranMs) => done(ranMs ? clock.elapsed() - Number(ranMs) : null));
   }
 
   answer(reply: (answer: string) => void): void {
-    this.syncHere((isSynced) => reply(isSynced ? String(this.elapsed() - this.startedAt) : ''));
+    this.syncHere((isSynced) => reply(isSynced ? String(this.clock.elapsed() - this.startedAt) : ''));
   }
 
   /** Syncs this node's log, including all writes so far. */
@@ -79,13 +102,5 @@ export class SyncedCopies {
       if (failure !== null) done(false);
       else this.store.sync((error) => done(!error));
     });
-  }
-
-  private copiesAt(level: Level): number {
-    const { topology } = this.node;
-    // All slots have the same number of replicas. During a ring change, use the smaller of the old and new
-    // numbers.
-    const n = Math.min(topology.sources(0).length, topology.targets(0).length);
-    return replicasNeeded(level, n, parseLevel(this.values.writeQuorum) ?? DEFAULT);
   }
 }

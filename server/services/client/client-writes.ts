@@ -1,62 +1,78 @@
 import type { Level } from '../../../cluster/ring/index.js';
 
-/**
- * Summarizes a connection's writes for WAITAOF. The summary starts afresh with the first write after a
- * WAITAOF has reported on it.
- */
+/** A span with more slots than this stands for all slots. */
+const MAX_SLOTS = 64;
+
+/** Some acknowledged writes of one connection, and what is known of their copies. */
+export class WriteSpan {
+  /** How many members are known to have synced each write. */
+  synced: number;
+  /** The slots that were written, or null for all. */
+  slots: Set<number> | null = new Set();
+  /** When the first WAIT or WAITAOF behind the writes began. Until then the span takes further writes. */
+  untilMs = Number.POSITIVE_INFINITY;
+  /** True if a WAITAOF has covered the writes, and the connection has written again. */
+  isOld = false;
+
+  constructor(
+    readonly level: Level,
+    /** How many members are known to have logged each write. */
+    public copies: number,
+    /** True for writes through a cluster's register, whose voters sync before they answer. */
+    readonly isVoted: boolean,
+    /** When the first write began, in ms of `preciseNow`. */
+    public sinceMs: number,
+    /** The ring's epoch at the first write. */
+    readonly epoch: number,
+  ) {
+    this.synced = isVoted ? copies : 0;
+  }
+
+  addSlot(slot: number): void {
+    if (this.slots !== null && this.slots.add(slot).size > MAX_SLOTS) this.slots = null;
+  }
+
+  absorb(later: WriteSpan): void {
+    this.copies = Math.min(this.copies, later.copies);
+    this.synced = Math.min(this.synced, later.synced);
+    this.sinceMs = Math.min(this.sinceMs, later.sinceMs);
+    this.untilMs = Math.max(this.untilMs, later.untilMs);
+    if (later.slots === null) this.slots = null;
+    else for (const slot of later.slots) this.addSlot(slot);
+  }
+}
+
+/** Summarizes a connection's writes for WAIT and WAITAOF, in a few spans. */
 export class ClientWrites {
-  /**
-   * The smallest number of copies among the writes known to be synced, or infinity if there are none. Writes
-   * through a cluster's register count here, because voters sync before they answer.
-   */
-  synced = Number.POSITIVE_INFINITY;
-  /** The smallest number of copies among the writes that may be unsynced, or infinity if there are none. */
-  logged = Number.POSITIVE_INFINITY;
-  /** When the first write that may be unsynced began, in ms of `preciseNow`. */
-  sinceMs = 0;
-  /** The ring's epoch at the first write of the summary. */
-  epoch = 0;
-  /**
-   * Numbers the summaries: it rises each time that one starts afresh. It is 0 before the connection's first
-   * write.
-   */
-  period = 0;
-  private lastLevel: Level | null = null;
-  private isReported = true;
+  spans: WriteSpan[] = [];
+  /** True if a WAITAOF has begun since the last write. */
+  isReported = false;
 
-  /** Whether the last write since the last WAITAOF had this level, so that another need not be recorded. */
-  knows(level: Level): boolean {
-    return level === this.lastLevel;
+  /** Returns the span that takes the writes of this level, if there is one. */
+  openAt(level: Level): WriteSpan | undefined {
+    for (const span of this.spans)
+      if (span.level === level && span.untilMs === Number.POSITIVE_INFINITY) return span;
+    return undefined;
   }
 
-  add(level: Level, copies: number, isSynced: boolean, startedAt: number, epoch: number): void {
-    if (this.isReported) {
-      this.synced = this.logged = Number.POSITIVE_INFINITY;
-      this.epoch = epoch;
-      this.period++;
+  /** Adds a span, and joins the closed ones that are alike. Drops those that all `replicas` have synced. */
+  open(span: WriteSpan, replicas: number): void {
+    const kept: WriteSpan[] = [];
+    for (const one of this.spans) {
+      one.isOld ||= this.isReported;
+      if (one.isOld && one.synced >= replicas) continue;
+      const alike = kept.find(
+        ({ isOld, isVoted, copies }) =>
+          isOld === one.isOld && isVoted === one.isVoted && copies === one.copies,
+      );
+      if (alike === undefined || one.untilMs === Number.POSITIVE_INFINITY) kept.push(one);
+      else alike.absorb(one);
     }
+    this.spans = [...kept, span];
     this.isReported = false;
-    this.lastLevel = level;
-    if (isSynced) {
-      this.synced = Math.min(this.synced, copies);
-      return;
-    }
-    if (this.logged === Number.POSITIVE_INFINITY) this.sinceMs = startedAt;
-    this.logged = Math.min(this.logged, copies);
   }
 
-  /**
-   * Records that every member has synced the writes of summary number `period`. Does nothing if a newer
-   * summary has begun.
-   */
-  confirmed(period: number): void {
-    if (period !== this.period) return;
-    this.synced = Math.min(this.synced, this.logged);
-    this.logged = Number.POSITIVE_INFINITY;
-  }
-
-  reported(): void {
-    this.isReported = true;
-    this.lastLevel = null;
+  close(now: number): void {
+    for (const span of this.spans) span.untilMs = Math.min(span.untilMs, now);
   }
 }

@@ -100,7 +100,7 @@ export class ClientState {
    */
   subscriptions: ClientSubscriptions | null = null;
   /** The state of the client's running blocking command, such as BLPOP, or null if there is none. */
-  blocked: BlockedClient | null = null;
+  blocked: Pick<BlockedClient, 'isBlocked' | 'end'> | null = null;
   /** Whether CLIENT PAUSE is holding back the client's next command. */
   isPaused: () => boolean = () => false;
   /**

@@ -13,4 +13,5 @@ export type {
   ScriptReport,
   WatchedKey,
 } from './client-transaction.js';
+export { WriteSpan } from './client-writes.js';
 export { RoutingDetector } from './routing-detector.js';

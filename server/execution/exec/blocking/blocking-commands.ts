@@ -21,7 +21,7 @@ const REPLY_LOST = '-ERR the command was run';
 
 /** Runs blocking commands such as `BLPOP`, which wait until a key has an element to take. */
 export class BlockingCommands implements BlockingCalls {
-  private isStopping = false;
+  isStopping = false;
 
   constructor(
     private readonly executor: Executor,
@@ -39,7 +39,7 @@ export class BlockingCommands implements BlockingCalls {
     const error = refuseByRights(server, client, row, argv) ?? this.executor.objection(call);
     if (error !== null) return end(call, { error });
     let lastReply: ReplyBytes = '';
-    client.blocked = this.blocking.clients.add({
+    const blocked = this.blocking.clients.add({
       slots: [...new Set(keys.map(slotOf))],
       timeoutMs,
       isRestless: isDue !== undefined,
@@ -56,6 +56,7 @@ export class BlockingCommands implements BlockingCalls {
         // Restart the timer, so that statistics and the slow log count the work and not the waiting.
         call.startedAt = server.preciseNow();
         const attempt = new BlockingAttempt(this.executor, call, awaited, visit, SELF, owner);
+        attempt.startedAt = call.startedAt;
         attempt.popsFor = client;
         this.send(attempt);
       },
@@ -69,7 +70,8 @@ export class BlockingCommands implements BlockingCalls {
         end(call, how, lastReply);
       },
     });
-    client.blocked.go();
+    client.blocked = blocked;
+    blocked.go();
   }
 
   private send(attempt: BlockingAttempt): void {

@@ -1,6 +1,6 @@
 // Starts a client's transaction or script in the way that `ways.ts` chooses.
 
-import { SERIAL, slotOf } from '../../../../cluster/ring/index.js';
+import { slotOf } from '../../../../cluster/ring/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
 import { Errors } from '../../../protocol/resp/index.js';
 import { hasPeers } from '../../../services/call/index.js';
@@ -49,7 +49,7 @@ export function startExec(executor: ExecHost, input: OwnInput, done: ExecDone): 
     const { call } = input;
     const objection = executor.objection(call);
     if (objection !== null) return done(Failure.parse(objection));
-    executor.server.syncedCopies.wrote(call.client, call.writeLevel, call.startedAt);
+    executor.server.syncedCopies.wrote(call.client, call, call.startedAt);
     return new LongExec(executor, input, done).start();
   }
   const parts = new Parts();
@@ -66,8 +66,7 @@ function startWhole(executor: ExecHost, input: OwnInput, answer: ExecDone, isPar
   const done = withScriptReports(server, input, answer);
   const end: ExecDone = (outcome, reports) => {
     server.hotReads.written(run.keys);
-    if (run.repeatable === 'no')
-      server.syncedCopies.wrote(client, run.serial ? SERIAL : run.writeLevel, call.startedAt);
+    if (run.repeatable === 'no') server.syncedCopies.wrote(client, run, call.startedAt);
     done(outcome, reports);
   };
   const run = new ExecRun(executor, input, call.now, end);

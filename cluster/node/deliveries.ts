@@ -1,0 +1,205 @@
+import type { HintStore } from '../../storage/indexes/index.js';
+import type { Registers } from '../consensus/index.js';
+import type { AntiEntropy } from '../healing/index.js';
+import type { NodeContext, NodePart } from '../node-part.js';
+import type { PeerId } from '../rpc/index.js';
+import type { Node } from './node.js';
+
+/**
+ * The number of the query for a member's `Report`. It must not change. A payload asks the member to compare
+ * its data with its peers'.
+ */
+export const DELIVERIES_QUERY = 44;
+/** The pause between two questions grows with the newest wait, up to this many ms. */
+const LONGEST_PAUSE_MS = 100;
+/** The least time between the starts of two comparisons, in ms. */
+const COMPARE_EVERY_MS = 1000;
+/** The time of an event that has not happened. JSON cannot carry an infinite age. */
+const NEVER = -1e15;
+
+/** A member's account of the writes that it has coordinated. It has ages in ms, because clocks differ. */
+interface Report {
+  /** By name: the ages of a replica's oldest unconfirmed write and last missed one, and its hints. */
+  readonly replicas: Record<string, readonly [owed: number, missed: number, hints: number] | undefined>;
+  /** The age of the oldest write or proposal that is not yet in the member's own data rows. */
+  readonly unsettled: number;
+  /** The age of the start of its last complete comparison, and how many members took no part in it. */
+  readonly compared: number;
+  readonly absent: number;
+}
+
+/** A report, which was made between these two times of this node. */
+type Heard = Report & { readonly askedMs: number; readonly heardMs: number };
+
+/** Writes of this node's clients, begun and acknowledged between two times, each with so many copies. */
+interface Writes {
+  readonly sinceMs: number;
+  readonly untilMs: number;
+  readonly copies: number;
+}
+
+interface Parts {
+  readonly node: Node;
+  readonly registers: Registers;
+  readonly repair: AntiEntropy;
+  readonly hints: HintStore;
+}
+
+/**
+ * Finds out which replicas have the writes of a period, without knowing their keys or coordinators.
+ *
+ * A replica has them if every member reports that it has confirmed all writes of that period. After a missed
+ * write or a change of members nobody can vouch for that. The replica then compares its data with its peers',
+ * which covers all writes that were acknowledged before.
+ */
+export class Deliveries implements NodePart {
+  /** The peers that may coordinate a write of this node's clients. */
+  private readonly present = new Set<PeerId>();
+  /** When a member last came or went, or the ring changed. */
+  private changedMs = NEVER;
+  private readonly heard = new Map<number, Heard>();
+  private readonly asked = new Set<PeerId>();
+  /** The members whose comparison a watcher needs. */
+  private readonly wishes = new Set<number>();
+  private readonly watchers = new Set<() => void>();
+  private watchedMs = 0;
+  private timer: unknown;
+  private compared = { atMs: NEVER, absent: 0 };
+  private nextComparisonMs = NEVER;
+
+  constructor(
+    private readonly context: NodeContext,
+    private readonly parts: Parts,
+  ) {}
+
+  /** Asks the members for reports, and calls `look` after each, until the returned function is called. */
+  watch(look: () => void): () => void {
+    this.watchers.add(look);
+    this.watchedMs = this.context.clock.elapsed();
+    this.context.clock.defer(() => this.askAll(this.watchedMs));
+    return () => void this.watchers.delete(look);
+  }
+
+  /**
+   * Returns how the member is known to have those of the writes that belong to its slots, or null if that is
+   * not known yet. Asks for a comparison if only that can tell.
+   */
+  proofOf(member: number, { sinceMs, untilMs, copies }: Writes): 'confirmed' | 'compared' | null {
+    const { members, self, peers } = this.context.topology();
+    const own = this.heard.get(member);
+    if (own === undefined || own.askedMs < untilMs) return null;
+    let doubtMs = this.changedMs;
+    let isConfirmed = true;
+    for (const reporter of [self, ...this.present]) {
+      const report = this.heard.get(reporter);
+      const told = report?.replicas[members[member].name];
+      isConfirmed &&= told !== undefined && report!.askedMs - told[0] > untilMs;
+      if (told !== undefined) doubtMs = Math.max(doubtMs, report!.heardMs - told[1]);
+    }
+    if (doubtMs < sinceMs) return isConfirmed ? 'confirmed' : null;
+    // A comparison proves nothing if the absent members may hold all copies.
+    const isValid = own.absent < copies;
+    const comparedMs = own.askedMs - own.compared;
+    if (isValid && (comparedMs > untilMs || (comparedMs > doubtMs && isConfirmed))) return 'compared';
+    if (isValid ? comparedMs <= doubtMs : peers.length - this.present.size < copies) this.wishes.add(member);
+    return null;
+  }
+
+  answer(payload: string): string {
+    if (payload !== '') this.compare();
+    return JSON.stringify(this.report());
+  }
+
+  peerUp(peer: PeerId): void {
+    this.present.add(peer);
+    this.ringChanged();
+  }
+
+  peerDown(peer: PeerId): void {
+    this.heard.delete(peer);
+    if (this.present.delete(peer)) this.ringChanged();
+  }
+
+  ringChanged(): void {
+    this.changedMs = this.context.clock.elapsed();
+  }
+
+  stop(): void {
+    this.watchers.clear();
+    this.context.clock.clearTimer(this.timer);
+  }
+
+  private report(): Report {
+    const { node, registers, hints } = this.parts;
+    const { shipments } = node.coordinator;
+    const { members, self, peers } = node.topology;
+    const now = this.context.clock.elapsed();
+    const replicas: Report['replicas'] = {};
+    for (const member of [self, ...peers]) {
+      const { name } = members[member];
+      const owed = Math.max(shipments.owedFor(member), registers.waitsFor(member));
+      replicas[name] = [owed, now - (shipments.missedMs[member] ?? NEVER), hints.countOf(name)];
+    }
+    let unsettled = shipments.owedFor(self);
+    registers.held.forEach(({ sinceMs }) => {
+      unsettled = Math.max(unsettled, now - sinceMs);
+    });
+    return { replicas, unsettled, compared: now - this.compared.atMs, absent: this.compared.absent };
+  }
+
+  /** Does nothing if the members have been asked after `afterMs`, so that the waits of one turn share it. */
+  private askAll(afterMs = Number.POSITIVE_INFINITY): void {
+    const { clock, topology } = this.context;
+    const { self } = topology();
+    if (this.watchers.size === 0 || (this.heard.get(self)?.askedMs ?? NEVER) > afterMs) return;
+    const now = clock.elapsed();
+    clock.clearTimer(this.timer);
+    const pauseMs = Math.min(1 + Math.floor((now - this.watchedMs) / 4), LONGEST_PAUSE_MS);
+    this.timer = clock.setTimer(pauseMs, () => this.askAll());
+    for (const peer of this.present) if (!this.asked.has(peer)) this.ask(peer, now);
+    if (this.wishes.delete(self)) this.compare();
+    this.take(self, this.report(), now);
+  }
+
+  private ask(peer: PeerId, now: number): void {
+    this.asked.add(peer);
+    this.parts.node.query(peer, DELIVERIES_QUERY, this.wishes.delete(peer) ? 'compare' : '', (answer) => {
+      this.asked.delete(peer);
+      if (answer && this.present.has(peer)) this.take(peer, JSON.parse(answer) as Report, now);
+    });
+  }
+
+  private take(member: number, report: Report, askedMs: number): void {
+    this.heard.set(member, { ...report, askedMs, heardMs: this.context.clock.elapsed() });
+    this.wishes.clear();
+    for (const look of [...this.watchers]) look();
+  }
+
+  /** Begins a comparison, once the earlier writes are in the peers' data rows and their hints have come. */
+  private compare(): void {
+    const atMs = this.context.clock.elapsed();
+    if (atMs < this.nextComparisonMs) return;
+    this.nextComparisonMs = Number.POSITIVE_INFINITY;
+    const end = this.watch(() => {
+      const { members, self, peers } = this.context.topology();
+      for (const member of [self, ...this.present]) {
+        const report = this.heard.get(member);
+        if (report === undefined || report.askedMs - report.unsettled <= atMs) return;
+        if (report.replicas[members[self].name]?.[2] !== 0) return;
+      }
+      end();
+      const absent = peers.length - this.present.size;
+      this.repairWith([...this.present], (isComplete) => {
+        if (isComplete && this.changedMs < atMs) this.compared = { atMs, absent };
+        this.nextComparisonMs = atMs + COMPARE_EVERY_MS;
+      });
+    });
+  }
+
+  private repairWith([peer, ...others]: readonly PeerId[], done: (isComplete: boolean) => void): void {
+    if (peer === undefined) return this.context.store.whenSettled((failure) => done(failure === null));
+    const goOn = (failure: string | null): void =>
+      failure === null ? this.repairWith(others, done) : done(false);
+    if (!this.parts.repair.repairWith(peer, goOn)) done(false);
+  }
+}
