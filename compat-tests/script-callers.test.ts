@@ -61,7 +61,7 @@ describe.runIf(process.env['NEWEST_REDIS']).each(LAYOUTS)('scripts and their cal
 
   async function expectInvalidations(cases: readonly TrackedCase[], through = places): Promise<void> {
     for (const place of through)
-      for (const one of cases.filter(({ needsOneNode }) => layout === 'one node' || !needsOneNode)) {
+      for (const one of cases) {
         const prefix = `{t}${++rounds}:`;
         const theirs = await invalidated(redis, one, prefix);
         const ours = await invalidated(place, one, prefix, keysOf(theirs));

@@ -233,14 +233,17 @@ describe('the feed of changes', () => {
     }
   });
 
-  it('reports a flush', () => {
+  it('reports a flush once when all members have applied it, or else after a while', () => {
     const bench = new FeedBench();
     bench.here.follow(1);
     bench.turn();
-    bench.there.flushed();
+    bench.there.flushed(1);
     bench.turn();
-    expect(bench.take()).toEqual(['lost']);
-    bench.here.flushed();
+    expect(bench.take()).toEqual([]);
+    bench.here.flushed(1);
+    expect(bench.take()).toEqual(['flushed']);
+    bench.there.flushed(2);
+    bench.pass(1000);
     expect(bench.take()).toEqual(['flushed']);
   });
 

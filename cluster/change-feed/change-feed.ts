@@ -1,24 +1,25 @@
 import { INTERNAL_DB, type RecordEntry } from '../../storage/records/index.js';
 import type { KeyRecord } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
-import { SLOTS, slotOf, type Topology } from '../ring/index.js';
+import { ClusterLevel, SLOTS, slotOf, type Topology } from '../ring/index.js';
 import { type FrameReader, Message, type PeerId } from '../rpc/index.js';
 import { Followers } from './followers.js';
 import { Following } from './following.js';
-import { isVisibleChange } from './visible-change.js';
+import { type KeyState, keyStateOf } from './key-state.js';
+import { isExpiry, isVisibleChange } from './visible-change.js';
 
 /**
- * The source of a change event. `proposal`: the local record changed while a linearizable (Paxos) write to
- * the key was unsettled. `write`: any other change of the local record. `peer`: a peer reported the change.
+ * The source of a change event. `everywhere`: a local change that every replica makes by itself, which is a
+ * linearizable (Paxos) write or an expiry. `write`: any other local change. `peer`: a peer's report.
  */
-export type ChangeOrigin = 'proposal' | 'write' | 'peer';
+export type ChangeOrigin = 'everywhere' | 'write' | 'peer';
 
 /** Receives key changes, to invalidate client-side caches (CLIENT TRACKING). */
 export interface ChangeListener {
   /**
    * Called when the key's value may have changed in any database. One change can be reported more than once.
    */
-  changed(key: string, slot: number, origin?: ChangeOrigin): void;
+  changed(key: string, slot: number, origin: ChangeOrigin, state: KeyState): void;
   tick?(elapsedMs: number): void;
   /**
    * Called when change events may have been missed. Any key in a slot for which `isLost` is true may have
@@ -38,6 +39,8 @@ export type ChangeWatcher = (entry: RecordEntry, record: KeyRecord | null) => vo
 
 /** How often the node stops following slots that the listener no longer needs, in ms. */
 const LET_GO_EVERY_MS = 10_000;
+/** The listener hears of a flush after this many ms, even if a live member has yet to apply it. */
+const FLUSH_WAIT_MS = 500;
 
 /**
  * Reports changed keys to this node's listener and to the nodes that follow this one, wherever the write
@@ -49,7 +52,14 @@ const LET_GO_EVERY_MS = 10_000;
  * proposals and expiry. If events might have been missed, the listener gets `lost`.
  */
 export class ChangeFeed {
-  readonly messages = [Message.Follow, Message.Changed, Message.ChangesLost, Message.FeedPulse];
+  readonly messages = [
+    Message.Follow,
+    Message.Changed,
+    Message.ChangedTo,
+    Message.Flushed,
+    Message.ChangesLost,
+    Message.FeedPulse,
+  ];
   /**
    * Callbacks that run when a database is flushed on this node, so that short-lived caches can be cleared.
    */
@@ -60,6 +70,8 @@ export class ChangeFeed {
   private watcher: ChangeWatcher | null = null;
   private topologyThen: Topology | null = null;
   private letGoAt = 0;
+  /** The flushes that the listener has yet to hear of, by mark, with the members that have applied them. */
+  private readonly flushes = new Map<number, { readonly members: Set<number>; dueMs?: number }>();
 
   constructor(
     private readonly context: Pick<NodeContext, 'store' | 'topology' | 'transport' | 'requests'>,
@@ -67,9 +79,10 @@ export class ChangeFeed {
     plan: () => void,
   ) {
     const { transport, requests } = context;
-    this.followers = new Followers(transport, plan);
+    this.followers = new Followers(transport, plan, () => this.namesVersions);
     const events = {
-      changed: (key: string) => this.listener?.changed(key, slotOf(key), 'peer'),
+      changed: (key: string, state: KeyState) => this.listener?.changed(key, slotOf(key), 'peer', state),
+      flushed: (peer: PeerId, mark: number) => this.flushedOn(peer, mark),
       lost: (peer: PeerId) => this.lost(peer),
     };
     this.following = new Following(transport, events, requests);
@@ -88,6 +101,7 @@ export class ChangeFeed {
   /** Sets the listener for key changes. Pass null to remove it and stop following all slots. */
   listen(listener: ChangeListener | null): void {
     this.listener = listener;
+    this.flushes.clear();
     if (listener === null) this.unfollowUnneeded(() => false);
     this.updateStoreHook();
   }
@@ -111,9 +125,10 @@ export class ChangeFeed {
   }
 
   /** Tells the listener and the followers that a database was flushed on this node. */
-  flushed(): void {
-    this.listener?.flushed();
-    this.followers.allChanged();
+  flushed(mark: number): void {
+    if (this.followed > 0 && this.namesVersions) this.flushedOn(this.context.topology().self, mark);
+    else this.listener?.flushed();
+    this.followers.flushed(mark);
     for (const tell of this.onFlushed) tell();
   }
 
@@ -157,6 +172,10 @@ export class ChangeFeed {
 
   tick(_: number, elapsedMs: number): void {
     this.noticeMoves();
+    for (const [mark, flush] of this.flushes) {
+      flush.dueMs ??= elapsedMs + FLUSH_WAIT_MS;
+      if (elapsedMs >= flush.dueMs && this.flushes.delete(mark)) this.listener?.flushed();
+    }
     this.listener?.tick?.(elapsedMs);
     this.following.tick(elapsedMs);
     this.followers.tick(elapsedMs);
@@ -164,6 +183,22 @@ export class ChangeFeed {
     this.letGoAt = elapsedMs + LET_GO_EVERY_MS;
     const { listener } = this;
     this.unfollowUnneeded((slot) => listener?.needs(slot) === true);
+  }
+
+  private get namesVersions(): boolean {
+    return this.context.topology().clusterLevel >= ClusterLevel.TrackedVersions;
+  }
+
+  /** Reports a flush once, when no live member can answer a read with flushed data any more. */
+  private flushedOn(member: number, mark: number): void {
+    const { self, peers, alive } = this.context.topology();
+    const flush = this.flushes.get(mark) ?? { members: new Set<number>() };
+    this.flushes.set(mark, flush);
+    flush.members.add(member);
+    if (!flush.members.has(self) || peers.some((peer) => alive[peer] === 1 && !flush.members.has(peer)))
+      return;
+    this.flushes.delete(mark);
+    this.listener?.flushed();
   }
 
   private unfollowUnneeded(isNeeded: (slot: number) => boolean): void {
@@ -185,8 +220,11 @@ export class ChangeFeed {
             if (entry.db === INTERNAL_DB || !isVisibleChange(before, after)) return;
             const { key, slot } = entry;
             this.watcher?.(entry, after);
-            this.listener?.changed(key, slot, entry.unsettled ? 'proposal' : 'write');
-            this.followers.changed(key, slot);
+            if (this.listener === null && this.followers.size === 0) return;
+            const state = keyStateOf(entry.db, after, this.context.store.writers);
+            const origin = entry.unsettled || isExpiry(before, after) ? 'everywhere' : 'write';
+            this.listener?.changed(key, slot, origin, state);
+            this.followers.changed(key, slot, state);
           }
         : null,
     });

@@ -1,5 +1,6 @@
 import { SLOTS } from '../ring/index.js';
 import { type FrameReader, Message, type PeerId, type Transport } from '../rpc/index.js';
+import { isKnownState, type KeyState } from './key-state.js';
 import { SlotSet } from './slot-set.js';
 
 /**
@@ -17,6 +18,12 @@ const MAX_GATHERED = 10_000;
 const MAX_MESSAGE_BYTES = 64 * 1024;
 const MAX_MESSAGE_KEYS = 10_000;
 const PULSE_EVERY_MS = 1000;
+
+interface Change {
+  readonly key: string;
+  readonly slot: number;
+  readonly state: KeyState;
+}
 
 /** A peer that has subscribed to key changes on this node. */
 interface Follower {
@@ -40,13 +47,16 @@ export class Followers {
   /** The number of followers of each slot. */
   private readonly counts = new Uint16Array(SLOTS);
   private readonly followers = new Map<PeerId, Follower>();
-  private gathered = new Map<string, number>();
+  /** The last change of each key in this turn, by database and key. */
+  private gathered = new Map<string, Change>();
   private pulseNextAt = 0;
 
   constructor(
     private readonly transport: Transport,
     /** Schedules a call of `flush` at the end of this turn. */
     private readonly plan: () => void,
+    /** Whether the cluster is at `ClusterLevel.TrackedVersions` or above. */
+    private readonly namesVersions: () => boolean,
   ) {}
 
   get size(): number {
@@ -86,16 +96,18 @@ export class Followers {
       for (let slot = first; slot <= last; slot++) this.counts[slot]--;
   }
 
-  changed(key: string, slot: number): void {
+  changed(key: string, slot: number, state: KeyState): void {
     if (this.counts[slot] === 0) return;
-    this.gathered.set(key, slot);
+    this.gathered.set(`${isKnownState(state) ? state.db : ''} ${key}`, { key, slot, state });
     if (this.gathered.size >= MAX_GATHERED) this.flush();
     else if (this.gathered.size === 1) this.plan();
   }
 
-  /** Tells all followers that any key may have changed. It is called after a database is flushed. */
-  allChanged(): void {
-    for (const [peer, follower] of this.followers) this.lose(peer, follower);
+  /** Tells all followers that this node has applied the flush with this mark. */
+  flushed(mark: number): void {
+    this.flush();
+    for (const [peer, follower] of this.followers)
+      this.lose(peer, follower, this.namesVersions() && !follower.lost ? mark : undefined);
   }
 
   flush(): void {
@@ -120,13 +132,13 @@ export class Followers {
     this.counts[slot]--;
   }
 
-  private tell(peer: PeerId, follower: Follower, gathered: ReadonlyMap<string, number>): void {
-    let keys: string[] = [];
+  private tell(peer: PeerId, follower: Follower, gathered: ReadonlyMap<string, Change>): void {
+    let keys: Change[] = [];
     let bytes = 0;
-    for (const [key, slot] of gathered) {
-      if (!follower.slots.has(slot)) continue;
-      keys.push(key);
-      bytes += key.length;
+    for (const change of gathered.values()) {
+      if (!follower.slots.has(change.slot)) continue;
+      keys.push(change);
+      bytes += change.key.length;
       if (bytes < MAX_MESSAGE_BYTES && keys.length < MAX_MESSAGE_KEYS) continue;
       this.send(peer, follower, keys);
       keys = [];
@@ -135,7 +147,7 @@ export class Followers {
     if (keys.length > 0) this.send(peer, follower, keys);
   }
 
-  private send(peer: PeerId, follower: Follower, keys: readonly string[]): void {
+  private send(peer: PeerId, follower: Follower, keys: readonly Change[]): void {
     // Skip a follower that has missed changes. It will be told that any key may have changed.
     if (follower.lost) return;
     const out = this.transport.writer(peer);
@@ -143,23 +155,32 @@ export class Followers {
       follower.lost = true;
       return;
     }
+    const namesVersions = this.namesVersions();
     out.begin();
-    out.u8(Message.Changed);
+    out.u8(namesVersions ? Message.ChangedTo : Message.Changed);
     out.u32(follower.session);
     out.u32(++follower.number);
     out.u16(keys.length);
-    for (const key of keys) out.latin1(key);
+    for (const { key, state } of keys) {
+      out.latin1(key);
+      if (!namesVersions) continue;
+      out.u8(state.db);
+      out.f64(state.hlc);
+      out.u8(state.flags);
+    }
     if (!out.end()) follower.lost = true;
   }
 
-  private lose(peer: PeerId, follower: Follower): void {
+  /** Tells the follower that any key may have changed. `flushMark` names the flush that is the reason. */
+  private lose(peer: PeerId, follower: Follower, flushMark?: number): void {
     follower.lost = true;
     const out = this.transport.writer(peer);
     if (out === undefined) return;
     out.begin();
-    out.u8(Message.ChangesLost);
+    out.u8(flushMark === undefined ? Message.ChangesLost : Message.Flushed);
     out.u32(follower.session);
     out.u32(++follower.number);
+    if (flushMark !== undefined) out.f64(flushMark);
     if (out.end()) follower.lost = false;
   }
 

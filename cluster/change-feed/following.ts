@@ -1,6 +1,7 @@
 import { SLOTS } from '../ring/index.js';
 import { type FrameReader, Message, type PeerId, type RequestNumbers, type Transport } from '../rpc/index.js';
 import { How } from './followers.js';
+import { type KeyState, UNKNOWN_STATE } from './key-state.js';
 import { type SlotRange, SlotSet } from './slot-set.js';
 
 /**
@@ -31,7 +32,8 @@ interface Followed {
 
 /** Callbacks for the changes that peers report. */
 export interface FollowingEvents {
-  changed(key: string): void;
+  changed(key: string, state: KeyState): void;
+  flushed(peer: PeerId, mark: number): void;
   /** Called when messages from the peer were missed, so any key that it reports on may have changed. */
   lost(peer: PeerId): void;
 }
@@ -92,15 +94,18 @@ export class Following {
   onMessage(type: number, peer: PeerId, body: FrameReader): boolean {
     const session = body.u32();
     const number = body.u32();
-    if (type === Message.Changed) {
-      const keys = Array.from({ length: body.u16() }, () => body.latin1());
+    if (type === Message.Changed || type === Message.ChangedTo) {
+      const readState = (): KeyState =>
+        type === Message.Changed ? UNKNOWN_STATE : { db: body.u8(), hlc: body.f64(), flags: body.u8() };
+      const keys = Array.from({ length: body.u16() }, () => [body.latin1(), readState()] as const);
       if (!body.finished) return false;
       const followed = this.heard(peer, session);
       if (followed === undefined) return true;
       this.follow(peer, followed, number);
-      for (const key of keys) this.events.changed(key);
+      for (const [key, state] of keys) this.events.changed(key, state);
       return true;
     }
+    const mark = type === Message.Flushed ? body.f64() : 0;
     const slots = type === Message.FeedPulse ? body.u32() : 0;
     if (!body.finished) return false;
     const followed = this.heard(peer, session);
@@ -108,6 +113,9 @@ export class Following {
     if (type === Message.ChangesLost) {
       followed.number = number;
       this.events.lost(peer);
+    } else if (type === Message.Flushed) {
+      this.follow(peer, followed, number);
+      this.events.flushed(peer, mark);
     } else this.onPulse(peer, followed, number, slots);
     return true;
   }

@@ -2,3 +2,11 @@
 
 export type { ChangeOrigin } from './change-feed.js';
 export { ChangeFeed, type ChangeListener } from './change-feed.js';
+export {
+  hasSeen,
+  isKnownState,
+  type KeyState,
+  keyStateOf,
+  statesDiffer,
+  UNKNOWN_STATE,
+} from './key-state.js';

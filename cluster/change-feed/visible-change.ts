@@ -11,6 +11,12 @@ export function isVisibleChange(before: KeyRecord | null, after: KeyRecord | nul
   return olds.length !== news.length || olds.some((version, i) => !isSame(version, news[i]));
 }
 
+/** Whether a visible change is an expiry, which leaves a tombstone with the version's dot. */
+export function isExpiry(before: KeyRecord | null, after: KeyRecord | null): boolean {
+  const left = after?.siblings[0];
+  return left?.type === TOMBSTONE && left.hlc === before?.siblings[0]?.hlc;
+}
+
 const NONE: readonly Version[] = [];
 
 /**

@@ -3,8 +3,6 @@ import { HintStore } from '../../storage/indexes/index.js';
 import type { RecordStore } from '../../storage/records/index.js';
 import { ChangeFeed } from '../change-feed/index.js';
 import {
-  FOLLOWS_QUERY,
-  LEADER_READ_QUERY,
   LeaderReads,
   LeasedReads,
   ReadBarrier,
@@ -14,9 +12,9 @@ import {
   SerialNames,
   VoteRecovery,
 } from '../consensus/index.js';
-import { EVICT_QUERY, Eviction } from '../eviction/index.js';
-import { SEARCH_INDEXES, USERS, type VotedFact } from '../facts/index.js';
-import { FollowTraffic, HANDOVER_QUERY } from '../handover/index.js';
+import { Eviction } from '../eviction/index.js';
+import type { VotedFact } from '../facts/index.js';
+import { FollowTraffic } from '../handover/index.js';
 import {
   AntiEntropy,
   type AskOthers,
@@ -31,7 +29,7 @@ import {
   servedBy,
   type TombstoneCollector,
 } from '../healing/index.js';
-import { ClusterKeyspace, LOAD_QUERY, Loads } from '../keyspace/index.js';
+import { ClusterKeyspace, Loads } from '../keyspace/index.js';
 import {
   ClockGuard,
   GossipPart,
@@ -53,18 +51,19 @@ import {
   type RingJoining,
   type RingRegister,
 } from '../rebalance/index.js';
-import { CATCH_UP_QUERY, CopySource, Unwritten, UrgentCopies } from '../replication/index.js';
+import { CopySource, Unwritten, UrgentCopies } from '../replication/index.js';
 import { ClusterLevel } from '../ring/index.js';
 import { type CallHandlers, Progress, RequestNumbers } from '../rpc/index.js';
-import { SNAPSHOT_QUERY, Snapshots } from '../snapshot/index.js';
+import { Snapshots } from '../snapshot/index.js';
 import { OwnClock, serialWriterId } from '../versions/index.js';
 import { Availability } from './availability.js';
-import { DELIVERIES_QUERY, Deliveries } from './deliveries.js';
+import { Deliveries } from './deliveries.js';
 import { ForgettingParts } from './forgetting-parts.js';
 import { LargeTurns, TURN_QUERY } from './large-turns.js';
 import { LocalStore } from './local-store.js';
 import { Node } from './node.js';
 import type { NodeInputs } from './node-inputs.js';
+import { answerQuery } from './queries.js';
 import { ownMembership, RingParts } from './ring-parts.js';
 import { writeFacts } from './saved-facts.js';
 
@@ -94,7 +93,7 @@ export class Assembly {
   readonly loads: Loads;
   private readonly names: SerialNames;
   private readonly ownClock: OwnClock;
-  private readonly urgentCopies: UrgentCopies;
+  readonly urgentCopies: UrgentCopies;
   readonly registers: Registers;
   readonly voteRecovery: VoteRecovery;
   readonly filling: Filling;
@@ -457,7 +456,7 @@ export class Assembly {
     const listener = {
       flushed: (dbs: readonly number[]) => {
         this.sweeper.flushed(dbs, this.records.counts.takeCleared(), this.records.recounter.known);
-        this.changes.flushed();
+        this.changes.flushed(Math.max(...dbs.map((db) => this.store.flushedUpTo(db))));
       },
       unreadable: (error: Error) => this.filling.unreadable(error),
     };
@@ -487,18 +486,8 @@ export class Assembly {
       forwarded,
       query: (kind, payload, reply, from) => {
         if (answered(kind, payload, reply)) return;
-        if (kind === LOAD_QUERY) this.loads.answer(reply);
-        else if (kind === USERS.query) this.users.answer(payload, reply);
-        else if (kind === SEARCH_INDEXES.query) this.searchIndexes.answer(payload, reply);
-        else if (kind === FOLLOWS_QUERY) reply(this.leaderReads.jobs.barrier.answer(payload));
-        else if (kind === LEADER_READ_QUERY) this.leaderReads.jobs.answer(payload, reply);
-        else if (kind === EVICT_QUERY) this.eviction.deletes.answer(payload, reply);
-        else if (kind === DELIVERIES_QUERY) reply(this.deliveries.answer(payload));
-        else if (kind === TURN_QUERY) largeTurns.answer(from, payload, reply);
-        else if (kind === HANDOVER_QUERY) this.followTraffic.answer(from, payload, reply);
-        else if (kind === CATCH_UP_QUERY) this.urgentCopies.answer(from, payload, reply);
-        else if (kind === SNAPSHOT_QUERY) this.snapshots.answer(from, payload, reply);
-        else this.keyspace.answer(kind, payload, reply);
+        if (kind === TURN_QUERY) largeTurns.answer(from, payload, reply);
+        else answerQuery(this, kind, payload, reply, from);
       },
     });
     this.sweeper.start(this.inputs.saved.flushing);

@@ -65,6 +65,8 @@ export const ClusterLevel = {
   Priorities: 16,
   /** From this level, members tell which replicas have their writes (`node/deliveries.ts`). */
   Deliveries: 16,
+  /** From this level, change reports and answers to tracking clients name versions (`change-feed/`). */
+  TrackedVersions: 16,
 } as const;
 
 /**

@@ -340,4 +340,8 @@ export const Message = {
   LeaseGrant: 106,
   /** The same fields -- Says that the proposer does not use the grants for its requests up to `number`. */
   LeaseReturn: 107,
+  /** As `Changed`, with db:u8 hlc:f64 flags:u8 behind each key (`change-feed/key-state.ts`). */
+  ChangedTo: 108,
+  /** session:u32 number:u32 mark:f64 -- Tells a subscriber that the sender has applied a flush. */
+  Flushed: 109,
 } as const;

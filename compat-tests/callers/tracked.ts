@@ -5,8 +5,6 @@ import type { Command, Place } from './scene.js';
 export interface TrackedCase {
   readonly options: string;
   readonly commands: readonly Command[];
-  /** A cluster tells of the client's own write despite NOLOOP, as it does without a script. */
-  readonly needsOneNode?: true;
 }
 
 const READ = "redis.call('get', '@a')";
@@ -32,7 +30,7 @@ function shortCases(run: (body: string, name?: string) => Command): TrackedCase[
     { options: '', commands: [['MULTI'], ['GET', '@b'], run(READ), ['EXEC']] },
     { options: '', commands: [run(`${READ} ${WRITE}`)] },
     { options: '', commands: [run(`${WRITE} ${READ}`)] },
-    { options: 'NOLOOP', commands: [run(`${READ} ${WRITE}`)], needsOneNode: true },
+    { options: 'NOLOOP', commands: [run(`${READ} ${WRITE}`)] },
     { options: 'OPTIN', commands: [['CLIENT', 'CACHING', 'YES'], run(READ), readsB] },
     { options: 'OPTOUT', commands: [['CLIENT', 'CACHING', 'NO'], run(READ), readsB] },
     { options: 'OPTIN', commands: [['MULTI'], ['CLIENT', 'CACHING', 'YES'], run(READ), ['EXEC'], readsB] },

@@ -86,7 +86,7 @@ const tracking = clientRow({
   arity: -3,
   since: '6.0.0',
   summary: "Turns invalidation messages for a client's cache on or off",
-  note: "REDIRECT needs a connection to the same node. In a cluster a change may be reported more than once, and NOLOOP may still report a client's own writes",
+  note: 'REDIRECT needs a connection to the same node. See [client-side caching](clients.md#client-side-caching)',
   complexity: 'O(1), and more with prefixes',
   syntax:
     'CLIENT TRACKING <ON | OFF> [REDIRECT client-id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]',

@@ -10,7 +10,7 @@ import {
 } from '../../protocol/resp/index.js';
 import type { User } from '../../services/acl/index.js';
 import type { ServerContext } from '../../services/call/index.js';
-import type { ClientState } from '../../services/client/index.js';
+import type { AwaitedSlots, ClientState } from '../../services/client/index.js';
 import type { CommandRow, WaitGroup } from '../../services/table/index.js';
 import type { Admission, Applicant } from './admission.js';
 import { holdOf, isStep, mayOverlap, mayReadSlots, mayTouchAnything } from './call-order.js';
@@ -55,6 +55,7 @@ const MOST_SHARING_BYTES = 32 * 1024;
  * its slot.
  */
 export class Session implements CallOwner, Applicant {
+  readonly endsTracked = true;
   admittedBytes = 0;
   admittedReads = 0;
   /** Set whenever a command starts. The connection resets it. */
@@ -190,7 +191,7 @@ export class Session implements CallOwner, Applicant {
    * Sends a push message, after the replies of the commands in progress on `slots` (null for all). An
    * invalidation must not arrive before the reply that it invalidates.
    */
-  push(bytes: ReplyBytes, slots: ReadonlySet<number> | null): void {
+  push(bytes: ReplyBytes, slots: AwaitedSlots): void {
     this.whenAnswered(() => {
       this.refusals?.release();
       this.add(bytes);
@@ -205,13 +206,14 @@ export class Session implements CallOwner, Applicant {
   }
 
   /** Calls `run` once the commands in progress on `slots` have been answered. Null means all commands. */
-  whenAnswered(run: () => void, slots: ReadonlySet<number> | null): void {
+  whenAnswered(run: () => void, slots: AwaitedSlots): void {
     if (this.closed) return;
     const { queue, waiting } = this;
     let last = queue.length - (waiting === null ? 1 : 2);
     // Skip trailing commands on other slots, or the client would be notified of its own write long after the
     // reply to it.
-    if (slots !== null) while (last >= this.head && !mayReadSlots(queue[last], slots)) last--;
+    if (slots === 'none') last = -1;
+    else if (slots !== null) while (last >= this.head && !mayReadSlots(queue[last], slots)) last--;
     if (this.long.isSending) last = Math.max(last, this.head);
     if (last < this.head) run();
     else this.afterwards.push({ after: queue[last], run });
@@ -283,6 +285,8 @@ export class Session implements CallOwner, Applicant {
   private emitDone(): void {
     const { queue } = this;
     while (this.head < queue.length && queue[this.head].done) {
+      const { tracked, server } = queue[this.head];
+      if (tracked !== undefined) server.tracking.beforeReply(tracked);
       if (queue[this.head].restOfReply !== null) {
         this.refusals?.release();
         this.long.start(queue[this.head]);
@@ -291,6 +295,7 @@ export class Session implements CallOwner, Applicant {
       const first = queue[this.head++];
       this.long.emitted(first.reply.length);
       this.emit(first);
+      if (tracked !== undefined) server.tracking.afterReply(tracked);
       if (this.afterwards.length > 0) this.runAfter(first);
       if (this.free.length < KEPT_CALLS) this.free.push(first);
     }

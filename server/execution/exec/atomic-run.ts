@@ -6,6 +6,7 @@ import { ALL_RIGHTS, type Rights } from '../../services/acl/index.js';
 import type { ClientState, QueuedCommand, ScriptReport } from '../../services/client/index.js';
 import type { OwnWrite, ScriptNeeds } from '../../services/scripts/index.js';
 import type { KeyRef } from '../../services/table/index.js';
+import type { TraceMode } from '../../services/tracking/index.js';
 import type { ExecRequest, Queue } from './call-codec.js';
 import { type CommandCall, type ReplyDone, replyingTo } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
@@ -184,7 +185,12 @@ export abstract class AtomicRun extends Routable implements Whole {
     frame.isFollower = this.isFollower;
     frame.reply.resp = resp;
     const reads = caller?.reads ?? (isOfScript || client.tracking?.remembers ? 'remembered' : 'ignored');
-    frame.remembered = row.isRead && (isOfScript ? reads === 'remembered' : reads !== 'ignored');
+    const remembers = isOfScript ? reads === 'remembered' : reads !== 'ignored';
+    frame.remembered = row.isRead && (this.trace === undefined ? remembers : this.traceMode === 'reads');
+  }
+
+  protected get traceMode(): TraceMode | undefined {
+    return this.input.call?.traceMode ?? this.input.settings.traceMode;
   }
 
   /** The ACL rights with which this request's scripts run. */

@@ -13,6 +13,7 @@ import type { ReplyBytes, RespVersion } from '../../protocol/resp/index.js';
 import { ALL_RIGHTS, type Denial, type Rights, rightsFrom } from '../../services/acl/index.js';
 import type { ExecOutcome, QueuedCommand, ScriptReport, WatchedKey } from '../../services/client/index.js';
 import type { CommandTable } from '../../services/table/index.js';
+import type { TraceMode } from '../../services/tracking/index.js';
 import type { Rename } from '../../settings/config/index.js';
 
 /** The client state that is sent with a command when the command is forwarded to another node. */
@@ -33,6 +34,8 @@ export interface RemoteSettings {
    * True if the command is part of a long `SET` whose value is written in pieces. See `pieces/long-set.ts`.
    */
   readonly isStaged?: boolean;
+  /** Set if the answer must carry the request's uses of keys, for CLIENT TRACKING. */
+  readonly traceMode?: TraceMode | undefined;
 }
 
 /**
@@ -104,8 +107,8 @@ const EXEC = 'x';
 const CALLED_EXEC = 's';
 const WATCH = 'w';
 const VISIT = 'b';
-/** The flags `isStaged`, `isFollower` and `noTouch`, then the database, protocol, levels and stage. */
-const SETTINGS = /^(s)?(f)?(n)?(\d+) ([23]) (-?\d+) (-?\d+)(?: (trial|tried|joint|large))?$/;
+/** The flags `isStaged`, `isFollower`, `noTouch` and `traceMode`, then database, protocol, levels, stage. */
+const SETTINGS = /^(s)?(f)?(n)?(reads|writes)?(\d+) ([23]) (-?\d+) (-?\d+)(?: (trial|tried|joint|large))?$/;
 
 export function encodeCommand(settings: RemoteSettings, argv: readonly string[], visit?: Visit): Payload {
   if (visit === undefined) return packInParts([COMMAND, encodeSettings(settings), ...argv]);
@@ -254,7 +257,7 @@ export function decodeAnswer(answer: string): { outcome: ExecOutcome; reports?: 
 function encodeSettings(settings: RemoteSettings): string {
   const { db, resp, readLevel, writeLevel, stage, noTouch, isFollower, isStaged } = settings;
   const flags = (isStaged ? 's' : '') + (isFollower ? 'f' : '') + (noTouch ? 'n' : '');
-  const levels = `${flags}${db} ${resp} ${readLevel} ${writeLevel}`;
+  const levels = `${flags}${settings.traceMode ?? ''}${db} ${resp} ${readLevel} ${writeLevel}`;
   return stage === undefined ? levels : `${levels} ${stage}`;
 }
 
@@ -265,11 +268,16 @@ let last: { text: string; settings: RemoteSettings } | undefined;
 
 function decodeSettings(text = ''): RemoteSettings | undefined {
   if (text === last?.text) return last.settings;
-  const [, staged, follower, noTouch, ...words] = SETTINGS.exec(text) ?? [];
+  const [, staged, follower, noTouch, traceMode, ...words] = SETTINGS.exec(text) ?? [];
   if (words.length === 0) return undefined;
   const [db, resp, readLevel, writeLevel] = words.map(Number);
   const stage = words[4] as Stage | undefined;
-  const flags = { noTouch: noTouch === 'n', isFollower: follower === 'f', isStaged: staged === 's' };
+  const flags = {
+    noTouch: noTouch === 'n',
+    isFollower: follower === 'f',
+    isStaged: staged === 's',
+    traceMode: traceMode as TraceMode | undefined,
+  };
   last = { text, settings: { db, resp: resp as RespVersion, readLevel, writeLevel, stage, ...flags } };
   return last.settings;
 }

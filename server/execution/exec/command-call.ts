@@ -30,12 +30,14 @@ import {
   TEXT_SLICE,
   textIn,
 } from '../../services/table/index.js';
+import { KeyTrace, type TraceMode, type TrackedRequest, withUses } from '../../services/tracking/index.js';
 import { requestBytes } from '../../settings/config/index.js';
 import { encodeCommand, encodeReply, type Payload, type RemoteSettings } from './call-codec.js';
 import { restsOnExpiry } from './expired-read.js';
 import { KeyAccess } from './key-access.js';
 import { hasChunks, STAGE_FIRST } from './long-value.js';
 import type { Routable } from './routable.js';
+import { modeToForward, runTracked, takeUses } from './tracked-calls.js';
 import { NEEDS_MEMORY, withPagesExplained } from './working-set.js';
 
 /** A reply with more elements or bytes than this is sent in slices, if the connection allows that. */
@@ -54,6 +56,8 @@ const NOTHING: readonly string[] = [];
 export interface CallOwner {
   /** True while the owner's client has so much left to read that no long reply should be built for it. */
   readonly isBehind?: boolean;
+  /** True if the owner passes a call's `tracked` request to CLIENT TRACKING when it sends the reply. */
+  readonly endsTracked?: boolean;
   /**
    * Called once the command has changed its records, or never will. Later commands on the same keys may then
    * start.
@@ -83,6 +87,9 @@ export class CommandCall extends KeyAccess implements ServerCall {
   client!: ClientState;
   /** True if CLIENT TRACKING must remember the keys that the command reads. */
   remembered = false;
+  /** For a tracking client in a cluster: `tracked` on its own node, `traceMode` wherever the call runs. */
+  tracked: TrackedRequest | undefined;
+  traceMode: TraceMode | undefined;
   /** True if the command must not update its keys' access statistics (CLIENT NO-TOUCH). */
   noTouch = false;
   /**
@@ -164,6 +171,7 @@ export class CommandCall extends KeyAccess implements ServerCall {
   init(argv: readonly string[], row: CommandRow, client: ClientState, owner: CallOwner, now: number): void {
     this.load(argv, row, client, now);
     this.owner = owner;
+    this.tracked = this.uses = undefined;
     this.overwrites = row.spec.overwrites?.(argv) === true;
     this.takeSettings(client);
     this.hasRun = false;
@@ -183,6 +191,7 @@ export class CommandCall extends KeyAccess implements ServerCall {
   /** Drops the references to the arguments and keys, so that an unused call does not keep them in memory. */
   letGo(): void {
     this.argv = NOTHING;
+    this.tracked = this.uses = undefined;
     this.keys.letGo();
     this.whole = this;
     this.leaveRoute();
@@ -212,7 +221,8 @@ export class CommandCall extends KeyAccess implements ServerCall {
   get settings(): RemoteSettings {
     const { db, readLevel, writeLevel, reply, noTouch, isFollower, isStaged } = this;
     const stage = this.isJoint ? 'joint' : undefined;
-    return { db, resp: reply.resp, readLevel, writeLevel, stage, noTouch, isFollower, isStaged };
+    const traceMode = modeToForward(this.server, this.traceMode);
+    return { db, resp: reply.resp, readLevel, writeLevel, stage, noTouch, isFollower, isStaged, traceMode };
   }
 
   /** Applies the settings of a client, or those that came with a forwarded command. */
@@ -221,6 +231,8 @@ export class CommandCall extends KeyAccess implements ServerCall {
     this.reply.resp = settings.resp;
     this.noTouch = settings.noTouch === true;
     this.isFollower = settings.isFollower === true;
+    this.traceMode = settings.traceMode;
+    if (this.traceMode === 'reads') this.remembered = true;
     this.takeLevels(settings);
     if (settings.isStaged) this.makeStaged();
   }
@@ -346,7 +358,10 @@ export class CommandCall extends KeyAccess implements ServerCall {
     // Discard the reply of an earlier attempt that was certainly not applied.
     if (this.serial || this.isPromoted) this.reply.take();
     this.keepHot?.(this.record(0));
+    this.trace = this.traceMode && new KeyTrace();
     this.execute(operation);
+    this.uses = this.trace?.end(this, this, this.coordinator.writers);
+    this.trace = undefined;
     if (this.restOfReply !== null && this.reply.errorLine !== undefined) this.restOfReply = null;
     // A linearizable command has not taken effect yet: it does so only when the register has decided.
     if (!this.serial && this.takeOver === null) this.markRun();
@@ -371,12 +386,6 @@ export class CommandCall extends KeyAccess implements ServerCall {
     return namedElements(this.row.spec, this.argv);
   }
 
-  /** Tells CLIENT TRACKING which keys the call is about to read. See `Tracking.expect`. */
-  expectChanges(): void {
-    const { server, client, keys } = this;
-    for (let i = 0; i < keys.count; i++) server.tracking.expect(client, keys.at(i).key, keys.at(i).slot);
-  }
-
   readAtOnce(record: KeyRecord | null): void {
     this.found = record;
     this.run(null);
@@ -384,16 +393,16 @@ export class CommandCall extends KeyAccess implements ServerCall {
   }
 
   answer(): string | null {
-    return this.reply.short;
+    return this.uses === undefined ? this.reply.short : null;
   }
 
   override wholeAnswer(): string {
-    if (this.reply.short !== null) return this.reply.short;
+    if (this.reply.short !== null) return withUses(this.reply.short, this.uses);
     const reply = this.reply.take();
     const answer = encodeReply(reply);
     // Keep the joined text for another node, so that a long reply is not joined again when it is sent.
     this.reply.raw(this.incoming === undefined || answer === TOO_LONG ? reply : answer);
-    return answer;
+    return withUses(answer, this.uses);
   }
 
   /**
@@ -414,7 +423,8 @@ export class CommandCall extends KeyAccess implements ServerCall {
   }
 
   /** Finishes the call with the reply of another node, or of a request that has run on its behalf. */
-  answered(answer: ReplyBytes): void {
+  answered(text: ReplyBytes): void {
+    const answer = this.tracked === undefined ? text : takeUses(this, text);
     // Discard any reply that an attempt on this node wrote before the call was passed on to another node.
     this.reply.take();
     this.notices = null;
@@ -445,6 +455,10 @@ export class CommandCall extends KeyAccess implements ServerCall {
     const isItself = this.keys.count > 0 || this.row.fetchesKeys || !this.row.hasKeys;
     if (this.isWrite && failure === null && this.inStats && isItself && !this.isInner)
       this.server.syncedCopies.wrote(this.client, this.row.hasKeys ? this : null, this.startedAt);
+    if (this.tracked !== undefined) {
+      if (failure === null) for (const use of this.uses ?? []) this.tracked.uses.push(use);
+      if (!this.owner.endsTracked) this.server.tracking.endPart(this.tracked);
+    }
     const notices = failure === null ? this.notices : null;
     this.onFinish?.();
     this.onFinish = undefined;
@@ -476,20 +490,13 @@ export class CommandCall extends KeyAccess implements ServerCall {
 
   execute(operation: Operation | null): void {
     this.operation = operation;
-    if (this.client.tracking === null) this.runHandler();
-    else this.runTracked();
+    if (this.whole.trace === undefined && this.client.tracking === null) this.runHandler();
+    else this.runForTracking();
   }
 
-  private runTracked(): void {
-    const { client } = this;
-    const { tracking } = this.server;
-    tracking.writing(client, () => this.runHandler());
-    if (!this.remembered) return;
-    const { draftReads } = this.whole;
-    for (let i = 0; i < this.keys.count; i++) {
-      if (draftReads === undefined) tracking.remember(client, this.keys.at(i).key, this.keys.at(i).slot);
-      else draftReads.add(this.operationIndex(i));
-    }
+  /** A method of its own, so that `execute` allocates no closure. */
+  private runForTracking(): void {
+    runTracked(this, () => this.runHandler());
   }
 
   private runHandler(): void {

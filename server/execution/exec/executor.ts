@@ -7,6 +7,7 @@ import { canBeCut, Fanout, isLong, LongCommand } from './pieces/long-command.js'
 import { isLongSet, LongSet } from './pieces/long-set.js';
 import { LongStore } from './pieces/long-store.js';
 import { becomesStep, ForwardedRead, measure, route } from './router.js';
+import { track } from './tracked-calls.js';
 import { startScript } from './transactions/start-run.js';
 import { wayOfCommand } from './ways.js';
 import { WorkingSet } from './working-set.js';
@@ -94,7 +95,7 @@ export class Executor extends ExecHost {
       if (this.server.hotReads.on && this.answerFromHotCache(call)) return true;
       if (becomesStep(this.node, call, true)) call.askLeader = this.askLeader;
     }
-    if (call.remembered) call.expectChanges();
+    track(call);
     return false;
   }
 

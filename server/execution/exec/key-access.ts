@@ -65,7 +65,7 @@ import {
   textIn,
   type Value,
 } from '../../services/table/index.js';
-import type { DraftReads } from '../../services/tracking/index.js';
+import type { DraftReads, KeyTrace } from '../../services/tracking/index.js';
 import { COPIES } from '../../settings/config/index.js';
 import { expectKinds, hasChunks, LongValue, STAGE_FIRST, type Staging, type Supply } from './long-value.js';
 import { Routable } from './routable.js';
@@ -100,6 +100,7 @@ export interface Whole extends WholeRequest {
    * CLIENT TRACKING.
    */
   draftReads?: Pick<DraftReads, 'add'> | undefined;
+  readonly trace: KeyTrace | undefined;
   /**
    * Returns the indexes of these keys among the unit's keys, or null if the unit may not access them. Throws
    * `NotAtHand` if they have to be fetched first.
@@ -493,7 +494,7 @@ export abstract class KeyAccess extends Routable implements Whole {
   }
 
   /** Converts an index among the command's keys into the index among the operation's keys. */
-  protected operationIndex(index: number): number {
+  operationIndex(index: number): number {
     return this.operationIndexes === null ? index : this.operationIndexes[index];
   }
 

@@ -1,11 +1,12 @@
 import type { IncomingCall, PeerId } from '../../../cluster/rpc/index.js';
 import { awaitedBy } from '../../services/call/index.js';
-import { ClientState, type ExecDone } from '../../services/client/index.js';
+import { ClientState } from '../../services/client/index.js';
+import { withUses } from '../../services/tracking/index.js';
 import { BlockingAttempt } from './blocking/blocking-attempt.js';
 import { decodeRequest, encodeOutcome, encodeReply, type RemoteRequest } from './call-codec.js';
 import type { CallOwner, CommandCall } from './command-call.js';
 import type { Executor } from './executor.js';
-import { ExecRun } from './transactions/exec-run.js';
+import { ExecRun, type RunDone } from './transactions/exec-run.js';
 import { Transaction } from './transactions/transaction.js';
 import { WatchRead } from './transactions/watch-read.js';
 
@@ -39,7 +40,7 @@ export class RemoteCommands implements CallOwner {
       if (incoming.step !== undefined || isJoint) call.promote(isJoint);
       return node.takeForwarded(call, incoming, () => coordinator.begin(call));
     }
-    const done: ExecDone = (outcome, reports) => reply(encodeOutcome(outcome, reports));
+    const done: RunDone = (outcome, reports, uses) => reply(withUses(encodeOutcome(outcome, reports), uses));
     if (request.kind === 'exec') {
       const input = { client: this.clientOf(incoming.from), ...request };
       const run = new ExecRun(this.executor, input, server.nowMs(), done);
@@ -52,7 +53,7 @@ export class RemoteCommands implements CallOwner {
   }
 
   finished(call: CommandCall): void {
-    call.incoming!.reply(encodeReply(call.reply.take()));
+    call.incoming!.reply(withUses(encodeReply(call.reply.take()), call.uses));
     if (call instanceof BlockingAttempt || this.free.length === KEPT_CALLS) return;
     call.letGo();
     this.free.push(call);

@@ -1,6 +1,7 @@
 import { type Operation, type Request, RequestKeys, type Route } from '../../../cluster/replication/index.js';
 import { DEFAULT, type Level } from '../../../cluster/ring/index.js';
 import type { Failure, ForwardedRequest } from '../../../cluster/rpc/index.js';
+import type { KeyTrace, KeyUse } from '../../services/tracking/index.js';
 import type { Payload } from './call-codec.js';
 
 /**
@@ -46,6 +47,9 @@ export abstract class Routable implements Request {
   forwardedPop: ForwardedRequest | undefined;
   /** Called once when the command finishes. Only a command that has outgrown its first way has one. */
   onFinish: (() => void) | undefined;
+  /** For a tracking client in a cluster: the trace of the current run, and the uses of the last one. */
+  trace: KeyTrace | undefined;
+  uses: readonly KeyUse[] | undefined;
 
   get isPlainRead(): boolean {
     return !this.isWrite && (!this.serial || this.isPromoted);

@@ -1,3 +1,5 @@
+import type { KeyState } from '../../../cluster/change-feed/index.js';
+
 /** The options of CLIENT TRACKING ON. */
 export interface TrackingOptions {
   readonly bcast: boolean;
@@ -23,6 +25,11 @@ export class ClientTracking {
   brokenRedirect = false;
   /** In BCAST mode, the client is notified of changes to keys with these prefixes. */
   readonly prefixes = new Set<string>();
+  /**
+   * In a cluster, the client's keys in the tracking table: the state in which it has read each, and how many
+   * reports of changes wait for its replies.
+   */
+  readonly seen = new Map<string, { state: KeyState; reports: number }>();
 
   constructor(public options: TrackingOptions) {}
 

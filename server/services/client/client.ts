@@ -13,6 +13,9 @@ import { RoutingDetector } from './routing-detector.js';
 /** CLIENT REPLY modes; `skip-next` becomes `skip` for exactly one command. */
 export type ReplyMode = 'on' | 'off' | 'skip-next' | 'skip';
 
+/** The slots whose replies a message waits for. Null is all; `none` passes even a script. */
+export type AwaitedSlots = ReadonlySet<number> | null | 'none';
+
 interface SyncOptions {
   /** True if the client wants only the RDB file, and no stream of writes after it. */
   rdbOnly: boolean;
@@ -122,12 +125,12 @@ export class ClientState {
    * Sends a message that is not a reply, such as a pub/sub message. It follows the replies to running
    * commands on `slots`: see `whenAnswered`.
    */
-  push: (bytes: ReplyBytes, slots?: ReadonlySet<number> | null) => void = () => {};
+  push: (bytes: ReplyBytes, slots?: AwaitedSlots) => void = () => {};
   /**
    * Calls `run` once the client's running commands on these slots have been answered, or at once if there are
    * none. Null stands for all slots. `run` is not called if the connection has ended.
    */
-  whenAnswered: (run: () => void, slots: ReadonlySet<number> | null) => void = () => {};
+  whenAnswered: (run: () => void, slots: AwaitedSlots) => void = () => {};
 
   constructor(
     readonly id: number,

@@ -1,7 +1,7 @@
 // The state that a connection keeps between commands: its settings, transaction, subscriptions and tracking.
 
 export { Census } from './census.js';
-export { ClientState, isStackExchange, type ReplyMode } from './client.js';
+export { type AwaitedSlots, ClientState, isStackExchange, type ReplyMode } from './client.js';
 export { type ChannelKind, ClientSubscriptions, Kind, type Listeners } from './client-subscriptions.js';
 export { ClientTracking, type TrackingOptions } from './client-tracking.js';
 export type {

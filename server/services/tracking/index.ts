@@ -1,4 +1,5 @@
 // Client-side caching: records which clients have read each key, and notifies them when the key changes.
 
 export { DraftReads } from './draft-reads.js';
-export { Tracking } from './tracking.js';
+export { KeyTrace, type KeyUse, splitUses, type TraceMode, untracedRead, withUses } from './key-trace.js';
+export { type TrackedRequest, Tracking } from './tracking.js';

@@ -1,3 +1,4 @@
+import type { KeyState } from '../../../cluster/change-feed/index.js';
 import type { ClientState } from '../client/index.js';
 
 /**
@@ -6,11 +7,16 @@ import type { ClientState } from '../client/index.js';
  */
 const MAX_BROADCAST_KEYS = 10_000;
 
+/**
+ * For NOLOOP, who has changed a key in this turn: the client that did so last, or else the states that the
+ * changes have left, by which a cluster finds their writers.
+ */
+export type Authors = ClientState | KeyState[];
+
 /** The clients that track one key prefix, and the changed keys to send them at the end of this turn. */
 interface Prefix {
   readonly clients: Set<ClientState>;
-  /** Maps each changed key to the client that last changed it, for NOLOOP. Null if no client is credited. */
-  changed: Map<string, ClientState | null>;
+  changed: Map<string, Authors>;
 }
 
 /** The clients of CLIENT TRACKING BCAST, indexed by the prefixes that they track. */
@@ -34,16 +40,26 @@ export class PrefixTable {
     if (prefix.clients.size === 0) this.prefixes.delete(text);
   }
 
-  changed(key: string, by: ClientState | null): void {
-    for (const [text, { changed }] of this.prefixes)
-      if (key.startsWith(text) && changed.size <= MAX_BROADCAST_KEYS) changed.set(key, by);
+  changed(key: string, by: ClientState | null, state: KeyState): void {
+    for (const [text, { changed }] of this.prefixes) {
+      if (!key.startsWith(text) || changed.size > MAX_BROADCAST_KEYS) continue;
+      const authors = changed.get(key);
+      if (by === null && Array.isArray(authors)) authors.push(state);
+      else changed.set(key, by ?? [state]);
+    }
   }
 
   /**
    * Passes the pending changed keys to `tell` for each prefix and client, and clears them. Prefixes and keys
    * come in byte order. `keys` is null if too many keys have changed to list them.
    */
-  take(tell: (client: ClientState, keys: readonly string[] | null) => void): void {
+  take(
+    tell: (
+      client: ClientState,
+      keys: readonly string[] | null,
+      authors: ReadonlyMap<string, Authors>,
+    ) => void,
+  ): void {
     const inOrder = [...this.prefixes]
       .filter(([, { changed }]) => changed.size > 0)
       .sort(([a], [b]) => byBytes(a, b));
@@ -51,15 +67,7 @@ export class PrefixTable {
       const { changed, clients } = prefix;
       prefix.changed = new Map();
       const sorted = [...changed.keys()].sort(byBytes);
-      for (const client of clients) {
-        if (changed.size > MAX_BROADCAST_KEYS) {
-          tell(client, null);
-          continue;
-        }
-        const { noloop } = client.tracking!.options;
-        const keys = noloop ? sorted.filter((key) => changed.get(key) !== client) : sorted;
-        if (keys.length > 0) tell(client, keys);
-      }
+      for (const client of clients) tell(client, changed.size > MAX_BROADCAST_KEYS ? null : sorted, changed);
     }
   }
 }

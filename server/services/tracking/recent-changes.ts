@@ -1,45 +1,43 @@
-/**
- * The most changed keys that are recorded. Beyond that, all keys count as changed for the running scripts.
- */
-const MAX_KEYS = 10_000;
+import { hasSeen, type KeyState, UNKNOWN_STATE } from '../../../cluster/change-feed/index.js';
+import { Generations } from './generations.js';
+
+interface Change {
+  /** A state that includes all changes of the key after the moment `otherAt`. */
+  readonly state: KeyState;
+  readonly otherAt: number;
+  readonly at: number;
+}
 
 /**
- * The keys that have changed while scripts of tracking clients run in a cluster. A script's reads are known
- * only when it ends, and the report of a change may arrive before that.
+ * The keys that have changed while tracking clients read in a cluster. What a request has read is known only
+ * when it ends, and the report of a change may arrive before that.
  */
 export class RecentChanges {
   /** A logical clock that advances with each recorded change. */
-  private moment = 0;
+  moment = 0;
+  /** All keys count as changed for the requests that began before this moment. */
   private allChangedAt = 0;
-  private readonly changedAt = new Map<string, number>();
-  private scripts = 0;
+  private readonly changes = new Generations<Change>((forgotten) => {
+    for (const { at } of forgotten) this.allChangedAt = Math.max(this.allChangedAt, at);
+  });
 
-  get isNoting(): boolean {
-    return this.scripts > 0;
-  }
-
-  /** Registers a script that starts. Returns the value to pass to `hasChanged` as `since`. */
-  begin(): number {
-    this.scripts++;
-    return this.moment;
-  }
-
-  end(): void {
-    if (--this.scripts === 0) this.changedAt.clear();
-  }
-
-  add(key: string): void {
-    if (this.scripts === 0) return;
-    if (this.changedAt.size < MAX_KEYS) this.changedAt.set(key, ++this.moment);
-    else this.addAll();
+  add(key: string, state: KeyState): void {
+    const last = this.changes.get(key);
+    const at = ++this.moment;
+    if (last === undefined) this.changes.set(key, { state, otherAt: 0, at });
+    else if (hasSeen(last.state, state)) this.changes.set(key, { ...last, at });
+    else this.changes.set(key, { state, otherAt: hasSeen(state, last.state) ? last.otherAt : last.at, at });
   }
 
   addAll(): void {
     this.allChangedAt = ++this.moment;
-    this.changedAt.clear();
+    this.changes.clear();
   }
 
-  hasChanged(key: string, since: number): boolean {
-    return (this.changedAt.get(key) ?? this.allChangedAt) > since;
+  /** Returns the state that the key's changes after this moment have left, or undefined if it had none. */
+  after(moment: number, key: string): KeyState | undefined {
+    const last = this.changes.get(key);
+    if (Math.max(this.allChangedAt, last?.otherAt ?? 0) > moment) return UNKNOWN_STATE;
+    return last !== undefined && last.at > moment ? last.state : undefined;
   }
 }

@@ -52,6 +52,20 @@ export class TrackingTable {
     return this.slots[slot] !== undefined;
   }
 
+  clientsOf(key: string, slot: number): readonly number[] {
+    const ids = this.slots[slot]?.get(key);
+    return ids === undefined ? NOBODY : typeof ids === 'number' ? [ids] : [...ids];
+  }
+
+  /** Removes one client of a key. Returns false if the key did not have it. */
+  delete(key: string, slot: number, id: number): boolean {
+    const ids = this.slots[slot]?.get(key);
+    if (typeof ids === 'object' ? !ids.has(id) : ids !== id) return false;
+    if (typeof ids === 'object' && ids.size > 1 && ids.delete(id)) this.items--;
+    else this.take(key, slot);
+    return true;
+  }
+
   /** Removes a key from the table, and returns the ids of the clients that may have cached it. */
   take(key: string, slot: number): Iterable<number> {
     const map = this.slots[slot];

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { slotOf } from '../../../cluster/ring/index.js';
 import { ClientState } from '../client/index.js';
+import { untracedRead } from './key-trace.js';
 import { Tracking } from './tracking.js';
 
 function setUp(): { tracking: Tracking; client: ClientState; told: string[]; followed: unknown[] } {
@@ -9,6 +10,7 @@ function setUp(): { tracking: Tracking; client: ClientState; told: string[]; fol
   const told: string[] = [];
   const followed: unknown[] = [];
   client.resp = 3;
+  client.whenAnswered = (run) => run();
   client.push = (bytes) => told.push(String(bytes).split('\r\n').at(-2)!);
   const tracking = new Tracking({
     client: () => client,
@@ -27,12 +29,19 @@ function setUp(): { tracking: Tracking; client: ClientState; told: string[]; fol
   return { tracking, client, told, followed };
 }
 
+/** Begins a script. The returned function ends it, with the keys that it has read. */
+function script(tracking: Tracking, client: ClientState, slot: number | null): (keys: string[]) => void {
+  const request = tracking.begin(client, 'reads');
+  tracking.follow(slot);
+  return (keys) => tracking.afterReply({ ...request, uses: keys.map(untracedRead) });
+}
+
 it('a change that comes before the report of a script is not lost', () => {
   const { tracking, client, told, followed } = setUp();
   const change = (key: string): void => tracking.changed(key, slotOf(key));
-  const first = tracking.expectScript(client, [7]);
+  const first = script(tracking, client, 7);
   change('before');
-  const second = tracking.expectScript(client, null);
+  const second = script(tracking, client, null);
   expect([followed, tracking.needs(7)]).toEqual([[7, 'all'], true]);
   change('meanwhile');
   first([]);
@@ -48,12 +57,12 @@ it.each<[string, (tracking: Tracking) => void]>([
   [
     'more changes than are noted',
     (tracking) => {
-      for (let i = 0; i <= 10_000; i++) tracking.changed(`${i}`, 0);
+      for (let i = 0; i <= 30_000; i++) tracking.changed(`${i}`, 0);
     },
   ],
 ])('after %s every key that a script has read counts as changed', (_, happen) => {
   const { tracking, client, told } = setUp();
-  const report = tracking.expectScript(client, null);
+  const report = script(tracking, client, null);
   happen(tracking);
   report(['read']);
   expect(told).toContain('read');

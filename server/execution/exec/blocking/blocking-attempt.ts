@@ -80,6 +80,7 @@ export class BlockingAttempt extends CommandCall {
       return super.run(operation);
     }
     if (visit.takes && visit.ticket === 0) for (const { key } of keys) awaited.arrives?.(this, key);
+    this.uses = this.traceMode && [];
     let { ticket } = visit;
     for (const key of keys) ticket = queues.join(key, this.recordOf(key.key), waiter, ticket);
     if (!visit.takes) for (const key of keys) if (this.isDue(key)) queues.callNow(key, waiter);

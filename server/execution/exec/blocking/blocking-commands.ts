@@ -8,6 +8,7 @@ import { type Call, CommandRow, type Levels } from '../../../services/table/inde
 import { type CommandCall, type ReplyDone, replyingTo } from '../command-call.js';
 import type { Executor } from '../executor.js';
 import { becomesStep, Forwarded, inOneGroup, promoteIfJoint, route } from '../router.js';
+import { track } from '../tracked-calls.js';
 import { BlockingAttempt, WAITS } from './blocking-attempt.js';
 
 const DEFAULT_LEVELS: Levels = { readLevel: DEFAULT, writeLevel: DEFAULT };
@@ -77,6 +78,7 @@ export class BlockingCommands implements BlockingCalls {
   private send(attempt: BlockingAttempt): void {
     const { node } = this.executor;
     const { takes, slot } = attempt.visit;
+    if (takes) track(attempt);
     if (becomesStep(node, attempt)) attempt.promote();
     if (takes && attempt.awaited.target !== undefined) promoteIfJoint(node, attempt);
     // Joining a wait queue is not a write, but must still be forwarded: the coordinator keeps the queues.

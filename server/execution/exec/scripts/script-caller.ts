@@ -65,8 +65,8 @@ export function callerToForward({ caller, queued }: ExecRequest): ScriptCaller |
 }
 
 /**
- * Wraps `done`, so that the scripts' reports first reach MONITOR, ACL LOG and CLIENT TRACKING. Call this on
- * the client's node before the request starts.
+ * Wraps `done`, so that the scripts' reports first reach MONITOR and ACL LOG, and has CLIENT TRACKING follow
+ * the slots that they can read. Call this on the client's node before the request starts.
  */
 export function withScriptReports(server: ServerContext, input: OfClient, done: ExecDone): ExecDone {
   const { client, queued, caller } = input;
@@ -76,13 +76,12 @@ export function withScriptReports(server: ServerContext, input: OfClient, done: 
   // Only a writing request in a sharded cluster is confined to the slots of its keys. Null means any slot.
   const isConfined = isReported && !server.topology()!.unsharded && queued.some(({ row }) => row.isWrite);
   const slots = isConfined ? keysOf(queued).map(({ key }) => slotOf(key)) : [];
-  const remember = isReported ? server.tracking.expectScript(client, slots.length > 0 ? slots : null) : null;
+  if (isReported) for (const slot of slots.length > 0 ? slots : [null]) server.tracking.follow(slot);
   return (outcome, reports = []) => {
     for (const [i, { shown, denials }] of reports.entries()) {
       server.stats.monitors.noteCalls(scripts[i].argv, shown);
       for (const denial of denials) logDenial(server, client, denial, 'lua', caller!.userName);
     }
-    remember?.(reports.flatMap(({ reads }) => [...reads]));
     done(outcome);
   };
 }

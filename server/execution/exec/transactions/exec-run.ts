@@ -3,17 +3,25 @@ import { ClusterLevel, ONLY_GROUP, slotOf } from '../../../../cluster/ring/index
 import { Failure } from '../../../../cluster/rpc/index.js';
 import type { ReplyBytes } from '../../../protocol/resp/index.js';
 import { hasPeers, withInternal } from '../../../services/call/index.js';
-import type { ExecDone, ExecOutcome, ScriptReport } from '../../../services/client/index.js';
+import type { ExecOutcome, ScriptReport } from '../../../services/client/index.js';
 import { ScriptNeeds } from '../../../services/scripts/index.js';
 import { isSerial, type KeyRef } from '../../../services/table/index.js';
-import { DraftReads } from '../../../services/tracking/index.js';
+import {
+  DraftReads,
+  KeyTrace,
+  type KeyUse,
+  splitUses,
+  untracedRead,
+  withUses,
+} from '../../../services/tracking/index.js';
 import { COPIES } from '../../../settings/config/index.js';
 import { AtomicRun, NeedsRoom, type RunInput } from '../atomic-run.js';
 import { decodeAnswer, encodeExec, encodeOutcome, GARBLED, type Payload } from '../call-codec.js';
 import type { ExecHost } from '../exec-host.js';
 import { argumentBytes } from '../request-memory.js';
 import { isJoint } from '../router.js';
-import { callerToForward } from '../scripts/script-caller.js';
+import { callerToForward, keysOf } from '../scripts/script-caller.js';
+import { modeToForward } from '../tracked-calls.js';
 import { stepBytes, WorkingSet } from '../working-set.js';
 import { type AttemptEnd, ExecAttempt, PAUSED, Trial } from './exec-attempt.js';
 
@@ -22,6 +30,13 @@ const KEYS_TO_ROUTE = 64;
 /** The outcome of a trial, or of a run that has put its replies directly into `replies`. */
 const NO_REPLIES: ReplyBytes[] = [];
 const CLIENT_LEFT = 'ERR the client left while its script waited for memory; nothing was applied';
+
+/** An `ExecDone` that also gets the uses of a traced run. */
+export type RunDone = (
+  outcome: ExecOutcome,
+  reports?: readonly ScriptReport[],
+  uses?: readonly KeyUse[],
+) => void;
 
 /**
  * Runs the commands of an EXEC, or a single script or SORT, atomically on all their records at once. In a
@@ -64,7 +79,7 @@ export class ExecRun extends AtomicRun {
     executor: ExecHost,
     input: RunInput,
     now: number,
-    private readonly done: ExecDone,
+    private readonly done: RunDone,
     physical = executor.server.physicalDatabases(),
     needs = new ScriptNeeds(),
   ) {
@@ -111,10 +126,13 @@ export class ExecRun extends AtomicRun {
       if (row.isScript) this.executor.server.scripts.keepForwarded(row.spec.name, argv[1], this.rights);
     const caller = callerToForward(this.input);
     const stage = this.isJoint ? 'joint' : this.needs.hasRoom ? 'large' : undefined;
-    return encodeExec({ settings: stage ? { ...settings, stage } : settings, watches, queued, caller });
+    const traceMode = modeToForward(this.executor.server, this.traceMode);
+    const sent = stage || traceMode ? { ...settings, stage: stage ?? settings.stage, traceMode } : settings;
+    return encodeExec({ settings: sent, watches, queued, caller });
   }
 
-  answered(answer: string): void {
+  answered(text: string): void {
+    const { answer, uses } = splitUses(text);
     const { outcome, reports } = decodeAnswer(answer);
     this.isJoint = false;
     if (outcome instanceof Failure) return this.finish(outcome);
@@ -124,11 +142,22 @@ export class ExecRun extends AtomicRun {
     this.dropEffects();
     this.outcome = outcome;
     this.remoteReports = reports;
+    this.uses = uses ?? (this.traceMode === 'reads' ? this.reportedReads.map(untracedRead) : undefined);
     this.finish(null);
   }
 
+  /** The keys that the run has read on a node that sends no trace. */
+  private get reportedReads(): string[] {
+    const declared = keysOf(this.withKeys.filter(({ row }) => row.isRead && !row.isScript));
+    return declared
+      .map(({ key }) => key)
+      .concat(this.remoteReports?.flatMap(({ reads }) => [...reads]) ?? []);
+  }
+
   override wholeAnswer(): string | null {
-    return this.outcome instanceof NotAtHand ? null : encodeOutcome(this.outcome, this.reports);
+    return this.outcome instanceof NotAtHand
+      ? null
+      : withUses(encodeOutcome(this.outcome, this.reports), this.uses);
   }
 
   /**
@@ -158,6 +187,9 @@ export class ExecRun extends AtomicRun {
     const isScripted = input.client.tracking !== null && input.queued.some(({ row }) => row.isScript);
     this.outcome = isScripted ? this.executor.server.tracking.scripted(run) : run();
     if (this.outcome instanceof NotAtHand) return this.waitInPlace(operation, this.outcome);
+    this.uses = Array.isArray(this.outcome)
+      ? this.trace?.end(this, operation, this.executor.coordinator.writers)
+      : undefined;
     this.executor.server.crossSlot.step(this);
     this.hasRun?.(this.outcome === null);
     if (!this.serial && this.input.call?.row.reaches) this.input.call.markRun();
@@ -266,9 +298,15 @@ export class ExecRun extends AtomicRun {
     if (outcome instanceof NotAtHand) return outcome.obtain(() => this.follow());
     if (outcome === null || outcome instanceof Failure || this.isTrial) return this.done(outcome);
     this.countCalls();
+    const tracked = this.input.call?.tracked;
+    if (tracked !== undefined) {
+      for (const use of this.uses ?? []) tracked.uses.push(use);
+      tracked.hasScript ||= this.withKeys.some(({ row }) => row.isScript);
+    }
     const told = this.noticesBeforeReply;
     for (let i = 0; i < told; i++) this.notices![i]();
-    if (outcome.length === this.input.queued.length) this.done(outcome, this.remoteReports ?? this.reports);
+    if (outcome.length === this.input.queued.length)
+      this.done(outcome, this.remoteReports ?? this.reports, this.uses);
     else {
       if (outcome !== NO_REPLIES) this.runAll(outcome);
       this.finishOne();
@@ -283,6 +321,7 @@ export class ExecRun extends AtomicRun {
   private runAnew(): ExecOutcome | NotAtHand {
     const { queued } = this.input;
     this.dropEffects();
+    this.trace = this.traceMode && new KeyTrace();
     if (this.needs.killed !== null) return Failure.parse(this.needs.killed);
     if (this.hasWatchedChange) return null;
     // A piece of a trial that runs again must not count twice.
@@ -297,6 +336,7 @@ export class ExecRun extends AtomicRun {
     // A piece of a long EXEC needs no trial here, because `LongExec` has run one.
     const outcome = mayBeRefused && this.hold === undefined ? this.attempt(new Trial()) : NO_REPLIES;
     this.workingSet = new WorkingSet(this.executor.server, false);
+    this.trace &&= new KeyTrace();
     if (outcome === NO_REPLIES) this.runAll();
     return outcome;
   }
@@ -319,7 +359,8 @@ export class ExecRun extends AtomicRun {
     const operation = this.operation!;
     const { tracking } = this.executor.server;
     const remember = (key: string, slot: number): void => tracking.remember(input.client, key, slot);
-    this.draftReads = input.client.tracking === null ? undefined : new DraftReads(operation, remember);
+    this.draftReads =
+      input.client.tracking === null || this.trace ? undefined : new DraftReads(operation, remember);
     if (trial !== undefined) {
       trial.workingSet ??= this.workingSet;
       this.workingSet = trial.workingSet;
@@ -400,6 +441,6 @@ export class ExecRun extends AtomicRun {
   }
 
   private finishOne(): void {
-    if (--this.unfinished === 0) this.done(this.replies, this.remoteReports ?? this.reports);
+    if (--this.unfinished === 0) this.done(this.replies, this.remoteReports ?? this.reports, this.uses);
   }
 }

@@ -3,7 +3,6 @@
 import { slotOf } from '../../../../cluster/ring/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
 import { Errors } from '../../../protocol/resp/index.js';
-import { hasPeers } from '../../../services/call/index.js';
 import type { ClientState, ExecDone, WatchedKey } from '../../../services/client/index.js';
 import type { OwnInput } from '../atomic-run.js';
 import type { Queue, Stage } from '../call-codec.js';
@@ -11,6 +10,7 @@ import type { CommandCall } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
 import { route, routeAnySize } from '../router.js';
 import { callerOf, keysOf, withScriptReports } from '../scripts/script-caller.js';
+import { track } from '../tracked-calls.js';
 import { wayOfExec, wayOfRun } from '../ways.js';
 import { CrossSlotExec, type CrossSlotHost, Parts, trySlots } from './cross-slot-exec.js';
 import { ExecRun } from './exec-run.js';
@@ -25,7 +25,9 @@ export function startScript(executor: ExecHost, call: CommandCall): void {
   // The call needs its keys only to order the pipeline, which the register already does for a step. The
   // `ExecRun` fetches the records.
   if (call.slotHold !== 'step' || !row.isScript) call.takeKeys(row.keysOf(argv, db));
-  if (call.remembered && !row.isScript) call.expectChanges();
+  track(call);
+  // SORT_RO reads the keys of its patterns too.
+  if (call.traceMode === 'reads' && !row.isScript) server.tracking.follow(null);
   const reader = row.spec.readsAs?.(argv);
   const queued = [{ argv, row: reader === undefined ? row : server.table.named(reader)!, db }];
   const caller = callerOf(call, queued, call.remembered);
@@ -43,6 +45,7 @@ export function startScript(executor: ExecHost, call: CommandCall): void {
 
 /** Starts the transaction of an EXEC. */
 export function startExec(executor: ExecHost, input: OwnInput, done: ExecDone): void {
+  track(input.call, remembers(input.client, input.queued));
   const way = wayOfExec(executor, input);
   if (way === 'whole') return startWhole(executor, input, done);
   if (way === 'in pieces') {
@@ -76,9 +79,9 @@ function startWhole(executor: ExecHost, input: OwnInput, answer: ExecDone, isPar
     const parts = new Parts(input.queued);
     return parts.canBeCut ? startBySlot(executor, input, parts, end) : done(Failure.of(Errors.crossSlot));
   }
-  if (remembers(client, input.queued) && hasPeers(server))
+  if (call.traceMode === 'reads')
     for (const { key } of keysOf(input.queued.filter(({ row }) => row.isRead && !row.isScript)))
-      server.tracking.expect(client, key, slotOf(key));
+      server.tracking.follow(slotOf(key));
   startRun(run, undefined, way);
 }
 

@@ -1,0 +1,50 @@
+import {
+  isSerial,
+  type KeyRecord,
+  TOMBSTONE,
+  type WriterTable,
+  written,
+} from '../../storage/values/index.js';
+
+/** Names the version of a key that a reader has found or a change has left, alike on all nodes. */
+export interface KeyState {
+  readonly db: number;
+  /** The version's clock reading, 0 if there is no version, or -1 if there are several or it is not known. */
+  readonly hlc: number;
+  /** `SERIAL` and `GONE`. The numbers are on the wire, and must not change. */
+  readonly flags: number;
+}
+
+/** The version was written through a register. Such versions of one key have rising readings. */
+const SERIAL = 1;
+/** The key is missing, deleted or expired. */
+const GONE = 2;
+
+export const UNKNOWN_STATE: KeyState = { db: 0, hlc: -1, flags: 0 };
+
+export function keyStateOf(db: number, record: KeyRecord | null, writers: WriterTable, now = 0): KeyState {
+  const versions = written(record?.siblings ?? []);
+  if (versions.length === 0) return { db, hlc: 0, flags: GONE };
+  if (versions.length > 1) return UNKNOWN_STATE;
+  const [{ writer, hlc, type, expireAt }] = versions;
+  const isGone = type === TOMBSTONE || (expireAt > 0 && expireAt < now);
+  return { db, hlc, flags: (isSerial(writers, writer) ? SERIAL : 0) | (isGone ? GONE : 0) };
+}
+
+export function isKnownState({ hlc }: KeyState): boolean {
+  return hlc >= 0;
+}
+
+/** Whether a reader that found the state `seen` has certainly seen the change that left the state `left`. */
+export function hasSeen(seen: KeyState, left: KeyState): boolean {
+  if (seen.db !== left.db || left.hlc <= 0) return false;
+  // An expiry keeps the version's reading.
+  if (seen.hlc === left.hlc) return (seen.flags & GONE) >= (left.flags & GONE);
+  return seen.hlc > left.hlc && (seen.flags & left.flags & SERIAL) !== 0;
+}
+
+/** Whether a reader can tell two known states of a key in one database apart. */
+export function statesDiffer(a: KeyState, b: KeyState): boolean {
+  if (!isKnownState(a) || !isKnownState(b) || a.db !== b.db) return false;
+  return (a.flags & b.flags & GONE) === 0 && (a.hlc !== b.hlc || a.flags !== b.flags);
+}

@@ -1,0 +1,62 @@
+// What a command does for CLIENT TRACKING. `Tracking` explains the whole.
+
+import { ClusterLevel } from '../../../cluster/ring/index.js';
+import type { ReplyBytes } from '../../protocol/resp/index.js';
+import { hasPeers, type ServerContext } from '../../services/call/index.js';
+import type { ClientState } from '../../services/client/index.js';
+import {
+  splitUses,
+  type TraceMode,
+  type TrackedRequest,
+  untracedRead,
+} from '../../services/tracking/index.js';
+import type { KeyAccess } from './key-access.js';
+
+interface Trackable extends KeyAccess {
+  readonly client: ClientState;
+  readonly remembered: boolean;
+  tracked: TrackedRequest | undefined;
+  traceMode: TraceMode | undefined;
+}
+
+/** Call this on the client's node before the call starts, with its keys added. */
+export function track(call: Trackable, remembers = call.remembered): void {
+  const { server, client, keys } = call;
+  if (client.tracking === null || !(remembers || call.isWrite || !call.row.hasKeys) || !hasPeers(server))
+    return;
+  call.tracked ??= server.tracking.begin(client, remembers ? 'reads' : 'writes');
+  call.traceMode = call.tracked.mode;
+  if (remembers) for (let i = 0; i < keys.count; i++) server.tracking.follow(keys.at(i).slot);
+}
+
+/** Runs the call's handler, and notes its keys: in a cluster in the trace, otherwise in the table. */
+export function runTracked(call: Trackable, run: () => void): void {
+  const { client, keys, server } = call;
+  const { trace, draftReads } = call.whole;
+  if (trace === undefined) server.tracking.writing(client, run);
+  else {
+    const before = Array.from({ length: keys.count }, (_, i) => call.record(i));
+    run();
+    for (const [i, record] of before.entries())
+      if (call.record(i) !== record) trace.wrote(call.operationIndex(i), record);
+  }
+  if (!call.remembered) return;
+  for (let i = 0; i < keys.count; i++) {
+    if (trace !== undefined) trace.read(call.operationIndex(i), call.record(i));
+    else if (draftReads !== undefined) draftReads.add(call.operationIndex(i));
+    else server.tracking.remember(client, keys.at(i).key, keys.at(i).slot);
+  }
+}
+
+/** Returns the mode to send with a forwarded request. An older node would not understand one. */
+export function modeToForward(server: ServerContext, mode: TraceMode | undefined): TraceMode | undefined {
+  return mode && (server.topology()?.clusterLevel ?? 0) >= ClusterLevel.TrackedVersions ? mode : undefined;
+}
+
+/** Takes the uses out of the answer to a tracked call, and returns the reply. */
+export function takeUses(call: Trackable, text: ReplyBytes): ReplyBytes {
+  const { answer, uses } = typeof text === 'string' ? splitUses(text) : { answer: text, uses: undefined };
+  const length = call.remembered && !call.row.reaches ? call.keys.count : 0;
+  call.uses = uses ?? Array.from({ length }, (_, i) => untracedRead(call.keys.at(i).key));
+  return answer;
+}

@@ -1,0 +1,92 @@
+import { type KeyState, keyStateOf, UNKNOWN_STATE } from '../../../cluster/change-feed/index.js';
+import type { RequestKeys } from '../../../cluster/replication/index.js';
+import { INTERNAL_DB } from '../../../storage/records/index.js';
+import {
+  copyOf,
+  type KeyRecord,
+  packStrings,
+  unpackStrings,
+  type WriterTable,
+} from '../../../storage/values/index.js';
+
+/** Whether a request's trace has only its writes, or also its reads. */
+export type TraceMode = 'writes' | 'reads';
+
+/** The wire's bits of `KeyUse.how`: read before a write, written, and read with no write after. */
+export const Use = { ReadFirst: 1, Wrote: 2, ReadLast: 4 } as const;
+
+/** What one request of a tracking client has done with one key. */
+export interface KeyUse {
+  readonly key: string;
+  readonly how: number;
+  readonly before: KeyState;
+  readonly after: KeyState;
+}
+
+/** Begins an answer that carries uses. No reply and no packed list begins like this. */
+const TRACED = '&traced';
+
+/** Records the uses of one run of a request in a cluster, on whichever node it runs. */
+export class KeyTrace {
+  /** By the key's index in the request. */
+  private readonly places = new Map<number, { how: number; readonly before: KeyRecord | null }>();
+
+  wrote(place: number, before: KeyRecord | null): void {
+    const use = this.places.get(place) ?? { how: 0, before };
+    use.how = Use.Wrote | ((use.how & ~Use.Wrote) === 0 ? 0 : Use.ReadFirst);
+    this.places.set(place, use);
+  }
+
+  read(place: number, before: KeyRecord | null): void {
+    const use = this.places.get(place) ?? { how: 0, before };
+    use.how |= Use.ReadLast;
+    this.places.set(place, use);
+  }
+
+  /** Returns the uses, once `records` has the run's writes. */
+  end(
+    { keys, now }: { readonly keys: RequestKeys; readonly now: number },
+    records: { record(place: number): KeyRecord | null },
+    writers: WriterTable,
+  ): KeyUse[] {
+    return [...this.places].flatMap(([place, { how, before }]) => {
+      const { db, key } = keys.at(place);
+      const after = keyStateOf(db, records.record(place), writers, now);
+      return db === INTERNAL_DB ? [] : { key, how, before: keyStateOf(db, before, writers, now), after };
+    });
+  }
+}
+
+/** The use of a key that was read by a request whose answer has no trace. */
+export function untracedRead(key: string): KeyUse {
+  return { key, how: Use.ReadLast, before: UNKNOWN_STATE, after: UNKNOWN_STATE };
+}
+
+/** Adds the uses to the answer for another node. An error stays as it is, because its sender acts on it. */
+export function withUses(answer: string, uses: readonly KeyUse[] | undefined): string {
+  if (uses === undefined || answer.startsWith('-')) return answer;
+  const textOf = ({ db, hlc, flags }: KeyState): string => `${db} ${hlc} ${flags}`;
+  const parts = uses.flatMap(({ key, how, before, after }) => [
+    key,
+    `${how} ${textOf(before)} ${textOf(after)}`,
+  ]);
+  const packed = packStrings([answer].concat(parts));
+  return packed === undefined ? answer : TRACED + packed;
+}
+
+/** Reverses `withUses`. */
+export function splitUses(text: string): { readonly answer: string; readonly uses?: KeyUse[] } {
+  const parts = text.startsWith(TRACED) ? unpackStrings(text.slice(TRACED.length)) : undefined;
+  if (parts === undefined) return { answer: text };
+  const uses: KeyUse[] = [];
+  for (let i = 1; i + 1 < parts.length; i += 2) {
+    const numbers = parts[i + 1].split(' ').map(Number);
+    const stateAt = (at: number): KeyState => ({
+      db: numbers[at],
+      hlc: numbers[at + 1],
+      flags: numbers[at + 2],
+    });
+    uses.push({ key: copyOf(parts[i]), how: numbers[0], before: stateAt(1), after: stateAt(4) });
+  }
+  return { answer: parts[0], uses };
+}
