@@ -4,6 +4,7 @@ export type { ChangeOrigin } from './change-feed.js';
 export { ChangeFeed, type ChangeListener } from './change-feed.js';
 export {
   hasSeen,
+  isGoneState,
   isKnownState,
   type KeyState,
   keyStateOf,

@@ -31,6 +31,10 @@ export function keyStateOf(db: number, record: KeyRecord | null, writers: Writer
   return { db, hlc, flags: (isSerial(writers, writer) ? SERIAL : 0) | (isGone ? GONE : 0) };
 }
 
+export function isGoneState({ flags }: KeyState): boolean {
+  return (flags & GONE) !== 0;
+}
+
 export function isKnownState({ hlc }: KeyState): boolean {
   return hlc >= 0;
 }

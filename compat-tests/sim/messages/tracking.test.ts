@@ -116,6 +116,10 @@ describe('tracking on three nodes sends what one node sends', () => {
     compare(randomScene(options), 20);
   });
 
+  it('a read of a key that has expired, but is not swept yet', () => {
+    compare(['a> HELLO 3', 'a> CLIENT TRACKING ON', 'b> PSETEX e 5 1', 'a> GET e'], 20);
+  });
+
   it.each(['ON', 'ON NOLOOP'])('reads that overtake the reports of writes, with %s', (options) => {
     const round = ['b> INCR k', 'a> GET k', 'a> INCR k', 'a> GET k', 'b> INCR k', 'a> INCR k', 'a> GET k'];
     compare(['a> HELLO 3', `a> CLIENT TRACKING ${options}`, ...round, ...round, ...round], 0);

@@ -1,5 +1,6 @@
 // What a command does for CLIENT TRACKING. `Tracking` explains the whole.
 
+import { isGoneState, keyStateOf } from '../../../cluster/change-feed/index.js';
 import { ClusterLevel } from '../../../cluster/ring/index.js';
 import type { ReplyBytes } from '../../protocol/resp/index.js';
 import { hasPeers, type ServerContext } from '../../services/call/index.js';
@@ -44,7 +45,11 @@ export function runTracked(call: Trackable, run: () => void): void {
   for (let i = 0; i < keys.count; i++) {
     if (trace !== undefined) trace.read(call.operationIndex(i), call.record(i));
     else if (draftReads !== undefined) draftReads.add(call.operationIndex(i));
-    else server.tracking.remember(client, keys.at(i).key, keys.at(i).slot);
+    else {
+      const { db, key, slot } = keys.at(i);
+      const state = keyStateOf(db, call.record(i), server.writers, call.now);
+      server.tracking.remember(client, key, slot, state.hlc > 0 && isGoneState(state));
+    }
   }
 }
 

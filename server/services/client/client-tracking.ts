@@ -30,6 +30,8 @@ export class ClientTracking {
    * reports of changes wait for its replies.
    */
   readonly seen = new Map<string, { state: KeyState; reports: number }>();
+  /** On a single node, the tracked keys that the client has only seen expired. Their sweep is no change. */
+  readonly expired = new Set<string>();
 
   constructor(public options: TrackingOptions) {}
 

@@ -2,6 +2,7 @@ import {
   type ChangeListener,
   type ChangeOrigin,
   hasSeen,
+  isGoneState,
   isKnownState,
   type KeyState,
   statesDiffer,
@@ -229,8 +230,11 @@ export class Tracking implements ChangeListener {
   }
 
   /** Records that the client has read the key, and evicts keys if the table exceeds its limit. */
-  remember(client: ClientState, key: string, slot: number): void {
+  remember(client: ClientState, key: string, slot: number, isExpired = false): void {
+    const { items } = this.table;
     this.table.add(key, slot, client.id);
+    if (!isExpired) client.tracking?.expired.delete(key);
+    else if (this.table.items > items) client.tracking?.expired.add(key);
     const most = this.host.maxKeys();
     if (most > 0) while (this.table.keys > most) this.giveUpOne();
   }
@@ -264,6 +268,7 @@ export class Tracking implements ChangeListener {
     if (this.broadcasting > 0 && !this.isEcho(key, origin)) this.broadcast(key, state);
     for (const id of this.table.clientsOf(key, slot)) {
       const client = this.host.client(id);
+      if (client?.tracking?.expired.delete(key) && isGoneState(state)) continue;
       if (client?.tracking?.seen.has(key)) this.judge(client, key, slot, state);
       else if (this.table.delete(key, slot, id)) this.invalidateFor(client, key);
     }
@@ -290,6 +295,7 @@ export class Tracking implements ChangeListener {
     this.table.clear();
     for (const client of this.clients) {
       client.tracking!.seen.clear();
+      client.tracking!.expired.clear();
       this.tell(client, null);
     }
   }
@@ -345,6 +351,7 @@ export class Tracking implements ChangeListener {
     if (client === undefined || client.tracking === null) return;
     const { bcast, noloop } = client.tracking.options;
     client.tracking.seen.delete(key);
+    client.tracking.expired.delete(key);
     if (!bcast && !(noloop && client === this.writer)) this.tell(client, [key]);
   }
 
