@@ -20,12 +20,14 @@ let commitNotifier: CommitNotifier;
 let topology: Topology;
 /** In order: `settled 1`, `spread`, `over 5`. */
 let log: string[];
+let missed: number[];
 
 beforeEach(() => {
   isBusy = false;
   topology = new Topology(membersOf(3), 0, 3, 8);
   for (const peer of [1, 2]) topology.setAlive(peer, true);
   log = [];
+  missed = [];
   commitNotifier = new CommitNotifier(SLOT, {
     topology: () => topology,
     progress: { cutoff: () => (isBusy ? -1 : Number.POSITIVE_INFINITY) },
@@ -33,6 +35,7 @@ beforeEach(() => {
     over: (id: number) => void log.push(`over ${id}`),
     sendSettled: (peer: number, _: Proposal, isPatient: boolean) =>
       void log.push(`${isPatient ? 'patient' : 'settled'} ${peer}`),
+    missedBy: (replicas: Iterable<number>) => void missed.push(...replicas),
     spread: () => void log.push('spread'),
   } as unknown as LeaderWorld);
 });
@@ -71,6 +74,7 @@ describe('a proposal that was chosen', () => {
     happens();
     expect(commitNotifier.chosen(round([0, 1], failed))).toBe(false);
     expect(log).toEqual([...told, 'over 5']);
+    expect(missed).toEqual([2]);
   });
 
   it.each<[string, () => void]>([
@@ -89,6 +93,7 @@ describe('a proposal that was chosen', () => {
     commitNotifier.chosen(round([0, 1]));
     happens();
     expect(log).toEqual(['settled 1', 'settled 2', 'over 5', 'spread']);
+    expect(missed).toEqual([2]);
     expect(commitNotifier.busy).toBe(false);
   });
 
